@@ -25,8 +25,9 @@ set(USE_RTTI ON)
 set(FAIL_ON_WARNINGS OFF)
 set(BUILD_DATE "" CACHE STRING "the same in every build")
 
-string(TOUPPER "${CMAKE_BUILD_TYPE}" ROCKSDB_CONFIG)
-set(CMAKE_CXX_FLAGS_${ROCKSDB_CONFIG} "${CMAKE_CXX_FLAGS_RELEASE}") # so that ccache has it after the first preset
+# The same flags everywhere, so that ccache has it after the first preset. It follows USE_RTTI in Debug and Release only.
+set(CMAKE_CXX_FLAGS_DEBUG "${CMAKE_CXX_FLAGS_RELEASE}")
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELEASE} -DROCKSDB_USE_RTTI")
 set(CMAKE_CXX_STANDARD 17)
 set(CMAKE_UNITY_BUILD ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
