@@ -243,6 +243,8 @@ def bench_measures_servers(directory):
             return json.loads(strom("bench", *arguments, "--output", "json", "--pid", str(server.process.pid)))
         found = measure("connections", "b.t", "--connections", "30", "--active", "10", "--seconds", "1")
         assert found["connections"] == 30 and found["rows"] == measure("scan", "b.t")["rows"] >= 10, found
+        found = measure("connections", "b.counted", "--connections", "30", "--active", "10", "--rows-each", "7")
+        assert found["rows"] == measure("scan", "b.counted")["rows"] == 70, found
         found = measure("buckets", "b.many", "--total", "25", "--buckets", "10")
         assert found["buckets"] == 25 and found["metadata_p50_ms"] > 0, found
         assert [measure("scan", f"b.many_{i}")["rows"] for i in range(3)] == [10, 10, 5]

@@ -22,6 +22,7 @@ struct Connections : TableArguments {
   size_t connections = 1000;
   size_t active = 100;  // of them
   int64_t seconds = 10;
+  std::optional<int64_t> rows_each;  // instead of the time
 };
 
 struct Client {
@@ -72,25 +73,30 @@ Task<void> close_all(Run* run) {
   }
 }
 
+// The part of its load that a client has done with so many rows: 1 or more when it is over.
+double part_done(const Run& run, int64_t rows, Instant end) {
+  if (const auto all = run.arguments->rows_each) return static_cast<double>(rows) / static_cast<double>(*all);
+  const std::chrono::duration<double> left = end - run.session->connection().loop().now();
+  return 1 - left / std::chrono::seconds(run.arguments->seconds);
+}
+
 Task<Status> append_rows(Run* run, AppendWriter* writer, Instant end) {
   const async::EventLoop& loop = run->session->connection().loop();
-  const double seconds = static_cast<double>(run->arguments->seconds);
-  for (int64_t number = 0; loop.now() < end; ++number) {
+  for (int64_t number = 0; part_done(*run, number, end) < 1; ++number) {
     const Instant begin = loop.now();
     STROM_CO_TRY(
         co_await writer->append(make_row(number, run->arguments->row_bytes), run->session->deadline()));
     STROM_CO_TRY(co_await writer->flush(run->session->deadline()));
     run->times.push_back((loop.now() - begin).count());
-    const double left = std::chrono::duration<double>(end - loop.now()).count();
-    run->progress->show(run->times.size(), 1 - left / seconds);
+    run->progress->show(run->times.size(), part_done(*run, number + 1, end));
   }
   co_return Status();
 }
 
-// An idle client waits.
+// An idle client waits until the time is over, if there is one. All stay connected until the last is done.
 Task<Status> stay(Run* run, AppendWriter* writer, Instant end) {
   if (writer != nullptr) co_return co_await append_rows(run, writer, end);
-  (void)co_await async::sleep_until(run->session->connection().loop(), {end});
+  if (!run->arguments->rows_each) (void)co_await async::sleep_until(run->session->connection().loop(), {end});
   co_return Status();
 }
 
@@ -137,6 +143,11 @@ Subcommand add_connections(CLI::App& bench) {
       ->check(CLI::Range(0, 1'000'000))
       ->capture_default_str();
   add_time_option(*added.first, arguments->seconds);
+  added.first
+      ->add_option("--rows-each", arguments->rows_each,
+                   "Instead of a time: each active one appends so many rows.")
+      ->check(CLI::Range(1, 1'000'000))
+      ->excludes("--seconds");
   return added;
 }
 
