@@ -150,10 +150,14 @@ GROWTH_TITLE, NEXT_TITLE = "## Growth\n", "## What limits\n"
 GROWTH = """
 `./dev test full bench` measures three sizes of a load on Strom, and what one more GB, byte, row, bucket or client costs: of processor time,
 of memory, or of what is read from files and written to them. Below is that cost between the second and the third size,
-as a part of that between the first two: 1 × is even, and the test allows 1.2 ×.
+as a part of that between the first two: 1 × is even, and the test allows up to 1.2 ×. Of several rounds the lowest cost counts.
 
 | | sizes | one more costs |
 |---|---|---:|
+{rows}
+
+Measured apart from the other tables, last on {date}: {machine}.
+
 """
 
 CLUSTERS_TITLE = "## Clusters\n"
@@ -224,12 +228,12 @@ def one_table(tables, results):
     return HEADER + rows([figure for figures in tables.values() for figure in figures], results)
 
 
-def with_growth(page, growth):
+def with_growth(page, growth, machine, date):
     """The page with the part about growth made anew."""
     before, title, rest = page.partition(GROWTH_TITLE)
     _, next_title, after = rest.partition(NEXT_TITLE)
     lines = (f"| {name} | {', '.join(f'{size:,}' for size in found['sizes'])} | {found['ratio']:.2f} × |" for name, found in growth.items())
-    return before + title + GROWTH + "\n".join(lines) + "\n\n" + next_title + after
+    return before + title + GROWTH.format(rows="\n".join(lines), machine=machine, date=date) + next_title + after
 
 
 def with_servers(page, results):
