@@ -104,8 +104,8 @@ throughput do, and say little unless it is near 0 %.
   Who fills segments faster than the disk takes them waits when a new one begins, for seconds if need be; others don't.
 - **Scan**: the reader checks what it gets, and the loop that shows what the machine can send does not.
   In earlier rounds a scan now and then took several times as long as the others. Why is not shown, and medians would hide it.
-- **Growth** is not even for new rows of a table with a primary key, and the case with more of them than memory fails. Other ways to
-  compact do not change that ([decision 16](decisions/0016-states-stay-in-levels.md)). The low figure for millions of rows is no sign of the
+- **Growth** is not even for new rows of a table with a primary key, and the case with more of them than memory fails. Two other ways to
+  compact did not change that ([decision 16](decisions/0016-states-stay-in-levels.md)). The low figure for millions of rows is no sign of the
   opposite: their cost rises in steps, one of which lies just before the second size, and more steeply after the third.
   On a shared host the processor time of single rounds can differ by half, which is more than the test allows between sizes; other cases
   have failed in one run and passed in the next. A case that fails shows its rounds.
