@@ -244,14 +244,14 @@ Result<std::unique_ptr<Listener>> AsioNetwork::listen(EventLoop& loop, const Add
   boost::system::error_code error;
   tcp::resolver resolver(context_of(loop));
   auto found = resolver.resolve(address.host, std::to_string(address.port), tcp::resolver::passive, error);
-  if (error) return network_error("can't resolve", address.to_string(), error.message());
+  if (error) return network_error("failed to resolve", address.to_string(), error.message());
   tcp::acceptor acceptor(context_of(loop));
   const tcp::endpoint endpoint = *found.begin();
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(1024, error);
-  if (error) return network_error("can't listen on", address.to_string(), error.message());
+  if (error) return network_error("failed to listen on", address.to_string(), error.message());
   Address local{address.host, acceptor.local_endpoint().port()};
   return std::unique_ptr<Listener>(
       std::make_unique<AsioListener>(loop, std::move(acceptor), std::move(local)));
@@ -273,11 +273,11 @@ Task<Result<std::unique_ptr<Connection>>> AsioNetwork::connect(EventLoop& loop, 
   };
   Alarm alarm(loop);
   auto error = co_await OperationAwaiter<decltype(resolve)>(alarm, deadline, std::move(resolve));
-  if (error) co_return network_error("can't resolve", address.to_string(), error.message());
+  if (error) co_return network_error("failed to resolve", address.to_string(), error.message());
   tcp::socket socket(context_of(loop));
   auto connect = [&](auto handler) { boost::asio::async_connect(socket, found, std::move(handler)); };
   error = co_await OperationAwaiter<decltype(connect)>(alarm, deadline, std::move(connect));
-  if (error) co_return network_error("can't connect to", address.to_string(), error.message());
+  if (error) co_return network_error("failed to connect to", address.to_string(), error.message());
   end_when_nobody_answers(socket);
   co_return std::unique_ptr<Connection>(
       std::make_unique<AsioConnection>(loop, std::move(socket), address.to_string()));

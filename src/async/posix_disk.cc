@@ -44,7 +44,7 @@ class PosixFile final : public File {
       ssize_t count =
           ::pread(fd_.get(), into.data() + done, into.size() - done, static_cast<off_t>(offset + done));
       if (count < 0 && errno == EINTR) continue;
-      if (count < 0) return system_error("can't read", path_, errno);
+      if (count < 0) return system_error("failed to read", path_, errno);
       if (count == 0) break;
       done += static_cast<size_t>(count);
     }
@@ -76,18 +76,18 @@ class PosixFile final : public File {
 
   Status truncate(uint64_t size) override {
     if (::ftruncate(fd_.get(), static_cast<off_t>(size)) != 0)
-      return system_error("can't truncate", path_, errno);
+      return system_error("failed to truncate", path_, errno);
     return {};
   }
 
   Status sync() override {
-    if (::fdatasync(fd_.get()) != 0) return system_error("can't sync", path_, errno);
+    if (::fdatasync(fd_.get()) != 0) return system_error("failed to fsync", path_, errno);
     return {};
   }
 
   Result<uint64_t> size() const override {
     struct stat info;
-    if (::fstat(fd_.get(), &info) != 0) return system_error("can't get the size of", path_, errno);
+    if (::fstat(fd_.get(), &info) != 0) return system_error("failed to get the size of", path_, errno);
     return static_cast<uint64_t>(info.st_size);
   }
 
@@ -99,7 +99,7 @@ class PosixFile final : public File {
       ssize_t count = ::pwritev(fd_.get(), vectors.data() + first, static_cast<int>(vectors.size() - first),
                                 static_cast<off_t>(offset));
       if (count < 0 && errno == EINTR) continue;
-      if (count < 0) return system_error("can't write", path_, errno);
+      if (count < 0) return system_error("failed to write", path_, errno);
       offset += static_cast<uint64_t>(count);
       size_t left = static_cast<size_t>(count);
       while (first < vectors.size() && left >= vectors[first].iov_len) left -= vectors[first++].iov_len;
@@ -144,44 +144,45 @@ class PosixDisk final : public Disk {
     // disk first, behind all that is being written: seconds at times, and with RWF_NOWAIT, too.
     int fd = open_handle(path, flags | O_NOATIME);
     if (fd < 0 && errno == EPERM) fd = open_handle(path, flags);  // somebody else's file
-    if (fd < 0) return system_error("can't open", path, errno);
+    if (fd < 0) return system_error("failed to open", path, errno);
     return std::unique_ptr<File>(std::make_unique<PosixFile>(fd, path));
   }
 
   Status rename(const std::string& from, const std::string& to) override {
-    if (::rename(from.c_str(), to.c_str()) != 0) return system_error("can't rename to " + to, from, errno);
+    if (::rename(from.c_str(), to.c_str()) != 0)
+      return system_error("failed to rename to " + to, from, errno);
     return {};
   }
 
   Status remove(const std::string& path) override {
-    if (::unlink(path.c_str()) != 0 && errno != ENOENT) return system_error("can't remove", path, errno);
+    if (::unlink(path.c_str()) != 0 && errno != ENOENT) return system_error("failed to remove", path, errno);
     return {};
   }
 
   Status remove_all(const std::string& path) override {
     std::error_code error;
     std::filesystem::remove_all(path, error);
-    if (error) return system_error("can't remove", path, error.value());
+    if (error) return system_error("failed to remove", path, error.value());
     return {};
   }
 
   Result<bool> remove_if_empty(const std::string& path) override {
     if (::rmdir(path.c_str()) == 0 || errno == ENOENT) return true;
     if (errno == ENOTEMPTY || errno == EEXIST) return false;
-    return system_error("can't remove", path, errno);
+    return system_error("failed to remove", path, errno);
   }
 
   Status create_directories(const std::string& path) override {
     std::error_code error;
     std::filesystem::create_directories(path, error);
-    if (error) return system_error("can't create", path, error.value());
+    if (error) return system_error("failed to create", path, error.value());
     return {};
   }
 
   Status sync_directory(const std::string& path) override {
     Descriptor directory(open_handle(path, O_RDONLY | O_DIRECTORY));
-    if (directory.get() < 0) return system_error("can't open", path, errno);
-    if (::fsync(directory.get()) != 0) return system_error("can't sync", path, errno);
+    if (directory.get() < 0) return system_error("failed to open", path, errno);
+    if (::fsync(directory.get()) != 0) return system_error("failed to fsync", path, errno);
     return {};
   }
 
@@ -191,9 +192,9 @@ class PosixDisk final : public Disk {
     auto files = std::filesystem::directory_iterator(path, error);
     while (error == std::errc::too_many_files_open && make_room_for_handles())
       files = std::filesystem::directory_iterator(path, error);
-    if (error) return system_error("can't list", path, error.value());
+    if (error) return system_error("failed to list", path, error.value());
     for (; files != std::filesystem::directory_iterator(); files.increment(error)) {
-      if (error) return system_error("can't list", path, error.value());
+      if (error) return system_error("failed to list", path, error.value());
       std::error_code no_type;
       entries.push_back({files->path().filename().string(), files->is_directory(no_type)});
     }
@@ -206,13 +207,14 @@ class PosixDisk final : public Disk {
   Result<std::string> absolute(const std::string& path) override {
     std::error_code error;
     const auto found = std::filesystem::absolute(path, error);
-    if (error) return system_error("can't find", path, error.value());
+    if (error) return system_error("failed to find", path, error.value());
     return found.lexically_normal().string();
   }
 
   Result<DiskSpace> space(const std::string& path) override {
     struct statvfs info;
-    if (::statvfs(path.c_str(), &info) != 0) return system_error("can't get the free space of", path, errno);
+    if (::statvfs(path.c_str(), &info) != 0)
+      return system_error("failed to get the free space of", path, errno);
     // As `df` counts: blocks that are kept for others are neither used nor free.
     const uint64_t usable = info.f_blocks - info.f_bfree + info.f_bavail;
     return DiskSpace{usable * info.f_frsize, info.f_bavail * info.f_frsize};
@@ -220,7 +222,7 @@ class PosixDisk final : public Disk {
 
   Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) override {
     int fd = open_handle(path, O_RDWR | O_CREAT);
-    if (fd < 0) return system_error("can't open", path, errno);
+    if (fd < 0) return system_error("failed to open", path, errno);
     auto held = std::make_unique<PosixLock>(fd);
     if (::flock(fd, LOCK_EX | LOCK_NB) != 0) {
       return make_error(ErrorCode::kInvalidConfig,

@@ -24,7 +24,7 @@ class SimFile final : public File {
       : image_(image), inode_(std::move(inode)), crashed_(std::move(crashed)), path_(std::move(path)) {}
 
   Result<size_t> read(uint64_t offset, MutableBytes into) const override {
-    STROM_TRY(alive("can't read"));
+    STROM_TRY(alive("failed to read"));
     const Buffer& content = inode_->current;
     if (offset >= content.size()) return size_t{0};
     size_t count = std::min<size_t>(into.size(), content.size() - offset);
@@ -41,11 +41,11 @@ class SimFile final : public File {
   }
 
   Status write(uint64_t offset, std::span<const ByteView> parts) override {
-    STROM_TRY(alive("can't write"));
+    STROM_TRY(alive("failed to write"));
     SimDiskImage::Change change{.offset = offset};
     for (ByteView part : parts) append(change.bytes, part);
     if (image_.used_bytes() + change.bytes.size() > image_.capacity_) {
-      return disk_error("can't write", path_, "No space left on device");
+      return disk_error("failed to write", path_, "No space left on device");
     }
     SimDiskImage::apply(inode_->current, change);
     inode_->unsynced.push_back(std::move(change));
@@ -53,7 +53,7 @@ class SimFile final : public File {
   }
 
   Status truncate(uint64_t size) override {
-    STROM_TRY(alive("can't truncate"));
+    STROM_TRY(alive("failed to truncate"));
     SimDiskImage::Change change{.offset = size, .cut = true};
     SimDiskImage::apply(inode_->current, change);
     inode_->unsynced.push_back(std::move(change));
@@ -61,18 +61,18 @@ class SimFile final : public File {
   }
 
   Status sync() override {
-    STROM_TRY(alive("can't sync"));
+    STROM_TRY(alive("failed to fsync"));
     // As on Linux: what a failed sync did not write counts as written from then on. Readers see it, later
     // syncs succeed, and it is gone with the power.
     const std::vector<SimDiskImage::Change> changes = std::exchange(inode_->unsynced, {});
     if (std::exchange(image_.fail_next_sync_, false))
-      return disk_error("can't sync", path_, "Input/output error");
+      return disk_error("failed to fsync", path_, "Input/output error");
     for (const auto& change : changes) SimDiskImage::apply(inode_->durable, change);
     return {};
   }
 
   Result<uint64_t> size() const override {
-    STROM_TRY(alive("can't get the size of"));
+    STROM_TRY(alive("failed to get the size of"));
     return static_cast<uint64_t>(inode_->current.size());
   }
 
@@ -104,13 +104,13 @@ class SimDisk final : public Disk {
   SimDisk(SimDiskImage& image, std::shared_ptr<bool> crashed) : image_(image), crashed_(std::move(crashed)) {}
 
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override {
-    STROM_TRY(alive("can't open", path));
+    STROM_TRY(alive("failed to open", path));
     if (path == kBootIdFile) return boot_id();
     auto found = image_.names_.find(path);
     if (found == image_.names_.end()) {
-      if (mode != OpenMode::kCreate) return disk_error("can't open", path, "No such file or directory");
+      if (mode != OpenMode::kCreate) return disk_error("failed to open", path, "No such file or directory");
       if (!image_.directories_.contains(parent_path(path))) {
-        return disk_error("can't open", path, "No such directory");
+        return disk_error("failed to open", path, "No such directory");
       }
       image_.set_name(path, std::make_shared<SimDiskImage::Inode>());
       found = image_.names_.find(path);
@@ -119,23 +119,24 @@ class SimDisk final : public Disk {
   }
 
   Status rename(const std::string& from, const std::string& to) override {
-    STROM_TRY(alive("can't rename", from));
+    STROM_TRY(alive("failed to rename", from));
     if (image_.directories_.contains(from)) return rename_directory(from, to);
     auto found = image_.names_.find(from);
-    if (found == image_.names_.end()) return disk_error("can't rename", from, "No such file or directory");
+    if (found == image_.names_.end())
+      return disk_error("failed to rename", from, "No such file or directory");
     auto inode = found->second;
     image_.change_names({parent_path(to), {{from, inode, nullptr}, {to, image_.at(to), inode}}, ""});
     return {};
   }
 
   Status remove(const std::string& path) override {
-    STROM_TRY(alive("can't remove", path));
+    STROM_TRY(alive("failed to remove", path));
     if (image_.names_.contains(path)) image_.set_name(path, nullptr);
     return {};
   }
 
   Status remove_all(const std::string& path) override {
-    STROM_TRY(alive("can't remove", path));
+    STROM_TRY(alive("failed to remove", path));
     std::vector<std::string> doomed;
     for (const auto& [name, inode] : image_.names_) {
       if (name == path || is_below(name, path)) doomed.push_back(name);
@@ -158,7 +159,7 @@ class SimDisk final : public Disk {
   }
 
   Status create_directories(const std::string& path) override {
-    STROM_TRY(alive("can't create", path));
+    STROM_TRY(alive("failed to create", path));
     for (std::string at = path; !at.empty() && at != "/" && at != "."; at = parent_path(at)) {
       image_.directories_.insert(at);
     }
@@ -166,15 +167,15 @@ class SimDisk final : public Disk {
   }
 
   Status sync_directory(const std::string& path) override {
-    STROM_TRY(alive("can't sync", path));
+    STROM_TRY(alive("failed to fsync", path));
     ++image_.directory_syncs_[path];
     image_.sync_names(path);
     return {};
   }
 
   Result<std::vector<DirectoryEntry>> list(const std::string& path) override {
-    STROM_TRY(alive("can't list", path));
-    if (!image_.directories_.contains(path)) return disk_error("can't list", path, "No such directory");
+    STROM_TRY(alive("failed to list", path));
+    if (!image_.directories_.contains(path)) return disk_error("failed to list", path, "No such directory");
     std::map<std::string, bool> entries;
     for (const auto& [name, inode] : image_.names_) {
       if (parent_path(name) == path) entries[name.substr(path.size() + 1)] = false;
@@ -196,15 +197,15 @@ class SimDisk final : public Disk {
   Result<std::string> absolute(const std::string& path) override { return path; }
 
   Result<DiskSpace> space(const std::string& path) override {
-    STROM_TRY(alive("can't get the free space of", path));
+    STROM_TRY(alive("failed to get the free space of", path));
     uint64_t total = std::min<uint64_t>(image_.capacity_, uint64_t{1} << 40);
     return DiskSpace{total, total - std::min(total, image_.used_bytes())};
   }
 
   Result<std::unique_ptr<DirectoryLock>> lock(const std::string& path) override {
-    STROM_TRY(alive("can't lock", path));
+    STROM_TRY(alive("failed to lock", path));
     if (!image_.locks_.insert(path).second)
-      return make_error(ErrorCode::kInvalidConfig, "can't lock {}: another process holds it", path);
+      return make_error(ErrorCode::kInvalidConfig, "failed to lock {}: another process holds it", path);
     return std::unique_ptr<DirectoryLock>(std::make_unique<SimLock>(image_.locks_, path, crashed_));
   }
 

@@ -201,7 +201,7 @@ class SimNetwork final : public Network {
   Result<std::unique_ptr<Listener>> listen(EventLoop& loop, const Address& address) override {
     Address local{machine_, address.port != 0 ? address.port : fabric_.next_port_++};
     if (fabric_.listeners_.contains(local)) {
-      return net_error("can't listen on", local.to_string(), "the address is in use");
+      return net_error("failed to listen on", local.to_string(), "the address is in use");
     }
     return std::unique_ptr<Listener>(std::make_unique<SimListener>(fabric_, loop, local, crashed_));
   }
@@ -212,13 +212,13 @@ class SimNetwork final : public Network {
     const std::string name = address.to_string();
     co_await sleep_until(loop, Deadline::after(loop, fabric_.delay(), deadline.stop).earlier(deadline.at));
     while (fabric_.is_stalled(machine_, address.host) && !deadline.stopped() && !*crashed_) {
-      if (deadline.passed(loop)) co_return net_error("can't connect to", name, "no answer");
+      if (deadline.passed(loop)) co_return net_error("failed to connect to", name, "no answer");
       co_await sleep_until(loop, Deadline::after(loop, kAskAgainAfter, deadline.stop).earlier(deadline.at));
     }
     auto found = fabric_.listeners_.find(address);
     if (*crashed_ || deadline.stopped() || fabric_.is_cut(machine_, address.host) ||
         found == fabric_.listeners_.end()) {
-      co_return net_error("can't connect to", name, "connection refused");
+      co_return net_error("failed to connect to", name, "connection refused");
     }
     struct Pending {
       explicit Pending(EventLoop& l) : changed(l) {}
@@ -234,7 +234,7 @@ class SimNetwork final : public Network {
     while (pending->in == nullptr) {
       WaitResult result =
           co_await pending->changed.wait(deadline.earlier(loop.now() + std::chrono::seconds(10)));
-      if (result != WaitResult::kReady) co_return net_error("can't connect to", name, "no answer");
+      if (result != WaitResult::kReady) co_return net_error("failed to connect to", name, "no answer");
     }
     co_return std::unique_ptr<Connection>(
         std::make_unique<SimConnection>(fabric_, pending->in, pending->out, crashed_, name));

@@ -65,11 +65,10 @@ Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(int32_t bucket
                       "the replication factor is {}, expected 1 or more", replication_factor);
   }
   if (servers.size() < static_cast<size_t>(replication_factor)) {
-    return make_error(
-        ErrorCode::kInvalidReplicationFactor,
-        "the replication factor is {}, but only {} tablet servers can take replicas; lower it or start more "
-        "servers",
-        replication_factor, servers.size());
+    return make_error(ErrorCode::kInvalidReplicationFactor,
+                      "the replication factor is {}, but only {} tablet servers are available; lower it or "
+                      "start more servers",
+                      replication_factor, servers.size());
   }
   const bool rack_aware =
       std::ranges::all_of(servers, [](const auto& entry) { return entry.second.rack.has_value(); });

@@ -46,8 +46,7 @@ std::vector<Event> auto_partition_events(const TableState& table, Timestamp now)
   if (!info.is_auto_partitioned()) return events;
   auto zone = info.options.auto_partition.zone();
   if (!zone.ok()) {
-    log_warn("coordinator", "no partitions are made for a table table={} reason={}", table.path,
-             zone.error().message);
+    log_warn("coordinator", "auto-partitioning skipped table={} reason={}", table.path, zone.error().message);
     return events;
   }
   add_expired(table, info.options.auto_partition, *zone, now, events);

@@ -87,7 +87,7 @@ void Cleaner::note_failure(const std::string& name, const Error& error) {
   Failure& failure = failures_.try_emplace(name, Failure{{}, kFirstRetry / 2}).first->second;
   failure.pause = std::min(failure.pause * 2, kLastRetry);
   failure.again_at = loop_.now() + failure.pause;
-  log_warn("coordinator", "can't delete remote files, tries again garbage={} in_ms={} reason={}", name,
+  log_warn("coordinator", "failed to delete remote files, retrying garbage={} in_ms={} reason={}", name,
            std::chrono::duration_cast<std::chrono::milliseconds>(failure.pause).count(), error.message);
 }
 
@@ -112,8 +112,8 @@ Task<Status> Cleaner::remove_snapshot(model::SnapshotGarbage garbage) {
     auto ended = KvSnapshot::parse_json(as_text(*document));
     if (!ended.ok()) {
       log_warn("coordinator",
-               "a snapshot that ends is damaged; its shared files stay until the table is dropped "
-               "path={} reason={}",
+               "expired snapshot is corrupt, keeping its shared files until the table is dropped path={} "
+               "reason={}",
                garbage.metadata_path, ended.error().message);
       ended = KvSnapshot();
     }
@@ -134,8 +134,7 @@ Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket buc
   std::set<std::string> in_use;
   for (const std::string& path : documents) {
     auto document = STROM_CO_TRY(co_await files_.read(loop_, path));
-    if (!document)
-      co_return make_error(ErrorCode::kStorage, "{}, a snapshot that is still needed, is lost", path);
+    if (!document) co_return make_error(ErrorCode::kStorage, "retained snapshot {} not found", path);
     KvSnapshot snapshot = STROM_CO_TRY(KvSnapshot::parse_json(as_text(*document)));
     for (model::KvSnapshotFile& file : snapshot.shared) in_use.insert(std::move(file.path));
   }

@@ -22,7 +22,7 @@ constexpr std::string_view kDefaultDatabase = "fluss";
 
 Error not_leader() {
   return make_error(ErrorCode::kNotCoordinatorLeader,
-                    "this coordinator does not lead; ask the one in the metadata");
+                    "this is not the active coordinator; refresh the metadata and retry");
 }
 
 double milliseconds(async::Duration duration) {
@@ -51,11 +51,11 @@ void log_loss(const State& before, const Change& change) {
   const Buckets& buckets =
       news->partition_name.empty() ? table.buckets : table.partitions.at(news->partition_name).buckets;
   if (buckets.at(news->bucket).leadership.loss_epoch == news->leadership.loss_epoch) return;
-  log_error(
-      "coordinator",
-      "all replicas that were in sync lost rows, and the best of them leads: acknowledged rows may be gone "
-      "table={} partition={} bucket={} leader={} epoch={}",
-      news->path, news->partition_name, news->bucket, news->leadership.leader, news->leadership.leader_epoch);
+  log_error("coordinator",
+            "unclean leader election: all ISR members lost data, acknowledged rows may be lost table={} "
+            "partition={} bucket={} leader={} epoch={}",
+            news->path, news->partition_name, news->bucket, news->leadership.leader,
+            news->leadership.leader_epoch);
 }
 
 }  // namespace
@@ -104,7 +104,7 @@ Task<Status> Coordinator::take_leadership() {
   state_.epoch = epoch;
   if (scope_.stopping()) co_return not_leader();
   leads_ = true;
-  log_info("coordinator", "took leadership epoch={} databases={} tables={} deletions={}", epoch,
+  log_info("coordinator", "became active coordinator epoch={} databases={} tables={} deletions={}", epoch,
            state_.databases.size(), state_.tables.size(), state_.deletions.size());
   co_return Status();
 }
@@ -150,7 +150,7 @@ Result<std::shared_ptr<Coordinator::Pending>> Coordinator::enqueue(Event event) 
   if (scope_.stopping() || state_.epoch == kNoCoordinatorEpoch) return not_leader();
   if (queue_.size() >= kMaxQueuedEvents) {
     return make_error(ErrorCode::kRequestTimeOut,
-                      "{} requests wait for the coordinator already; try again later", queue_.size());
+                      "the coordinator's event queue is full ({} requests); retry later", queue_.size());
   }
   auto pending = std::make_shared<Pending>(loop_, std::move(event));
   queue_.push_back(pending);
@@ -292,13 +292,13 @@ Task<Status> Coordinator::commit_at_once(std::vector<Operation> writes) {
     co_return not_leader();
   }
   resign("the metadata store and this coordinator's state differ");
-  co_return make_error(ErrorCode::kUnknownServerError, "the metadata store refused operation {} of a commit",
-                       outcome->failed);
+  co_return make_error(ErrorCode::kUnknownServerError,
+                       "the metadata store rejected operation {} of a transaction", outcome->failed);
 }
 
 void Coordinator::resign(const std::string& reason) {
   if (!std::exchange(leads_, false)) return;
-  log_warn("coordinator", "gave up leadership epoch={} reason={}", state_.epoch, reason);
+  log_warn("coordinator", "resigned as active coordinator epoch={} reason={}", state_.epoch, reason);
   resigned_.notify_all();
 }
 

@@ -21,7 +21,8 @@ Task<void> submit_due(Coordinator& coordinator, std::vector<Event> due) {
     if (done.code() == ErrorCode::kNotCoordinatorLeader) co_return;
     // A table that was dropped meanwhile needs none.
     if (!done.ok() && done.code() != ErrorCode::kTableNotExist)
-      log_warn("coordinator", "auto partitioning: {} refused reason={}", what, done.error().message);
+      log_warn("coordinator", "auto-partitioning failed operation=\"{}\" reason={}", what,
+               done.error().message);
   }
 }
 

@@ -26,7 +26,7 @@ Task<void> Coordinator::watch_servers() {
     }
     const Status noted = co_await take_note_of_servers();
     if (noted.ok() || !leads_) continue;
-    log_error("coordinator", "can't take note of the tablet servers, tries again reason={}",
+    log_error("coordinator", "failed to update the live tablet servers, retrying reason={}",
               noted.error().message);
     servers_changed_ = true;
     co_await async::sleep_for(loop_, kLookAgainAfter, &scope_.stop_source());

@@ -22,7 +22,7 @@ Status check_id(const std::string& id) {
       std::ranges::none_of(id, [](char c) { return c == '/' || (c >= 0 && c < ' ') || c == 127; });
   if (is_name) return {};
   return make_error(ErrorCode::kUnknownServerError,
-                    "'{}' is no id of a lease: expected 1 to 200 bytes that can be the name of a file", id);
+                    "invalid lease ID '{}': expected a valid file name of 1 to 200 bytes", id);
 }
 
 bool exists(const State& state, const TableBucket& bucket, int64_t snapshot) {
@@ -139,7 +139,7 @@ Task<void> Leases::drop_expired() {
     if (lease.node.expires <= now) expired.push_back(id);
   }
   for (const std::string& id : expired) {
-    log_info("coordinator", "a lease of snapshots expired lease={}", id);
+    log_info("coordinator", "snapshot lease expired lease={}", id);
     const auto turn = co_await files_.take_turn(NumbersKind::kLease, id);
     const Status dropped = co_await coordinator_.submit(DropLease{id, true});
     if (!dropped.ok()) co_return;

@@ -78,8 +78,8 @@ Task<Result<LeaseState>> load_lease(Metastore& store, fs::FileSystem& files, asy
       continue;
     }
     log_warn("coordinator",
-             "can't read a lease, which keeps all snapshots of the table until it ends lease={} table={} "
-             "reason={}",
+             "failed to read a lease, retaining all snapshots of the table until it expires lease={} "
+             "table={} reason={}",
              id, table, numbers.error().message);
     lease.unread.insert(table);
   }

@@ -72,7 +72,7 @@ Task<Result<std::optional<TableState>>> load_table(Metastore& store, TablePath p
   // What is decided later relies on properties that can be read.
   auto readable = model::make_table_info(path, table.registration, {table.schema_id, table.schema});
   if (!readable.ok()) {
-    co_return make_error(ErrorCode::kUnknownServerError, "the metadata of table {} can't be read: {}", path,
+    co_return make_error(ErrorCode::kUnknownServerError, "failed to read the metadata of table {}: {}", path,
                          readable.error().message);
   }
   if (table.is_partitioned()) {

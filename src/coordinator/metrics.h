@@ -8,9 +8,11 @@ namespace strom::coordinator {
 struct EventMetrics {
   EventMetrics() = default;  // counts for nobody
   explicit EventMetrics(const MetricScope& event)
-      : waited_ms(event.distribution("eventQueueTimeMs", "Time that events waited for the coordinator.")),
-        worked_ms(event.distribution("eventProcessingTimeMs",
-                                     "Time from an event's turn to its commit in the metadata store.")) {}
+      : waited_ms(event.distribution(
+            "eventQueueTimeMs", "Time that events wait in the coordinator's event queue, in milliseconds.")),
+        worked_ms(event.distribution(
+            "eventProcessingTimeMs",
+            "Time from dequeuing an event to committing it to the metadata store, in milliseconds.")) {}
 
   Distribution waited_ms;
   Distribution worked_ms;

@@ -28,9 +28,9 @@ std::string_view suffix_of(NumbersKind kind) {
 Task<Result<BucketNumbers>> read_numbers(fs::FileSystem& files, async::EventLoop& loop, NumbersKind kind,
                                          std::string path) {
   auto content = STROM_CO_TRY(co_await files.read(loop, path));
-  if (!content) co_return make_error(ErrorCode::kUnknownServerError, "{} is lost", path);
+  if (!content) co_return make_error(ErrorCode::kUnknownServerError, "{} not found", path);
   auto numbers = model::parse_numbers(kind, as_text(*content));
-  if (!numbers.ok()) co_return make_error(numbers.code(), "{} is damaged: {}", path, numbers.error().message);
+  if (!numbers.ok()) co_return make_error(numbers.code(), "{} is corrupt: {}", path, numbers.error().message);
   co_return numbers;
 }
 

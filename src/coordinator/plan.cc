@@ -71,7 +71,7 @@ struct Name {
   std::string_view operator()(const AdjustIsr&) const { return "adjust in-sync replicas"; }
   std::string_view operator()(const ElectLeaders&) const { return "elect leaders"; }
   std::string_view operator()(const CommitKvSnapshot&) const { return "commit snapshot"; }
-  std::string_view operator()(const EndKvSnapshots&) const { return "end snapshots"; }
+  std::string_view operator()(const EndKvSnapshots&) const { return "expire snapshots"; }
   std::string_view operator()(const SaveLease&) const { return "save lease"; }
   std::string_view operator()(const DropLease&) const { return "drop lease"; }
   std::string_view operator()(const RegisterProducer&) const { return "register producer"; }

@@ -48,15 +48,13 @@ Status change(Entries& entries, const Settings& settings, const AlterClusterConf
     case Kind::kAppend:
     case Kind::kSubtract:
       if (change.key == "remote.data.dirs" && change.value) return change_list(entries, settings, change);
-      return make_error(
-          ErrorCode::kConfig,
-          "option '{}' has one value, so nothing can be appended to it or subtracted from it: set it",
-          change.key);
+      return make_error(ErrorCode::kConfig,
+                        "option '{}' is not a list, so append and subtract are not supported; use set",
+                        change.key);
   }
   return make_error(
       ErrorCode::kConfig,
-      "operation {} on option '{}' is unknown; expected is 0 (set), 1 (delete), 2 (append) or 3 "
-      "(subtract)",
+      "invalid operation {} on option '{}'; valid values: 0 (set), 1 (delete), 2 (append), 3 (subtract)",
       static_cast<int32_t>(change.kind), change.key);
 }
 

@@ -23,7 +23,7 @@ Plan plan_create_database(const State& state, const CreateDatabase& event, Times
   if (!plan.reply.ok()) return plan;
   if (state.databases.contains(event.name)) {
     if (!event.ignore_if_exists) {
-      plan.reply = make_error(ErrorCode::kDatabaseAlreadyExist, "database {} exists already", event.name);
+      plan.reply = make_error(ErrorCode::kDatabaseAlreadyExist, "database {} already exists", event.name);
     }
     return plan;
   }

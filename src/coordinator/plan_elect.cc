@@ -27,25 +27,23 @@ Result<ServerId> choose(const State& state, const TableBucket& name, const Bucke
     if (best != model::kNoServer) return contains(whole, now.leader) ? now.leader : best;
     return make_error(
         ErrorCode::kIneligibleReplica,
-        "bucket {}: no replica that has all acknowledged rows is alive; bring one back, or accept "
-        "that rows are lost",
+        "bucket {}: no live replica has all acknowledged rows; restart one that does, or accept data loss",
         name);
   }
   if (!contains(bucket.replicas, named) || !state.is_usable(named, name)) {
-    return make_error(ErrorCode::kIneligibleReplica,
-                      "bucket {}: server {} has no replica of it that it can serve now", name, named);
+    return make_error(ErrorCode::kIneligibleReplica, "bucket {}: server {} has no online replica", name,
+                      named);
   }
   if (contains(whole, named)) return named;
   if (best != model::kNoServer) {
     return make_error(ErrorCode::kIneligibleReplica,
-                      "bucket {}: server {} lacks rows that server {} has; wait until it is in sync", name,
-                      named, best);
+                      "bucket {}: server {} lags behind server {}; wait until it joins the ISR", name, named,
+                      best);
   }
   if (accept_loss) return named;
   return make_error(
       ErrorCode::kIneligibleReplica,
-      "bucket {}: with server {} as leader acknowledged rows may be lost, which the request does "
-      "not accept",
+      "bucket {}: electing server {} may lose acknowledged rows, and the request does not accept data loss",
       name, named);
 }
 

@@ -15,26 +15,25 @@ namespace {
 Status check_epochs(const State& state, ServerId leader, const IsrChange& change, const LeaderAndIsr& now) {
   if (change.leader_epoch > now.leader_epoch || change.bucket_epoch > now.bucket_epoch ||
       change.coordinator_epoch > state.epoch) {
-    return make_error(
-        ErrorCode::kInvalidCoordinator,
-        "bucket {}: the request knows leader epoch {}, bucket epoch {} and coordinator epoch {}, "
-        "this coordinator only {}, {} and {}; it leads no more",
-        change.bucket, change.leader_epoch, change.bucket_epoch, change.coordinator_epoch, now.leader_epoch,
-        now.bucket_epoch, state.epoch);
+    return make_error(ErrorCode::kInvalidCoordinator,
+                      "bucket {}: stale coordinator: the request has leader epoch {}, bucket epoch {} and "
+                      "coordinator epoch {}, this coordinator has {}, {} and {}",
+                      change.bucket, change.leader_epoch, change.bucket_epoch, change.coordinator_epoch,
+                      now.leader_epoch, now.bucket_epoch, state.epoch);
   }
   if (change.leader_epoch < now.leader_epoch) {
     return make_error(ErrorCode::kFencedLeaderEpoch,
-                      "bucket {}: the request is of leader epoch {}, but epoch {} leads now", change.bucket,
+                      "bucket {}: stale leader epoch {} in request; the current epoch is {}", change.bucket,
                       change.leader_epoch, now.leader_epoch);
   }
   if (change.bucket_epoch < now.bucket_epoch) {
     return make_error(ErrorCode::kInvalidUpdateVersion,
-                      "bucket {}: the request is about bucket epoch {}, but the bucket is in epoch {}",
-                      change.bucket, change.bucket_epoch, now.bucket_epoch);
+                      "bucket {}: stale bucket epoch {} in request; the current epoch is {}", change.bucket,
+                      change.bucket_epoch, now.bucket_epoch);
   }
   if (leader == now.leader) return {};
-  return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {} is led by server {}, not by {}", change.bucket,
-                    now.leader, leader);
+  return make_error(ErrorCode::kFencedLeaderEpoch, "the leader of bucket {} is server {}, not {}",
+                    change.bucket, now.leader, leader);
 }
 
 // What a leader says of a replica holds for one start of its server. The leader itself may be about to stop.
@@ -44,14 +43,14 @@ Status check_alive(const State& state, ServerId leader, const TableBucket& bucke
       member.server == leader ? state.serves(member.server, bucket) : state.is_usable(member.server, bucket);
   if (!able) {
     return make_error(ErrorCode::kIneligibleReplica,
-                      "bucket {}: server {} is not alive, about to stop, or can't serve its replica", bucket,
+                      "bucket {}: server {} is down or shutting down, or its replica is offline", bucket,
                       member.server);
   }
   const model::Incarnation known = state.servers.at(member.server).life.incarnation;
   if (member.incarnation == model::kNoIncarnation || member.incarnation == known) return {};
   return make_error(
       ErrorCode::kIneligibleReplica,
-      "bucket {}: the request is about incarnation {} of server {}, which has started anew as {}", bucket,
+      "bucket {}: stale incarnation {} of server {} in request; it has restarted as incarnation {}", bucket,
       member.incarnation, member.server, known);
 }
 
@@ -61,15 +60,14 @@ Result<std::vector<ServerId>> members(const State& state, ServerId leader, const
   for (const IsrChange::Member& member : change.isr) {
     STROM_TRY(check_alive(state, leader, change.bucket, member));
     if (!contains(bucket.replicas, member.server)) {
-      return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {}: server {} has no replica of it",
+      return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {}: server {} is not an assigned replica",
                         change.bucket, member.server);
     }
     if (!contains(isr, member.server)) isr.push_back(member.server);
   }
   if (contains(isr, leader)) return isr;
   return make_error(ErrorCode::kIneligibleReplica,
-                    "bucket {}: its leader {} is not among the replicas that shall be in sync", change.bucket,
-                    leader);
+                    "bucket {}: the proposed ISR does not include the leader {}", change.bucket, leader);
 }
 
 // The bucket as its leader wants it.

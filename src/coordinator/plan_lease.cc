@@ -25,8 +25,8 @@ Plan plan_save_lease(const State& state, const SaveLease& event) {
   auto before = state.leases.find(event.id);
   for (const auto& [bucket, snapshot] : event.lease.snapshots) {
     if (has_snapshot(state, bucket, snapshot)) continue;
-    plan.reply = make_error(ErrorCode::kKvSnapshotNotExist,
-                            "snapshot {} of bucket {} does not exist any more", snapshot, bucket);
+    plan.reply = make_error(ErrorCode::kKvSnapshotNotExist, "snapshot {} of bucket {} no longer exists",
+                            snapshot, bucket);
     return plan;
   }
   plan.writes.push_back(Operation::put(node_paths::kv_snapshot_lease(event.id),

@@ -15,14 +15,13 @@ Result<const TableState*> partitioned_table(const State& state, const TablePath&
   const TableState* table = state.find_table(path);
   if (table == nullptr) return make_error(ErrorCode::kTableNotExist, "table {} does not exist", path);
   if (!table->is_partitioned()) {
-    return make_error(ErrorCode::kTableNotPartitioned,
-                      "table {} has no partition keys, so it has no partitions", path);
+    return make_error(ErrorCode::kTableNotPartitioned, "table {} is not partitioned", path);
   }
   return table;
 }
 
 Error partition_exists(const TableState& table, const std::string& name) {
-  return make_error(ErrorCode::kPartitionAlreadyExists, "partition {} of table {} exists already", name,
+  return make_error(ErrorCode::kPartitionAlreadyExists, "partition {} of table {} already exists", name,
                     table.path);
 }
 
@@ -32,7 +31,7 @@ Status check_limits(const Settings& settings, const TableState& table, const std
   if (table.partitions.size() >= static_cast<size_t>(settings.max_partition_num)) {
     return make_error(
         ErrorCode::kPartitionMaxNum,
-        "table {} has {} partitions, the most that max.partition.num allows; drop some or raise the option",
+        "table {} has reached the limit of {} partitions (max.partition.num); drop some or raise the limit",
         table.path, table.partitions.size());
   }
   if (table.registration.bucket_count > settings.max_bucket_num) {

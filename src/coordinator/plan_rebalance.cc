@@ -111,9 +111,10 @@ Progress advance(const State& state, const TableBucket& name, const BucketMove& 
 
 Status check_is_last_rebalance(const State& state, const std::string& id) {
   if (!state.rebalance)
-    return make_error(ErrorCode::kNoRebalanceInProgress, "rebalance {} is not known: there was none yet", id);
+    return make_error(ErrorCode::kNoRebalanceInProgress,
+                      "rebalance {} not found: no rebalance has been started", id);
   if (state.rebalance->task.id == id) return {};
-  return make_error(ErrorCode::kNoRebalanceInProgress, "rebalance {} is not known: the last one is {}", id,
+  return make_error(ErrorCode::kNoRebalanceInProgress, "rebalance {} not found: the latest is {}", id,
                     state.rebalance->task.id);
 }
 
@@ -121,7 +122,7 @@ Plan plan_start_rebalance(const State& state, const StartRebalance& event, const
   Plan plan;
   if (state.is_rebalancing()) {
     plan.reply = make_error(ErrorCode::kRebalanceFailure,
-                            "rebalance {} is still at work; cancel it, or start this one when it is done",
+                            "rebalance {} is still in progress; cancel it or wait until it completes",
                             state.rebalance->task.id);
     return plan;
   }

@@ -84,7 +84,7 @@ Plan plan_stop_server(const State& state, const Settings& settings, const StopSe
       (event.incarnation == model::kNoIncarnation || event.incarnation == server->second.life.incarnation);
   if (!is_known) {
     plan.reply = make_error(ErrorCode::kServerNotExist,
-                            "tablet server {} is not registered, or has started anew since", event.server);
+                            "tablet server {} is not registered, or has restarted", event.server);
     return plan;
   }
   plan.in_parts = true;

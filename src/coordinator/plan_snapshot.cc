@@ -55,15 +55,15 @@ void keep_snapshots(const State& state, const BucketPlace& place, const TableBuc
 // INV-4: only who leads the bucket now may commit.
 Status check_epochs(const State& state, const CommitKvSnapshot& event, const LeaderAndIsr& leadership) {
   if (event.coordinator_epoch > state.epoch || event.leader_epoch > leadership.leader_epoch) {
-    return make_error(
-        ErrorCode::kInvalidCoordinator,
-        "bucket {}: the request knows coordinator epoch {} and leader epoch {}, this coordinator "
-        "only {} and {}; it leads no more",
-        event.bucket, event.coordinator_epoch, event.leader_epoch, state.epoch, leadership.leader_epoch);
+    return make_error(ErrorCode::kInvalidCoordinator,
+                      "bucket {}: stale coordinator: the request has coordinator epoch {} and leader epoch "
+                      "{}, this coordinator has {} and {}",
+                      event.bucket, event.coordinator_epoch, event.leader_epoch, state.epoch,
+                      leadership.leader_epoch);
   }
   if (event.leader_epoch < leadership.leader_epoch) {
     return make_error(ErrorCode::kFencedLeaderEpoch,
-                      "bucket {}: the snapshot is of leader epoch {}, but epoch {} leads now", event.bucket,
+                      "bucket {}: stale leader epoch {} in snapshot; the current epoch is {}", event.bucket,
                       event.leader_epoch, leadership.leader_epoch);
   }
   return {};

@@ -18,7 +18,7 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   const bool has_key = event.descriptor.has_primary_key();
   if (!(has_key ? settings.allow_kv_tables : settings.allow_log_tables)) {
     return make_error(
-        ErrorCode::kInvalidTable, "{} tables can't be created here: the server's option {} is false",
+        ErrorCode::kInvalidTable, "creating {} tables is disabled: the server option {} is false",
         has_key ? "primary-key" : "log", has_key ? "allow.create.kv.tables" : "allow.create.log.tables");
   }
   auto descriptor = STROM_TRY(apply_system_defaults(
@@ -86,7 +86,7 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
         make_error(ErrorCode::kDatabaseNotExist, "database {} does not exist", event.path.database));
   }
   if (state.find_table(event.path) != nullptr) {
-    return refuse(make_error(ErrorCode::kTableAlreadyExist, "table {} exists already", event.path));
+    return refuse(make_error(ErrorCode::kTableAlreadyExist, "table {} already exists", event.path));
   }
 
   TableState table{event.path, std::move(*registration), model::SchemaId(1), descriptor->schema, {}, {}};

@@ -16,16 +16,16 @@ Status check_tag(const State& state, const TagServers& event, ServerId server) {
   const bool other_tag = tag != state.server_tags.tags.end() && tag->second != event.tag;
   if (event.remove) {
     if (!other_tag) return {};
-    return make_error(ErrorCode::kSeverTagNotExist, "server {} has the tag {}, so {} can't be taken from it",
-                      server, to_string(tag->second), to_string(event.tag));
+    return make_error(ErrorCode::kSeverTagNotExist, "server {} has the tag {}, not {}", server,
+                      to_string(tag->second), to_string(event.tag));
   }
   if (!state.servers.contains(server)) {
-    return make_error(ErrorCode::kServerNotExist, "server {} can't be tagged: no such tablet server is alive",
-                      server);
+    return make_error(ErrorCode::kServerNotExist,
+                      "failed to tag server {}: no live tablet server has this ID", server);
   }
   if (!other_tag) return {};
   return make_error(ErrorCode::kSeverTagAlreadyExist,
-                    "server {} has the tag {}; take that from it before it gets {}", server,
+                    "server {} already has the tag {}; remove it before adding {}", server,
                     to_string(tag->second), to_string(event.tag));
 }
 
@@ -37,7 +37,7 @@ Result<std::vector<ServerId>> tagged_servers(const State& state, const TagServer
       if (registration.rack == rack) servers.push_back(server);
     }
     if (servers.size() == before && !event.remove)
-      return make_error(ErrorCode::kServerNotExist, "no tablet server that is alive is in rack '{}'", rack);
+      return make_error(ErrorCode::kServerNotExist, "no live tablet server in rack '{}'", rack);
   }
   for (ServerId server : servers) STROM_TRY(check_tag(state, event, server));
   return servers;

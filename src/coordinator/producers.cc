@@ -14,7 +14,7 @@ namespace {
 Status check_id(const std::string& id) {
   const auto reason = model::invalid_name_reason(id);
   if (!reason) return {};
-  return make_error(ErrorCode::kInvalidProducerId, "'{}' is no id of a producer: {}", id, *reason);
+  return make_error(ErrorCode::kInvalidProducerId, "invalid producer ID '{}': {}", id, *reason);
 }
 
 }  // namespace
@@ -75,7 +75,7 @@ Task<void> Producers::remove_expired() {
     const Status removed = co_await coordinator_.submit(DropProducer{id, true});
     if (!removed.ok()) co_return;
   }
-  if (!expired.empty()) log_info("coordinator", "offsets of producers expired count={}", expired.size());
+  if (!expired.empty()) log_info("coordinator", "producer offsets expired count={}", expired.size());
 }
 
 }  // namespace strom::coordinator

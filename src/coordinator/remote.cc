@@ -47,12 +47,12 @@ Task<void> Remote::remove_expired_producers() {
 Result<const Buckets*> Remote::buckets(TableId table, std::optional<PartitionId> partition) const {
   STROM_TRY(coordinator_.check_leads());
   const TableState* found = coordinator_.state().find_table(table);
-  if (found == nullptr) return make_error(ErrorCode::kTableNotExist, "there is no table with id {}", table);
+  if (found == nullptr) return make_error(ErrorCode::kTableNotExist, "table ID {} not found", table);
   if (!partition) return &found->buckets;
   for (const auto& [name, one] : found->partitions) {
     if (one.registration.partition_id == *partition) return &one.buckets;
   }
-  return make_error(ErrorCode::kPartitionNotExists, "table {} has no partition with id {}", found->path,
+  return make_error(ErrorCode::kPartitionNotExists, "table {} has no partition with ID {}", found->path,
                     *partition);
 }
 
@@ -73,7 +73,7 @@ Status Remote::check_location(const model::KvSnapshot& snapshot) const {
   const std::string expected = model::remote_paths::kv_dir(path, snapshot.bucket) + "/" +
                                model::remote_paths::snapshot_dir(snapshot.id);
   if (snapshot.location.ends_with("/" + expected)) return {};
-  return make_error(ErrorCode::kCorruptRecord, "snapshot {} of bucket {} lies in {}, expected …/{}",
+  return make_error(ErrorCode::kCorruptRecord, "snapshot {} of bucket {} is stored in {}, expected …/{}",
                     snapshot.id, snapshot.bucket, snapshot.location, expected);
 }
 

@@ -65,7 +65,7 @@ Task<void> Salvage::elect_longest(std::vector<TableBucket> buckets, bool patient
   if (event.leaders.empty()) co_return;
   const Status elected = co_await coordinator_.submit(std::move(event));
   if (!elected.ok() && coordinator_.leads())
-    log_warn("coordinator", "no longest log leads yet reason={}", elected.error().message);
+    log_warn("coordinator", "unclean leader election postponed reason={}", elected.error().message);
 }
 
 Task<Salvage::Ends> Salvage::ask_ends(std::vector<TableBucket> buckets) {
@@ -103,7 +103,7 @@ Task<Result<ServerId>> Salvage::elect(TableBucket bucket, ServerId leader, bool 
   if (!done.ok()) co_return done.error();
   const auto place = coordinator_.state().find_bucket(bucket);
   if (place) co_return place->bucket->leadership.leader;
-  co_return make_error(ErrorCode::kUnknownTableOrBucket, "bucket {} was dropped meanwhile", bucket);
+  co_return make_error(ErrorCode::kUnknownTableOrBucket, "bucket {} was dropped concurrently", bucket);
 }
 
 }  // namespace strom::coordinator

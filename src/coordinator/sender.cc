@@ -153,7 +153,7 @@ async::Task<Sender::Progress> Sender::deliver(Receiver to, Order& order) {
                                                  scope_.deadline_after(kRequestTimeout));
   }
   if (answered.ok() || answered.code() == ErrorCode::kInvalidCoordinator) co_return Progress::kDone;
-  log_warn("coordinator", "server did not take an order, which is sent again server={} reason={}", to.server,
+  log_warn("coordinator", "control request failed, retrying server={} reason={}", to.server,
            answered.error().message);
   co_return Progress::kNone;
 }
@@ -169,8 +169,8 @@ async::Task<Status> Sender::deliver_notice(Receiver to, const NotifyLeaders& not
       if (told.leadership.leader == notice.server) leads_(told);
       continue;
     }
-    log_warn("coordinator", "server can't lead or follow a bucket server={} bucket={} error={} reason={}",
-             notice.server, told.bucket, error_name(error->second.code), error->second.message);
+    log_warn("coordinator", "NotifyLeaderAndIsr failed server={} bucket={} error={} reason={}", notice.server,
+             told.bucket, error_name(error->second.code), error->second.message);
     if (!is_outdated(error->second.code)) failed.replicas[told.bucket] = told.leadership.leader_epoch;
   }
   if (!failed.replicas.empty()) report_(std::move(failed));
@@ -182,7 +182,7 @@ async::Task<void> Sender::deliver_snapshot(Receiver to, const NotifySnapshot& ne
   const Status told = co_await control_.notify_snapshot(to, epoch, news.bucket, news.min_retained,
                                                         scope_.deadline_after(kRequestTimeout));
   if (told.ok()) co_return;
-  log_warn("coordinator", "server was not told of a snapshot server={} bucket={} reason={}", news.server,
+  log_warn("coordinator", "NotifyKvSnapshotOffset failed server={} bucket={} reason={}", news.server,
            news.bucket, told.error().message);
 }
 
@@ -192,7 +192,7 @@ async::Task<Sender::Progress> Sender::deliver_stop(Receiver to, CoordinatorEpoch
   auto stopped =
       co_await control_.stop_replicas(to, epoch, std::move(some), scope_.deadline_after(kRequestTimeout));
   if (!stopped.ok()) {
-    log_warn("coordinator", "server did not stop replicas, asked again server={} reason={}", to.server,
+    log_warn("coordinator", "StopReplica failed, retrying server={} reason={}", to.server,
              stopped.error().message);
     co_return stopped.code() == ErrorCode::kInvalidCoordinator ? Progress::kDone : Progress::kNone;
   }

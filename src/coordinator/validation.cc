@@ -45,12 +45,11 @@ Status check_known(const Properties& properties) {
   for (const auto& [key, value] : properties) {
     if (model::is_known_table_option(key)) continue;
     if (model::is_table_property(key)) {
-      return make_error(ErrorCode::kInvalidConfig,
-                        "'{}' is no table property that this version knows; known are {}", key,
+      return make_error(ErrorCode::kInvalidConfig, "unknown table property '{}'; valid properties: {}", key,
                         fmt::join(model::known_table_options(), ", "));
     }
     return make_error(ErrorCode::kInvalidConfig,
-                      "'{}' is no table property (they begin with '{}'): use a custom property", key,
+                      "invalid table property '{}': expected the prefix '{}'; use a custom property", key,
                       model::kTableOptionPrefix);
   }
   return {};
@@ -104,7 +103,7 @@ Status validate_alter_properties(const TableInfo& table, std::span<const std::st
     }
   }
   if (!fixed.empty()) {
-    return make_error(ErrorCode::kInvalidAlterTable, "these options of a table can't be altered: {}",
+    return make_error(ErrorCode::kInvalidAlterTable, "these table options can't be altered: {}",
                       fmt::join(fixed, ", "));
   }
   if (!lake.empty()) {
@@ -126,8 +125,7 @@ Result<Schema> add_columns(const Schema& schema, const std::vector<model::Column
     }
     if (!column.type.nullable) {
       return make_error(ErrorCode::kUnknownServerError,
-                        "column {} must be nullable: rows that are there already have no value for it",
-                        column.name);
+                        "column {} must be nullable: existing rows have no value for it", column.name);
     }
     added.push_back(column.name);
     builder.column(column.name, column.type, column.comment, column.agg_function);

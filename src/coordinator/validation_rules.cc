@@ -37,8 +37,8 @@ Status check_version_column(const TableOptions& options, const Schema& schema) {
   }
   const model::Column* column = schema.find(*options.merge_version_column);
   if (column == nullptr) {
-    return make_error(kConfig, "'{}' names '{}', which is no column of the table",
-                      model::kMergeVersionColumnKey, *options.merge_version_column);
+    return make_error(kConfig, "'{}' names the unknown column '{}'", model::kMergeVersionColumnKey,
+                      *options.merge_version_column);
   }
   TypeRoot root = column->type.root;
   if (root != TypeRoot::kInteger && root != TypeRoot::kBigInt && root != TypeRoot::kTimestamp &&
@@ -84,11 +84,11 @@ bool is_blank(const std::optional<std::string>& text) {
 
 Status check_several_keys(const AutoPartitionOptions& options, const std::vector<std::string>& keys) {
   if (is_blank(options.key)) {
-    return make_error(kTable, "'{}' must name the partition key that is the time, one of {}",
-                      model::kAutoPartitionKeyKey, model::print_names(keys));
+    return make_error(kTable, "'{}' must name the time partition key, one of {}", model::kAutoPartitionKeyKey,
+                      model::print_names(keys));
   }
   if (!model::contains(keys, *options.key)) {
-    return make_error(kTable, "'{}' names '{}', which is no partition key: they are {}",
+    return make_error(kTable, "'{}' names '{}', which is not a partition key; valid values: {}",
                       model::kAutoPartitionKeyKey, *options.key, model::print_names(keys));
   }
   if (options.num_precreate > 0) {
@@ -119,7 +119,7 @@ Status check_date_key(const AutoPartitionOptions& options, const TableDescriptor
 Status check_key_types(const Schema& schema, const std::vector<std::string>& columns, std::string_view role) {
   for (const std::string& name : columns) {
     const model::Column* column = schema.find(name);
-    if (column == nullptr) return make_error(kTable, "{} column '{}' is no column of the table", role, name);
+    if (column == nullptr) return make_error(kTable, "{} column '{}' not found in the schema", role, name);
     if (column->type.is_nested()) {
       return make_error(kTable, "{} column '{}' can't be of type {}: ARRAY, MAP and ROW can't be keys", role,
                         name, column->type);
@@ -232,7 +232,7 @@ Status check_partitioning(const TableOptions& options, const TableDescriptor& ta
   }
   for (const std::string& key : table.partition_keys) {
     const model::Column* column = table.schema.find(key);
-    if (column == nullptr) return make_error(kTable, "partition key '{}' is no column of the table", key);
+    if (column == nullptr) return make_error(kTable, "partition key '{}' not found in the schema", key);
     if (!model::is_partition_key_type(column->type.root)) {
       return make_error(
           kTable,
@@ -258,7 +258,7 @@ Status check_partitioning(const TableOptions& options, const TableDescriptor& ta
 Status check_column_names(const Schema& schema) {
   for (const model::Column& column : schema.columns()) {
     if (std::ranges::find(kSystemColumns, column.name) == kSystemColumns.end()) continue;
-    return make_error(kTable, "'{}' can't be a column name: reserved for readers are {}", column.name,
+    return make_error(kTable, "column name '{}' is reserved; the system columns are {}", column.name,
                       fmt::join(kSystemColumns, ", "));
   }
   return {};
@@ -268,7 +268,7 @@ Status check_statistics(const TableOptions& options, const Schema& schema) {
   using Mode = model::StatisticsColumns::Mode;
   if (options.statistics.mode == Mode::kDisabled) return {};
   if (schema.has_primary_key()) {
-    return make_error(kConfig, "'{}' is for tables without a primary key only", model::kStatisticsColumnsKey);
+    return make_error(kConfig, "'{}' is for log tables only", model::kStatisticsColumnsKey);
   }
   if (options.statistics.mode == Mode::kAll) return {};
   if (options.statistics.columns.empty()) {
@@ -278,8 +278,7 @@ Status check_statistics(const TableOptions& options, const Schema& schema) {
   for (const std::string& name : options.statistics.columns) {
     const model::Column* column = schema.find(name);
     if (column == nullptr) {
-      return make_error(kConfig, "'{}' names '{}', which is no column of the table",
-                        model::kStatisticsColumnsKey, name);
+      return make_error(kConfig, "'{}' names the unknown column '{}'", model::kStatisticsColumnsKey, name);
     }
     TypeRoot root = column->type.root;
     if (column->type.is_nested() || root == TypeRoot::kBinary || root == TypeRoot::kBytes) {

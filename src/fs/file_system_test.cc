@@ -132,7 +132,7 @@ TEST(Uri, LocalAndOthers) {
   auto runtime = world.add_machine("a").boot();
   auto refused = open_file_system(*runtime, "s3://bucket/a");
   EXPECT_EQ(refused.code(), ErrorCode::kInvalidConfig);
-  EXPECT_THAT(refused.error().message, HasSubstr("remote.data.dir: s3:// is not served yet"));
+  EXPECT_THAT(refused.error().message, HasSubstr("remote.data.dir: s3:// is not supported"));
   EXPECT_EQ(open_file_system(*runtime, "file:///a/").value()->root(), "/a");
 }
 

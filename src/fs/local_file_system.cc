@@ -150,8 +150,8 @@ Result<std::unique_ptr<FileSystem>> open_file_system(async::Runtime& runtime, co
   const std::string_view scheme = scheme_of(root);
   if (!scheme.empty() && scheme != "file") {
     return make_error(ErrorCode::kInvalidConfig,
-                      "remote.data.dir: {}:// is not served yet; set a local path, which all servers and "
-                      "clients reach under the same name",
+                      "remote.data.dir: {}:// is not supported; use a directory that all servers and clients "
+                      "mount at the same path",
                       scheme);
   }
   auto path = local_path(root);

@@ -17,11 +17,12 @@ Result<std::string> local_path(std::string_view uri) {
     const size_t slash = std::min(path.find('/', 2), path.size());
     const std::string_view host = path.substr(2, slash - 2);
     if (!host.empty() && host != "localhost")
-      return make_error(ErrorCode::kStorage, "{} names a file of another machine, {}", uri, host);
+      return make_error(ErrorCode::kStorage, "invalid file URI {}: remote host {} is not supported", uri,
+                        host);
     path.remove_prefix(slash);
   }
   if (scheme != "file" || !path.starts_with('/')) {
-    return make_error(ErrorCode::kStorage, "{} is no local file: expected an absolute path, or file:/PATH",
+    return make_error(ErrorCode::kStorage, "invalid local path {}: expected an absolute path or file:/PATH",
                       uri);
   }
   return std::string(path);

@@ -99,7 +99,7 @@ Result<const RowLayout*> ChangelogBuilder::Batch::layout_of(model::SchemaId sche
   }
   const Schemas::Entry* entry = table->schemas->find(schema);
   if (entry == nullptr) {
-    return make_error(ErrorCode::kSchemaNotExist, "a row has schema {}, the newest of the table is {}",
+    return make_error(ErrorCode::kSchemaNotExist, "a row has schema ID {}, but the table's latest is {}",
                       schema, table->schemas->latest_id());
   }
   layouts.emplace_back(schema, RowLayout(table->format, entry->row_type));
@@ -170,8 +170,8 @@ Result<Buffer> ChangelogBuilder::finish() && {
   constexpr size_t kMaxBatch = std::numeric_limits<int32_t>::max();
   if (batch_->records.size() > kMaxBatch) {
     return make_error(ErrorCode::kRecordTooLarge,
-                      "the changelog of one put would take {} bytes, {} are allowed", batch_->records.size(),
-                      kMaxBatch);
+                      "the changelog batch of this put would be {} bytes; the limit is {}",
+                      batch_->records.size(), kMaxBatch);
   }
   return std::move(batch_->records).finish();
 }

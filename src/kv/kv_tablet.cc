@@ -27,7 +27,7 @@ Result<std::vector<Slice>> read_prefix(StoreCursor& cursor, ByteView prefix, siz
     if (value.size() > room) {
       return make_error(
           ErrorCode::kRecordTooLarge,
-          "more than {} bytes of rows begin with the prefixes; look up fewer, or scan the table",
+          "the prefix lookup result exceeds {} bytes; look up fewer prefixes, or scan the table",
           kMaxPrefixBytes);
     }
     room -= value.size();
@@ -80,7 +80,7 @@ KvTablet::KvTablet(TabletSurroundings surroundings, Spec spec, log::Log& log, Re
 }
 
 KvTablet::~KvTablet() {
-  STROM_CHECK(store_ == nullptr, "the state of bucket {} was not closed", log_.bucket());
+  STROM_CHECK(store_ == nullptr, "the KV tablet of bucket {} was not closed", log_.bucket());
 }
 
 void KvTablet::track_buffer(size_t before) {
@@ -92,8 +92,7 @@ Status KvTablet::usable() const {
   if (broken_) return *broken_;
   if (!closing_) return {};
   return make_error(ErrorCode::kNotLeaderOrFollower,
-                    "this server does not lead bucket {} any more; ask for its metadata again",
-                    log_.bucket());
+                    "this server is no longer the leader of bucket {}; refresh the metadata", log_.bucket());
 }
 
 Offset KvTablet::apply_until(Offset watermark) {
@@ -104,7 +103,7 @@ Offset KvTablet::apply_until(Offset watermark) {
     if (!applied.ok()) {
       if (applied.code() != ErrorCode::kStorageBackpressure) {
         broken_ = applied.error();
-        log_error("kv", "the state fails; restart the server to open it again bucket={} table={} reason={}",
+        log_error("kv", "KV store failed, restart the server to reopen it bucket={} table={} reason={}",
                   log_.bucket(), spec_.path, broken_->message);
       }
       break;
@@ -165,8 +164,8 @@ Result<std::shared_ptr<Scan>> KvTablet::scan() {
 Result<int64_t> KvTablet::row_count() const {
   if (mark_.row_count) return *mark_.row_count;
   return make_error(ErrorCode::kInvalidTable,
-                    "the rows of table {} are not counted: its changelog does not tell inserts from updates "
-                    "('{}' is 'WAL'), or its state is of an older version",
+                    "no row count is available for table {}: its changelog does not distinguish inserts from "
+                    "updates ('{}' is 'WAL'), or its KV store was written by an older version",
                     spec_.path, model::kChangelogImageKey);
 }
 

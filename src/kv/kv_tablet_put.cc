@@ -24,7 +24,8 @@ Outcome for_good(Outcome outcome) {
 Result<format::KvBatchView> parse_batch(ByteView bytes) {
   const auto batch = STROM_TRY(format::KvBatchView::parse(bytes));
   if (batch.size() < bytes.size()) {
-    return make_error(ErrorCode::kUnknownServerError, "{} bytes follow the KV batch; a put has one",
+    return make_error(ErrorCode::kUnknownServerError,
+                      "{} trailing bytes after the KV batch; expected one batch per put",
                       bytes.size() - batch.size());
   }
   STROM_TRY(batch.check_crc());
@@ -34,8 +35,8 @@ Result<format::KvBatchView> parse_batch(ByteView bytes) {
 Status check_schema(const Table& table, model::SchemaId schema) {
   if (table.schemas().find(schema) != nullptr) return {};
   return make_error(ErrorCode::kSchemaNotExist,
-                    "the rows have schema {}, the newest of table {} here is {}; try again if the table was "
-                    "changed just now",
+                    "the rows have schema ID {}, but the latest of table {} on this server is {}; retry if "
+                    "the table was just altered",
                     schema, table.info()->path, table.schemas().latest_id());
 }
 
@@ -45,8 +46,8 @@ class KeyRows {
   Status add(const Table& table, ByteView key) {
     if (table.info()->is_partitioned()) {
       return make_error(ErrorCode::kInvalidTable,
-                        "table {} can't insert rows by lookups: it is partitioned, and the keys of lookups "
-                        "don't have the partition's columns",
+                        "insert-if-not-exists is not supported for the partitioned table {}: lookup keys "
+                        "lack the partition columns",
                         table.info()->path);
     }
     format::RowValue key_values = STROM_TRY(table.keys().decode(key));
@@ -77,9 +78,9 @@ Status KvTablet::make_room(size_t bytes) const {
   if (!full && (buffer_.empty() || store_->pressure() < 1)) return {};
   ++around_.buffers.refused_puts;
   return make_error(ErrorCode::kStorageBackpressure,
-                    "bucket {} can't take more writes now: {}; send them again, more slowly", log_.bucket(),
-                    full ? "rows that wait for replicas or for the disk fill the memory for them"
-                         : "the disk does not keep up");
+                    "write backpressure on bucket {}: {}; retry at a lower rate", log_.bucket(),
+                    full ? "the pre-write buffer is full of rows waiting for replication or the disk"
+                         : "the disk can't keep up");
 }
 
 // As of the end of the log, appends in flight included. Only with the turn: nothing newer comes meanwhile.
@@ -106,8 +107,8 @@ Task<Status> KvTablet::reserve_ids(int64_t count) {
   if (range.end - range.next < missing) {
     co_return make_error(
         ErrorCode::kInvalidTable,
-        "column {} of table {} has no ids left: it is an INT, {} are needed, and the next is {}", column.name,
-        spec_.path, missing, range.next);
+        "auto-increment column {} of table {} would overflow INT: {} IDs are needed, and the next is {}",
+        column.name, spec_.path, missing, range.next);
   }
   ids_.add(range);
   co_return Status();

@@ -14,7 +14,7 @@ constexpr int kVersion = 1;
 constexpr std::string_view kChecksum = R"(,"crc32c":)";
 
 Error malformed(std::string_view expected) {
-  return make_error(ErrorCode::kCorruptRecord, "its mark is damaged: expected {}", expected);
+  return make_error(ErrorCode::kCorruptRecord, "corrupt mark file: expected {}", expected);
 }
 
 Result<int64_t> number(const Json& object, const char* key, int64_t low) {

@@ -107,7 +107,7 @@ class MemoryStore final : public Store {
     std::lock_guard lock(mutex_);
     STROM_TRY(broken_);
     refused_ = !put.changes.empty() && faults_.is_full();
-    if (refused_) return make_error(ErrorCode::kStorageBackpressure, "the state takes no more for now");
+    if (refused_) return make_error(ErrorCode::kStorageBackpressure, "the KV store has stalled writes");
     if (rows_.use_count() > 1) rows_ = std::make_shared<Rows>(*rows_);  // a cursor shows them
     for (const StoreChange& change : put.changes) {
       if (change.value) {
@@ -237,7 +237,7 @@ class MemoryStores final : public Stores {
     const Result<bool> loaded = store->load();
     if (!loaded.ok()) return store_error(path, loaded.error());
     if (!*loaded) {
-      const FileMarks none = STROM_TRY(directory.empty("its files are damaged"));
+      const FileMarks none = STROM_TRY(directory.empty("its files are corrupt"));
       store = std::make_unique<MemoryStore>(disk_, path, none, faults_);
     }
     return std::unique_ptr<Store>(std::move(store));

@@ -45,7 +45,7 @@ Status ChangeReader::add(ChangeType type) {
   const model::Offset offset = batch_.base_offset() + next_++;
   if (type == ChangeType::kUpdateBefore) return {};
   if (type == ChangeType::kAppendOnly) {
-    return make_error(ErrorCode::kCorruptRecord, "the record at offset {} of a changelog is an append",
+    return make_error(ErrorCode::kCorruptRecord, "unexpected append-only record at changelog offset {}",
                       offset);
   }
   StateChange& change = changes_.emplace_back();
@@ -104,7 +104,7 @@ Result<std::vector<StateChange>> read_changes(const format::LogBatchView& batch,
   const Schemas::Entry* schema = table.schemas->find(batch.schema());
   if (schema == nullptr) {
     return make_error(ErrorCode::kCorruptRecord,
-                      "the batch at offset {} has schema {}, the newest of the table is {}",
+                      "the batch at offset {} has schema ID {}, but the table's latest is {}",
                       batch.base_offset(), batch.schema(), table.schemas->latest_id());
   }
   ChangeReader reader(batch, table, keys);

@@ -19,7 +19,7 @@ constexpr async::Duration kRetryFullStore = std::chrono::milliseconds(5);
 constexpr async::Duration kLongestStall = std::chrono::minutes(1);
 
 Error not_rebuilt(const model::TableBucket& bucket, std::string_view reason) {
-  return make_error(ErrorCode::kKvStorage, "the state of bucket {} can't be rebuilt: {}", bucket, reason);
+  return make_error(ErrorCode::kKvStorage, "failed to rebuild the KV store of bucket {}: {}", bucket, reason);
 }
 
 // Neighbouring batches of the changelog as changes of the state.
@@ -162,15 +162,17 @@ Task<Status> Recovery::take_snapshot() {
   if (!restored.ok() && (has_gap || restored.code() == ErrorCode::kDiskWriteLocked))
     co_return restored.error();
   if (!restored.ok()) {
-    log_warn("kv", "goes on without a snapshot bucket={} reason={}", log_.bucket(), restored.error().message);
+    log_warn("kv", "recovering without a snapshot bucket={} reason={}", log_.bucket(),
+             restored.error().message);
   }
   STROM_CO_TRY(co_await open());
   if (state_.applied.applied >= log_.start_offset()) co_return Status();
-  co_return not_rebuilt(log_.bucket(),
-                        fmt::format("its changelog begins at offset {}, the state in {} ended at {}, and {}",
-                                    log_.start_offset(), spec_.directory, had,
-                                    restored.ok() && *restored ? "the newest snapshot ends before it, too"
-                                                               : "there is no snapshot"));
+  co_return not_rebuilt(
+      log_.bucket(),
+      fmt::format("its changelog starts at offset {}, the KV store in {} ended at {}, and {}",
+                  log_.start_offset(), spec_.directory, had,
+                  restored.ok() && *restored ? "the latest snapshot also ends before the changelog starts"
+                                             : "there is no snapshot"));
 }
 
 // Replaces the store, which is closed then.
@@ -228,7 +230,7 @@ Task<Status> Recovery::apply(std::vector<Replayed> replayed) {
     advance(state_.newest, some, *spec_.table);
     STROM_CO_TRY(co_await apply(std::move(some.changes).finish(state_.newest)));
   }
-  if (stop_.stop_requested()) co_return not_rebuilt(log_.bucket(), "the server stops");
+  if (stop_.stop_requested()) co_return not_rebuilt(log_.bucket(), "the server is shutting down");
   co_return Status();
 }
 

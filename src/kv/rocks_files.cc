@@ -37,7 +37,7 @@ class NoLogFile final : public rocksdb::FSWritableFile {
  public:
   using FSWritableFile::Append;
   IOStatus Append(const rocksdb::Slice&, const IOOptions&, IODebugContext*) override {
-    return IOStatus::NotSupported("states have no write-ahead log");
+    return IOStatus::NotSupported("KV stores have no write-ahead log");
   }
   IOStatus Close(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }
   IOStatus Flush(const IOOptions&, IODebugContext*) override { return IOStatus::OK(); }

@@ -15,7 +15,7 @@ Status FlushMarks::broken() const {
 void FlushMarks::fail(Error error) {
   std::lock_guard lock(mutex_);
   if (!broken_.ok()) return;
-  log_error("kv", "{}; it takes no more changes until it is opened anew", error.message);
+  log_error("kv", "KV store is read-only until reopened reason={}", error.message);
   broken_ = std::move(error);
 }
 
@@ -51,7 +51,7 @@ Status FlushMarks::write(const FileMarks& marks) {
 }
 
 Error FlushMarks::damaged(const rocksdb::Status& status) {
-  Error error = make_error(ErrorCode::kKvStorage, "the state in {} is damaged: {}", directory_.path(),
+  Error error = make_error(ErrorCode::kKvStorage, "the KV store in {} is corrupt: {}", directory_.path(),
                            status.ToString());
   {
     std::lock_guard lock(file_mutex_);
@@ -84,7 +84,7 @@ void FlushMarks::OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Stat
   if (status->IsCorruption()) {
     damaged(*status);
   } else {
-    fail(make_error(ErrorCode::kKvStorage, "the state in {} can't be written: {}", directory_.path(),
+    fail(make_error(ErrorCode::kKvStorage, "failed to write the KV store in {}: {}", directory_.path(),
                     status->ToString()));
   }
 }

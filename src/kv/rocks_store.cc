@@ -36,7 +36,7 @@ RocksStore::RocksStore(std::shared_ptr<RocksShared> shared, log::FileCache& file
   db_.reset(db);
   // What a list of files lost at its end can't be seen in it.
   if (has_last && !lists_from(marks.last_file)) {
-    opened = rocksdb::Status::Corruption("the newest files are missing in its list of files");
+    opened = rocksdb::Status::Corruption("the newest SST files are missing from the MANIFEST");
     db_.reset();
     return;
   }
@@ -70,7 +70,7 @@ Status RocksStore::apply(const BufferedPut& put) {
     pressure_->set_refused(refused);
     if (refused) {
       return make_error(ErrorCode::kStorageBackpressure,
-                        "the state in {} can't take more now: flushes and compactions are behind",
+                        "write stall in the KV store in {}: flushes and compactions are behind",
                         directory_.path());
     }
     if (is_full) seal(), schedule_flush();
@@ -165,8 +165,8 @@ Status RocksStore::write_table(const std::shared_ptr<SealedTable>& table) {
   const rocksdb::Status added = add_file(*table->content().table);
   if (added.IsCorruption()) return marks_->damaged(added);
   if (!added.ok()) {
-    marks_->fail(make_error(ErrorCode::kKvStorage, "the state in {} can't be written: {}", directory_.path(),
-                            added.ToString()));
+    marks_->fail(make_error(ErrorCode::kKvStorage, "failed to write the KV store in {}: {}",
+                            directory_.path(), added.ToString()));
     return marks_->broken();
   }
   STROM_TRY(marks_->write_holds(table->end()));
@@ -295,7 +295,7 @@ Status RocksStore::read(LookupScratch& scratch) const {
   for (const rocksdb::Status& status : std::span(scratch.statuses).first(count)) {
     if (status.ok() || status.IsNotFound()) continue;
     if (status.IsCorruption()) return marks_->damaged(status);
-    return make_error(ErrorCode::kKvStorage, "the state in {} can't be read: {}", directory_.path(),
+    return make_error(ErrorCode::kKvStorage, "failed to read the KV store in {}: {}", directory_.path(),
                       status.ToString());
   }
   return {};
@@ -322,8 +322,8 @@ Result<StateMark> RocksStore::checkpoint(const std::string& directory) {
   constexpr uint64_t kWithoutFlush = std::numeric_limits<uint64_t>::max();
   if (status.ok()) status = checkpoint->CreateCheckpoint(directory, kWithoutFlush);
   if (status.ok()) return marks_->holds();
-  return make_error(ErrorCode::kKvStorage, "the state in {} can't be copied to {}: {}", directory_.path(),
-                    directory, status.ToString());
+  return make_error(ErrorCode::kKvStorage, "failed to checkpoint the KV store in {} to {}: {}",
+                    directory_.path(), directory, status.ToString());
 }
 
 }  // namespace strom::kv

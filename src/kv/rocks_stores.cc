@@ -22,10 +22,10 @@ class RocksStores final : public Stores {
   Result<std::unique_ptr<Store>> open(const std::string& path, model::Offset log_end) override {
     StoreDirectory directory(disk_, path);
     if (shared_->is_open(path))
-      return make_error(ErrorCode::kKvStorage, "the state in {} is open already", path);
+      return make_error(ErrorCode::kKvStorage, "the KV store in {} is already open", path);
     FileMarks marks = STROM_TRY(directory.prepare(log_end));
     if (marks.may_hold > model::Offset(0) && !disk_.exists(async::join_path(directory.files(), "CURRENT")))
-      marks = STROM_TRY(directory.empty("its file CURRENT is missing"));
+      marks = STROM_TRY(directory.empty("its CURRENT file is missing"));
     rocksdb::Status opened;
     auto store = std::make_unique<RocksStore>(shared_, files_, path, marks, opened);
     if (is_damage(opened)) {
@@ -34,7 +34,8 @@ class RocksStores final : public Stores {
       store = std::make_unique<RocksStore>(shared_, files_, path, none, opened);
     }
     if (opened.ok()) return std::unique_ptr<Store>(std::move(store));
-    return make_error(ErrorCode::kKvStorage, "the state in {} can't be opened: {}", path, opened.ToString());
+    return make_error(ErrorCode::kKvStorage, "failed to open the KV store in {}: {}", path,
+                      opened.ToString());
   }
 
   Status adopt(const std::string& directory, const StateMark& mark) override {

@@ -55,8 +55,8 @@ Task<Result<ScanPage>> Scan::next(PageSize size) {
   STROM_CHECK(!reading_, "two calls read one scan");
   if (ending_) {
     co_return make_error(ErrorCode::kNotLeaderOrFollower,
-                         "this server stopped leading the bucket during the scan; ask for its metadata and "
-                         "begin a new scan");
+                         "this server lost leadership of the bucket during the scan; refresh the metadata "
+                         "and start a new scan");
   }
   reading_ = true;
   auto page =
@@ -85,7 +85,7 @@ Task<void> Scan::end() {
 Result<std::shared_ptr<Scan>> Scans::begin(std::unique_ptr<StoreCursor> cursor) {
   if (closed_) {
     return make_error(ErrorCode::kNotLeaderOrFollower,
-                      "this server does not lead the bucket any more; ask for its metadata again");
+                      "this server is no longer the leader of the bucket; refresh the metadata");
   }
   std::erase_if(scans_, [](const auto& scan) { return scan.expired(); });
   auto scan = std::make_shared<Scan>(runtime_, loop_, std::move(cursor));

@@ -5,7 +5,7 @@
 namespace strom::kv {
 
 Error store_error(const std::string& directory, const Error& cause) {
-  return make_error(ErrorCode::kKvStorage, "the state in {}: {}", directory, cause.message);
+  return make_error(ErrorCode::kKvStorage, "KV store in {}: {}", directory, cause.message);
 }
 
 Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
@@ -14,7 +14,7 @@ Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
     // A mark is written before the first table.
     const auto found = has_tables();
     if (!found.ok()) return store_error(path_, found.error());
-    if (*found) return empty("nothing says what it holds");
+    if (*found) return empty("its mark file is missing");
     STROM_TRY(remove());
     return make();
   }
@@ -37,7 +37,7 @@ Status StoreDirectory::remove() {
 }
 
 Result<FileMarks> StoreDirectory::empty(std::string_view reason) {
-  log_warn("kv", "the state in {} is emptied and built anew: {}", path_, reason);
+  log_warn("kv", "discarding and rebuilding KV store path={} reason={}", path_, reason);
   STROM_TRY(remove());
   return make();
 }

@@ -146,7 +146,7 @@ class AppendWriter::Round {
   // After a failure nobody knows what is on the disk: it is final (INV-1, INV-8).
   Status latched(Status status) {
     if (!status.ok() && writer_.failure_.set(status.error())) {
-      log_error("log", "a data directory goes offline: {}", status.error().message);
+      log_error("log", "data directory is offline reason={}", status.error().message);
     }
     return status;
   }

@@ -95,9 +95,9 @@ Result<OffsetMap> parse_checkpoint(std::string_view text) {
     if (bucket == kChecksum) {
       const uint32_t crc = crc32c(as_bytes(text.substr(0, end)));
       if (offset.value != crc || lines.left() > 0)
-        return malformed(lines.number(), fmt::format("the checksum {}, and the end", crc), *line);
+        return malformed(lines.number(), fmt::format("the checksum {} and end of file", crc), *line);
     } else if (!offsets.emplace(bucket, offset).second) {
-      return malformed(lines.number(), "a bucket that did not come before", *line);
+      return malformed(lines.number(), "no duplicate bucket", *line);
     }
   }
   if (found != count) {
@@ -115,7 +115,7 @@ Status OffsetCheckpoint::load() {
     if (parsed.ok()) {
       offsets = *std::move(parsed);
     } else {
-      status = make_error(ErrorCode::kLogStorage, "can't use {}: {}", path_, parsed.error().message);
+      status = make_error(ErrorCode::kLogStorage, "failed to load {}: {}", path_, parsed.error().message);
     }
   }
   std::lock_guard lock(mutex_);

@@ -182,7 +182,7 @@ class Chooser {
     STROM_TRY(io_.read(segment_.paths->log, position, bytes));
     const Status crc = STROM_TRY(LogBatchView::parse(bytes)).check_crc();
     if (!crc.ok()) {
-      return io_.damage(make_error(ErrorCode::kLogStorage, "{} is damaged at offset {}: {}",
+      return io_.damage(make_error(ErrorCode::kLogStorage, "{} is corrupt at offset {}: {}",
                                    segment_.paths->log, batch.base_offset, crc.error().message));
     }
     if (choice_.checked.end != position) choice_.checked.begin = position;
@@ -205,7 +205,7 @@ Status check_crcs(SegmentIo& io, const SegmentView& segment, ByteView batches) {
   while (STROM_TRY(each.next())) {
     Status crc = each.batch().check_crc();
     if (crc.ok()) continue;
-    return io.damage(make_error(ErrorCode::kLogStorage, "{} is damaged at offset {}: {}", segment.paths->log,
+    return io.damage(make_error(ErrorCode::kLogStorage, "{} is corrupt at offset {}: {}", segment.paths->log,
                                 each.batch().base_offset(), crc.error().message));
   }
   return {};

@@ -233,7 +233,7 @@ TEST(ChoosingReader, ChecksWhatItHasNotWritten) {
   EXPECT_THAT(bases_of(read(10).value().records), ::testing::ElementsAre(10));
   const auto damaged = read(0);
   EXPECT_EQ(damaged.code(), ErrorCode::kLogStorage);
-  EXPECT_THAT(damaged.error().message, ::testing::HasSubstr("is damaged at offset 5"));
+  EXPECT_THAT(damaged.error().message, ::testing::HasSubstr("is corrupt at offset 5"));
   EXPECT_EQ(read(10).code(), ErrorCode::kLogStorage);
   site.close(std::move(log));
 }

@@ -22,7 +22,7 @@ Result<std::unique_ptr<DataDirectories>> DataDirectories::open(async::Runtime& r
       continue;
     }
     if (config.paths.size() == 1 || opened.code() == ErrorCode::kInvalidConfig) return opened.error();
-    log_error("log", "data directory {} stays offline: {}", path, opened.error().message);
+    log_error("log", "data directory is offline at startup path={} reason={}", path, opened.error().message);
     all->missing_.push_back({path, opened.error()});
   }
   if (all->directories_.empty()) return all->missing_.front().reason;
@@ -43,8 +43,8 @@ Status DataDirectories::join() {
     }
     if (companions.size() + 1 != started.size()) {
       return make_error(ErrorCode::kInvalidConfig,
-                        "another data directory has the disk.id of {}, as a copy of it would; remove "
-                        "disk.properties from the copy",
+                        "duplicate disk.id: another data directory has the same as {}; if one is a copy, "
+                        "remove its disk.properties",
                         directory->path());
     }
     STROM_TRY(directory->join(life_, std::move(companions)));
@@ -61,7 +61,7 @@ Status DataDirectories::set_old_copies_aside(model::Timestamp now) {
   for (LogDirectory* directory : newest_first) {
     for (const FoundBucket& found : directory->found_buckets()) {
       if (seen.insert(found.bucket).second) continue;
-      log_warn("log", "sets an old copy of a log aside bucket={} path={}", found.bucket, found.path);
+      log_warn("log", "moving a stale copy of a log aside bucket={} path={}", found.bucket, found.path);
       STROM_TRY(directory->set_aside(found, now));
     }
   }
@@ -86,11 +86,10 @@ Result<LogDirectory*> DataDirectories::place(const WantedLog& log) {
   std::lock_guard lock(placing_);  // buckets that are made at once are spread, too
   LogDirectory* place = find(log.bucket);
   if (place == nullptr && !missing_.empty() && !log.is_new) {
-    return make_error(
-        ErrorCode::kLogStorage,
-        "the log of bucket {} may lie in {}, which is offline ({}). Mend that and restart; or, to "
-        "begin it anew, take the directory out of data.dirs",
-        log.bucket, missing_.front().path, missing_.front().reason.message);
+    return make_error(ErrorCode::kLogStorage,
+                      "the log of bucket {} may be stored in {}, which is offline ({}). Repair the directory "
+                      "and restart, or remove it from data.dirs to recreate the log empty",
+                      log.bucket, missing_.front().path, missing_.front().reason.message);
   }
   if (place == nullptr) {
     const auto load = [&log](const std::unique_ptr<LogDirectory>& directory) {

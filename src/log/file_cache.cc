@@ -21,11 +21,10 @@ bool FileCache::shrink() {
   drop_beyond_bound(dropped);
   max_open_ = std::min(before, std::max(max_open_, kFewest));
   if (max_open_ < before) {
-    log_warn(
-        "log",
-        "out of file handles: {} segment files are closed, and {} kept open until the next start, not {}; "
-        "raise `ulimit -n`, now {}",
-        dropped.size(), max_open_, before, disk_.max_handles());
+    log_warn("log",
+             "out of file descriptors, shrinking the segment file cache until restart; raise `ulimit -n` "
+             "closed={} capacity={} previous_capacity={} ulimit={}",
+             dropped.size(), max_open_, before, disk_.max_handles());
   }
   return true;
 }

@@ -135,7 +135,7 @@ Status Log::usable() const {
 void Log::fail(const Error& error) {
   if (!error_) {
     error_ = error;
-    log_error("log", "bucket {} takes no more writes: {}", spec_.bucket, error.message);
+    log_error("log", "log failed, rejecting writes bucket={} reason={}", spec_.bucket, error.message);
   }
   appended_.notify_all();
   changed_.notify_all();

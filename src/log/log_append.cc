@@ -16,8 +16,8 @@ Error corrupt(std::string_view what) {
 
 Error behind_new_ones(const LogBatchHeader& batch) {
   return make_error(ErrorCode::kOutOfOrderSequence,
-                    "batch {} of writer {} is in the log already, but it was sent behind one that is not",
-                    batch.sequence, batch.writer);
+                    "duplicate batch {} of writer {} follows a new batch in the same request", batch.sequence,
+                    batch.writer);
 }
 
 }  // namespace
@@ -183,8 +183,7 @@ async::Task<void> Log::wait_for_disk(uint64_t bytes) {
   if (++first_waiting_ != end_waiting_) changed_.notify_all();
   const int64_t waited_ms = (clock_.monotonic_ns() - since) / 1'000'000;
   if (is_first && waited_ms >= kLongMs) {
-    log_info("log", "appends waited for a disk that is slower than they are bucket={} ms={}", spec_.bucket,
-             waited_ms);
+    log_info("log", "appends throttled by a slow disk bucket={} ms={}", spec_.bucket, waited_ms);
   }
 }
 

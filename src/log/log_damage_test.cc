@@ -255,8 +255,7 @@ TEST_P(LogDamage, DiskProperties) {
       site->directory = site->directories->all().front().get();
       expect_whole(*site, 0);
     } else {
-      EXPECT_THAT(opened.error().message,
-                  ::testing::HasSubstr("disk.properties says that the data is of server"));
+      EXPECT_THAT(opened.error().message, ::testing::HasSubstr("disk.properties belongs to server"));
     }
   }
 }

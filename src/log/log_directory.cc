@@ -62,13 +62,13 @@ Status LogDirectory::load_identity() {
     Buffer content = STROM_TRY(runtime_.disk().read_file(file, 64 << 10));
     auto parsed = parse_disk_properties(as_text(content));
     if (!parsed.ok()) {
-      log_warn("log", "{} is damaged, and made anew: {}", file, parsed.error().message);
+      log_warn("log", "recreating corrupt file path={} reason={}", file, parsed.error().message);
       return make_identity(file);
     }
     if (parsed->server != config_.server) {
       return make_error(ErrorCode::kInvalidConfig,
-                        "{} says that the data is of server {}, but this is server {}; give this server its "
-                        "own data directory, or the id {}",
+                        "{} belongs to server {}, but this is server {}; use another data directory, or set "
+                        "tablet-server.id to {}",
                         file, parsed->server, config_.server, parsed->server);
     }
     disk_id_ = parsed->disk_id;
@@ -92,7 +92,7 @@ Status LogDirectory::begin_incarnation() {
     if (parsed.ok()) {
       last = std::move(*parsed);
     } else {
-      log_warn("log", "{} is damaged, and made anew: {}", file, parsed.error().message);
+      log_warn("log", "recreating corrupt file path={} reason={}", file, parsed.error().message);
     }
   }
   if (last) last_start_ = last->life.incarnation;
@@ -127,7 +127,7 @@ Status LogDirectory::remove_temporary_files() {
 
 bool LogDirectory::load_checkpoint(OffsetCheckpoint& checkpoint) {
   Status status = checkpoint.load();
-  if (!status.ok()) log_warn("log", "{}; going on without it", status.error().message);
+  if (!status.ok()) log_warn("log", "ignoring unreadable checkpoint reason={}", status.error().message);
   return status.ok();
 }
 
@@ -142,7 +142,8 @@ std::string LogDirectory::state_path(const model::PhysicalTablePath& table,
 }
 
 void LogDirectory::take_offline(const Error& reason) {
-  if (failure_.set(reason)) log_error("log", "data directory {} goes offline: {}", path(), reason.message);
+  if (failure_.set(reason))
+    log_error("log", "data directory is offline path={} reason={}", path(), reason.message);
 }
 
 // The marker need not be durable: it is about what this machine holds in memory.
@@ -213,8 +214,7 @@ Status LogDirectory::finish() {
     std::lock_guard lock(logs_mutex_);
     for (const auto& [bucket, log] : logs_) {
       if (log.trust == Trust::kAll) continue;
-      log_warn("log", "no clean shutdown of {}: the log of bucket {} was not closed in order", path(),
-               bucket);
+      log_warn("log", "unclean shutdown, a log was not closed cleanly path={} bucket={}", path(), bucket);
       return {};
     }
   }

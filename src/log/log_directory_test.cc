@@ -38,7 +38,7 @@ TEST(LogDirectory, Identity) {
   site.directories.reset();
   auto other = LogDirectory::open(*site.runtime, *site.files, config_of(1));
   ASSERT_EQ(other.code(), ErrorCode::kInvalidConfig);
-  EXPECT_THAT(other.error().message, ::testing::HasSubstr("of server 0, but this is server 1"));
+  EXPECT_THAT(other.error().message, ::testing::HasSubstr("to server 0, but this is server 1"));
 }
 
 // A start is clean after an orderly shutdown only: once, and not if a log was left open, not opened after an

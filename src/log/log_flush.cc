@@ -80,7 +80,7 @@ async::Task<void> Log::flush_in_background() {
   }
   // A failure is kept in error_ and takes the directory offline.
   if (status.ok()) co_return;
-  log_debug("log", "bucket {} was not flushed: {}", spec_.bucket, status.error().message);
+  log_debug("log", "log flush failed bucket={} reason={}", spec_.bucket, status.error().message);
   changed_.notify_all();  // somebody may wait for it
 }
 

@@ -90,7 +90,7 @@ class Loader {
           found = true;
           continue;
         }
-        log_warn("log", "not using {}: {}", path, parsed.error().message);
+        log_warn("log", "ignoring writer snapshot path={} reason={}", path, parsed.error().message);
         doomed_.push_back(path);
       } else if (offset > loaded_.end || offset < start || !std::ranges::binary_search(bases_, offset)) {
         doomed_.push_back(path);

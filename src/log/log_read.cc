@@ -144,7 +144,7 @@ async::Task<Result<std::optional<Offset>>> Log::offset_for_timestamp(model::Time
 
 // From now on the segment is not served (INV-8). The rest of the log is.
 void Log::note_damage(Offset segment_base, const Error& error) {
-  log_error("log", "bucket {}: {}", spec_.bucket, error.message);
+  log_error("log", "corrupt log segment bucket={} reason={}", spec_.bucket, error.message);
   if (Segment* segment = segment_at(segment_base)) segment->set_damage(error);
   if (!damage_) damage_ = error;
 }

@@ -8,7 +8,7 @@ using format::LogBatchHeader;
 template <class... Args>
 Error damage(SegmentIo& io, const SegmentView& segment, uint64_t position, fmt::format_string<Args...> format,
              Args&&... args) {
-  return io.damage(make_error(ErrorCode::kLogStorage, "{} is damaged at byte {}: {}", segment.paths->log,
+  return io.damage(make_error(ErrorCode::kLogStorage, "{} is corrupt at byte {}: {}", segment.paths->log,
                               position, fmt::format(format, std::forward<Args>(args)...)));
 }
 

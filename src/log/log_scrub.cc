@@ -23,7 +23,7 @@ Checked check(FileCache& files, const SegmentView& view, const ReadRequest& requ
   if (stuck || at_end != (read->end_position == view.bytes)) {
     read = io.damage(make_error(
         ErrorCode::kLogStorage,
-        "{} is damaged at byte {}: its {} bytes should end at offset {}, but a batch there ends at {}",
+        "{} is corrupt at byte {}: its {} bytes should end at offset {}, but a batch there ends at {}",
         view.paths->log, read->end_position, view.bytes, view.end, read->result.next_offset));
   }
   return {std::move(read), io.damaged()};

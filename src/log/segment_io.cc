@@ -3,7 +3,7 @@
 namespace strom::log {
 
 Status SegmentIo::read(const std::string& path, uint64_t offset, MutableBytes into) {
-  const Error miss{ErrorCode::kLogStorage, "the data is not in memory"};
+  const Error miss{ErrorCode::kLogStorage, "the data is not in the page cache"};
   if (path != last_path_ || last_file_ == nullptr) {
     last_file_ = mode_ == Mode::kCached ? files_.find(path) : STROM_TRY(files_.open(path));
     last_path_ = path;

@@ -50,31 +50,31 @@ class SegmentLoader {
 
   template <class... Args>
   Error damaged(fmt::format_string<Args...> format, Args&&... args) const {
-    return make_error(
-        ErrorCode::kLogStorage,
-        "the log of bucket {} in {} is damaged: {}. Its files were left as they are; restore them, or "
-        "remove the directory to lose this replica of the bucket",
-        request_.name, request_.path, fmt::format(format, std::forward<Args>(args)...));
+    return make_error(ErrorCode::kLogStorage,
+                      "the log of bucket {} in {} is corrupt: {}. Its files are unchanged; restore them, or "
+                      "remove the directory to discard this replica",
+                      request_.name, request_.path, fmt::format(format, std::forward<Args>(args)...));
   }
   // A tear is what a crash leaves behind what was synced; anywhere else it is damage.
   Status judge(const ScanEnd& scan, bool last) const {
     const std::string file =
         paths::log_file(paths::LogFileKind::kLog, loaded_.segments.back().segment->base());
     if (scan.reason && request_.trust == Trust::kAll) {
-      return damaged("{} at byte {}: {}, though it was closed in order", file, scan.end.position,
-                     *scan.reason);
+      return damaged("{} at byte {}: {}, despite a clean shutdown", file, scan.end.position, *scan.reason);
     }
     if (scan.end.offset < request_.recovery_point) {
       return damaged("{} at byte {} (offset {}), before the recovery point {}: {}", file, scan.end.position,
-                     scan.end.offset, request_.recovery_point, scan.reason.value_or("it ends there"));
+                     scan.end.offset, request_.recovery_point,
+                     scan.reason.value_or("unexpected end of file"));
     }
     if (!scan.reason) return {};
     if (request_.recovery_point_lost && !last) {
-      return damaged("{} at byte {}: {}; what was synced is not known, as the recovery points are lost", file,
-                     scan.end.position, *scan.reason);
+      return damaged(
+          "{} at byte {}: {}; the recovery point checkpoint is lost, so the last fsynced offset is unknown",
+          file, scan.end.position, *scan.reason);
     }
-    log_warn("log", "cutting a torn tail bucket={} file={} at={} offset={}: {}", request_.name, file,
-             scan.end.position, scan.end.offset, *scan.reason);
+    log_warn("log", "truncating log at a torn write bucket={} file={} at={} offset={} reason={}",
+             request_.name, file, scan.end.position, scan.end.offset, *scan.reason);
     return {};
   }
 
@@ -104,7 +104,7 @@ class SegmentLoader {
       segment.restore(piece.file_bytes, *std::move(offsets), *std::move(times));
       return {};
     }
-    log_warn("log", "rebuilding the indexes of {}", segment.paths()->log);
+    log_warn("log", "rebuilding segment indexes file={}", segment.paths()->log);
     ScanEnd scan = STROM_TRY(scan_from_start(*file, false));
     if (scan.reason || scan.end.offset != end) {
       return damaged("{} at byte {}: {}", piece.segment->paths()->log, scan.end.position,
@@ -215,7 +215,7 @@ class SegmentLoader {
   }
 
   void drop(Offset base) {
-    log_warn("log", "dropping a segment behind a tear bucket={} file={}", request_.name,
+    log_warn("log", "deleting segment after a torn write bucket={} file={}", request_.name,
              segment_paths(request_.path, base)->log);
     loaded_.dropped.push_back(base);
   }

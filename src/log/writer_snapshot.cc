@@ -21,7 +21,7 @@ constexpr std::string_view kChecksum = R"(,"crc32c":)";
 
 template <class... Args>
 Error malformed(fmt::format_string<Args...> format, Args&&... args) {
-  return make_error(ErrorCode::kCorruptMessage, "damaged writer snapshot: {}",
+  return make_error(ErrorCode::kCorruptMessage, "corrupt writer snapshot: {}",
                     fmt::format(format, std::forward<Args>(args)...));
 }
 
@@ -46,7 +46,7 @@ constexpr BatchNames kLastNames{"last_batch_sequence", kLastOffset, "last_batch_
 constexpr BatchNames kEarlierNames{"sequence", "last_offset", "timestamp"};
 
 Result<WrittenBatch> batch_of(const Json& object, const BatchNames& names, model::Offset offset) {
-  if (!object.is_object()) return malformed("an entry is no object");
+  if (!object.is_object()) return malformed("an entry is not an object");
   int64_t sequence = STROM_TRY(number(object, names.sequence, INT32_MIN, INT32_MAX));
   int64_t last = STROM_TRY(number(object, names.last_offset, 0, offset.value - 1));
   int64_t delta = STROM_TRY(number(object, "offset_delta", 0, std::min<int64_t>(INT32_MAX, last)));
@@ -60,7 +60,7 @@ Status restore(WriterState& writers, const Json& entry, model::Offset offset) {
   const model::WriterId writer(STROM_TRY(number(entry, "writer_id", 0, INT64_MAX)));
   if (auto earlier = entry.find(kEarlier); earlier != entry.end()) {
     if (!earlier->is_array() || earlier->size() >= WriterWindow::kBatches) {
-      return malformed("'{}' is no array of at most {} entries", kEarlier, WriterWindow::kBatches - 1);
+      return malformed("'{}' is not an array of at most {} entries", kEarlier, WriterWindow::kBatches - 1);
     }
     for (const Json& batch : *earlier)
       writers.restore(writer, STROM_TRY(batch_of(batch, kEarlierNames, offset)));

@@ -53,11 +53,9 @@ Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId write
   if (writer != writer_) turn_to(writer);
   if (window_.empty()) {
     if (origin_ == AppendOrigin::kLeader && batch.sequence.value != 0) {
-      return make_error(
-          ErrorCode::kOutOfOrderSequence,
-          "writer {} is not known here (it is new, or its state has expired): expected sequence 0, "
-          "found {}",
-          writer, batch.sequence);
+      return make_error(ErrorCode::kOutOfOrderSequence,
+                        "unknown writer {} (new or expired): expected sequence 0, found {}", writer,
+                        batch.sequence);
     }
     window_.add(batch);
     return std::optional<WrittenBatch>();

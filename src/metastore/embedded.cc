@@ -44,13 +44,13 @@ Status load_all(rocksdb::DB& db, const std::string& directory,
     std::string path = rows->key().ToString();
     rocksdb::Slice value = rows->value();
     if (!is_valid_path(path) || value.size() < 4) {
-      return make_error(ErrorCode::kLogStorage, "metadata store {} is damaged: the row '{}' is no node",
+      return make_error(ErrorCode::kLogStorage, "metadata store {} is corrupt: invalid node at key '{}'",
                         directory, path);
     }
     ByteView bytes(reinterpret_cast<const uint8_t*>(value.data()), value.size());
     add(path, {Buffer(bytes.begin() + 4, bytes.end()), load_le<int32_t>(bytes.data())});
   }
-  if (!rows->status().ok()) return store_error("can't be read", directory, rows->status());
+  if (!rows->status().ok()) return store_error("failed to read", directory, rows->status());
   return {};
 }
 
@@ -100,7 +100,7 @@ class EmbeddedMetastore final : public Metastore {
       db.reset();
       if (flushed.ok()) return write_inventory(disk_, directory_);
       // After a failed commit the next start has to see what is there.
-      return broken_.ok() ? store_error("can't be closed in order", directory_, flushed) : Status();
+      return broken_.ok() ? store_error("failed to close", directory_, flushed) : Status();
     });
   }
 
@@ -125,8 +125,8 @@ class EmbeddedMetastore final : public Metastore {
       return db->Write(options, batch.get());
     });
     if (!written.ok()) {
-      broken_ = store_error("a commit failed; nothing more is written until the server is restarted",
-                            directory_, written);
+      broken_ =
+          store_error("a commit failed; writes are rejected until the server restarts", directory_, written);
       log_error("metastore", "{}", broken_.error().message);
       co_return broken_.error();
     }
@@ -154,7 +154,7 @@ Result<Opened> open_blocking(async::Disk& disk, const std::string& directory) {
   Opened opened;
   rocksdb::DB* db = nullptr;
   rocksdb::Status status = rocksdb::DB::Open(store_options(), directory, &db);
-  if (!status.ok()) return store_error("can't be opened", directory, status);
+  if (!status.ok()) return store_error("failed to open", directory, status);
   opened.db.reset(db);
   STROM_TRY(load_all(*opened.db, directory,
                      [&](const std::string& path, Node node) { opened.tree->load(path, std::move(node)); }));
@@ -185,7 +185,7 @@ Result<std::map<std::string, Node>> read_embedded(const std::string& directory) 
   options.info_log = std::make_shared<NoLog>();
   rocksdb::DB* opened = nullptr;
   rocksdb::Status status = rocksdb::DB::OpenForReadOnly(options, directory, &opened);
-  if (!status.ok()) return store_error("can't be opened", directory, status);
+  if (!status.ok()) return store_error("failed to open", directory, status);
   const std::unique_ptr<rocksdb::DB> db(opened);
   std::map<std::string, Node> nodes;
   STROM_TRY(load_all(*db, directory,

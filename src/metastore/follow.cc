@@ -21,7 +21,7 @@ async::Task<void> follow(Metastore& store, std::string path, async::TaskScope& s
     });
     const Status taken = co_await take();
     if (!taken.ok()) {
-      log_warn("metastore", "can't follow {}, tries again reason={}", path, taken.error().message);
+      log_warn("metastore", "metadata watch failed, retrying path={} reason={}", path, taken.error().message);
       co_await async::sleep_for(scope.loop(), kTakeAgainAfter, &scope.stop_source());
       continue;
     }

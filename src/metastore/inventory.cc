@@ -29,11 +29,10 @@ Status check_inventory(async::Disk& disk, const std::string& directory) {
   const std::string expected = to_string(ByteView(STROM_TRY(disk.read_file(path))));
   const std::string found = STROM_TRY(take_inventory(disk, directory));
   if (expected != found) {
-    return make_error(
-        ErrorCode::kLogStorage,
-        "metadata store {} is damaged: its files are not those that the last stop left. Restore the "
-        "directory from a copy; or remove {} to open it as it is. Expected:\n{}Found:\n{}",
-        directory, path, expected, found);
+    return make_error(ErrorCode::kLogStorage,
+                      "metadata store {} is corrupt: its files changed since the last shutdown. Restore the "
+                      "directory from a backup, or remove {} to open it as it is. Expected:\n{}Found:\n{}",
+                      directory, path, expected, found);
   }
   STROM_TRY(disk.remove(path));
   return disk.sync_directory(directory);

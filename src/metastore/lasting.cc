@@ -67,15 +67,15 @@ class LastingMetastore final : public Metastore {
   Task<void> renew() {
     const Status closed = co_await session_->close();
     if (!closed.ok())
-      log_warn("metastore", "an expired session did not end in order reason={}", closed.error().message);
+      log_warn("metastore", "failed to close the expired session reason={}", closed.error().message);
     while (!scope_.stopping()) {
       const Status begun = co_await begin_session();
       if (begun.ok()) {
-        log_info("metastore", "began a new session with the metadata store");
+        log_info("metastore", "established a new metadata store session");
         watches_->call_all();
         co_return;
       }
-      log_warn("metastore", "can't begin a new session with the metadata store, tries again reason={}",
+      log_warn("metastore", "failed to establish a new metadata store session, retrying reason={}",
                begun.error().message);
       co_await async::sleep_for(loop_, kOpenAgainAfter, &scope_.stop_source());
     }

@@ -17,7 +17,7 @@ std::string LocalZooKeeper::address() const { return fmt::format("127.0.0.1:{}",
 Result<std::vector<std::string>> LocalZooKeeper::prepare() const {
   std::error_code error;
   if (!std::filesystem::exists(kJar, error)) {
-    return make_error(ErrorCode::kInvalidConfig, "there is no ZooKeeper at {}: install the package zookeeper",
+    return make_error(ErrorCode::kInvalidConfig, "ZooKeeper not found at {}: install the package zookeeper",
                       kJar);
   }
   const std::filesystem::path path = std::filesystem::absolute(directory, error);
@@ -28,7 +28,7 @@ Result<std::vector<std::string>> LocalZooKeeper::prepare() const {
       "dataDir={}\nclientPort={}\nclientPortAddress=127.0.0.1\ntickTime={}\nmaxSessionTimeout={}\n"
       "maxClientCnxns=0\nadmin.enableServer=false\n",
       (path / "data").string(), port, tick_ms, 1000 * tick_ms);
-  if (!file.flush()) return make_error(ErrorCode::kInvalidConfig, "the file {} can't be written", config);
+  if (!file.flush()) return make_error(ErrorCode::kInvalidConfig, "failed to write {}", config);
   return std::vector<std::string>{"java",
                                   "-Xmx256m",
                                   "-XX:+UseSerialGC",

@@ -109,7 +109,7 @@ const Tree::Entry* Tree::find(const std::string& path) const {
 CommitOutcome Tree::plan(const std::vector<Operation>& operations, std::vector<Change>& changes) const {
   Overlay overlay(*this);
   for (size_t i = 0; i < operations.size(); ++i) {
-    STROM_CHECK(is_valid_path(operations[i].path), "'{}' is no path of a node", operations[i].path);
+    STROM_CHECK(is_valid_path(operations[i].path), "invalid znode path '{}'", operations[i].path);
     CommitFailure failure = overlay.apply(operations[i]);
     if (failure != CommitFailure::kNone) return {failure, i};
   }

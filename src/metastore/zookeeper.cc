@@ -44,7 +44,7 @@ class ZooKeeperMetastore final : public Metastore {
       if (const auto outcome = outcome_of(steps[refusal->step], refusal->failure)) co_return *outcome;
     }
     co_return make_error(ErrorCode::kRequestTimeOut,
-                         "the nodes that a commit concerns changed {} times while it was made; try again",
+                         "a ZooKeeper transaction conflicted with concurrent changes {} times; retry",
                          kMostLooks);
   }
 

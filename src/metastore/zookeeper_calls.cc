@@ -65,7 +65,7 @@ Status check_size(const std::vector<Step>& steps, const std::vector<std::string>
   for (const Step& step : steps) bytes += step.data.size() + kBytesOfStep;
   for (const std::string& path : paths) bytes += path.size();
   if (bytes <= kMostBytes) return {};
-  return make_error(ErrorCode::kRecordTooLarge, "a commit of {} bytes is more than ZooKeeper takes: {}",
+  return make_error(ErrorCode::kRecordTooLarge, "a transaction of {} bytes exceeds the ZooKeeper limit of {}",
                     bytes, kMostBytes);
 }
 
@@ -232,7 +232,7 @@ void ZooKeeperSession::fail_calls() {
 }
 
 Error ZooKeeperSession::failure(int code) const {
-  if (ended_) return make_error(ErrorCode::kNetwork, "the session with ZooKeeper has ended; try again");
+  if (ended_) return make_error(ErrorCode::kNetwork, "the ZooKeeper session has ended; retry");
   return make_error(is_lost(code) ? ErrorCode::kNetwork : ErrorCode::kUnknownServerError,
                     "ZooKeeper at {}: {}", config_.servers, zerror(code));
 }

@@ -61,10 +61,9 @@ Task<Status> ZooKeeperSession::start() {
     return handle;
   });
   if (handle_ == nullptr) {
-    co_return make_error(
-        ErrorCode::kInvalidConfig,
-        "zookeeper.address: '{}' can't be used ({}); expected is host:port, several with commas",
-        config_.servers, std::strerror(problem));
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "invalid zookeeper.address '{}' ({}); expected a comma-separated list of host:port",
+                         config_.servers, std::strerror(problem));
   }
   state_changed(zoo_state(handle_));  // what was told before there was a handle
   STROM_CO_TRY(co_await connected(patience()));
@@ -96,10 +95,10 @@ Task<Status> ZooKeeperSession::connected(async::Deadline deadline) {
   while (!connected_) {
     if (ended_) co_return failure(ZSESSIONEXPIRED);
     if (co_await moved_.wait(deadline) == async::WaitResult::kReady) continue;
-    co_return make_error(
-        ErrorCode::kNetwork,
-        "no server of ZooKeeper answers at {}. Does it run? zookeeper.address says where it is",
-        config_.servers);
+    co_return make_error(ErrorCode::kNetwork,
+                         "failed to connect to ZooKeeper at {}; check that it is running and that "
+                         "zookeeper.address is correct",
+                         config_.servers);
   }
   co_return Status();
 }
@@ -120,8 +119,8 @@ void ZooKeeperSession::on_event(_zhandle*, int type, int state, const char* path
 
 void ZooKeeperSession::state_changed(int state) {
   if (ended_ || handle_ == nullptr) return;
-  if (state == ZOO_EXPIRED_SESSION_STATE) return end("it has expired");
-  if (state == ZOO_AUTH_FAILED_STATE) return end("the servers don't let this process in");
+  if (state == ZOO_EXPIRED_SESSION_STATE) return end("session expired");
+  if (state == ZOO_AUTH_FAILED_STATE) return end("authentication failed");
   if (connected_ == (state == ZOO_CONNECTED_STATE)) return;
   connected_ = !connected_;
   if (connected_) {
@@ -130,11 +129,11 @@ void ZooKeeperSession::state_changed(int state) {
     moved_.notify_all();
     return;
   }
-  log_warn("metastore", "lost the connection to ZooKeeper, tries again servers={}", config_.servers);
+  log_warn("metastore", "lost the connection to ZooKeeper, retrying servers={}", config_.servers);
   // The servers count from the last word that they heard, so they are earlier.
   expiry_ = loop_.schedule(loop_.now() + std::chrono::milliseconds(zoo_recv_timeout(handle_)), [this] {
     expiry_ = async::kNoTimer;
-    end("no server could be reached for as long as it lasts");
+    end("no server was reachable within the session timeout");
   });
 }
 
@@ -144,7 +143,7 @@ void ZooKeeperSession::node_changed(std::string_view absolute_path) {
 }
 
 void ZooKeeperSession::end(std::string_view reason) {
-  log_warn("metastore", "the session with ZooKeeper has ended reason={}", reason);
+  log_warn("metastore", "ZooKeeper session ended reason={}", reason);
   ended_ = true;
   forget_connection();
   // Else the library would take it up again, behind the back of who was told that it is over.

@@ -35,7 +35,7 @@ class Tidying {
     co_await remove_directories();
     co_await look_at_shared();
     if (removed_ > 0)
-      log_info("remote", "removed what uploads left behind bucket={} entries={}", bucket_, removed_);
+      log_info("remote", "removed files of incomplete uploads bucket={} entries={}", bucket_, removed_);
     co_return std::move(newest_);
   }
 
@@ -45,7 +45,7 @@ class Tidying {
     auto snapshot = co_await read_description(files_, loop_, one.metadata_path, bucket_);
     if (!snapshot.ok()) {
       all_known_ = false;
-      log_warn("remote", "a snapshot can't be read bucket={} snapshot={} reason={}", bucket_, one.id,
+      log_warn("remote", "failed to read snapshot bucket={} snapshot={} reason={}", bucket_, one.id,
                snapshot.error().message);
       co_return;
     }

@@ -31,7 +31,7 @@ Task<Status> fetch(fs::FileSystem& files, async::EventLoop& loop, KvSnapshotFile
                          file.size);
   }
   if (file.crc32c && content.crc32c != *file.crc32c) {
-    co_return make_error(ErrorCode::kCorruptRecord, "{} is damaged: its checksum is {:08x}, expected {:08x}",
+    co_return make_error(ErrorCode::kCorruptRecord, "{} is corrupt: its checksum is {:08x}, expected {:08x}",
                          file.path, content.crc32c, *file.crc32c);
   }
   co_return Status();
@@ -58,11 +58,10 @@ Status check_room(async::Disk& disk, const std::string& directory, uint64_t byte
   const async::DiskSpace space = STROM_TRY(disk.space(directory));
   const uint64_t reserve = space.total_bytes / kPartThatStaysFree;
   if (space.free_bytes >= reserve && space.free_bytes - reserve >= bytes) return {};
-  return make_error(
-      ErrorCode::kDiskWriteLocked,
-      "the snapshot has {} bytes, but {} are free on the disk of {}, and {} must stay free; make "
-      "room and start the server again",
-      bytes, space.free_bytes, directory, reserve);
+  return make_error(ErrorCode::kDiskWriteLocked,
+                    "the snapshot has {} bytes, but {} are free on the disk of {}, and {} must stay free; "
+                    "free disk space and restart the server",
+                    bytes, space.free_bytes, directory, reserve);
 }
 
 Task<Status> prepare_directory(async::Runtime& runtime, async::EventLoop& loop, std::string path,
@@ -80,8 +79,8 @@ Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& fi
   KvSnapshot snapshot = STROM_CO_TRY(co_await read_description(files, loop, description, restore.bucket));
   if (snapshot.log_offset > restore.log_end) {
     co_return make_error(ErrorCode::kLogOffsetOutOfRange,
-                         "it holds the changelog up to offset {}, which ends at {}", snapshot.log_offset,
-                         restore.log_end);
+                         "the snapshot is at offset {}, past the end of the changelog at {}",
+                         snapshot.log_offset, restore.log_end);
   }
   const auto bytes = static_cast<uint64_t>(snapshot.total_bytes());
   STROM_CO_TRY(co_await prepare_directory(runtime, loop, restore.directory, bytes));
@@ -98,8 +97,8 @@ Task<Result<KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoo
   auto snapshot = KvSnapshot::parse_json(as_text(*document));
   if (!snapshot.ok()) co_return make_error(snapshot.code(), "{}: {}", path, snapshot.error().message);
   if (snapshot->bucket != bucket) {
-    co_return make_error(ErrorCode::kCorruptRecord, "{} is of bucket {}, expected {}", path, snapshot->bucket,
-                         bucket);
+    co_return make_error(ErrorCode::kCorruptRecord, "{} belongs to bucket {}, expected {}", path,
+                         snapshot->bucket, bucket);
   }
   co_return snapshot;
 }
@@ -116,7 +115,7 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
       co_return std::optional(mark_of(*snapshot));
     }
     if (snapshot.code() == ErrorCode::kDiskWriteLocked) co_return snapshot.error();
-    log_warn("remote", "a snapshot can't be used bucket={} description={} reason={}", restore.bucket,
+    log_warn("remote", "failed to restore snapshot bucket={} metadata={} reason={}", restore.bucket,
              description, snapshot.error().message);
   }
   if (!restore.descriptions.empty()) {

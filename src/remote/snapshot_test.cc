@@ -182,7 +182,7 @@ TEST_F(SnapshotTest, NeedsRoom) {
   disk.set_capacity(disk.used_bytes() + 1000);
   const auto refused = try_restore();
   EXPECT_EQ(refused.code(), ErrorCode::kDiskWriteLocked);
-  EXPECT_THAT(refused.error().message, HasSubstr("make room"));
+  EXPECT_THAT(refused.error().message, HasSubstr("free disk space"));
   disk.set_capacity(disk.used_bytes() + 2000);
   EXPECT_EQ(restore()->applied, Offset(200));
 }
@@ -201,7 +201,7 @@ TEST_F(SnapshotTest, FailsWithoutTraces) {
   machine_.disk_image().set_capacity(machine_.disk_image().used_bytes() + 25);
   const auto refused = upload(next);
   ASSERT_FALSE(refused.ok());
-  EXPECT_THAT(refused.error().message, HasSubstr("give it more room"));
+  EXPECT_THAT(refused.error().message, HasSubstr("add disk space"));
   machine_.disk_image().set_capacity(UINT64_MAX);
 
   async::StopSource stop;

@@ -75,7 +75,7 @@ class Upload {
         continue;
       }
       if (what_.stop != nullptr && what_.stop->stop_requested())
-        co_return make_error(ErrorCode::kStorage, "the server is stopping");
+        co_return make_error(ErrorCode::kStorage, "the server is shutting down");
       files.push_back(STROM_CO_TRY(co_await copy(std::move(file), is_shared)));
     }
     co_return Status();
@@ -86,10 +86,10 @@ class Upload {
     for (const LocalFile& file : local) wanted += file.known ? 0 : file.size;
     const uint64_t free = STROM_CO_TRY(co_await files_.free_bytes(loop_));
     if (wanted <= free / 2) co_return Status();
-    co_return make_error(ErrorCode::kStorage,
-                         "the snapshot has {} new bytes, and {} has {} bytes left; half of them are kept "
-                         "free: give it more room",
-                         wanted, files_.root(), free);
+    co_return make_error(
+        ErrorCode::kStorage,
+        "the snapshot has {} new bytes, but {} has {} bytes free, half of which are reserved; add disk space",
+        wanted, files_.root(), free);
   }
 
   Task<Result<KvSnapshotFile>> copy(LocalFile file, bool is_shared) {

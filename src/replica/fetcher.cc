@@ -26,7 +26,7 @@ Result<CopyAnswer> copy_answer(FetchLogResponse::Bucket& bucket) {
   if (bucket.error && !refused) return *std::move(bucket.error);
   if (!bucket.log_start_offset || !bucket.leader_end || !bucket.leader_start || !bucket.high_watermark) {
     return make_error(ErrorCode::kUnsupportedVersion,
-                      "the leader does not say where its log begins and ends: it is no server of Strom");
+                      "the leader did not return its log start and end offsets: it is not a Strom server");
   }
   CopyAnswer answer{.leader = {*bucket.log_start_offset, *bucket.leader_end, *bucket.leader_start},
                     .high_watermark = *bucket.high_watermark,
@@ -161,7 +161,7 @@ Task<void> Fetcher::take(Leader& leader, Round round, FetchLogResponse response)
   }
   for (const auto& [bucket, part] : round.parts) {
     pause(leader, bucket,
-          make_error(ErrorCode::kUnknownServerError, "the leader's answer has nothing of it"));
+          make_error(ErrorCode::kUnknownServerError, "the bucket is missing from the leader's response"));
   }
   const auto results = co_await async::when_all(loop_, std::move(tasks));
   for (size_t i = 0; i < results.size(); ++i) {
@@ -184,15 +184,15 @@ void Fetcher::pause(Leader& leader, const TableBucket& bucket, const Error& reas
   Copy& copy = found->second;
   copy.not_before = loop_.now() + copy.backoff.next(runtime_.random());
   if (copy.backoff.attempts() != kQuietAttempts) return;
-  log_warn("replica", "does not get what its leader has bucket={} leader={} reason={}", bucket, leader.server,
+  log_warn("replica", "replica fetch failed, retrying bucket={} leader={} reason={}", bucket, leader.server,
            reason.message);
 }
 
 void Fetcher::pause(Leader& leader, const Error& reason) {
   leader.not_before = loop_.now() + leader.backoff.next(runtime_.random());
   if (leader.backoff.attempts() != kQuietAttempts) return;
-  log_warn("replica", "a leader does not answer server={} buckets={} reason={}", leader.server,
-           leader.copies.size(), reason.message);
+  log_warn("replica", "fetch request to leader failed, retrying server={} buckets={} reason={}",
+           leader.server, leader.copies.size(), reason.message);
 }
 
 }  // namespace strom::replica

@@ -166,7 +166,8 @@ TEST_F(FetcherTest, WhatCantFollowIsOffline) {
   EXPECT_EQ(end(1), 1);
   const auto found = site_.set->find(bucket(0));
   ASSERT_EQ(found.code(), ErrorCode::kNotLeaderOrFollower);
-  EXPECT_NE(found.error().message.find("below the watermark"), std::string::npos) << found.error().message;
+  EXPECT_NE(found.error().message.find("below the high watermark"), std::string::npos)
+      << found.error().message;
   ASSERT_EQ(site_.failed.size(), 1u);
   EXPECT_EQ(site_.failed[0].bucket, bucket(0));
   EXPECT_EQ(site_.failed[0].leader_epoch, model::LeaderEpoch(1));

@@ -13,14 +13,14 @@ Status Followers::hear(const Claim& claim, Offset end, async::Instant now) {
   if (claim.epoch != term_.epoch) {
     const bool old = claim.epoch < term_.epoch;
     return make_error(old ? ErrorCode::kFencedLeaderEpoch : ErrorCode::kNotLeaderOrFollower,
-                      "server {} follows in leader epoch {}; this server leads in epoch {}", claim.server,
+                      "follower {} is in leader epoch {}, but this leader is in epoch {}", claim.server,
                       claim.epoch, term_.epoch);
   }
   const Follower unheard{.caught_up = term_.began, .fetched = term_.began};
   Follower& follower = followers_.try_emplace(claim.server, unheard).first->second;
   if (claim.incarnation < follower.incarnation) {
     return make_error(ErrorCode::kFencedLeaderEpoch,
-                      "the fetch is of incarnation {} of server {}, which is in incarnation {} now",
+                      "stale incarnation {} of server {} in fetch request; the current incarnation is {}",
                       claim.incarnation, claim.server, follower.incarnation);
   }
   if (claim.incarnation > follower.incarnation) {

@@ -82,11 +82,11 @@ Result<MatchStep> LogMatch::compare(OwnLog own, LeaderLog leader, ByteView ours,
 Result<MatchStep> LogMatch::differs(OwnLog own, LeaderLog leader) {
   const Offset first_difference = std::min(next_, leader.end);
   if (first_difference < kept_) {
-    return make_error(ErrorCode::kLogStorage,
-                      "its log is not that of its leader at offset {}, below the watermark of {}, where all "
-                      "replicas must have the same: one of the two is damaged, and nothing was changed. "
-                      "`strom dump` checks the segments of both",
-                      first_difference, kept_);
+    return make_error(
+        ErrorCode::kLogStorage,
+        "the log diverges from the leader's at offset {}, below the high watermark {}: one of the two is "
+        "corrupt. Nothing was truncated; check the segments of both with `strom dump`",
+        first_difference, kept_);
   }
   if (same_to_ == next_) return MatchStep{Kind::kCut, next_};
   const Offset both_begin = std::max(own.start, leader.start);

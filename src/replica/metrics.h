@@ -9,13 +9,16 @@ namespace strom::replica {
 struct ReplicationMetrics {
   ReplicationMetrics() = default;  // counts for nobody
   explicit ReplicationMetrics(const MetricScope& server)
-      : bytes_in(server.rate("replicationBytesInPerSecond", "Bytes that followers here got from leaders.")),
-        bytes_out(server.rate("replicationBytesOutPerSecond", "Bytes that leaders here gave to followers.")),
-        isr_expands(server.rate("isrExpandsPerSecond", "In-sync sets that got a member.")),
+      : bytes_in(server.rate("replicationBytesInPerSecond",
+                             "Bytes that followers on this server fetched from leaders.")),
+        bytes_out(server.rate("replicationBytesOutPerSecond",
+                              "Bytes that leaders on this server sent to followers.")),
+        isr_expands(server.rate("isrExpandsPerSecond", "Number of ISR expansions.")),
         isr_shrinks(
-            server.rate("isrShrinksPerSecond", "In-sync sets that lost a member to its leader's word.")),
-        failed_isr_updates(server.rate("failedIsrUpdatesPerSecond",
-                                       "Changes of in-sync sets without the coordinator's yes.")) {}
+            server.rate("isrShrinksPerSecond", "Number of ISR shrinks requested by leaders on this server.")),
+        failed_isr_updates(
+            server.rate("failedIsrUpdatesPerSecond",
+                        "Number of ISR updates that failed or that the coordinator rejected.")) {}
 
   Rate bytes_in;
   Rate bytes_out;

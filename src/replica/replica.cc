@@ -31,12 +31,12 @@ Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not clo
 Status Replica::check_order(const model::LeaderAndIsr& next) const {
   if (next.leader_epoch < state_.leader_epoch) {
     return make_error(ErrorCode::kFencedLeaderEpoch,
-                      "bucket {} is in leader epoch {}; the order is of epoch {}", bucket(),
+                      "bucket {} is in leader epoch {}; the control request has epoch {}", bucket(),
                       state_.leader_epoch, next.leader_epoch);
   }
   if (next.bucket_epoch < state_.bucket_epoch) {
     return make_error(ErrorCode::kInvalidUpdateVersion,
-                      "bucket {} is in bucket epoch {}; the order is of epoch {}", bucket(),
+                      "bucket {} is in bucket epoch {}; the control request has epoch {}", bucket(),
                       state_.bucket_epoch, next.bucket_epoch);
   }
   if (closed_) return make_error(ErrorCode::kStorage, "bucket {} is closed", bucket());
@@ -74,15 +74,14 @@ Task<Status> Replica::stop_leading() {
   followers_.reset();
   const Status closed = co_await close_state(false);
   if (!closed.ok()) {
-    log_warn("replica", "the state did not close cleanly bucket={} reason={}", bucket(),
-             closed.error().message);
+    log_warn("replica", "failed to close KV store bucket={} reason={}", bucket(), closed.error().message);
   }
   co_return co_await log_->wait_until_written(log_->next_offset());
 }
 
 Error Replica::not_leader() const {
   return make_error(ErrorCode::kNotLeaderOrFollower,
-                    "this server does not lead bucket {}; ask for its metadata again", bucket());
+                    "this server is not the leader of bucket {}; refresh the metadata", bucket());
 }
 
 Status Replica::check_leads() const {
@@ -94,7 +93,7 @@ Status Replica::check_in_sync(Acks acks) const {
   if (acks != Acks::kAll || state_.isr.size() >= config_.in_sync.min_in_sync) return {};
   return make_error(ErrorCode::kNotEnoughReplicas,
                     "bucket {} has {} in-sync replicas, fewer than the {} that "
-                    "log.replica.min-in-sync-replicas-number asks for",
+                    "log.replica.min-in-sync-replicas-number requires",
                     bucket(), state_.isr.size(), config_.in_sync.min_in_sync);
 }
 
@@ -122,7 +121,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   STROM_CO_TRY(check_leads());
   if (table_->has_primary_key()) {
     co_return make_error(ErrorCode::kInvalidTable,
-                         "table {} has a primary key: rows are put into it (PUT_KV), not appended", path_);
+                         "table {} is a primary-key table: use upserts (PUT_KV), not appends", path_);
   }
   STROM_CO_TRY(check_in_sync(acks));
   auto append = log_->append_as_leader(std::move(records));
@@ -151,8 +150,8 @@ Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   const Offset bound = table_->has_primary_key() ? std::min(high_watermark_, min_retain_) : high_watermark_;
   const size_t deleted = STROM_CO_TRY(co_await log_->delete_segments_before(bound, is_old));
   if (deleted > 0) {
-    log_info("replica", "deleted old segments bucket={} table={} count={} start={}", bucket(), path_, deleted,
-             log_->start_offset());
+    log_info("replica", "deleted expired segments bucket={} table={} count={} start={}", bucket(), path_,
+             deleted, log_->start_offset());
   }
   co_return Status();
 }
@@ -174,7 +173,7 @@ Task<Status> Replica::close(bool remove_data) {
   Status log_done = remove_data ? co_await log_->remove() : co_await log_->close();
   if (done.ok()) done = std::move(log_done);
   if (!done.ok()) {
-    log_warn("replica", "did not close cleanly bucket={} table={} reason={}", bucket(), path_,
+    log_warn("replica", "failed to close replica bucket={} table={} reason={}", bucket(), path_,
              done.error().message);
   }
   co_return done;

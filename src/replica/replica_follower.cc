@@ -14,8 +14,8 @@ using Kind = MatchStep::Kind;
 void Replica::begin_to_follow() {
   match_.emplace(own_log(), high_watermark_, trusts_watermark());
   if (state_.leader == model::kNoServer) return;
-  log_info("replica", "follows bucket={} table={} leader={} epoch={} watermark={} end={}", bucket(), path_,
-           state_.leader, state_.leader_epoch, high_watermark_, log_->end_offset());
+  log_info("replica", "became follower bucket={} table={} leader={} epoch={} high_watermark={} end={}",
+           bucket(), path_, state_.leader, state_.leader_epoch, high_watermark_, log_->end_offset());
 }
 
 bool Replica::trusts_watermark() const { return watermark_epoch_ >= state_.loss_epoch; }
@@ -82,7 +82,7 @@ Task<Result<bool>> Replica::match(CopyAnswer& answer) {
 
 Task<Status> Replica::cut(MatchStep step, std::string writers) {
   const bool all = step.kind == Kind::kStartAnew;
-  log_warn("replica", "removes what its leader does not have bucket={} table={} leader={} {}={} end={}",
+  log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
            bucket(), path_, state_.leader, all ? "starts_anew_at" : "from", step.at, log_->end_offset());
   // After a loss the state may hold rows that are gone.
   if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(true));

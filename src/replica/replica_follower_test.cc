@@ -130,7 +130,7 @@ TEST_F(Following, KeepsWhatWasConfirmed) {
   elect(a_, b_, 1);
   const Status copied = copy(a_, b_);
   EXPECT_EQ(copied.code(), ErrorCode::kLogStorage);
-  EXPECT_THAT(copied.error().message, ::testing::HasSubstr("below the watermark of 3"));
+  EXPECT_THAT(copied.error().message, ::testing::HasSubstr("below the high watermark 3"));
   EXPECT_EQ(batches(b_), "0+2 2+1");
 
   // After a loss that the coordinator knows of it has to give way.

@@ -65,8 +65,7 @@ Task<void> Replica::change_in_sync() {
         followers_->settle();
         advance_high_watermark();
       }
-      log_debug("replica", "the in-sync replicas stay as they are bucket={} reason={}", bucket(),
-                answer.error().message);
+      log_debug("replica", "ISR update failed bucket={} reason={}", bucket(), answer.error().message);
     }
     co_await async::sleep_for(loop_, backoff.next(config_.states->runtime.random()), &scope_.stop_source());
   }
@@ -98,8 +97,8 @@ void Replica::take_in_sync(const model::LeaderAndIsr& state) {
   };
   if (!std::ranges::all_of(state.isr, is_member(state_.isr))) config_.metrics->isr_expands.add();
   if (!std::ranges::all_of(state_.isr, is_member(state.isr))) config_.metrics->isr_shrinks.add();
-  log_info("replica", "in-sync replicas bucket={} table={} before=[{}] now=[{}] eligible=[{}]", bucket(),
-           path_, fmt::join(state_.isr, ","), fmt::join(state.isr, ","), fmt::join(state.eligible, ","));
+  log_info("replica", "ISR updated bucket={} table={} before=[{}] now=[{}] eligible=[{}]", bucket(), path_,
+           fmt::join(state_.isr, ","), fmt::join(state.isr, ","), fmt::join(state.eligible, ","));
   state_ = state;
   advance_high_watermark();
 }

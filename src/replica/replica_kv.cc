@@ -22,7 +22,7 @@ Result<std::shared_ptr<kv::KvTablet>> Replica::open_kv() const {
   }
   STROM_TRY(check_leads());
   if (kv_ == nullptr) {
-    return make_error(ErrorCode::kLeaderNotAvailable, "the state of bucket {} is being opened; try again",
+    return make_error(ErrorCode::kLeaderNotAvailable, "the KV store of bucket {} is still opening; retry",
                       bucket());
   }
   return kv_;
@@ -62,7 +62,7 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
 Task<Status> Replica::reopen_state(async::StopSource& stop) {
   auto self = shared_from_this();
   if (!is_leader()) co_return Status();
-  log_info("replica", "opens the state again bucket={} table={}", bucket(), path_);
+  log_info("replica", "reopening KV store bucket={} table={}", bucket(), path_);
   STROM_CO_TRY(co_await open_state(state_, stop));
   advance_high_watermark();
   wake();

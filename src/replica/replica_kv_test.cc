@@ -214,7 +214,7 @@ TEST(ReplicaKv, IsOfflineWithoutItsState) {
   EXPECT_EQ(site.lead(ReplicaSite::order(kUsers, 1)), ErrorCode::kKvStorage);
   auto offline = site.set->find(kUsers);
   EXPECT_EQ(offline.code(), ErrorCode::kStorage);
-  EXPECT_THAT(offline.error().message, ::testing::HasSubstr("begins at offset 2"));
+  EXPECT_THAT(offline.error().message, ::testing::HasSubstr("starts at offset 2"));
   site.snapshots->directory = "/data/copy";
   site.snapshots->mark = mark;
   replica = site.leader(kUsers, 1);

@@ -22,7 +22,7 @@ void Replica::lead(bool new_epoch) {
                                      .start = leader_start_,
                                      .began = loop_.now()},
                      config_.in_sync);
-  log_info("replica", "leads bucket={} table={} epoch={} start={} end={}", bucket(), path_,
+  log_info("replica", "became leader bucket={} table={} epoch={} start={} end={}", bucket(), path_,
            state_.leader_epoch, log_->start_offset(), leader_start_);
 }
 
@@ -56,7 +56,7 @@ Error Replica::refusal(Error error) const {
       error.code == ErrorCode::kOutOfOrderSequence || error.code == ErrorCode::kLogOffsetOutOfRange;
   if (!may_lack_it || (is_leader() && followers_->is_followed(state_, loop_.now()))) return error;
   return make_error(ErrorCode::kNotLeaderOrFollower,
-                    "perhaps another server leads bucket {} by now, ask for its metadata again: {}", bucket(),
+                    "the leader of bucket {} may have changed; refresh the metadata: {}", bucket(),
                     error.message);
 }
 
@@ -106,11 +106,10 @@ Task<Status> Replica::wait_for_replicas(Offset end, async::Instant deadline) {
   while (high_watermark_ < end) {
     STROM_CO_TRY(check_leads());
     if (co_await moved_.wait(async::Deadline{deadline}) == async::WaitResult::kTimeout) {
-      co_return make_error(
-          ErrorCode::kRequestTimeOut,
-          "bucket {}: the batch is in the leader's log, but its replicas did not confirm it in time; the "
-          "watermark is {}, the batch ends at {}",
-          bucket(), high_watermark_, end);
+      co_return make_error(ErrorCode::kRequestTimeOut,
+                           "bucket {}: timed out waiting for replication; the batch is in the leader's log, "
+                           "the high watermark is {}, the batch ends at {}",
+                           bucket(), high_watermark_, end);
     }
   }
   co_return Status();

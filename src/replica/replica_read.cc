@@ -17,7 +17,7 @@ constexpr async::Duration kCatchUpTime = std::chrono::seconds(5);
 
 Error no_projection(const model::TableBucket& bucket, std::string_view format) {
   return make_error(ErrorCode::kInvalidColumnProjection,
-                    "bucket {}: columns can be chosen in the ARROW log format only; the table's format is {}",
+                    "bucket {}: column projection requires the ARROW log format; the table's format is {}",
                     bucket, format);
 }
 
@@ -25,7 +25,7 @@ Error no_projection(const model::TableBucket& bucket, std::string_view format) {
 
 Error Replica::not_caught_up() const {
   return make_error(ErrorCode::kLeaderNotAvailable,
-                    "the leader of bucket {} has not caught up yet: it is at offset {} of {}; try again",
+                    "the leader of bucket {} has not caught up yet: it is at offset {} of {}; retry",
                     bucket(), high_watermark_, leader_start_);
 }
 
@@ -54,7 +54,7 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   const Offset watermark = high_watermark_;
   if (spec.from < log_->start_offset() || spec.from > log_->end_offset()) {
     co_return refusal(make_error(ErrorCode::kLogOffsetOutOfRange,
-                                 "bucket {} has offsets {} to {}; {} is not among them", bucket(),
+                                 "bucket {} has offsets {} to {}; {} is out of range", bucket(),
                                  log_->start_offset(), log_->end_offset(), spec.from));
   }
   FetchAnswer answer{.high_watermark = watermark, .records = {}, .next = spec.from, .first = spec.from};
@@ -100,8 +100,8 @@ Task<Result<Offset>> Replica::offset_at(model::Timestamp timestamp, model::Times
   // While the clock is behind the newest batch, that batch's time is the bucket's present.
   const model::Timestamp present = std::max(now, log_->max_timestamp());
   if (timestamp > present) {
-    co_return make_error(ErrorCode::kInvalidTimestamp, "the timestamp {} is in the future: it is {} now",
-                         timestamp, present);
+    co_return make_error(ErrorCode::kInvalidTimestamp,
+                         "the timestamp {} is in the future: the server time is {}", timestamp, present);
   }
   auto found = co_await log_->offset_for_timestamp(timestamp);
   if (!found.ok()) co_return std::move(found).error();
@@ -128,7 +128,7 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
     if (read->too_large > 0) {
       co_return make_error(
           ErrorCode::kRecordTooLarge,
-          "the last {} records of bucket {} have more than {} bytes; ask for fewer, or scan the log", limit,
+          "the last {} records of bucket {} exceed {} bytes; lower the limit, or scan the log", limit,
           bucket(), max_bytes);
     }
     if (read->records.empty()) break;

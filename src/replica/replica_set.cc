@@ -85,7 +85,7 @@ void ReplicaSet::end(const TableBucket& bucket) {
 }
 
 Error ReplicaSet::stopping() const {
-  return make_error(ErrorCode::kStorage, "server {} is stopping; its buckets are closed", server_);
+  return make_error(ErrorCode::kStorage, "server {} is shutting down; its buckets are closed", server_);
 }
 
 Task<BucketErrors> ReplicaSet::lead_or_follow(std::vector<Leadership> orders) {
@@ -209,13 +209,14 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
   auto replica = found->second;
   if (stop.leader_epoch < replica->leader_epoch()) {
     co_return make_error(ErrorCode::kFencedLeaderEpoch,
-                         "bucket {} is in leader epoch {}; the order is of epoch {}", stop.bucket,
+                         "bucket {} is in leader epoch {}; the control request has epoch {}", stop.bucket,
                          replica->leader_epoch(), stop.leader_epoch);
   }
   replicas_.erase(found);
   log::LogDirectory& directory = replica->log().directory();
   if (stop.delete_data) directory.high_watermarks().erase(stop.bucket);
-  log_info("replica", "stops bucket={} table={} delete={}", stop.bucket, replica->path(), stop.delete_data);
+  log_info("replica", "stopping replica bucket={} table={} delete={}", stop.bucket, replica->path(),
+           stop.delete_data);
   const std::string path = replica->log().path();
   Status closed = co_await replica->close(stop.delete_data);
   if (stop.delete_data && !closed.ok()) left_over_.insert_or_assign(stop.bucket, LeftOver{&directory, path});
@@ -250,7 +251,7 @@ Task<void> ReplicaSet::refresh_states() {
   for (const auto& replica : stale) {
     Status refreshed = co_await replica->refresh_state();
     if (!refreshed.ok()) {
-      log_warn("replica", "a state keeps the schema that it has bucket={} table={} reason={}",
+      log_warn("replica", "failed to update the KV tablet's schema bucket={} table={} reason={}",
                replica->bucket(), replica->path(), refreshed.error().message);
     }
   }
@@ -263,9 +264,9 @@ Result<std::shared_ptr<Replica>> ReplicaSet::find(const TableBucket& bucket) con
   if (offline != offline_.end()) return offline->second;
   if (knows_(bucket)) {
     return make_error(ErrorCode::kNotLeaderOrFollower,
-                      "server {} has no replica of bucket {}; ask for its metadata again", server_, bucket);
+                      "server {} has no replica of bucket {}; refresh the metadata", server_, bucket);
   }
-  return make_error(ErrorCode::kUnknownTableOrBucket, "there is no bucket {}; perhaps its table was dropped",
+  return make_error(ErrorCode::kUnknownTableOrBucket, "bucket {} not found; its table may have been dropped",
                     bucket);
 }
 
@@ -276,7 +277,7 @@ Result<std::shared_ptr<Replica>> ReplicaSet::find_existing(const TableBucket& bu
     return make_error(ErrorCode::kPartitionNotExists, "the partition of bucket {} was dropped", bucket);
   }
   return make_error(ErrorCode::kTableNotExist,
-                    "the table of bucket {} was dropped; if it was created anew, open it again", bucket);
+                    "the table of bucket {} was dropped; if it was recreated, reopen it", bucket);
 }
 
 ReplicaCounts ReplicaSet::counts() const {
@@ -338,7 +339,7 @@ Task<void> ReplicaSet::expire_segments(model::Timestamp now, bool roll_active) {
   for (const auto& replica : all) {
     Status done = co_await replica->expire_segments(now, roll_active);
     if (!done.ok()) {
-      log_warn("replica", "old segments stay bucket={} table={} reason={}", replica->bucket(),
+      log_warn("replica", "failed to delete expired segments bucket={} table={} reason={}", replica->bucket(),
                replica->path(), done.error().message);
     }
   }

@@ -7,11 +7,10 @@ async::Task<Result<size_t>> AnswerMemory::reserve(size_t least, size_t most, asy
   if (account_ == nullptr) co_return most;
   auto reserved = co_await account_->reserve(least, std::max(least, most), deadline);
   if (!reserved) {
-    co_return make_error(
-        ErrorCode::kRequestTimeOut,
-        "no memory for an answer of {} bytes (strom.memory.answers): this connection does not take its "
-        "answers, or too many don't",
-        least);
+    co_return make_error(ErrorCode::kRequestTimeOut,
+                         "timed out reserving {} bytes for a response: clients read responses too slowly; "
+                         "check for slow consumers or raise strom.memory.answers",
+                         least);
   }
   reserved_ = std::move(*reserved);
   co_return reserved_.amount();

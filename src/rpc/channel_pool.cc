@@ -28,7 +28,7 @@ Task<Result<SharedChannel>> ChannelPool::get(async::Address address, Deadline de
     }
     const WaitResult waited = co_await changed_.wait(deadline);
     if (waited == WaitResult::kTimeout) {
-      co_return make_error(ErrorCode::kNetwork, "no connection to {} in time", address.to_string());
+      co_return make_error(ErrorCode::kNetwork, "timed out connecting to {}", address.to_string());
     }
     if (waited == WaitResult::kStopped) {
       co_return make_error(ErrorCode::kNetwork, "the caller is shutting down");

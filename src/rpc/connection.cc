@@ -47,7 +47,7 @@ void log_failure(ConnectionShared& shared, const ConnectionInfo& info, ApiKey ap
   LogGate& gate = ours ? shared.failed[{static_cast<int16_t>(api), error.code}] : always_open;
   if (!gate.open(shared.loop.now().ns)) return;
   log_at(ours ? LogLevel::kWarn : LogLevel::kDebug, "rpc",
-         "request failed api={} peer={} connection={} code={} held_back={} error=\"{}\"", api, info.peer,
+         "request failed api={} peer={} connection={} code={} suppressed={} error=\"{}\"", api, info.peer,
          info.id, error_name(error.code), gate.held_back(), error.message);
 }
 
@@ -95,7 +95,7 @@ Task<void> ServerConnection::serve(async::StopSource& stop) {
   co_await requests_.stop();
   if (end) {
     if (shared_.closed.open(shared_.loop.now().ns)) {
-      log_warn("rpc", "connection closed peer={} connection={} held_back={} error=\"{}\"", info_->peer,
+      log_warn("rpc", "connection closed peer={} connection={} suppressed={} error=\"{}\"", info_->peer,
                info_->id, shared_.closed.held_back(), end->message);
     }
     co_await say_failure(std::move(*end));
@@ -204,8 +204,7 @@ Task<bool> ServerConnection::wait_for_head(End& end) {
     bool timed_out = !count.ok() && !requests_.stopping() && loop.now() >= limit;
     if (!timed_out) co_return false;
     if (before > 0) {
-      end =
-          make_error(ErrorCode::kUnknownServerError, "a frame began with {} bytes and did not go on", before);
+      end = make_error(ErrorCode::kUnknownServerError, "incomplete frame: received only {} bytes", before);
       co_return false;
     }
     if (is_idle_at(loop.now())) co_return false;
@@ -226,7 +225,7 @@ Task<bool> ServerConnection::start_request(Arrival arrival, End& end) {
     if (!read.ok()) {
       // Who waits is told; who is gone is not.
       if (read.code() == ErrorCode::kRequestTimeOut) {
-        end = make_error(ErrorCode::kUnknownServerError, "half a {} request: {}",
+        end = make_error(ErrorCode::kUnknownServerError, "incomplete {} request: {}",
                          ApiKey(arrival.header.api_key), read.error().message);
       }
       co_return false;
@@ -248,7 +247,7 @@ Task<Result<Slice>> ServerConnection::read_body(size_t size, async::Account& mem
       auto more = memory.try_reserve(std::min(next, size - done));
       // Who has to wait, waits for all that is missing: two halves might wait for each other.
       if (!more) more = co_await memory.reserve(size - done, requests_.until_stopped());
-      if (!more) co_return make_error(ErrorCode::kNetwork, "the server stops");
+      if (!more) co_return make_error(ErrorCode::kNetwork, "the server is shutting down");
       owner->reservation.add(std::move(*more));
     }
     const MutableBytes piece = bytes.subspan(done, std::min(owner->reservation.amount() - done, kPiece));
@@ -367,10 +366,11 @@ void ServerConnection::make_way() {
   const bool untaken = answers_->others_wait() && sending_.is_too_slow(now);
   if (closed_ || (!half && !untaken)) return;
   if (shared_.closed.open(now.ns)) {
-    log_warn("rpc",
-             "connection closed peer={} connection={} held_back={} error=\"others need the memory of {}\"",
-             info_->peer, info_->id, shared_.closed.held_back(),
-             half ? "a request that does not go on" : "answers that the client does not take");
+    log_warn(
+        "rpc",
+        "connection closed peer={} connection={} suppressed={} error=\"reclaiming the memory held by {}\"",
+        info_->peer, info_->id, shared_.closed.held_back(),
+        half ? "a stalled request" : "responses that the client does not read");
   }
   closed_ = true;
   connection_->close();

@@ -26,10 +26,10 @@ void ConnectionHost::serve(std::unique_ptr<async::Connection> connection, Connec
   if (scope_.stopping()) return connection->close();
   if (connections() >= shared_.limits.max_connections) {
     if (shared_.refused.open(loop().now().ns)) {
-      log_warn("rpc",
-               "connection refused peer={} held_back={} error=\"{} connections are open on this shard, the "
-               "most allowed\"",
-               info.peer, shared_.refused.held_back(), connections());
+      log_warn(
+          "rpc",
+          "connection refused peer={} suppressed={} error=\"reached the limit of {} connections per shard\"",
+          info.peer, shared_.refused.held_back(), connections());
     }
     return connection->close();
   }
@@ -109,8 +109,8 @@ Task<void> Acceptor::accept_all() {
     if (!accepted.ok()) {
       // Out of file handles, most likely: what is open goes on, and some of it will end.
       if (gate.open(scope_.loop().now().ns)) {
-        log_warn("rpc", "can't accept listener={} held_back={} error=\"{}\"", options_.listener_name,
-                 gate.held_back(), accepted.error().message);
+        log_warn("rpc", "failed to accept a connection listener={} suppressed={} error=\"{}\"",
+                 options_.listener_name, gate.held_back(), accepted.error().message);
       }
       co_await async::sleep_for(scope_.loop(), std::chrono::milliseconds(100), &scope_.stop_source());
       continue;

@@ -13,10 +13,10 @@ Response authenticate_plaintext(const Slice& body) {
   auto request = parse_message<proto::AuthenticateRequest>(body);
   if (!request.ok()) return std::move(request).error();
   if (request->protocol() != "PLAINTEXT") {
-    return make_error(
-        ErrorCode::kAuthenticate,
-        "this listener speaks PLAINTEXT, the client asked for {}: set client.security.protocol to PLAINTEXT",
-        request->protocol());
+    return make_error(ErrorCode::kAuthenticate,
+                      "this listener uses PLAINTEXT, but the client requested {}: set "
+                      "client.security.protocol to PLAINTEXT",
+                      request->protocol());
   }
   return reply(proto::AuthenticateResponse());
 }
@@ -45,12 +45,12 @@ async::Task<Response> Dispatcher::dispatch(RequestContext context, Slice body) c
   const ApiRow* row = find_api(static_cast<int16_t>(context.api));
   if (row == nullptr || handlers_[row_index(*row)] == nullptr) {
     return async::ready<Response>(
-        make_error(ErrorCode::kUnsupportedVersion, "this server does not serve {}", context.api));
+        make_error(ErrorCode::kUnsupportedVersion, "this server does not support {}", context.api));
   }
   if (context.version < row->min_version || context.version > row->max_version) {
-    return async::ready<Response>(make_error(ErrorCode::kUnsupportedVersion,
-                                             "{} version {} is not served, only {} to {}", context.api,
-                                             context.version, row->min_version, row->max_version));
+    return async::ready<Response>(
+        make_error(ErrorCode::kUnsupportedVersion, "{} version {} is not supported; valid versions: {} to {}",
+                   context.api, context.version, row->min_version, row->max_version));
   }
   return handlers_[row_index(*row)](std::move(context), std::move(body));
 }

@@ -41,11 +41,11 @@ Result<size_t> checked_length(std::span<const uint8_t, kFrameLengthSize> bytes, 
   if (length < static_cast<int64_t>(min)) {
     return make_error(
         ErrorCode::kUnknownServerError,
-        "the frame's length is {}, expected at least {}: the other side does not speak this protocol", length,
+        "invalid frame length {}, expected at least {}: the peer does not speak the Fluss protocol", length,
         min);
   }
   if (static_cast<size_t>(length) > max) {
-    return make_error(ErrorCode::kUnknownServerError, "the frame's length is {}, expected at most {} ({})",
+    return make_error(ErrorCode::kUnknownServerError, "invalid frame length {}, expected at most {} ({})",
                       length, max, option);
   }
   return static_cast<size_t>(length);
@@ -104,7 +104,7 @@ Slice encode_server_failure(const Error& error) {
 }
 
 Result<size_t> decode_response_length(std::span<const uint8_t, kFrameLengthSize> bytes, size_t max_length) {
-  return checked_length(bytes, 1, max_length, "the client's bound on a response");
+  return checked_length(bytes, 1, max_length, "the client's response size limit");
 }
 
 Result<ResponseFrame> decode_response(const Slice& frame) {
@@ -146,14 +146,13 @@ Error decode_error(ByteView body) try {
     }
   }
   if (!has_code)
-    return make_error(ErrorCode::kUnknownServerError, "the server answered an error without a code");
+    return make_error(ErrorCode::kUnknownServerError, "the server returned an error without a code");
   if (error_name(ErrorCode(code)) == "UNKNOWN") {
-    return make_error(ErrorCode::kUnknownServerError, "error code {} that this version does not know: {}",
-                      code, message);
+    return make_error(ErrorCode::kUnknownServerError, "unknown error code {}: {}", code, message);
   }
   return Error{ErrorCode(code), std::move(message)};
 } catch (const protozero::exception& e) {
-  return make_error(ErrorCode::kUnknownServerError, "the server answered an error that can't be read: {}",
+  return make_error(ErrorCode::kUnknownServerError, "the server returned a malformed error response: {}",
                     e.what());
 }
 

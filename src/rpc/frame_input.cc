@@ -31,10 +31,11 @@ async::Task<Status> FrameInput::read_exactly(MutableBytes into, async::EventLoop
     Result<size_t> count = co_await connection_.read(direct ? into : room(), deadline);
     if (!count.ok()) {
       if (deadline.stopped() || !deadline.passed(loop)) co_return std::move(count).error();
-      co_return make_error(ErrorCode::kRequestTimeOut, "a frame did not go on, {} bytes are missing",
+      co_return make_error(ErrorCode::kRequestTimeOut, "timed out reading a frame, {} bytes are missing",
                            into.size());
     }
-    if (*count == 0) co_return make_error(ErrorCode::kNetwork, "the other side closed within a frame");
+    if (*count == 0)
+      co_return make_error(ErrorCode::kNetwork, "the peer closed the connection in the middle of a frame");
     if (!direct) filled(*count);
     into = into.subspan(direct ? *count : take(into));
   }

@@ -12,7 +12,7 @@ async::Task<Result<Slice>> InProcessChannel::call(ApiKey key, ApiVersion version
 
 Result<ApiVersion> InProcessChannel::highest_version(ApiKey key) const {
   if (!dispatcher_.serves(key))
-    return make_error(ErrorCode::kUnsupportedVersion, "this server does not serve {}", key);
+    return make_error(ErrorCode::kUnsupportedVersion, "this server does not support {}", key);
   return api_row(key).max_version;
 }
 

@@ -31,23 +31,27 @@ size_t group_of(int16_t api_key, bool internal) {
 }  // namespace
 
 RequestMetrics::RequestMetrics(const MetricScope& scope)
-    : requests(scope.rate("requestsPerSecond", "requests that arrived")),
-      errors(scope.rate("errorsPerSecond", "requests answered with an error for the whole request")),
-      bytes(scope.distribution("requestBytes", "size of a request's body")),
-      queue_ms(scope.distribution("requestQueueTimeMs", "wait for memory before a request is read")),
-      process_ms(scope.distribution("requestProcessTimeMs", "time from a request's start to its answer")),
-      total_ms(scope.distribution("totalTimeMs", "time from a request's arrival to its answer")) {}
+    : requests(scope.rate("requestsPerSecond", "Number of requests received.")),
+      errors(scope.rate("errorsPerSecond", "Number of requests that returned a request-level error.")),
+      bytes(scope.distribution("requestBytes", "Size of the request body, in bytes.")),
+      queue_ms(scope.distribution(
+          "requestQueueTimeMs", "Time that a request waits for memory before it is read, in milliseconds.")),
+      process_ms(
+          scope.distribution("requestProcessTimeMs",
+                             "Time from the start of request processing to the response, in milliseconds.")),
+      total_ms(scope.distribution("totalTimeMs",
+                                  "Time from the arrival of a request to its response, in milliseconds.")) {}
 
 RpcMetrics::RpcMetrics() : groups_(kGroupNames.size()) {}
 
 RpcMetrics::RpcMetrics(const MetricScope& server) {
   MetricScope network = server.child("network");
-  connections = network.gauge("connections", "open connections of clients and servers");
-  moves = network.counter("connectionMoves", "connections that went to the shard of their data");
-  requests_in_progress =
-      network.gauge("requestsInProgress", "requests that were started and not yet answered");
-  bytes_in = network.rate("bytesInPerSecond", "bytes of request frames");
-  bytes_out = network.rate("bytesOutPerSecond", "bytes of response frames");
+  connections = network.gauge("connections", "Number of open connections from clients and servers.");
+  moves =
+      network.counter("connectionMoves", "Number of connections moved to the shard that owns their buckets.");
+  requests_in_progress = network.gauge("requestsInProgress", "Number of in-flight requests.");
+  bytes_in = network.rate("bytesInPerSecond", "Bytes received in request frames.");
+  bytes_out = network.rate("bytesOutPerSecond", "Bytes sent in response frames.");
   for (const char* name : kGroupNames) groups_.emplace_back(server.child("request", {{"request", name}}));
 }
 

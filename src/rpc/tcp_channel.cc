@@ -20,7 +20,7 @@ Task<Result<std::unique_ptr<TcpChannel>>> TcpChannel::connect(async::Network& ne
   Status status = co_await channel->learn_versions(deadline);
   if (!status.ok()) {
     co_await channel->close();
-    co_return make_error(status.code(), "{} does not answer as a Fluss server: {}", address.to_string(),
+    co_return make_error(status.code(), "{} did not respond as a Fluss server: {}", address.to_string(),
                          status.error().message);
   }
   co_return std::move(channel);
@@ -53,11 +53,11 @@ Result<ApiVersion> TcpChannel::highest_version(ApiKey key) const {
   const ApiRow& ours = api_row(key);
   auto theirs = versions_.find(static_cast<int16_t>(key));
   if (theirs == versions_.end()) {
-    return make_error(ErrorCode::kUnsupportedVersion, "{} does not serve {}", connection_->peer(), key);
+    return make_error(ErrorCode::kUnsupportedVersion, "{} does not support {}", connection_->peer(), key);
   }
   ApiVersion highest = std::min(ours.max_version, theirs->second.max);
   if (highest < ours.min_version || highest < theirs->second.min) {
-    return make_error(ErrorCode::kUnsupportedVersion, "{} serves {} in versions {} to {}, expected {} to {}",
+    return make_error(ErrorCode::kUnsupportedVersion, "{} supports {} versions {} to {}, expected {} to {}",
                       connection_->peer(), key, theirs->second.min, theirs->second.max, ours.min_version,
                       ours.max_version);
   }
@@ -67,7 +67,7 @@ Result<ApiVersion> TcpChannel::highest_version(ApiKey key) const {
 Task<Result<Slice>> TcpChannel::call(ApiKey key, ApiVersion version, Payload body, Deadline deadline) {
   auto theirs = versions_.find(static_cast<int16_t>(key));
   if (theirs == versions_.end() || version < theirs->second.min || version > theirs->second.max) {
-    co_return make_error(ErrorCode::kUnsupportedVersion, "{} does not serve {} version {}",
+    co_return make_error(ErrorCode::kUnsupportedVersion, "{} does not support {} version {}",
                          connection_->peer(), key, version);
   }
   co_return co_await exchange(key, version, std::move(body), deadline);
@@ -79,8 +79,9 @@ Task<Result<Slice>> TcpChannel::exchange(ApiKey key, ApiVersion version, Payload
   while (!broken_ && open_.size() >= options_.max_open_requests && room == WaitResult::kReady) {
     room = co_await room_.wait(deadline);
   }
-  Result<Slice> result = make_error(ErrorCode::kRequestTimeOut, "{} of {} are open to {}", open_.size(),
-                                    options_.max_open_requests, connection_->peer());
+  Result<Slice> result =
+      make_error(ErrorCode::kRequestTimeOut, "too many in-flight requests ({} of {}) to {}", open_.size(),
+                 options_.max_open_requests, connection_->peer());
   if (broken_) {
     result = *broken_;
   } else if (room == WaitResult::kReady) {
@@ -104,7 +105,7 @@ Task<Result<Slice>> TcpChannel::wait_for_answer(RequestHeader header, Payload bo
   if (open.result) co_return *std::move(open.result);
   if (waited == WaitResult::kStopped)
     co_return make_error(ErrorCode::kNetwork, "the caller is shutting down");
-  co_return make_error(ErrorCode::kRequestTimeOut, "no answer to {} from {} in time", ApiKey(header.api_key),
+  co_return make_error(ErrorCode::kRequestTimeOut, "{} request to {} timed out", ApiKey(header.api_key),
                        connection_->peer());
 }
 
@@ -149,7 +150,7 @@ Task<Result<ResponseFrame>> TcpChannel::read_response() {
 Status TcpChannel::handle(ResponseFrame frame) {
   if (frame.type == ResponseType::kServerFailure) {
     Error error = decode_error(frame.body.view());
-    return make_error(ErrorCode::kNetwork, "{} gave up the connection: {}", connection_->peer(),
+    return make_error(ErrorCode::kNetwork, "{} aborted the connection: {}", connection_->peer(),
                       error.message);
   }
   auto found = open_.find(frame.id);
@@ -175,7 +176,7 @@ void TcpChannel::fail(const Error& error) {
 }
 
 Task<void> TcpChannel::close() {
-  fail(make_error(ErrorCode::kNetwork, "the connection to {} was closed here", connection_->peer()));
+  fail(make_error(ErrorCode::kNetwork, "the connection to {} was closed locally", connection_->peer()));
   co_await scope_.stop();
   while (calls_ > 0) co_await room_.wait(Deadline{});
 }

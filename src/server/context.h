@@ -112,15 +112,14 @@ class Services {
   }
 
   static Error stopping() {
-    return make_error(ErrorCode::kNetwork,
-                      "the server is shutting down; connect to another or try again later");
+    return make_error(ErrorCode::kNetwork, "the server is shutting down; connect to another or retry later");
   }
 
  private:
   static Status check_epoch(TabletShard& shard, model::CoordinatorEpoch epoch) {
     if (epoch < shard.coordinator_epoch) {
       return make_error(ErrorCode::kInvalidCoordinator,
-                        "the order is of coordinator epoch {}, but epoch {} leads now", epoch,
+                        "stale coordinator epoch {} in control request; the current epoch is {}", epoch,
                         shard.coordinator_epoch);
     }
     shard.coordinator_epoch = epoch;

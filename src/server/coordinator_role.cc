@@ -110,8 +110,7 @@ void CoordinatorRole::settle(Status outcome) {
 
 void CoordinatorRole::session_expired() {
   ++lost_sessions_;
-  if (place_.coordinator != nullptr)
-    place_.coordinator->resign("the session with the metadata store has ended");
+  if (place_.coordinator != nullptr) place_.coordinator->resign("the metadata store session has ended");
 }
 
 Task<void> CoordinatorRole::stop() { return scope_.stop(); }
@@ -126,7 +125,7 @@ Task<void> CoordinatorRole::stand() {
       settle(ended);  // the process does not start
       break;
     }
-    log_warn("coordinator", "can't lead, stands for election again reason={}", ended.error().message);
+    log_warn("coordinator", "failed to become active coordinator, retrying reason={}", ended.error().message);
     co_await async::sleep_for(scope_.loop(), pause, &scope_.stop_source());
     pause = std::min(2 * pause, kLongestPause);
   }
@@ -140,7 +139,7 @@ Task<Status> CoordinatorRole::take_part() {
   STROM_CO_TRY(co_await place_.metastore.commit(
       {Operation::remove_tree(entry), Operation::create_ephemeral(entry, to_buffer(address_.to_json()))}));
   STROM_CO_TRY(co_await election_.win(scope_.stop_source(), [this] {
-    log_info("coordinator", "stands by while another leads id={}", address_.id);
+    log_info("coordinator", "running as standby coordinator id={}", address_.id);
     settle(Status());
   }));
   // The place of such a session goes while this coordinator leads, and others would try to lead all the time.

@@ -68,7 +68,7 @@ Task<void> DiskWatch::look_at(Watched& watched) {
   const bool offline = watched.directory->offline().has_value();
   watched.metrics.offline.set(offline ? 1 : 0);
   if (!space.ok() && !offline) {
-    log_warn("server", "can't look at the disk reason={}", space.error().message);
+    log_warn("server", "failed to check disk usage reason={}", space.error().message);
     co_return;
   }
   DiskGuard& guard = watched.guard;
@@ -76,7 +76,8 @@ Task<void> DiskWatch::look_at(Watched& watched) {
                                                            options_.get(option::kDiskWriteRecoverRatio)});
   watched.metrics.used.set(guard.used());
   if (changed)
-    log_warn("server", "disk in use={:.3f} writes_refused={} data={}", guard.used(), guard.locked(), path);
+    log_warn("server", "disk write lock changed usage={:.3f} writes_rejected={} data={}", guard.used(),
+             guard.locked(), path);
   // What is offline takes no writes anyway, and says why.
   const bool locked = guard.locked() && !offline;
   const uint64_t allowance = offline ? UINT64_MAX : guard.room() / services_.tablet_shards() + 1;

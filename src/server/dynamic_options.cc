@@ -60,12 +60,13 @@ void DynamicOptions::apply(const model::DynamicConfig& config) {
         continue;
       }
       usable.pop_back();
-      log_warn("server", "an altered option is not applied key={} reason={}", entry.first,
+      log_warn("server", "failed to apply dynamic configuration key={} reason={}", entry.first,
                options.error().message);
     }
   }
   for (const auto& [key, value] : altered_)
-    log_info("server", "altered option key={} value={}", key, value ? shown(key, *value) : "(not set)");
+    log_info("server", "applied dynamic configuration key={} value={}", key,
+             value ? shown(key, *value) : "(not set)");
 }
 
 std::vector<DescribedOption> DynamicOptions::describe() const {

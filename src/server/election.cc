@@ -68,7 +68,7 @@ Task<Status> Election::win(async::StopSource& stop, std::function<void()> waits)
     if (!STROM_CO_TRY(co_await store_.get(next))) continue;
     while (!changed && !stop.stop_requested()) co_await changed_.wait(async::Deadline::until_stopped(stop));
   }
-  co_return make_error(ErrorCode::kNotCoordinatorLeader, "this coordinator stands for election no more");
+  co_return make_error(ErrorCode::kNotCoordinatorLeader, "this coordinator has left the election");
 }
 
 }  // namespace strom::server

@@ -38,7 +38,7 @@ Task<void> FailureReports::send() {
       continue;
     }
     if (unanswered_.open(scope_.loop().now().ns)) {
-      log_warn("server", "can't tell the coordinator which replicas failed, tries again count={} reason={}",
+      log_warn("server", "failed to report offline replicas to the coordinator, retrying count={} reason={}",
                failures.size(), told.error().message);
     }
     waiting_.merge(failures);  // what came meanwhile is newer, and stays

@@ -21,8 +21,8 @@ Result<LeaderAndIsr> result_of(model::IsrAnswer answer) {
   const bool changed_meanwhile = answer.error && answer.error->code == ErrorCode::kInvalidUpdateVersion;
   if (answer.state && (!answer.error || changed_meanwhile)) return *std::move(answer.state);
   if (answer.error) return *std::move(answer.error);
-  return make_error(ErrorCode::kUnknownServerError, "the coordinator's answer has no state of bucket {}",
-                    answer.bucket);
+  return make_error(ErrorCode::kUnknownServerError,
+                    "the AdjustIsr response has no leader and ISR for bucket {}", answer.bucket);
 }
 
 }  // namespace
@@ -37,7 +37,7 @@ Task<Result<LeaderAndIsr>> IsrRequests::change_isr(model::IsrChange change, asyn
   }
   while (!question->answer) {
     if (co_await question->answered.wait(deadline) == async::WaitResult::kReady) continue;
-    co_return make_error(ErrorCode::kRequestTimeOut, "the coordinator did not answer in time");
+    co_return make_error(ErrorCode::kRequestTimeOut, "the AdjustIsr request to the coordinator timed out");
   }
   co_return *std::move(question->answer);
 }
@@ -62,13 +62,13 @@ Task<void> IsrRequests::send(Questions questions) {
       if (asked != questions.end()) (*asked)->answer = result_of(std::move(answer));
     }
   } else if (failed_.open(scope_.loop().now().ns)) {
-    log_warn("server", "the coordinator does not say who is in sync buckets={} reason={} held_back={}",
-             changes.size(), response.error().message, failed_.held_back());
+    log_warn("server", "AdjustIsr failed buckets={} reason={} suppressed={}", changes.size(),
+             response.error().message, failed_.held_back());
   }
   for (const auto& question : questions) {
     if (!question->answer) {
       question->answer = response.ok() ? make_error(ErrorCode::kUnknownServerError,
-                                                    "the coordinator's answer has nothing of bucket {}",
+                                                    "bucket {} is missing from the AdjustIsr response",
                                                     question->change.bucket)
                                        : response.error();
     }

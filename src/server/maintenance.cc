@@ -83,7 +83,7 @@ Task<void> Maintenance::write_watermarks() {
         false);
   }
   for (const auto& directory : directories_.all())
-    warn("writing the high watermarks", co_await directory->checkpoint_high_watermarks(scope_.loop()));
+    warn("high watermark checkpoint", co_await directory->checkpoint_high_watermarks(scope_.loop()));
 }
 
 Task<void> Maintenance::write_recovery_points() {
@@ -91,7 +91,7 @@ Task<void> Maintenance::write_recovery_points() {
     co_await services_.tablet(shard, [](TabletShard& tablet) { return flush(tablet); }, false);
   }
   for (const auto& directory : directories_.all())
-    warn("writing the recovery points", co_await directory->checkpoint_recovery_points(scope_.loop()));
+    warn("recovery point checkpoint", co_await directory->checkpoint_recovery_points(scope_.loop()));
 }
 
 Task<void> Maintenance::check_logs() {

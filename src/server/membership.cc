@@ -44,7 +44,7 @@ Task<void> Membership::stay() {
     lost_ = false;
     const Status taken = co_await take_place();
     if (taken.ok() || scope_.stopping()) continue;
-    log_warn("server", "can't register again, tries on reason={}", taken.error().message);
+    log_warn("server", "failed to re-register, retrying reason={}", taken.error().message);
     lost_ = true;
     co_await async::sleep_for(scope_.loop(), kTryAgainAfter, &scope_.stop_source());
   }
@@ -69,8 +69,8 @@ Task<Status> Membership::take_place() {
       if (outcome.committed()) co_return Status();
       continue;
     }
-    log_warn("server", "another server is registered at {}: waits until its session ends entry={}", path_,
-             as_text(found->data));
+    log_warn("server", "server ID is already registered, waiting for that session to expire path={} entry={}",
+             path_, as_text(found->data));
     auto waited = async::WaitResult::kReady;
     while (!changed && waited == async::WaitResult::kReady) waited = co_await changed_.wait(deadline);
     if (changed) continue;

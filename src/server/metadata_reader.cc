@@ -95,8 +95,8 @@ Task<Result<model::SchemaInfo>> read_schema(Metastore& store, TablePath path,
   if (text.empty()) co_return make_error(ErrorCode::kSchemaNotExist, "table {} has no schema {}", path, *id);
   auto schema = model::Schema::parse_json(text);
   if (!schema.ok()) {
-    co_return make_error(ErrorCode::kUnknownServerError, "schema {} of table {} can't be read: {}", *id, path,
-                         schema.error().message);
+    co_return make_error(ErrorCode::kUnknownServerError, "failed to read schema {} of table {}: {}", *id,
+                         path, schema.error().message);
   }
   co_return model::SchemaInfo{*id, std::move(*schema)};
 }

@@ -12,34 +12,37 @@ namespace strom::server {
 
 struct TabletMetrics {
   explicit TabletMetrics(const MetricScope& server)
-      : replicas(server.gauge("replicaCount", "Replicas that are online here.")),
-        leaders(server.gauge("leaderCount", "Buckets that this server leads.")),
-        offline(server.gauge("offlineReplicaCount", "Replicas that could not be opened; the log says why.")),
-        under_replicated(
-            server.gauge("underReplicated", "Buckets led here that have replicas which are not in sync.")),
+      : replicas(server.gauge("replicaCount", "Number of online replicas on this server.")),
+        leaders(server.gauge("leaderCount", "Number of leader replicas on this server.")),
+        offline(server.gauge("offlineReplicaCount",
+                             "Number of offline replicas on this server; the server log gives the reason.")),
+        under_replicated(server.gauge(
+            "underReplicated", "Number of leader replicas whose ISR is smaller than the replica set.")),
         under_min_isr(
-            server.gauge("underMinIsr", "Buckets led here with fewer replicas in sync than the minimum.")),
+            server.gauge("underMinIsr", "Number of leader replicas whose ISR is below the minimum size.")),
         at_min_isr(
-            server.gauge("atMinIsr", "Buckets led here with just as many replicas in sync as the minimum.")),
-        writers(server.gauge("writerIdCount", "Idempotent writers that the logs remember.")),
-        log_bytes(server.gauge("logSize", "Bytes of all log segments.")),
+            server.gauge("atMinIsr", "Number of leader replicas whose ISR is exactly the minimum size.")),
+        writers(server.gauge("writerIdCount", "Number of idempotent writer IDs tracked by the logs.")),
+        log_bytes(server.gauge("logSize", "Total size of all log segments, in bytes.")),
         damaged(server.gauge("damagedSegmentCount",
-                             "Log segments that are not served, since damage was found in them.")),
-        buffered_bytes(server.gauge("preWriteBufferBytes",
-                                    "Bytes of puts that wait for the watermark or for the state's store.")),
-        max_pressure(server.gauge("kvBackpressureMaxPressure",
-                                  "Pressure of the state that presses most, 0 to 1; at 1 puts are refused.")),
-        refused_puts(server.gauge("kvBackpressureRejectionsTotal",
-                                  "Puts that were refused because memory or disk did not keep up.")),
-        scrubbed(
-            server.rate("scrubBytesPerSecond", "Bytes of closed segments that were checked for damage.")),
-        orphans(server.gauge("orphanedLogCount", "Logs of dropped tables in orphaned.logs.")),
-        open_files(server.gauge("openSegmentFileCount", "Files of logs and states that are kept open.")),
+                             "Number of log segments that are not served because they are corrupt.")),
+        buffered_bytes(
+            server.gauge("preWriteBufferBytes",
+                         "Bytes in KV pre-write buffers, waiting for the high watermark or the KV store.")),
+        max_pressure(
+            server.gauge("kvBackpressureMaxPressure",
+                         "Highest write backpressure of any KV store, 0 to 1; at 1 puts are rejected.")),
+        refused_puts(
+            server.gauge("kvBackpressureRejectionsTotal", "Number of puts rejected by write backpressure.")),
+        scrubbed(server.rate("scrubBytesPerSecond",
+                             "Bytes of closed segments that the scrubber checked for corruption.")),
+        orphans(server.gauge("orphanedLogCount", "Number of logs of dropped tables in orphaned.logs.")),
+        open_files(server.gauge("openSegmentFileCount", "Number of open log segment and KV store files.")),
         state_buffers(server.gauge("rocksdbMemTableMemoryUsageTotal",
-                                   "Bytes of changes to states that are not in files yet.")),
-        state_cache(server.gauge("rocksdbBlockCacheMemoryUsageTotal", "Bytes of cached blocks of states.")),
-        cached_rows(server.gauge("rowCacheMemoryUsageTotal",
-                                 "Bytes of rows of states that are found without RocksDB.")) {}
+                                   "Memory used by the memtables of all KV stores, in bytes.")),
+        state_cache(server.gauge("rocksdbBlockCacheMemoryUsageTotal",
+                                 "Memory used by the RocksDB block cache, in bytes.")),
+        cached_rows(server.gauge("rowCacheMemoryUsageTotal", "Memory used by the KV row cache, in bytes.")) {}
 
   Gauge replicas;
   Gauge leaders;
@@ -64,9 +67,9 @@ struct TabletMetrics {
 // Of the disks that data directories are on.
 struct DiskMetrics {
   explicit DiskMetrics(const MetricScope& server)
-      : used(server.gauge("diskUsageRatio", "Share of the fullest data disk in use, 0 to 1.")),
-        locked(
-            server.gauge("diskWriteLocked", "1 while clients' writes are refused because a disk is full.")) {}
+      : used(server.gauge("diskUsageRatio", "Usage of the fullest data disk, 0 to 1.")),
+        locked(server.gauge("diskWriteLocked",
+                            "1 while client writes are rejected because a disk is full, else 0.")) {}
 
   Gauge used;
   Gauge locked;
@@ -75,10 +78,11 @@ struct DiskMetrics {
 // Of one data directory, which the label `directory` names.
 struct DirectoryMetrics {
   explicit DirectoryMetrics(const MetricScope& directory)
-      : offline(
-            directory.gauge("dataDirectoryOffline",
-                            "1 after a write or sync to the data directory failed, or a start without it.")),
-        used(directory.gauge("dataDirectoryUsageRatio", "Share of its disk in use, 0 to 1.")) {}
+      : offline(directory.gauge(
+            "dataDirectoryOffline",
+            "1 if the data directory is offline after a failed write or fsync, or since startup, else 0.")),
+        used(directory.gauge("dataDirectoryUsageRatio",
+                             "Disk usage of the data directory's file system, 0 to 1.")) {}
 
   Gauge offline;
   Gauge used;
@@ -101,13 +105,16 @@ struct BucketRequests {
 struct RowRequests {
   RowRequests() = default;  // counts for nobody
   explicit RowRequests(const MetricScope& table)
-      : put_kv{table.rate("totalPutKvRequestsPerSecond", "Buckets that rows were put into."),
-               table.rate("failedPutKvRequestsPerSecond", "Those where it failed.")},
-        lookup{table.rate("totalLookupRequestsPerSecond", "Buckets that keys were looked up in."),
-               table.rate("failedLookupRequestsPerSecond", "Those where it failed.")},
+      : put_kv{table.rate("totalPutKvRequestsPerSecond", "Number of put requests, counted per bucket."),
+               table.rate("failedPutKvRequestsPerSecond",
+                          "Number of failed put requests, counted per bucket.")},
+        lookup{table.rate("totalLookupRequestsPerSecond", "Number of lookup requests, counted per bucket."),
+               table.rate("failedLookupRequestsPerSecond",
+                          "Number of failed lookup requests, counted per bucket.")},
         prefix_lookup{table.rate("totalPrefixLookupRequestsPerSecond",
-                                 "Buckets that prefixes of keys were looked up in."),
-                      table.rate("failedPrefixLookupRequestsPerSecond", "Those where it failed.")} {}
+                                 "Number of prefix lookup requests, counted per bucket."),
+                      table.rate("failedPrefixLookupRequestsPerSecond",
+                                 "Number of failed prefix lookup requests, counted per bucket.")} {}
 
   BucketRequests put_kv;
   BucketRequests lookup;
@@ -116,30 +123,31 @@ struct RowRequests {
 
 struct CoordinatorMetrics {
   explicit CoordinatorMetrics(const MetricScope& coordinator)
-      : leads(coordinator.gauge("activeCoordinatorCount", "1 while this coordinator leads, else 0.")),
-        servers(coordinator.gauge("activeTabletServerCount", "Tablet servers that are registered.")),
-        tables(coordinator.gauge("tableCount", "Tables that there are.")),
-        partitions(coordinator.gauge("partitionCount", "Partitions of all tables.")),
-        buckets(coordinator.gauge("bucketCount", "Buckets of all tables and partitions.")),
-        offline_buckets(coordinator.gauge("offlineBucketCount", "Buckets that no server leads now.")),
+      : leads(coordinator.gauge("activeCoordinatorCount", "1 on the active coordinator, else 0.")),
+        servers(coordinator.gauge("activeTabletServerCount", "Number of registered tablet servers.")),
+        tables(coordinator.gauge("tableCount", "Number of tables.")),
+        partitions(coordinator.gauge("partitionCount", "Number of partitions in all tables.")),
+        buckets(coordinator.gauge("bucketCount", "Number of buckets in all tables and partitions.")),
+        offline_buckets(coordinator.gauge("offlineBucketCount", "Number of leaderless buckets.")),
         lost_buckets(coordinator.gauge(
-            "lostBucketCount", "Buckets without a leader, since all replicas that were in sync lost rows.")),
-        pending_leaders(coordinator.gauge("pendingLeaderActivationCount",
-                                          "Buckets whose new leader has not said yet that it leads.")),
-        kv_leaders(coordinator.gauge("kvLeaderReplicaCount", "Buckets of primary-key tables that are led.")),
-        events(coordinator.gauge("eventQueueSize", "Events that wait for the coordinator.")),
-        to_delete(
-            coordinator.gauge("replicasToDeleteCount",
-                              "Replicas of dropped tables and partitions that are still to be deleted.")),
-        snapshots(coordinator.gauge("numKvSnapshots", "Snapshots of buckets of primary-key tables.")),
-        snapshot_bytes(
-            coordinator.gauge("remoteKvSize", "Bytes of these snapshots in the remote directory.")),
-        leases(coordinator.gauge("kvSnapshotLeaseCount", "Leases that keep snapshots for their readers.")),
-        leased(
-            coordinator.gauge("leasedKvSnapshotCount", "Snapshots that leases name, once for each lease.")),
-        garbage(coordinator.gauge(
-            "remoteGarbageCount",
-            "Ended snapshots, leases and tables whose remote files are not deleted yet.")) {}
+            "lostBucketCount", "Number of buckets that are leaderless because all ISR members lost data.")),
+        pending_leaders(
+            coordinator.gauge("pendingLeaderActivationCount",
+                              "Number of buckets whose new leader has not yet acknowledged its leadership.")),
+        kv_leaders(
+            coordinator.gauge("kvLeaderReplicaCount", "Number of leader replicas of primary-key tables.")),
+        events(coordinator.gauge("eventQueueSize", "Number of events in the coordinator's event queue.")),
+        to_delete(coordinator.gauge("replicasToDeleteCount",
+                                    "Number of replicas of dropped tables and partitions pending deletion.")),
+        snapshots(coordinator.gauge("numKvSnapshots", "Number of retained KV snapshots.")),
+        snapshot_bytes(coordinator.gauge("remoteKvSize",
+                                         "Size of the retained KV snapshots in remote storage, in bytes.")),
+        leases(coordinator.gauge("kvSnapshotLeaseCount", "Number of KV snapshot leases.")),
+        leased(coordinator.gauge("leasedKvSnapshotCount",
+                                 "Number of leased KV snapshots, counted once per lease.")),
+        garbage(coordinator.gauge("remoteGarbageCount",
+                                  "Number of expired snapshots, leases and dropped tables whose remote files "
+                                  "are pending deletion.")) {}
 
   // A coordinator that does not lead knows of no tables.
   void take(const coordinator::Coordinator& coordinator) const;

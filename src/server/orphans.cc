@@ -24,7 +24,7 @@ std::vector<log::FoundBucket> set_aside(log::LogDirectory& directory, std::vecto
                                         model::Timestamp now) {
   std::erase_if(orphans, [&](const log::FoundBucket& orphan) {
     Status moved = directory.set_aside(orphan, now);
-    if (!moved.ok()) log_warn("server", "a log without a table stays: {}", moved.error().message);
+    if (!moved.ok()) log_warn("server", "keeping orphaned log reason={}", moved.error().message);
     return !moved.ok();
   });
   return orphans;
@@ -49,13 +49,11 @@ Task<Status> set_orphans_aside(log::LogDirectory& directory, metastore::Metastor
     (was_given ? dropped : unheard_of).push_back(found);
   }
   if (!unheard_of.empty()) {
-    co_return make_error(
-        ErrorCode::kLogStorage,
-        "{} logs in {}, such as {}, are of tables that the metadata have never known: the metadata were "
-        "lost, "
-        "or are older than the data. Restore both from the same copy; or, to go on without these logs, move "
-        "them out of the data directory",
-        unheard_of.size(), directory.path(), unheard_of.front().path);
+    co_return make_error(ErrorCode::kLogStorage,
+                         "{} logs in {}, such as {}, belong to tables unknown to the metadata store: the "
+                         "metadata was lost, or is older than the data. Restore both from the same backup, "
+                         "or move these logs out of the data directory to start without them",
+                         unheard_of.size(), directory.path(), unheard_of.front().path);
   }
   if (dropped.empty()) co_return Status();
   const model::Timestamp now(directory.runtime().clock().wall_ms());
@@ -64,7 +62,7 @@ Task<Status> set_orphans_aside(log::LogDirectory& directory, metastore::Metastor
                                         return set_aside(directory, std::move(orphans), now);
                                       });
   if (!moved.empty()) {
-    log_warn("server", "set aside logs of dropped tables count={} first={} to={}", moved.size(),
+    log_warn("server", "moved orphaned logs of dropped tables count={} first={} to={}", moved.size(),
              moved.front().path, async::join_path(directory.path(), model::local_paths::kOrphanedLogs));
   }
   co_return Status();

@@ -28,7 +28,7 @@ Task<log::ScrubStep> check_some(TabletShard& shard, TableBucket bucket, log::Scr
   const auto replica = found->second;
   auto step = co_await replica->log().scrub(last, kBytesPerStep);
   if (step.ok()) co_return *step;
-  log_warn("server", "can't check the log of bucket {}: {}", bucket, step.error().message);
+  log_warn("server", "log scrub failed bucket={} reason={}", bucket, step.error().message);
   co_return log::ScrubStep{.done = true};
 }
 
@@ -56,8 +56,7 @@ Task<void> Scrubber::round(async::StopSource& stop) {
     if (stop.stop_requested()) co_return;
     co_await check(shard, bucket, stop);
   }
-  if (round_bytes_ > 0)
-    log_info("server", "checked all closed segments logs={} bytes={}", all.size(), round_bytes_);
+  if (round_bytes_ > 0) log_info("server", "log scrub completed logs={} bytes={}", all.size(), round_bytes_);
 }
 
 Task<void> Scrubber::check(size_t shard, TableBucket bucket, async::StopSource& stop) {

@@ -29,7 +29,8 @@ Handles share_out(size_t all) {
   const Handles shares{files, all - files - std::min(all / 8, kMostOthers)};
   if (files < kMostFiles) {
     log_warn("server",
-             "file handles={} (`ulimit -n`): keeps {} segment files open, not {}, and takes {} connections",
+             "low file descriptor limit, raise `ulimit -n` ulimit={} open_segment_files={} preferred={} "
+             "max_connections={}",
              all, files, kMostFiles, shares.connections);
   }
   return shares;
@@ -88,7 +89,7 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
   const Status started = co_await server->start(std::move(backends));
   if (started.ok()) co_return server;
   Status stopped = co_await server->stop();
-  if (!stopped.ok()) log_warn("server", "did not stop cleanly reason={}", stopped.error().message);
+  if (!stopped.ok()) log_warn("server", "graceful shutdown failed reason={}", stopped.error().message);
   co_return started.error();
 }
 

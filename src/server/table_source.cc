@@ -13,8 +13,9 @@ Task<Result<std::shared_ptr<const model::TableInfo>>> StoredTables::table(model:
   auto table =
       STROM_CO_TRY(co_await services_->home([path](Home& home) { return read_table(home.metastore, path); }));
   if (table->table_id != id) {
-    co_return make_error(ErrorCode::kTableNotExist, "table {} has id {} now; the one with id {} was dropped",
-                         path, table->table_id, id);
+    co_return make_error(ErrorCode::kTableNotExist,
+                         "table {} was recreated with ID {}; the table with ID {} was dropped", path,
+                         table->table_id, id);
   }
   co_return table;
 }

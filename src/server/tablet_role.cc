@@ -138,9 +138,9 @@ Task<void> TabletRole::hand_over() {
     const auto answer = co_await rpc::call<rpc::ApiKey::kControlledShutdown>(
         *coordinator_, request, async::Deadline::after(loop, kHandOverTimeout));
     if (answer.ok() && answer->remaining_leader_buckets().empty()) co_return;
-    log_info("server", "others don't lead all buckets of this server yet left={} reason={}",
+    log_info("server", "controlled shutdown has not moved all leaders yet remaining={} reason={}",
              answer.ok() ? answer->remaining_leader_buckets_size() : -1,
-             answer.ok() ? "no other replica can" : answer.error().message);
+             answer.ok() ? "no other replica is eligible" : answer.error().message);
     if (tries > 1) co_await async::sleep_for(loop, options_.get(option::kShutdownRetryInterval));
   }
 }

@@ -43,7 +43,7 @@ def partitions_by_time(directory):
             error_of(lambda: client.offset(table, wire.LATEST, 1, first))
         server.kill()
         server.start()
-        expect(server.text(), r"took leadership .*tables=1 deletions=0")
+        expect(server.text(), r"became active coordinator .*tables=1 deletions=0")
         server.stop()
 
 

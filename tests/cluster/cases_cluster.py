@@ -114,7 +114,7 @@ def d113_a_standby_takes_over(directory):
         port = free_port()
         cluster.launch("standby", [BINARY, "coordinator", "--config", str(cluster.home / "coordinator/server.yaml"),
                                    "-D", f"bind.listeners=FLUSS://localhost:{port}", "-D", "zookeeper.client.session-timeout=2s"])
-        poll(lambda: "stands by" in cluster.log("standby"), "the second coordinator does not stand by")
+        poll(lambda: "running as standby" in cluster.log("standby"), "the second coordinator does not stand by")
         with wire.Client(port) as standby, cluster.client() as client:
             assert error_of(lambda: standby.create_database("db")).code == NOT_COORDINATOR_LEADER
             client.create_database("db")
@@ -123,7 +123,7 @@ def d113_a_standby_takes_over(directory):
                 with cluster.client(name) as tablet:
                     poll(lambda: tablet.configs().get("kv.snapshot.interval", [""])[0] == "7 min", f"{name} has not heard of it")
         cluster.kill("coordinator")
-        poll(lambda: "took leadership" in cluster.log("standby"), "nobody leads")
+        poll(lambda: "became active coordinator" in cluster.log("standby"), "nobody leads")
         with wire.Client(port) as client:
             poll(lambda: client.configs()["kv.snapshot.interval"] == ("7 min", "DYNAMIC_SERVER_CONFIG"), "an old option")
             client.create_table("db.t", buckets=4)

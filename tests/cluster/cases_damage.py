@@ -56,7 +56,7 @@ def closed_segment(directory):
             sent = fill(client, well)
             segments = files(server, "db/hurt-*/log-0/*.log")
             flip_bit(segments[1], 100)
-            server.wait_for(lambda: f"{segments[1].name} is damaged at byte" in server.text(), "did not find the damage")
+            server.wait_for(lambda: f"{segments[1].name} is corrupt at byte" in server.text(), "did not find the damage")
             second, third = int(segments[1].stem), int(segments[2].stem)
             error = error_of(lambda: client.fetch(hurt, second))
             assert error.code == wire.LOG_STORAGE and segments[1].name in error.message, error
@@ -143,10 +143,10 @@ def lost_metadata(directory):
             fill(client, second)
         server.stop()
         store.rename(newest)
-        expect(server.refusal(), "2 logs in", "never known", "Restore both")
+        expect(server.refusal(), "2 logs in", "unknown to the metadata store", "Restore both")
         shutil.rmtree(store)
         shutil.copytree(old, store)
-        expect(server.refusal(), "1 logs in", rf"db/second-{second}/log-0", "never known")
+        expect(server.refusal(), "1 logs in", rf"db/second-{second}/log-0", "unknown to the metadata store")
         (data / f"db/second-{second}").rename(pathlib.Path(directory) / "second")  # as the message says
         server.start()
         with server.client() as client:
@@ -191,7 +191,7 @@ def dropped_tables(directory):
         for orphan in orphans:
             shutil.copytree(kept / orphan, pathlib.Path(server.options["data.dir"]) / orphan)
         server.start()
-        expect(server.text(), r"set aside logs of dropped tables count=2 .*orphaned\.logs")
+        expect(server.text(), r"moved orphaned logs of dropped tables count=2 .*orphaned\.logs")
         assert f"recovered bucket={table}/" not in server.text()
         assert all((pathlib.Path(server.options["data.dir"]) / "orphaned.logs/1972-09-27" / orphan).is_dir() for orphan in orphans)
         with server.client() as client:

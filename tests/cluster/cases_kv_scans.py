@@ -79,7 +79,7 @@ def d66_scanners_expire(directory):
         table = pairs(client)
         table.put([(number, "a") for number in range(5000)])
         silent = table.open_scan()
-        server.wait_for(lambda: "closed a silent scanner" in server.text(), "keeps a silent scanner")
+        server.wait_for(lambda: "closed idle scanner" in server.text(), "keeps a silent scanner")
         assert error_of(silent.next).code == SCANNER_EXPIRED
         hasty = table.open_scan()
         hasty.call += 1

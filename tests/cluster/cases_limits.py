@@ -80,7 +80,7 @@ def nearly_full_disk(directory):
             client.drop_table("db.dropped")
             server.wait_for(lambda: accepts(client, kept, batch), "takes no writes though there is room")
             assert contents(reader, kept) == [batch[25:]] * (taken + 1)
-        assert "goes offline" not in server.text()
+        assert "data directory is offline" not in server.text()
         server.stop()
 
 
@@ -111,7 +111,7 @@ def full_disk(directory):
             ballast = use_up(disk)
             taken, error = produce_until_refused(client, table, batch)
             assert error.code in (wire.LOG_STORAGE, wire.DISK_WRITE_LOCKED), error
-            expect(server.text(), "a data directory goes offline: .*No space left on device")
+            expect(server.text(), "data directory is offline reason=.*No space left on device")
             assert contents(reader, table) == [batch[25:]] * (100 + taken)
             assert health(port) == 503
         server.kill()
@@ -146,7 +146,7 @@ def one_of_two_disks(directory):
         (disk / "second").rename(disk / "away")
         (disk / "second").touch()
         server.start()
-        expect(server.text(), "data directory .*/second stays offline")
+        expect(server.text(), "data directory is offline at startup path=.*/second ")
         with server.client() as client:
             assert contents(client, kept) == [batch[25:]] * 100
             client.produce(client.new_table("db.more"), batch)
@@ -213,7 +213,7 @@ def few_file_handles(directory):
     with Server(directory).with_options(SMALL) as server:
         server.limits = {resource.RLIMIT_NOFILE: 256}
         server.start()
-        expect(server.text(), r"file handles=256 .*keeps 128 segment files open, not 8192, and takes 96 connections")
+        expect(server.text(), r"ulimit=256 open_segment_files=128 preferred=8192 max_connections=96")
         batch = wire.indexed_batch([(1, "x" * 1000)])
 
         def use(client, rounds):
@@ -233,7 +233,7 @@ def few_file_handles(directory):
             server.wait_for(lambda: sockets(server) < 10, "keeps connections that have ended")
             resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (handles(server) - 20, 256))
             assert use(client, 10) == [20] * 60
-            expect(server.text(), "out of file handles: .* segment files are closed")
+            expect(server.text(), "out of file descriptors, shrinking the segment file cache")
         assert "offline" not in server.text()
         server.stop()
 
@@ -247,11 +247,11 @@ def no_file_handles(directory):
         limits = resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE)
         resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
         with server.client(timeout=30) as client:
-            server.wait_for(lambda: "can't accept" in server.text(), "did not run out of handles")
+            server.wait_for(lambda: "failed to accept" in server.text(), "did not run out of handles")
             busy = cpu_s(server.process)
             time.sleep(1)
             assert cpu_s(server.process) - busy < 0.5, "it is busy with accepting"
-            assert server.text().count("can't accept") == 1, server.tail()
+            assert server.text().count("failed to accept") == 1, server.tail()
             resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, limits)
             assert "fluss" in client.databases()
         server.stop()

@@ -18,7 +18,7 @@ QUIET = {"kv.snapshot.interval": "0 s"}  # only snapshots that a case commits
 
 def epochs(server):
     """Of the coordinator, and of a bucket that was led in each start."""
-    starts = re.findall(r"took leadership epoch=(\d+)", server.text())
+    starts = re.findall(r"became active coordinator epoch=(\d+)", server.text())
     return int(starts[-1]), server.starts - 1
 
 

@@ -123,7 +123,7 @@ def d56_d57_a_damaged_snapshot(directory):
         lose_state(server)
         server.start()
         expect_rows(server, table, rows + [(1000, "third")])
-        assert "can't be used" not in server.text(), server.tail()
+        assert "failed to restore snapshot" not in server.text(), server.tail()
         server.stop()
 
 
@@ -152,7 +152,7 @@ def d8_no_room_for_a_state(directory):
             assert len(client.read(log)) == 1
             error = error_of(table.with_client(client).first)
             assert error.code == wire.STORAGE, error
-            expect(error.message, "make room and start the server again")
+            expect(error.message, "free disk space and restart the server")
         assert room(disk) > 2 * MEGABYTE
         server.stop()
         ballast.unlink()

@@ -32,7 +32,7 @@ class Balancer {
 
   Status reach(Goal goal) {
     if (staying().empty())
-      return make_error(ErrorCode::kRebalanceFailure, "no tablet server is left that could take replicas");
+      return make_error(ErrorCode::kRebalanceFailure, "no tablet server is available to host replicas");
     switch (goal) {
       case Goal::kReplicas:
         clear_leaving();
@@ -45,7 +45,7 @@ class Balancer {
       case Goal::kRacks:
         return spread_over_racks();
     }
-    return make_error(ErrorCode::kUnknownServerError, "rebalance goal {} is unknown; expected is 0, 1 or 2",
+    return make_error(ErrorCode::kUnknownServerError, "invalid rebalance goal {}; valid values: 0, 1, 2",
                       static_cast<int32_t>(goal));
   }
 

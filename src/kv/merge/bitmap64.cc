@@ -33,7 +33,7 @@ Result<std::vector<Leaf>> read_leaves(ByteReader& from) {
     const auto prefix = STROM_TRY(from.fixed<uint8_t>());
     STROM_TRY(from.bytes(prefix));
     if (type > static_cast<uint8_t>(Node::kLeaf))
-      return corrupt_bitmap(fmt::format("a node of the unknown type {}", type));
+      return corrupt_bitmap(fmt::format("unknown node type {}", type));
     if (type == static_cast<uint8_t>(Node::kLeaf)) {
       Leaf leaf{};
       for (const uint8_t byte : STROM_TRY(from.bytes(kKeySize))) leaf.key = leaf.key << 8 | byte;

@@ -20,7 +20,7 @@ constexpr size_t kFewContainers = 4;  // with runs, fewer have no list of offset
 Status check_array(ByteView numbers) {
   for (size_t i = 2; i < numbers.size(); i += 2) {
     if (load_le<uint16_t>(&numbers[i]) <= load_le<uint16_t>(&numbers[i - 2]))
-      return corrupt_bitmap("numbers out of order");
+      return corrupt_bitmap("values out of order");
   }
   return {};
 }
@@ -33,7 +33,7 @@ Result<uint32_t> check_runs(ByteView runs) {
     const uint32_t end = start + load_le<uint16_t>(&runs[i + 2]) + 1;
     const bool continues = i > 0 && start == next;  // one run, for every Roaring library
     if (start < next || continues || end > 65'536)
-      return corrupt_bitmap("runs that overlap, continue each other or end too late");
+      return corrupt_bitmap("overlapping, adjacent or out-of-range runs");
     count += end - start;
     next = end;
   }
@@ -57,34 +57,34 @@ Status read_container(ByteReader& from, BitmapContainer& container) {
   switch (container.kind) {
     case Kind::kArray:
       if (container.count == 0 || container.count > kMaxArray)
-        return corrupt_bitmap("an array of no or too many numbers");
+        return corrupt_bitmap("empty or oversized array container");
       container.bytes = STROM_TRY(from.bytes(size_t{2} * container.count));
       return check_array(container.bytes);
     case Kind::kBits:
       container.bytes = STROM_TRY(from.bytes(kBitsSize));
       if (count_bits(container.bytes) != container.count || container.count <= kMaxArray) {
-        return corrupt_bitmap("bits that are not as many as they should be");
+        return corrupt_bitmap("cardinality mismatch in a bitmap container");
       }
       return {};
     case Kind::kRuns: {
       ByteReader ahead = from;
       const size_t runs = STROM_TRY(ahead.fixed<uint16_t>());
-      if (runs == 0) return corrupt_bitmap("a container without runs");
+      if (runs == 0) return corrupt_bitmap("empty run container");
       container.bytes = STROM_TRY(from.bytes(2 + 4 * runs));
       container.count = STROM_TRY(check_runs(container.bytes.subspan(2)));
       return {};
     }
   }
-  return corrupt_bitmap(fmt::format("a container of the unknown kind {}", static_cast<int>(container.kind)));
+  return corrupt_bitmap(fmt::format("unknown container type {}", static_cast<int>(container.kind)));
 }
 
 Result<std::vector<BitmapContainer>> read_bitmap32(ByteView bytes) {
   ByteReader reader(bytes, "roaring bitmap");
   const auto mark = STROM_TRY(reader.fixed<uint32_t>());
   const bool with_runs = (mark & 0xffff) == kWithRuns;
-  if (!with_runs && mark != kWithoutRuns) return corrupt_bitmap(fmt::format("it begins with {}", mark));
+  if (!with_runs && mark != kWithoutRuns) return corrupt_bitmap(fmt::format("invalid cookie {}", mark));
   const size_t size = with_runs ? (mark >> 16) + 1 : STROM_TRY(reader.fixed<uint32_t>());
-  if (size > 65'536) return corrupt_bitmap("it has too many containers");
+  if (size > 65'536) return corrupt_bitmap("too many containers");
   const ByteView run_marks = with_runs ? STROM_TRY(reader.bytes((size + 7) / 8)) : ByteView();
   ByteReader headers(STROM_TRY(reader.bytes(4 * size)), "roaring bitmap");
   if (!with_runs || size >= kFewContainers) STROM_TRY(reader.bytes(4 * size));

@@ -11,10 +11,9 @@ using model::DeleteBehavior;
 Result<Merged> EngineMerger::remove(const std::optional<StoredRow>& old, MadeRows& made) const {
   if (deletes_ == DeleteBehavior::kIgnore) return Merged{};
   if (deletes_ == DeleteBehavior::kDisable) {
-    return make_error(
-        ErrorCode::kDeletionDisabled,
-        "the table accepts no deletes, because '{}' is 'disable'; nothing of the batch was written",
-        model::kDeleteBehaviorKey);
+    return make_error(ErrorCode::kDeletionDisabled,
+                      "deletes are disabled for this table ('{}' is 'disable'); the whole batch was rejected",
+                      model::kDeleteBehaviorKey);
   }
   if (!old) return Merged{};
   return remove_row(*old, made);
@@ -39,9 +38,9 @@ Status check_auto_increment(const model::Schema& schema, const std::vector<int32
   const std::string& name = schema.auto_increment_columns().front();
   const auto column = static_cast<int32_t>(schema.index_of(name).value());
   if (!positions.empty() && std::ranges::find(positions, column) == positions.end()) return {};
-  return make_error(
-      ErrorCode::kInvalidTargetColumn,
-      "the server gives out the ids of column '{}': writes must name their columns, without this one", name);
+  return make_error(ErrorCode::kInvalidTargetColumn,
+                    "'{}' is an auto-increment column: writes must specify target columns that exclude it",
+                    name);
 }
 
 }  // namespace
@@ -69,7 +68,7 @@ Result<std::unique_ptr<Merger>> make_merger(std::shared_ptr<const TableRows> tab
   if (targets) {
     return make_error(
         ErrorCode::kInvalidTargetColumn,
-        "a table with the merge engine {} takes whole rows only, but the write names {} of {} columns",
+        "the merge engine {} does not support partial updates, but the write targets {} of {} columns",
         to_string(*engine), request.target_columns.size(), schema.columns().size());
   }
   if (*engine == model::MergeEngine::kFirstRow) return make_first_row_merger(deletes);

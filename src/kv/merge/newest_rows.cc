@@ -32,8 +32,8 @@ Result<const RowLayout*> NewestRows::layout_of(model::SchemaId schema) const {
   for (auto entry = layouts_.rbegin(); entry != layouts_.rend(); ++entry) {
     if (entry->first == schema) return &entry->second;
   }
-  return make_error(ErrorCode::kSchemaNotExist, "a row has schema {}, the newest of the table is {}", schema,
-                    layouts_.back().first);
+  return make_error(ErrorCode::kSchemaNotExist, "a row has schema ID {}, but the table's latest is {}",
+                    schema, layouts_.back().first);
 }
 
 Status NewestRows::split(const StoredRow& row, std::vector<FieldBytes>& fields) const {

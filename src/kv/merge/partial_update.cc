@@ -54,7 +54,8 @@ Result<TargetColumns> TargetColumns::make(const model::Schema& schema, std::span
   targets.in_key_.resize(columns.size());
   for (const int32_t position : positions) {
     if (position < 0 || static_cast<size_t>(position) >= columns.size()) {
-      return make_error(kCode, "column {} (counted from 0) is to be written, but the table has {} columns",
+      return make_error(kCode,
+                        "target column index {} (zero-based) is out of range: the table has {} columns",
                         position, columns.size());
     }
     targets.targeted_[static_cast<size_t>(position)] = true;
@@ -63,7 +64,7 @@ Result<TargetColumns> TargetColumns::make(const model::Schema& schema, std::span
     const size_t position = *schema.index_of(name);
     targets.in_key_[position] = true;
     if (targets.targeted_[position]) continue;
-    return make_error(kCode, "the columns of a write must include the whole primary key, but '{}' is missing",
+    return make_error(kCode, "the target columns must include the whole primary key, but '{}' is missing",
                       name);
   }
   for (size_t i = 0; i < columns.size(); ++i) {
@@ -72,8 +73,7 @@ Result<TargetColumns> TargetColumns::make(const model::Schema& schema, std::span
     if (targets.in_key_[i] || columns[i].type.nullable || given) continue;
     return make_error(
         kCode,
-        "column '{}' is NOT NULL: single columns can be written only if all others outside the primary key "
-        "may be null",
+        "column '{}' is NOT NULL: partial updates require all columns outside the primary key to be nullable",
         columns[i].name);
   }
   return targets;

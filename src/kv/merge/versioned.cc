@@ -60,7 +60,7 @@ Result<std::unique_ptr<Merger>> make_versioned_merger(std::shared_ptr<const Tabl
   const std::string name = table->options.merge_version_column.value_or("");
   const auto column = table->schemas->latest().schema->index_of(name);
   if (!column) {
-    return make_error(ErrorCode::kInvalidConfig, "'{}' names '{}', which is no column of the table",
+    return make_error(ErrorCode::kInvalidConfig, "'{}' names the unknown column '{}'",
                       model::kMergeVersionColumnKey, name);
   }
   std::unique_ptr<Merger> merger = std::make_unique<VersionedMerger>(std::move(table), *column, deletes);

@@ -86,11 +86,10 @@ Error other_key(const DataType& key_type, ByteView expected, ByteView found) {
   std::string columns;
   for (const model::DataField& column : key_type.fields)
     columns += (columns.empty() ? "" : ", ") + column.name;
-  return make_error(
-      ErrorCode::kCorruptRecord,
-      "expected the key {}, which the columns of its row say ({}), found {}; a time in a key may "
-      "not have more digits than its column, and a BINARY(n) has n bytes",
-      shown(expected), columns, shown(found));
+  return make_error(ErrorCode::kCorruptRecord,
+                    "key mismatch: expected {} from the row's key columns ({}), found {}; a time value in a "
+                    "key must not exceed its column's precision, and a BINARY(n) value must have n bytes",
+                    shown(expected), columns, shown(found));
 }
 
 }  // namespace

@@ -12,7 +12,7 @@ template <class Response>
 async::Task<Result<Response>> refuse() {
   co_return make_error(
       ErrorCode::kSecurityDisabled,
-      "access control is off: everybody may do everything, and there are no rules to list or alter");
+      "authorization is disabled: all operations are allowed, and there are no ACLs to list or alter");
 }
 
 }  // namespace

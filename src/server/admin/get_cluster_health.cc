@@ -12,8 +12,7 @@ Result<coordinator::ClusterHealth> health_of(const Home& home) {
   if (home.coordinator != nullptr && home.coordinator->leads()) return home.coordinator->health();
   return make_error(
       ErrorCode::kNotCoordinatorLeader,
-      "this server does not lead the coordinators, so it does not know the cluster's health; ask "
-      "the coordinator in the metadata");
+      "only the active coordinator reports cluster health; refresh the metadata and send the request there");
 }
 
 async::Task<Result<proto::GetClusterHealthResponse>> get(Services& services, rpc::RequestContext context) {

@@ -16,7 +16,7 @@ namespace {
 Task<Result<std::string>> find_document(metastore::Metastore& store, model::TableBucket bucket, int64_t id) {
   const auto node = STROM_CO_TRY(co_await store.get(model::node_paths::snapshot(bucket, id)));
   if (!node) {
-    co_return make_error(ErrorCode::kKvSnapshotNotExist, "there is no such snapshot any more, or yet");
+    co_return make_error(ErrorCode::kKvSnapshotNotExist, "snapshot not found");
   }
   co_return STROM_CO_TRY(model::KvSnapshotNode::parse_json(as_text(node->data))).metadata_path;
 }
@@ -25,7 +25,7 @@ Task<Result<model::KvSnapshot>> read_snapshot(Services& services, model::TableBu
   const std::string path = STROM_CO_TRY(
       co_await services.home([bucket, id](Home& home) { return find_document(home.metastore, bucket, id); }));
   auto document = STROM_CO_TRY(co_await services.facts().remote->read(services.loop(), path));
-  if (!document) co_return make_error(ErrorCode::kKvSnapshotNotExist, "{} is not there", path);
+  if (!document) co_return make_error(ErrorCode::kKvSnapshotNotExist, "{} not found", path);
   co_return model::KvSnapshot::parse_json(as_text(*document));
 }
 
@@ -34,7 +34,7 @@ Task<Result<proto::GetKvSnapshotMetadataResponse>> get(Services& services,
   const model::TableBucket bucket = table_bucket(request);
   const auto snapshot = co_await read_snapshot(services, bucket, request.snapshot_id());
   if (!snapshot.ok()) {  // clients know one code here, whatever the reason
-    co_return make_error(ErrorCode::kKvSnapshotNotExist, "snapshot {} of bucket {} can't be read: {}",
+    co_return make_error(ErrorCode::kKvSnapshotNotExist, "failed to read snapshot {} of bucket {}: {}",
                          request.snapshot_id(), bucket, snapshot.error().message);
   }
   proto::GetKvSnapshotMetadataResponse response;

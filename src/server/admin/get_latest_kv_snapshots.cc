@@ -20,11 +20,11 @@ Status check_request(const model::TableInfo& table, bool has_partition) {
                       table.path);
   }
   if (has_partition && !table.is_partitioned()) {
-    return make_error(ErrorCode::kTableNotPartitioned, "table {} has no partitions, but one was asked for",
-                      table.path);
+    return make_error(ErrorCode::kTableNotPartitioned,
+                      "table {} is not partitioned, but the request specifies a partition", table.path);
   }
   if (!has_partition && table.is_partitioned()) {
-    return make_error(ErrorCode::kPartitionNotExists, "table {} is partitioned: say of which partition",
+    return make_error(ErrorCode::kPartitionNotExists, "table {} is partitioned: specify a partition",
                       table.path);
   }
   return {};

@@ -19,8 +19,7 @@ async::Task<Result<Listing>> read_listing(Home& home, model::TablePath path) {
   Listing listing;
   listing.table = STROM_CO_TRY(co_await read_table(home.metastore, path));
   if (!listing.table->is_partitioned()) {
-    co_return make_error(ErrorCode::kTableNotPartitioned,
-                         "table {} has no partition keys, so it has no partitions", path);
+    co_return make_error(ErrorCode::kTableNotPartitioned, "table {} is not partitioned", path);
   }
   listing.partitions = STROM_CO_TRY(co_await read_partitions(home.metastore, home.loop, path));
   co_return listing;

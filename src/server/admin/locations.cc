@@ -93,7 +93,7 @@ Task<Result<model::PhysicalTablePath>> find_partition(Metastore& store, async::E
     }
   }
   co_return make_error(ErrorCode::kPartitionNotExists,
-                       "none of the tables in the request has a partition with id {}", id);
+                       "none of the tables in the request has a partition with ID {}", id);
 }
 
 void complete(MetadataCache::Buckets& buckets, int32_t bucket_count) {

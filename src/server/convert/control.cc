@@ -12,7 +12,7 @@ Result<std::vector<replica::Leadership>> leaderships(const proto::NotifyLeaderAn
     one.bucket = table_bucket(message.table_bucket());
     if (one.path.partition.has_value() != one.bucket.partition.has_value()) {
       return make_error(ErrorCode::kUnknownTableOrBucket,
-                        "bucket {} of {} has a partition name without a partition id, or the reverse",
+                        "bucket {} of {} must have both a partition name and a partition ID, or neither",
                         one.bucket, one.path);
     }
     one.replicas = server_ids(message.replicas());

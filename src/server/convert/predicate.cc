@@ -28,7 +28,7 @@ TypeRoot kind_of(TypeRoot root) {
 
 template <class To>
 Result<Value> narrow(const DataType& type, int64_t number) {
-  if (!std::in_range<To>(number)) return wrong("the literal {} is no {}", number, type);
+  if (!std::in_range<To>(number)) return wrong("the literal {} is not a valid {}", number, type);
   return Value(static_cast<To>(number));
 }
 
@@ -44,7 +44,7 @@ Result<Value> literal(const DataType& type, const proto::PbLiteralValue& message
   if (message.is_null()) return Value();
   const auto number = static_cast<size_t>(message.literal_type());
   if (number >= kLiteralTypes.size() || kind_of(kLiteralTypes[number]) != kind_of(type.root)) {
-    return wrong("a literal of type number {} for a column of type {}", message.literal_type(), type);
+    return wrong("a literal with type ID {} for a column of type {}", message.literal_type(), type);
   }
   switch (type.root) {
     case TypeRoot::kBoolean:
@@ -81,10 +81,10 @@ Result<Value> literal(const DataType& type, const proto::PbLiteralValue& message
 Result<Predicate> leaf(const proto::PbLeafPredicate& message, const model::Schema& schema) {
   auto column = std::ranges::find(schema.columns(), message.field_id(), &model::Column::id);
   if (column == schema.columns().end())
-    return wrong("the schema has no column with id {}", message.field_id());
+    return wrong("the schema has no column with ID {}", message.field_id());
   constexpr auto kLast = static_cast<int32_t>(format::Operator::kNotIn);
   if (message.function() < 0 || message.function() > kLast) {
-    return wrong("function {} of a comparison; known are 0 to {}", message.function(), kLast);
+    return wrong("invalid comparison function {}; valid values: 0 to {}", message.function(), kLast);
   }
   std::vector<Value> literals;
   for (const auto& each : message.literals()) literals.push_back(STROM_TRY(literal(column->type, each)));
@@ -97,11 +97,11 @@ Result<Predicate> leaf(const proto::PbLeafPredicate& message, const model::Schem
 Result<Predicate> predicate(const proto::PbPredicate& message, const model::Schema& schema) {
   if (message.type() == rpc::kLeafPredicate && message.has_leaf()) return leaf(message.leaf(), schema);
   if (message.type() != rpc::kCompoundPredicate || !message.has_compound()) {
-    return wrong("a predicate of type {} without its part", message.type());
+    return wrong("a predicate of type {} has no body", message.type());
   }
   const int32_t function = message.compound().function();
   if (function != rpc::kAndFunction && function != rpc::kOrFunction) {
-    return wrong("function {} of a compound predicate", function);
+    return wrong("invalid compound predicate function {}", function);
   }
   std::vector<Predicate> parts;
   for (const auto& child : message.compound().children())

@@ -17,10 +17,9 @@ constexpr int32_t kLast = 0;  // column_position_type
 
 Result<model::Column> column(const proto::PbAddColumn& message) {
   if (message.column_position_type() != kLast) {
-    return make_error(
-        ErrorCode::kUnknownServerError,
-        "column '{}' is to be added at position type {}, but columns can only be added at the end (0)",
-        message.column_name(), message.column_position_type());
+    return make_error(ErrorCode::kUnknownServerError,
+                      "column '{}' has position type {}, but columns can only be added at the end (0)",
+                      message.column_name(), message.column_position_type());
   }
   model::Column column{message.column_name(),
                        STROM_TRY(model::DataType::parse_json(message.data_type_json()))};
@@ -55,10 +54,9 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
                       event.path);
   }
   if (request.has_modify_bucket_count()) {
-    return make_error(
-        ErrorCode::kInvalidAlterTable,
-        "the number of buckets of table {} can't be altered by this server; create another table",
-        event.path);
+    return make_error(ErrorCode::kInvalidAlterTable,
+                      "altering the bucket count of table {} is not supported; create a new table",
+                      event.path);
   }
   return event;
 }

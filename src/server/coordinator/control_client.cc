@@ -23,8 +23,7 @@ Request addressed(Request request, const coordinator::Receiver& to) {
 
 Result<rpc::Channel*> RpcControlClient::channel(model::ServerId server) const {
   rpc::Channel* channel = channels_(server);
-  if (channel == nullptr)
-    return make_error(ErrorCode::kNetwork, "there is no connection to tablet server {}", server);
+  if (channel == nullptr) return make_error(ErrorCode::kNetwork, "no connection to tablet server {}", server);
   return channel;
 }
 

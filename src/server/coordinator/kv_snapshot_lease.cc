@@ -45,7 +45,7 @@ Task<Result<BucketNumbers>> acquire_at_home(coordinator::Remote& remote, std::st
 Task<Result<proto::AcquireKvSnapshotLeaseResponse>> acquire(Services& services,
                                                             proto::AcquireKvSnapshotLeaseRequest request) {
   if (request.lease_duration_ms() < 0) {
-    co_return make_error(ErrorCode::kUnknownServerError, "a lease can't last for {} ms",
+    co_return make_error(ErrorCode::kUnknownServerError, "invalid lease duration: {} ms",
                          request.lease_duration_ms());
   }
   // Longer than anybody waits, and short enough to be counted in nanoseconds.

@@ -17,8 +17,8 @@ async::Task<Result<proto::ReplicasFailedResponse>> take_note(Services& services,
       model::ServerId(request.tablet_server_id()), model::Incarnation(request.incarnation()), {}};
   for (const proto::PbFailedReplica& replica : request.replicas()) {
     const model::TableBucket bucket = table_bucket(replica.table_bucket());
-    log_warn("coordinator", "server gave up a bucket server={} bucket={} reason={}", event.server, bucket,
-             replica.reason());
+    log_warn("coordinator", "server reported an offline replica server={} bucket={} reason={}", event.server,
+             bucket, replica.reason());
     event.replicas[bucket] = model::LeaderEpoch(replica.leader_epoch());
   }
   STROM_CO_TRY(co_await submit(services, std::move(event)));

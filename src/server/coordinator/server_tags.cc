@@ -14,9 +14,9 @@ template <class Response>
 async::Task<Result<Response>> tag(Services& services, coordinator::TagServers event) {
   const auto number = static_cast<int32_t>(event.tag);
   if (number != 0 && number != 1) {
-    co_return make_error(ErrorCode::kUnknownServerError,
-                         "server tag {} is unknown; expected is 0 (permanently offline) or 1 (temporarily)",
-                         number);
+    co_return make_error(
+        ErrorCode::kUnknownServerError,
+        "invalid server tag {}; valid values: 0 (permanently offline), 1 (temporarily offline)", number);
   }
   STROM_CO_TRY(co_await submit(services, std::move(event)));
   co_return Response();

@@ -17,7 +17,7 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event) {
 
 Error no_coordinator() {
   return make_error(ErrorCode::kNotCoordinatorLeader,
-                    "this server does not lead the coordinators; ask the one in the metadata");
+                    "this is not the active coordinator; refresh the metadata and retry");
 }
 
 async::Task<Status> submit(Services& services, coordinator::Event event) {
@@ -32,8 +32,7 @@ Status add_change(const proto::PbAlterConfig& message, OptionChanges& changes) {
   switch (static_cast<OptionChange>(message.op_type())) {
     case OptionChange::kSet:
       if (!message.has_config_value()) {
-        return make_error(ErrorCode::kUnknownServerError, "option '{}' is to be set, but no value is given",
-                          key);
+        return make_error(ErrorCode::kUnknownServerError, "missing value for option '{}'", key);
       }
       changes.set.set(key, message.config_value());
       return {};
@@ -41,10 +40,9 @@ Status add_change(const proto::PbAlterConfig& message, OptionChanges& changes) {
       changes.reset.push_back(key);
       return {};
   }
-  return make_error(
-      ErrorCode::kUnknownServerError,
-      "operation {} on option '{}' is not supported here: an option can be set (0) or deleted (1)",
-      message.op_type(), key);
+  return make_error(ErrorCode::kUnknownServerError,
+                    "operation {} on option '{}' is not supported; valid values: 0 (set), 1 (delete)",
+                    message.op_type(), key);
 }
 
 }  // namespace strom::server

@@ -14,9 +14,8 @@ Task<Result<std::vector<FetchFilters::Filter>>> FetchFilters::of(const FetchLogR
   std::vector<Filter> filters;
   for (const auto& table : request.tables) {
     if (table.filter_predicate && table.filter_schema.value_or(model::SchemaId(-1)) < model::SchemaId(0)) {
-      co_return make_error(
-          ErrorCode::kUnknownServerError,
-          "the filter for table {} lacks filter_schema_id, the schema that its columns are of", table.table);
+      co_return make_error(ErrorCode::kUnknownServerError,
+                           "the filter for table {} lacks the required field filter_schema_id", table.table);
     }
     Filter filter;
     if (table.filter_predicate) filter = co_await get(table);
@@ -35,8 +34,7 @@ Task<FetchFilters::Filter> FetchFilters::get(const FetchLogRequest::Table& table
   if (found != filters_.end()) co_return found->second;
   Result<Filter> made = co_await make(info->path, *table.filter_schema, *table.filter_predicate);
   if (!made.ok()) {
-    log_warn("server", "fetches are answered without their filter table={} reason={}", info->path,
-             made.error().message);
+    log_warn("server", "filter pushdown skipped table={} reason={}", info->path, made.error().message);
     if (made.code() != ErrorCode::kUnknownServerError) co_return nullptr;  // the next may find the schemas
   }
   // Readers use few filters; whoever tries many shall not fill the memory.

@@ -33,7 +33,7 @@ FetchPartAnswer failed(FetchPartAnswer part, Error error) {
 }
 
 Error nothing_there(const FetchPart& part, const replica::LeaderLog& log) {
-  return make_error(ErrorCode::kLogOffsetOutOfRange, "bucket {} has offsets {} to {}; {} is not among them",
+  return make_error(ErrorCode::kLogOffsetOutOfRange, "bucket {} has offsets {} to {}; {} is out of range",
                     part.key, log.start, log.end, part.from);
 }
 

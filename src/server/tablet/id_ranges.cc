@@ -26,7 +26,7 @@ Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string cou
     auto outcome = STROM_CO_TRY(co_await store.commit(std::move(writes)));
     if (outcome.committed()) co_return start;
   }
-  co_return make_error(ErrorCode::kRequestTimeOut, "no ids could be reserved at {} in {} attempts; try again",
+  co_return make_error(ErrorCode::kRequestTimeOut, "failed to reserve IDs at {} after {} attempts; retry",
                        counter, kMaxAttempts);
 }
 

@@ -25,7 +25,7 @@ class WriterIds {
     while (next_ == end_) {
       if (refilling_) {
         if (co_await refilled_.wait(context.deadline) == async::WaitResult::kReady) continue;
-        co_return make_error(ErrorCode::kRequestTimeOut, "no writer id could be reserved in time; try again");
+        co_return make_error(ErrorCode::kRequestTimeOut, "timed out reserving a writer ID; retry");
       }
       refilling_ = true;
       auto start = co_await services_.home([](Home& home) {

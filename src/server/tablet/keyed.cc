@@ -17,9 +17,10 @@ Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
                                                      rpc::ApiVersion version) {
   auto replica = STROM_TRY(shard.replicas.find_existing(bucket));
   if (version == 0 && needs_version_1(replica->table())) {
-    return make_error(ErrorCode::kUnsupportedVersion,
-                      "the client is too old for the keys of table {}; use one of Fluss 0.9 or later",
-                      replica->table().path);
+    return make_error(
+        ErrorCode::kUnsupportedVersion,
+        "the client is too old for the key encoding of table {}; use a Fluss 0.9 or later client",
+        replica->table().path);
   }
   return replica;
 }

@@ -92,7 +92,7 @@ Task<Result<std::optional<int64_t>>> KvSnapshots::take_now(TableBucket id) {
   const auto found = buckets_.find(id);
   if (found == buckets_.end()) {
     co_return make_error(ErrorCode::kNotLeaderOrFollower,
-                         "this server leads no bucket {} of a table with a primary key", id);
+                         "this server is not the leader of a primary-key bucket {}", id);
   }
   const BucketRef bucket = found->second;
   while (bucket->busy && !scope_.stopping()) co_await finished_.wait(scope_.until_stopped());
@@ -109,7 +109,7 @@ Task<Status> KvSnapshots::look_at(BucketRef bucket) {
   Status done = co_await take_if_changed(*bucket);
   bucket->failing = !done.ok() && !scope_.stopping();
   if (bucket->failing) {
-    log_warn("server", "no snapshot bucket={} table={} reason={}", bucket->id, bucket->path,
+    log_warn("server", "snapshot failed bucket={} table={} reason={}", bucket->id, bucket->path,
              done.error().message);
   }
   bucket->last = scope_.loop().now();

@@ -22,10 +22,11 @@ namespace strom::server {
 
 struct KvSnapshotMetrics {
   explicit KvSnapshotMetrics(const MetricScope& server)
-      : taken(server.rate("kvSnapshotsPerSecond", "Snapshots of primary-key tables that were committed.")),
-        bytes(server.rate("kvSnapshotBytesPerSecond", "Bytes that snapshots added to the remote directory.")),
-        failing(server.gauge("failingKvSnapshotCount",
-                             "Buckets whose last snapshot failed; the log says why.")) {}
+      : taken(server.rate("kvSnapshotsPerSecond", "Number of committed KV snapshots.")),
+        bytes(server.rate("kvSnapshotBytesPerSecond", "Bytes that KV snapshots uploaded to remote storage.")),
+        failing(server.gauge(
+            "failingKvSnapshotCount",
+            "Number of buckets whose last KV snapshot failed; the server log gives the reason.")) {}
 
   Rate taken;
   Rate bytes;

@@ -80,7 +80,7 @@ Task<Status> check_still_leads(metastore::Metastore& store, TableBucket bucket, 
     const auto state = STROM_CO_TRY(model::LeaderAndIsr::parse_json(as_text(node->data)));
     if (state.leader_epoch == epoch) co_return Status();
   }
-  co_return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {} is not in leader epoch {} any more", bucket,
+  co_return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {} is no longer in leader epoch {}", bucket,
                        epoch);
 }
 
@@ -181,7 +181,7 @@ Task<Status> KvSnapshots::commit(const KvSnapshot& snapshot, model::LeaderEpoch 
   if (node.ok() && node->has_value()) co_return Status();
   bucket.not_before = scope_.loop().now() + kCommitForgotten;
   if (answer.ok()) co_return Services::stopping();
-  co_return make_error(answer.code(), "nobody knows whether snapshot {} is committed: {}", snapshot.id,
+  co_return make_error(answer.code(), "the outcome of committing snapshot {} is unknown: {}", snapshot.id,
                        answer.error().message);
 }
 
@@ -200,7 +200,7 @@ Task<void> KvSnapshots::remove_local(std::string directory) {
   const Status removed = co_await async::run_on(
       services_.runtime().pool(), scope_.loop(),
       [&disk, path = std::move(directory)]() -> Status { return disk.remove_all(path); });
-  if (!removed.ok()) log_warn("server", "a checkpoint stays: {}", removed.error().message);
+  if (!removed.ok()) log_warn("server", "failed to remove KV checkpoint reason={}", removed.error().message);
 }
 
 std::string KvSnapshots::remote_dir(const Bucket& bucket) const {

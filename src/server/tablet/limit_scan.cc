@@ -66,8 +66,7 @@ Task<Result<LimitScanResponse>> rows_in_memory(Services& services, rpc::RequestC
     if (rows.expected == 0) co_return std::move(rows.answer);
     if (memory >= kMostBytes) {
       co_return make_error(ErrorCode::kRecordTooLarge,
-                           "{} rows of bucket {} take more than {} bytes; ask for fewer", limit, bucket,
-                           memory);
+                           "{} rows of bucket {} exceed {} bytes; lower the limit", limit, bucket, memory);
     }
     most = rows.expected;
   }

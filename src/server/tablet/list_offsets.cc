@@ -28,7 +28,7 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
   const bool own_end = question.follower && question.type == kLatest;
   if (!own_end && !replica->is_leader()) {
     co_return make_error(ErrorCode::kNotLeaderOrFollower,
-                         "this server does not lead bucket {}; ask for its metadata again", question.bucket);
+                         "this server is not the leader of bucket {}; refresh the metadata", question.bucket);
   }
   switch (question.type) {
     case kEarliest:
@@ -40,7 +40,7 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
     case kByTimestamp:
       if (!question.timestamp) {
         co_return make_error(ErrorCode::kUnknownServerError,
-                             "offsets by timestamp need startTimestamp, which is missing");
+                             "listing offsets by timestamp requires startTimestamp");
       }
       co_return co_await replica->offset_at(*question.timestamp, question.now);
     case kLeaderStart:

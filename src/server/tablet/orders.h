@@ -19,9 +19,10 @@ template <class Request>
 async::Task<Status> check_order(const Services& services, const Request& request) {
   const model::Incarnation own = services.facts().life.incarnation;
   if (request.has_incarnation() && model::Incarnation(request.incarnation()) != own) {
-    return async::ready<Status>(make_error(ErrorCode::kInvalidCoordinator,
-                                           "the order is for incarnation {} of server {}, but this is {}",
-                                           request.incarnation(), services.facts().server, own));
+    return async::ready<Status>(make_error(
+        ErrorCode::kInvalidCoordinator,
+        "the control request is for incarnation {} of server {}, but the current incarnation is {}",
+        request.incarnation(), services.facts().server, own));
   }
   return services.fence(model::CoordinatorEpoch(request.coordinator_epoch()));
 }

@@ -56,7 +56,7 @@ Task<Result<ScannerPage>> open_scanner(Services& services, proto::PbScanReqForBu
 Task<Result<ScannerPage>> next_page(Services& services, std::string scanner, int32_t call, size_t max_bytes) {
   const auto shard = Scanners::shard_of(scanner);
   if (!shard || *shard >= services.tablet_shards()) {
-    co_return make_error(ErrorCode::kUnknownScannerId, "no scanner of this server has such an id");
+    co_return make_error(ErrorCode::kUnknownScannerId, "unknown scanner ID");
   }
   co_return co_await services.tablet(
       *shard,

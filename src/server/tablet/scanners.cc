@@ -38,19 +38,17 @@ Status Scanners::take_place(const model::TableBucket& bucket) const {
   const auto in_bucket = static_cast<size_t>(std::ranges::count_if(
       sessions_, [&bucket](const auto& session) { return session.second->bucket == bucket; }));
   if (in_bucket >= limits_.per_bucket) {
-    return make_error(
-        ErrorCode::kTooManyScanners,
-        "bucket {} has {} open scanners, as many as kv.scanner.max-per-bucket allows; close one "
-        "or try again later",
-        bucket, in_bucket);
+    return make_error(ErrorCode::kTooManyScanners,
+                      "bucket {} has reached the limit of {} open scanners (kv.scanner.max-per-bucket); "
+                      "close one or retry later",
+                      bucket, in_bucket);
   }
   if (count_->open.fetch_add(1) >= limits_.per_server) {
     count_->open.fetch_sub(1);
-    return make_error(
-        ErrorCode::kTooManyScanners,
-        "the server has {} open scanners, as many as kv.scanner.max-per-server allows; close one "
-        "or try again later",
-        limits_.per_server);
+    return make_error(ErrorCode::kTooManyScanners,
+                      "the server has reached the limit of {} open scanners (kv.scanner.max-per-server); "
+                      "close one or retry later",
+                      limits_.per_server);
   }
   count_->shown.add(1);
   return {};
@@ -79,7 +77,7 @@ Task<Result<ScannerPage>> Scanners::next(std::string scanner, int32_t call, size
   auto session = found->second;
   if (session->reading) {
     co_return make_error(ErrorCode::kInvalidScanRequest,
-                         "call {} of scanner {} came before call {} was answered", call, scanner,
+                         "call {} of scanner {} arrived before call {} completed", call, scanner,
                          session->next_call);
   }
   if (call != session->next_call) {
@@ -125,7 +123,7 @@ Task<void> Scanners::expire() {
   for (auto found = find_silent(); found != sessions_.end(); found = find_silent()) {
     const std::string id = found->first;
     auto session = take_out(id);
-    log_info("server", "closed a silent scanner id={} bucket={}", id, session->bucket);
+    log_info("server", "closed idle scanner id={} bucket={}", id, session->bucket);
     remember_expired(id);
     co_await session->scan->end();
   }
@@ -145,15 +143,13 @@ void Scanners::remember_expired(const std::string& scanner) { expired_.emplace(s
 
 Error Scanners::unknown(const std::string& scanner) const {
   if (expired_.contains(scanner)) {
-    return make_error(
-        ErrorCode::kScannerExpired,
-        "scanner {} was silent for longer than kv.scanner.ttl, or its bucket moved; begin a new "
-        "scan",
-        scanner);
+    return make_error(ErrorCode::kScannerExpired,
+                      "scanner {} expired: it was idle for longer than kv.scanner.ttl, or its bucket moved; "
+                      "begin a new scan",
+                      scanner);
   }
   return make_error(ErrorCode::kUnknownScannerId,
-                    "there is no scanner {} here; it may have been closed, or the server was restarted",
-                    scanner);
+                    "scanner {} not found; it may have been closed, or the server was restarted", scanner);
 }
 
 }  // namespace strom::server

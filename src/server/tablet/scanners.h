@@ -28,7 +28,7 @@ struct ScannerLimits {
 struct ScannerCount {
   ScannerCount() = default;
   explicit ScannerCount(const MetricScope& server)
-      : shown(server.gauge("kvScannerCount", "Scans of primary-key tables that clients have open.")) {}
+      : shown(server.gauge("kvScannerCount", "Number of open KV scanners.")) {}
   std::atomic<size_t> open = 0;
   Gauge shown;
 };

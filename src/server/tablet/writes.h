@@ -29,7 +29,7 @@ Status refuse_historical(const std::vector<Bucket>& buckets) {
   for (const Bucket& bucket : buckets) {
     if (!bucket.original_partition_name) continue;
     return make_error(ErrorCode::kUnsupportedVersion,
-                      "partition {} was dropped, and this server does not serve historical partitions",
+                      "partition {} was dropped, and historical partitions are not supported",
                       *bucket.original_partition_name);
   }
   return {};
