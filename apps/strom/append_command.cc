@@ -22,8 +22,7 @@ Status append(const Arguments& arguments, Session& session) {
   const auto file = STROM_TRY(RowFile::open(arguments.file));
   const auto table = STROM_TRY(table_of(session, path));
   if (table.has_primary_key()) {
-    return make_error(ErrorCode::kInvalidTable,
-                      "table {} has a primary key: `strom upsert` writes rows into it", path);
+    return make_error(ErrorCode::kInvalidTable, "table {} has a primary key: use `strom upsert`", path);
   }
   auto writer = STROM_TRY(
       session.run([&](Deadline until) { return AppendWriter::open(session.connection(), path, {}, until); }));
@@ -42,8 +41,8 @@ Command add_append_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* command = app.add_subcommand("append", "Append the rows of a file to a log table.");
   add_table_argument(*command, arguments->table);
-  command->add_option("FILE", arguments->file.file, "The file; - or nothing for standard input.");
-  add_file_options(*command, arguments->file, "the table's");
+  command->add_option("FILE", arguments->file.file, "Input file. Reads standard input if omitted or -.");
+  add_file_options(*command, arguments->file, "the table's columns");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, append).second;
 }

@@ -35,8 +35,8 @@ class ArrowSource final : public RowSource {
  private:
   Status at_end_of_file() const {
     if (reader_.columns() && reader_.unread() == 0) return {};
-    return make_error(ErrorCode::kCorruptRecord, "the Arrow data ends inside of a message, behind row {}",
-                      rows_);
+    return make_error(ErrorCode::kCorruptRecord,
+                      "the Arrow data is truncated in the middle of a message, after row {}", rows_);
   }
 
   Status match_columns(const std::vector<model::DataField>& found) {
@@ -68,7 +68,7 @@ class ArrowSource final : public RowSource {
       for (size_t i = 0; i < row.fields.size(); ++i) {
         const model::Column& column = schema_.columns()[i];
         if (!column.type.nullable && row.fields[i].is_null()) {
-          return in_row(column.name, fmt::format("expected {}, found nothing", column.type));
+          return in_row(column.name, fmt::format("expected {}, found null", column.type));
         }
       }
       rows.push_back(std::move(row));

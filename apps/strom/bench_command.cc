@@ -4,7 +4,7 @@
 namespace strom::app {
 
 Command add_bench_command(CLI::App& app) {
-  CLI::App* bench = app.add_subcommand("bench", "Measure servers under a load.");
+  CLI::App* bench = app.add_subcommand("bench", "Run benchmark workloads against a cluster.");
   bench->require_subcommand(1);
   return choose({bench::add_append(*bench), bench::add_scan(*bench), bench::add_latency(*bench),
                  bench::add_put(*bench), bench::add_lookup(*bench), bench::add_mixed(*bench),

@@ -46,7 +46,7 @@ std::optional<int64_t> whole(const Value& value) {
 template <class T>
 Result<Value> narrowed(int64_t number, const DataType& to) {
   if (number < std::numeric_limits<T>::min() || number > std::numeric_limits<T>::max()) {
-    return make_error(ErrorCode::kCorruptRecord, "{} is beyond the range of {}", number, to);
+    return make_error(ErrorCode::kCorruptRecord, "{} is out of range for {}", number, to);
   }
   return Value(static_cast<T>(number));
 }

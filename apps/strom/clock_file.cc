@@ -17,10 +17,9 @@ constexpr off_t kSize = 16;
 static_assert(std::endian::native == std::endian::little);
 
 Error refused(const std::string& path, std::string_view reason) {
-  return make_error(
-      ErrorCode::kInvalidConfig,
-      "strom.test.clock-file is {}, which can't be used: {}; expected is a readable file of {} bytes", path,
-      reason, kSize);
+  return make_error(ErrorCode::kInvalidConfig,
+                    "invalid strom.test.clock-file {}: {}; expected a readable file of {} bytes", path,
+                    reason, kSize);
 }
 
 }  // namespace

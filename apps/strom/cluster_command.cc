@@ -86,7 +86,10 @@ CLI::App* add(CLI::App& group, std::string name, std::string what, Arguments& ar
 // A subcommand that runs on this machine and needs no server.
 std::pair<CLI::App*, Command> add_local(CLI::App* command, std::shared_ptr<LocalCluster> cluster,
                                         Status (*work)(const LocalCluster&)) {
-  command->add_option("DIRECTORY", cluster->directory, "Where the cluster has all of its own.")->required();
+  command
+      ->add_option("DIRECTORY", cluster->directory,
+                   "Directory for the cluster's data, configuration and logs.")
+      ->required();
   return {command, [=] {
             const Status done = work(*cluster);
             if (done.ok()) return 0;
@@ -100,32 +103,37 @@ std::pair<CLI::App*, Command> add_local(CLI::App* command, std::shared_ptr<Local
 Command add_cluster_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* group =
-      app.add_subcommand("cluster", "Look at a cluster and look after it; start one to try out.");
+      app.add_subcommand("cluster", "Inspect and administer a cluster, or run a local one for testing.");
   group->require_subcommand(1);
-  CLI::App* status_app = add(*group, "status", "The servers of the cluster.", *arguments);
-  CLI::App* health_app =
-      add(*group, "health", "Whether every bucket is led, and every replica in sync.", *arguments);
+  CLI::App* status_app = add(*group, "status", "List the servers of the cluster.", *arguments);
+  CLI::App* health_app = add(
+      *group, "health", "Show whether every bucket has a leader and every replica is in sync.", *arguments);
   CLI::App* config_app =
-      add(*group, "config", "Options that are set; with --set or --unset, alter them while the servers run.",
-          *arguments);
-  config_app->add_option("--set", arguments->set, "key=value: for all servers; may be repeated.")
+      add(*group, "config",
+          "Show configured options, or change the dynamic configuration with --set and --unset.", *arguments);
+  config_app
+      ->add_option("--set", arguments->set,
+                   "Set a dynamic option (key=value) on all servers; may be repeated.")
       ->allow_extra_args(false);
-  config_app->add_option("--unset", arguments->unset, "key: each server goes by its own configuration again.")
+  config_app
+      ->add_option(
+          "--unset", arguments->unset,
+          "Remove a dynamic option by key, so that each server uses its own configuration; may be repeated.")
       ->allow_extra_args(false);
 
   auto cluster = std::make_shared<LocalCluster>();
-  CLI::App* start_app = group->add_subcommand(
-      "start", "Start a cluster on this machine: tablet servers, a coordinator, and a ZooKeeper.");
-  start_app->add_option("SERVERS", cluster->tablet_servers, "How many tablet servers.")
+  CLI::App* start_app =
+      group->add_subcommand("start", "Start a local cluster: tablet servers, a coordinator and ZooKeeper.");
+  start_app->add_option("SERVERS", cluster->tablet_servers, "Number of tablet servers.")
       ->required()
       ->check(CLI::Range(1, 100));
   start_app
       ->add_option("--port", cluster->port,
-                   "Of the coordinator; the tablet servers and ZooKeeper take those that follow.")
+                   "Coordinator port. The tablet servers and ZooKeeper use the following ports.")
       ->capture_default_str();
-  start_app->add_option("-D", cluster->options, "key=value, for all servers; may be repeated.")
+  start_app->add_option("-D", cluster->options, "Set an option (key=value) on all servers; may be repeated.")
       ->allow_extra_args(false);
-  CLI::App* stop_app = group->add_subcommand("stop", "Stop such a cluster. Its data stay.");
+  CLI::App* stop_app = group->add_subcommand("stop", "Stop a local cluster and keep its data.");
   return choose({with_session(status_app, arguments, status), with_session(health_app, arguments, health),
                  with_session(config_app, arguments, config), add_rebalance_command(*group),
                  add_tag_command(*group), add_elect_command(*group),

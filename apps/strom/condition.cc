@@ -82,7 +82,7 @@ class Parser {
 
   // NOT and what it is about, a condition in parentheses, or a test.
   Result<Predicate> one(int depth) {
-    if (depth > kMaxDepth) return expected("fewer parentheses inside of each other");
+    if (depth > kMaxDepth) return expected("fewer nested parentheses");
     const size_t begin = in_.position();
     if (in_.take_word("NOT")) return negated(begin, STROM_TRY(one(depth + 1)));
     if (!in_.take('(')) return test();
@@ -162,7 +162,7 @@ class Parser {
       if (null || text.empty() || is_text(compared)) {
         in_.go_back(begin);
         if (null) return expected("a value; IS NULL finds nulls");
-        return expected(is_text(compared) ? "text in 'quotes'" : "a value");
+        return expected(is_text(compared) ? "a string in 'quotes'" : "a value");
       }
     }
     auto value = parse_value(text, compared.type.with_nullable(true));
@@ -174,7 +174,8 @@ class Parser {
     const size_t begin = in_.position();
     const Column& compared = schema_.columns()[column];
     if (!is_text(compared)) {
-      return wrong(begin, fmt::format("LIKE is for text, and column {} is {}", compared.name, compared.type));
+      return wrong(begin,
+                   fmt::format("LIKE requires a string, but column {} is {}", compared.name, compared.type));
     }
     if (!in_.next_is('\'')) return expected("a pattern in 'quotes'");
     auto pattern = read_pattern(STROM_TRY(quoted()));
@@ -194,7 +195,7 @@ class Parser {
   Result<std::string> quoted() {
     const size_t begin = in_.position();
     auto text = in_.quoted();
-    if (!text) return wrong(begin, "a quote is opened and never closed");
+    if (!text) return wrong(begin, "unterminated quote");
     return *std::move(text);
   }
 

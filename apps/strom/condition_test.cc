@@ -88,7 +88,8 @@ TEST(Condition, Patterns) {
   EXPECT_EQ(matching("city LIKE 'B%n'"), "at character 11: expected " + known + ", found ''B%n''");
   EXPECT_EQ(matching("city LIKE 'B_rn'"), "at character 11: expected " + known + ", found ''B_rn''");
   EXPECT_EQ(matching("city NOT LIKE 'B%'"), "at character 6: NOT can't be applied to LIKE with a %");
-  EXPECT_EQ(matching("id LIKE '1%'"), "at character 9: LIKE is for text, and column id is INT NOT NULL");
+  EXPECT_EQ(matching("id LIKE '1%'"),
+            "at character 9: LIKE requires a string, but column id is INT NOT NULL");
 }
 
 TEST(Condition, SaysWhatIsWrongWhere) {
@@ -101,14 +102,14 @@ TEST(Condition, SaysWhatIsWrongWhere) {
   EXPECT_EQ(matching("id"), "at character 3: expected =, <>, <, <=, >, >=, IN, LIKE or IS, found the end");
   EXPECT_EQ(matching("id = "), "at character 6: expected a value, found the end");
   EXPECT_EQ(matching("id = x"), "at character 6: expected INT, found 'x'");
-  EXPECT_EQ(matching("city = Bern"), "at character 8: expected text in 'quotes', found 'Bern'");
+  EXPECT_EQ(matching("city = Bern"), "at character 8: expected a string in 'quotes', found 'Bern'");
   EXPECT_EQ(matching("city = 'ü' AND id = NULL"),
             "at character 21: expected a value; IS NULL finds nulls, found 'NULL'");
-  EXPECT_EQ(matching("city = 'Bern"), "at character 8: a quote is opened and never closed");
+  EXPECT_EQ(matching("city = 'Bern"), "at character 8: unterminated quote");
   EXPECT_EQ(matching("id IN 1"), "at character 7: expected '(', found '1'");
   EXPECT_EQ(matching("id IS 1"), "at character 7: expected NULL or NOT NULL, found '1'");
   EXPECT_EQ(matching("tags IS NULL"), "at character 1: column tags can't be compared: it is ARRAY<STRING>");
-  EXPECT_NE(matching(std::string(100'000, '(')).find("fewer parentheses"), std::string::npos);
+  EXPECT_NE(matching(std::string(100'000, '(')).find("fewer nested parentheses"), std::string::npos);
 }
 
 }  // namespace

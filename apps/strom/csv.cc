@@ -33,7 +33,7 @@ Result<CsvCell> CsvReader::quoted_cell(size_t& at) {
   CsvCell cell{.quoted = true};
   for (++at;; ++at) {
     if (at >= text_.size()) {
-      if (!read_line()) return make_error(ErrorCode::kCorruptRecord, "a quote is opened and never closed");
+      if (!read_line()) return make_error(ErrorCode::kCorruptRecord, "unterminated quote");
       cell.text += '\n';
       at = static_cast<size_t>(-1);
     } else if (text_[at] != '"') {
@@ -43,7 +43,7 @@ Result<CsvCell> CsvReader::quoted_cell(size_t& at) {
     } else if (at == text_.size() || text_[at] == delimiter_) {
       return cell;
     } else {
-      return make_error(ErrorCode::kCorruptRecord, "expected '{}' behind the closing quote, found '{}'",
+      return make_error(ErrorCode::kCorruptRecord, "expected '{}' after the closing quote, found '{}'",
                         delimiter_, text_.substr(at, 20));
     }
   }

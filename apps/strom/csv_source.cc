@@ -50,10 +50,10 @@ class CsvSource final : public RowSource {
       if (!position) {
         std::vector<std::string_view> names;
         for (const model::Column& column : schema_.columns()) names.push_back(column.name);
-        return make_error(
-            ErrorCode::kCorruptRecord,
-            "line {}: the table has no column '{}', only {}; without a line of names use --no-header",
-            reader_.line(), cell.text, fmt::join(names, ", "));
+        return make_error(ErrorCode::kCorruptRecord,
+                          "line {}: the table has no column '{}'; valid columns: {}; use --no-header if the "
+                          "file has no header row",
+                          reader_.line(), cell.text, fmt::join(names, ", "));
       }
       positions_.push_back(*position);
     }
@@ -62,7 +62,7 @@ class CsvSource final : public RowSource {
 
   Result<format::RowValue> row_of(const std::vector<CsvCell>& cells) const {
     if (cells.size() != positions_.size()) {
-      return make_error(ErrorCode::kCorruptRecord, "expected {} cells, found {}", positions_.size(),
+      return make_error(ErrorCode::kCorruptRecord, "expected {} fields, found {}", positions_.size(),
                         cells.size());
     }
     const auto& columns = schema_.columns();
@@ -77,7 +77,7 @@ class CsvSource final : public RowSource {
     }
     for (size_t i = 0; i < columns.size(); ++i) {
       if (columns[i].type.nullable || !row.fields[i].is_null()) continue;
-      return make_error(ErrorCode::kCorruptRecord, "column {}: expected {}, found nothing", columns[i].name,
+      return make_error(ErrorCode::kCorruptRecord, "column {}: expected {}, found null", columns[i].name,
                         columns[i].type);
     }
     return row;

@@ -41,8 +41,8 @@ TEST(Csv, Cells) {
 TEST(Csv, Quotes) {
   EXPECT_EQ(records("\"a,\"\"b\"\"\",\"\"\n"), (Lines{"1:<a,\"b\">|<>|"}));
   EXPECT_EQ(records("\"one\n\ntwo\",3\n4,5\n"), (Lines{"1:<one\n\ntwo>|3|", "4:4|5|"}));
-  EXPECT_EQ(records("1\n\"a"), (Lines{"1:1|", "error: a quote is opened and never closed"}));
-  EXPECT_EQ(records("\"a\"b,c"), (Lines{"error: expected ',' behind the closing quote, found 'b,c'"}));
+  EXPECT_EQ(records("1\n\"a"), (Lines{"1:1|", "error: unterminated quote"}));
+  EXPECT_EQ(records("\"a\"b,c"), (Lines{"error: expected ',' after the closing quote, found 'b,c'"}));
 }
 
 TEST(Csv, WritesWhatItReads) {

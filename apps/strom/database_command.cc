@@ -72,7 +72,7 @@ Status alter(const Arguments& arguments, bool has_comment, Session& session) {
   std::optional<std::string> comment;
   if (has_comment) comment = arguments.comment;
   if (changes.empty() && !comment) {
-    return make_error(ErrorCode::kInvalidConfig, "nothing to change: give --set, --unset or --comment");
+    return make_error(ErrorCode::kInvalidConfig, "nothing to change: specify --set, --unset or --comment");
   }
   return session.ask([&](Admin& admin, Deadline until) {
     return admin.alter_database(arguments.name, changes, comment, until);
@@ -100,24 +100,24 @@ Command add_database_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* group = app.add_subcommand("database", "List, show, create, alter and drop databases.");
   group->require_subcommand(1);
-  CLI::App* list_app = add(*group, "list", "Names of all databases.", *arguments);
+  CLI::App* list_app = add(*group, "list", "List all databases.", *arguments);
   CLI::App* info_app =
-      add(*group, "info", "A database's comment, properties and number of tables.", *arguments);
+      add(*group, "info", "Show a database's comment, properties and table count.", *arguments);
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
   CLI::App* create_app = add(*group, "create", "Create a database.", *arguments);
-  create_app->add_option("--comment", arguments->comment, "What it is for.");
-  create_app->add_option("--set", arguments->set, "key=value: a property; may be repeated.")
+  create_app->add_option("--comment", arguments->comment, "Description of the database.");
+  create_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
       ->allow_extra_args(false);
-  create_app->add_flag("--if-not-exists", arguments->ignore, "Not an error when it is there already.");
+  create_app->add_flag("--if-not-exists", arguments->ignore, "Succeed if the database already exists.");
   CLI::App* alter_app = add(*group, "alter", "Change a database's comment and properties.", *arguments);
-  alter_app->add_option("--comment", arguments->comment, "A new comment; \"\" removes it.");
-  alter_app->add_option("--set", arguments->set, "key=value: sets a property; may be repeated.")
+  alter_app->add_option("--comment", arguments->comment, "New description of the database; \"\" removes it.");
+  alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
       ->allow_extra_args(false);
-  alter_app->add_option("--unset", arguments->unset, "key: removes a property; may be repeated.")
+  alter_app->add_option("--unset", arguments->unset, "Remove a property by key; may be repeated.")
       ->allow_extra_args(false);
   CLI::App* drop_app = add(*group, "drop", "Drop a database.", *arguments);
-  drop_app->add_flag("--if-exists", arguments->ignore, "Not an error when there is none.");
-  drop_app->add_flag("--cascade", arguments->cascade, "Also when it has tables, with all their data.");
+  drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the database does not exist.");
+  drop_app->add_flag("--cascade", arguments->cascade, "Also drop the database's tables and their data.");
 
   const auto alter_it = [alter_app](const Arguments& a, Session& session) {
     return alter(a, alter_app->count("--comment") > 0, session);

@@ -63,12 +63,12 @@ std::optional<Kind> kind_of_content(ByteView begin) {
 
 Result<Kind> recognise(const Source& source, std::string_view name) {
   if (!source.disk.exists(source.path))
-    return make_error(ErrorCode::kInvalidConfig, "there is no file {}", source.path);
+    return make_error(ErrorCode::kInvalidConfig, "file {} not found", source.path);
   // Only a directory can be listed.
   if (source.disk.list(source.path).ok()) {
     if (source.disk.exists(async::join_path(source.path, "CURRENT"))) return Kind::kMetadataStore;
     return make_error(ErrorCode::kInvalidConfig,
-                      "{} is a directory: give one of its files, or a metadata store ({})", source.path,
+                      "{} is a directory: specify one of its files, or a metadata store ({})", source.path,
                       local_paths::kMetadataStore);
   }
   if (const auto kind = kind_of_name(source, name)) return *kind;
@@ -79,8 +79,8 @@ Result<Kind> recognise(const Source& source, std::string_view name) {
   if (const auto kind = kind_of_content(begin)) return *kind;
   return make_error(
       ErrorCode::kInvalidConfig,
-      "{} is no file that a Fluss or Strom server keeps: expected a segment (.log), an index (.index, "
-      ".timeindex), a writer snapshot, a checkpoint, {}, a table's snapshot ({}), or a metadata store",
+      "{} is not a Fluss or Strom data file: expected a segment (.log), an index (.index, .timeindex), a "
+      "writer snapshot, a checkpoint, {}, a KV snapshot ({}), or a metadata store",
       source.path, local_paths::kDiskProperties, model::remote_paths::kSnapshotDocument);
 }
 
@@ -119,7 +119,7 @@ Result<bool> run(const Arguments& arguments) {
   const Source source{*disk, path, local_paths::parse_log_file(name)};
   const Kind kind = STROM_TRY(recognise(source, name));
   if (arguments.rows.wanted && kind != Kind::kSegment)
-    return make_error(ErrorCode::kInvalidConfig, "--rows is for segments; {} is none", path);
+    return make_error(ErrorCode::kInvalidConfig, "--rows requires a log segment, found {}", path);
   Report report(arguments.output, stdout);
   const bool whole = STROM_TRY(print(arguments, kind, source, report));
   report.finish();
@@ -131,21 +131,24 @@ Result<bool> run(const Arguments& arguments) {
 Command add_dump_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* command = app.add_subcommand(
-      "dump", "Print a file of a data directory, Strom's or Fluss's. Status 1 when it is damaged.");
-  command->add_option("FILE", arguments->path, "A segment, index, checkpoint, ..., or a metadata store.")
+      "dump", "Print a file from a Strom or Fluss data directory. Exits with status 1 if it is corrupt.");
+  command
+      ->add_option("FILE", arguments->path,
+                   "Path of a segment, index, snapshot, checkpoint or metadata store.")
       ->required();
   add_output_option(*command, arguments->output);
-  command->add_flag("--rows", arguments->rows.wanted, "Print the rows of a segment's batches, too.");
+  command->add_flag("--rows", arguments->rows.wanted, "Also print the rows in a segment's batches.");
   command
-      ->add_option(
-          "--schema", arguments->rows.schema_file,
-          "For --rows: the table's schema, a file with Fluss's JSON. Without it the metadata store of "
-          "the data directory is asked.")
+      ->add_option("--schema", arguments->rows.schema_file,
+                   "File with the table's schema in Fluss's JSON format, for --rows. Default: the schema in "
+                   "the data directory's metadata store.")
       ->check(CLI::ExistingFile);
   const std::map<std::string, model::LogFormat> formats{{"arrow", model::LogFormat::kArrow},
                                                         {"indexed", model::LogFormat::kIndexed},
                                                         {"compacted", model::LogFormat::kCompacted}};
-  command->add_option("--log-format", arguments->rows.log_format, "The table's log format, beside --schema.")
+  command
+      ->add_option("--log-format", arguments->rows.log_format,
+                   "Log format of the table, for use with --schema.")
       ->transform(
           CLI::CheckedTransformer(formats, CLI::ignore_case).description("{arrow,indexed,compacted}"));
   return [arguments] {

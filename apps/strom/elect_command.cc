@@ -30,9 +30,10 @@ Result<model::TableBucket> find_bucket(const Arguments& arguments, Session& sess
   const auto found = STROM_TRY(session.ask(
       [&](Admin& admin, Deadline until) { return admin.list_partitions(table.path, spec, until); }));
   if (found.size() != 1) {
-    return make_error(ErrorCode::kPartitionNotExists,
-                      "{} partitions of {} match; --partition key=value for each of its keys names one",
-                      found.size(), table.path);
+    return make_error(
+        ErrorCode::kPartitionNotExists,
+        "{} partitions of {} match; select one with --partition key=value for each partition key",
+        found.size(), table.path);
   }
   bucket.partition = found[0].id;
   return bucket;
@@ -55,16 +56,19 @@ Status elect(const Arguments& arguments, Session& session) {
 std::pair<CLI::App*, Command> add_elect_command(CLI::App& cluster) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* command = cluster.add_subcommand(
-      "elect", "Give a leader to a bucket whose in-sync replicas are gone or lost rows.");
+      "elect", "Elect a leader for a bucket whose in-sync replicas are offline or have lost rows.");
   add_table_argument(*command, arguments->table);
-  command->add_option("BUCKET", arguments->bucket, "Its number.")->required()->check(CLI::NonNegativeNumber);
-  command->add_option("--partition", arguments->partition, "key=value, for each partition key of the table.")
+  command->add_option("BUCKET", arguments->bucket, "Bucket ID.")->required()->check(CLI::NonNegativeNumber);
+  command
+      ->add_option("--partition", arguments->partition,
+                   "Partition of the bucket: key=value for each partition key.")
       ->allow_extra_args(false);
   command
-      ->add_option("--leader", arguments->leader, "The server that shall lead. Default: the best there is.")
+      ->add_option("--leader", arguments->leader,
+                   "Server ID of the new leader. Default: the most up-to-date live replica.")
       ->check(CLI::NonNegativeNumber);
   command->add_flag("--accept-loss", arguments->accept_loss,
-                    "Also when no replica that is alive has all acknowledged rows: the others are lost.");
+                    "Allow unclean leader election: acknowledged rows that the new leader lacks are lost.");
   add_server_options(*command, arguments->server);
   add_output_option(*command, arguments->output);
   return with_session(command, arguments, elect);

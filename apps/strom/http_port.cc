@@ -35,7 +35,7 @@ Task<Result<Request>> read_request(async::Connection& connection, Buffer& left, 
       const size_t used = parser.put(boost::asio::const_buffer(left.data(), left.size()), error);
       left.erase(left.begin(), left.begin() + static_cast<ptrdiff_t>(used));
       if (error == http::error::need_more) break;
-      if (error) co_return make_error(ErrorCode::kNetwork, "no HTTP request: {}", error.message());
+      if (error) co_return make_error(ErrorCode::kNetwork, "invalid HTTP request: {}", error.message());
     }
     if (parser.is_done()) co_return parser.release();
     const size_t count = STROM_CO_TRY(co_await connection.read(piece, deadline));
@@ -85,7 +85,7 @@ Response HttpPort::State::answer(const Request& request) const {
     response.body() = body.dump() + "\n";
   } else {
     response.result(http::status::not_found);
-    response.body() = "there are /metrics and /health\n";
+    response.body() = "not found; valid paths: /metrics, /health\n";
   }
   response.prepare_payload();
   return response;
@@ -136,7 +136,7 @@ Result<std::unique_ptr<HttpPort>> HttpPort::open(const OptionalHostPort& address
     return make_error(ErrorCode::kNetwork, "strom.http.listen: {}", listener.error().message);
   }
   state.listener = std::move(*listener);
-  log_info("http", "serves /metrics and /health at http://{}", state.listener->local().to_string());
+  log_info("http", "HTTP listener started url=http://{}", state.listener->local().to_string());
   state.loop.post([&state] { state.scope.spawn(state.accept_all()); });
   return port;
 }

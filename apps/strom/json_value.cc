@@ -84,10 +84,10 @@ Result<Value> row_from(const Json& json, const std::vector<DataField>& fields) {
     if (known) continue;
     std::vector<std::string_view> names;
     for (const DataField& field : fields) names.push_back(field.name);
-    return make_error(ErrorCode::kCorruptRecord, "there is no column '{}', only {}", key,
+    return make_error(ErrorCode::kCorruptRecord, "unknown column '{}'; valid columns: {}", key,
                       fmt::join(names, ", "));
   }
-  return expected("each field once", json);
+  return expected("no duplicate fields", json);
 }
 
 bool is_number(TypeRoot root) {
@@ -134,7 +134,7 @@ std::string json_text(const Value& value, const DataType& type) { return dumped(
 Result<Value> value_from(const Json& json, const DataType& type) {
   if (json.is_null()) {
     if (type.nullable) return Value();
-    return make_error(ErrorCode::kCorruptRecord, "expected {}, found null or nothing", type);
+    return make_error(ErrorCode::kCorruptRecord, "expected {}, found null or no value", type);
   }
   if (type.root == TypeRoot::kArray) return array_from(json, type.element());
   if (type.root == TypeRoot::kMap) return map_from(json, type);

@@ -27,7 +27,7 @@ Result<format::RowValue> parse_key(const std::string& text, const std::vector<mo
   if (values.size() != columns.size()) {
     std::vector<std::string_view> names;
     for (const model::Column& column : columns) names.push_back(column.name);
-    return make_error(ErrorCode::kCorruptRecord, "expected {}, with commas in between, found {} value{}",
+    return make_error(ErrorCode::kCorruptRecord, "expected comma-separated values for {}, found {} value{}",
                       fmt::join(names, ", "), values.size(), values.size() == 1 ? "" : "s");
   }
   format::RowValue key;

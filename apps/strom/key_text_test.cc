@@ -26,8 +26,8 @@ TEST(KeyText, SeveralColumns) {
   const std::vector<model::Column> key{{"region", DataType::string()}, {"id", DataType::integer()}};
   EXPECT_EQ(parsed("eu,7", key), "(\"eu\", 7)");
   EXPECT_EQ(parsed("\"a,b\",7", key), "(\"a,b\", 7)");
-  EXPECT_EQ(parsed("eu", key), "expected region, id, with commas in between, found 1 value");
-  EXPECT_EQ(parsed("eu,7,8", key), "expected region, id, with commas in between, found 3 values");
+  EXPECT_EQ(parsed("eu", key), "expected comma-separated values for region, id, found 1 value");
+  EXPECT_EQ(parsed("eu,7,8", key), "expected comma-separated values for region, id, found 3 values");
   const auto several = parse_keys({"eu,7", "eu,x"}, key);
   ASSERT_FALSE(several.ok());
   EXPECT_EQ(several.error().message, "key 'eu,x': id: expected INT, found 'x'");

@@ -29,7 +29,7 @@ constexpr std::chrono::seconds kStartLimit{60};
 constexpr std::chrono::seconds kStopLimit{30};
 
 Error failure(std::string_view what, const fs::path& home) {
-  return make_error(ErrorCode::kInvalidConfig, "{} {}; its log is {}", home.filename().string(), what,
+  return make_error(ErrorCode::kInvalidConfig, "{} {}; see {}", home.filename().string(), what,
                     (home / "log").string());
 }
 
@@ -77,7 +77,7 @@ Status start_process(const fs::path& home, Command command) {
   const int error = posix_spawnp(&process, words[0], &files, &attributes, words.data(), environ);
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
-  if (error != 0) return failure(std::string("can't be started: ") + std::strerror(error), home);
+  if (error != 0) return failure(std::string("failed to start: ") + std::strerror(error), home);
   std::ofstream(home / "pid") << process;
   return {};
 }
@@ -91,7 +91,7 @@ Status stop_process(const fs::path& home) {
   const bool in_time = ::poll(&ended, 1, std::chrono::milliseconds(kStopLimit).count()) == 1;
   if (!in_time) ::kill(*process, SIGKILL);
   ::close(handle);
-  return in_time ? Status() : failure("did not end in time, and was killed", home);
+  return in_time ? Status() : failure("timed out during shutdown and was killed", home);
 }
 
 // A server of Strom: its directory and what its configuration says.
@@ -105,7 +105,7 @@ Status start_server(const Server& server, const std::vector<std::string>& option
   const fs::path config = server.home / "server.yaml";
   std::ofstream file(config);
   for (const auto& [key, value] : server.settings) file << key << ": " << value << '\n';
-  if (!file.flush()) return make_error(ErrorCode::kInvalidConfig, "{} can't be written", config.string());
+  if (!file.flush()) return make_error(ErrorCode::kInvalidConfig, "failed to write {}", config.string());
   Command command{fs::read_symlink("/proc/self/exe"), server.role, "--config", config};
   for (const std::string& option : options) command.insert(command.end(), {"-D", option});
   return start_process(server.home, std::move(command));
@@ -143,9 +143,10 @@ Status wait_until_complete(const LocalCluster& cluster, const std::vector<fs::pa
   const auto end = std::chrono::steady_clock::now() + kStartLimit;
   while (!is_complete(cluster)) {
     for (const fs::path& home : homes) {
-      if (!process_in(home)) return failure("has ended", home);
+      if (!process_in(home)) return failure("exited", home);
     }
-    if (std::chrono::steady_clock::now() > end) return failure("knows only some of the servers", homes[1]);
+    if (std::chrono::steady_clock::now() > end)
+      return failure("timed out waiting for all tablet servers to register", homes[1]);
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return {};
@@ -189,12 +190,13 @@ Status start_cluster(const LocalCluster& cluster) {
   for (const fs::path& home : homes_in(directory)) {
     if (!process_in(home)) continue;
     return make_error(ErrorCode::kInvalidConfig,
-                      "a cluster runs in {} already; `strom cluster stop {}` ends it", directory.string(),
-                      cluster.directory);
+                      "a cluster is already running in {}; stop it with `strom cluster stop {}`",
+                      directory.string(), cluster.directory);
   }
   fs::create_directories(directory / "remote", error);
   if (error)
-    return make_error(ErrorCode::kInvalidConfig, "{} can't be made: {}", directory.string(), error.message());
+    return make_error(ErrorCode::kInvalidConfig, "failed to create {}: {}", directory.string(),
+                      error.message());
   const Status started = start_all(cluster, directory);
   if (!started.ok()) {
     (void)stop_cluster(cluster);

@@ -74,7 +74,7 @@ Status lookup(const Arguments& arguments, Session& session) {
   const auto sink = open_sink(arguments.output, lookuper->columns());
   STROM_TRY(sink->write(std::move(found->rows)));
   STROM_TRY(sink->finish());
-  for (const std::string& key : found->missing) fmt::print(stderr, "no row has the key {}\n", key);
+  for (const std::string& key : found->missing) fmt::print(stderr, "key {} not found\n", key);
   return {};
 }
 
@@ -82,21 +82,21 @@ Status lookup(const Arguments& arguments, Session& session) {
 
 Command add_lookup_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command =
-      app.add_subcommand("lookup", "Print the rows of keys, from a table with a primary key.");
+  CLI::App* command = app.add_subcommand("lookup", "Look up rows by key in a primary-key table.");
   add_table_argument(*command, arguments->table);
   command
       ->add_option("KEY", arguments->keys,
-                   "The primary key; values of several columns with commas, as in CSV.")
+                   "Primary key. The values of a composite key are comma-separated, as in CSV.")
       ->required();
-  CLI::Option* prefix = command->add_flag(
-      "--prefix", arguments->prefix,
-      "KEY is the beginning of keys: the columns that choose the bucket. All rows that have it.");
+  CLI::Option* prefix =
+      command->add_flag("--prefix", arguments->prefix,
+                        "Prefix lookup: KEY is a bucket key, and every row with that prefix is printed.");
   command
       ->add_flag("--insert", arguments->insert,
-                 "A key without a row gets one: null outside the key, and its number from the servers.")
+                 "Insert a row for each missing key. The server assigns the auto-increment column; other "
+                 "columns are null.")
       ->excludes(prefix);
-  command->add_option("--columns", arguments->columns, "Only these, in this order, with commas.")
+  command->add_option("--columns", arguments->columns, "Comma-separated list of columns to print, in order.")
       ->allow_extra_args(false)
       ->delimiter(',');
   add_row_output_option(*command, arguments->output);

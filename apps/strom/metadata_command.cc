@@ -38,12 +38,11 @@ Status export_metadata(const Arguments& arguments) {
   const std::string store = async::join_path(arguments.data_dir, model::local_paths::kMetadataStore);
   if (!disk->exists(store)) {
     return make_error(ErrorCode::kInvalidConfig,
-                      "there are no metadata in {}; expected is the data.dir of `strom server`",
-                      arguments.data_dir);
+                      "no metadata found in {}; expected the data.dir of `strom server`", arguments.data_dir);
   }
   const auto lock = disk->lock(async::join_path(arguments.data_dir, model::local_paths::kLockFile));
   if (!lock.ok())
-    return make_error(lock.code(), "stop the server first, so that nothing changes: {}",
+    return make_error(lock.code(), "stop the server first to get a consistent export: {}",
                       lock.error().message);
   MetadataNodes nodes;
   for (auto& [path, node] : STROM_TRY(metastore::read_embedded(store)))
@@ -52,7 +51,7 @@ Status export_metadata(const Arguments& arguments) {
   if (arguments.file != "-") file.open(arguments.file, std::ios::binary);
   std::ostream& out = arguments.file == "-" ? std::cout : file;
   write_metadata(nodes, out);
-  if (!out.flush()) return make_error(ErrorCode::kStorage, "{} can't be written", arguments.file);
+  if (!out.flush()) return make_error(ErrorCode::kStorage, "failed to write {}", arguments.file);
   return {};
 }
 
@@ -61,16 +60,15 @@ Task<Status> check_target(Metastore& store, const MetadataNodes& nodes) {
   for (const std::string_view servers :
        {model::node_paths::kTabletServerIds, model::node_paths::kCoordinatorIds}) {
     if ((STROM_CO_TRY(co_await store.children(std::string(servers)))).empty()) continue;
-    co_return make_error(ErrorCode::kInvalidConfig, "servers of the cluster run, as {} says; stop them first",
-                         servers);
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "the cluster has running servers, registered at {}; stop them first", servers);
   }
   for (const auto& [path, data] : nodes) {
     const auto found = STROM_CO_TRY(co_await store.get(path));
     if (!found || found->data == data) continue;
     co_return make_error(
         ErrorCode::kInvalidConfig,
-        "the cluster has metadata of its own, such as {}; import into an empty one, or choose another "
-        "--root",
+        "the cluster already has metadata, such as {}; import into an empty cluster or choose another --root",
         path);
   }
   co_return Status();
@@ -87,7 +85,7 @@ Task<Status> write_nodes(Metastore& store, const MetadataNodes& nodes) {
     bytes = 0;
     const auto outcome = STROM_CO_TRY(co_await store.commit(std::exchange(writes, {})));
     if (!outcome.committed())
-      co_return make_error(ErrorCode::kUnknownServerError, "{} can't be written", path);
+      co_return make_error(ErrorCode::kUnknownServerError, "failed to write {}", path);
   }
   co_return Status();
 }
@@ -100,7 +98,7 @@ Task<Status> import_into(Metastore& store, const MetadataNodes& nodes) {
 Status import_metadata(const Arguments& arguments) {
   std::ifstream file;
   if (arguments.file != "-") file.open(arguments.file, std::ios::binary);
-  if (!file) return make_error(ErrorCode::kInvalidConfig, "{} can't be read", arguments.file);
+  if (!file) return make_error(ErrorCode::kInvalidConfig, "failed to read {}", arguments.file);
   MetadataNodes nodes = STROM_TRY(read_metadata(arguments.file == "-" ? std::cin : file));
   nodes.erase("/");
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
@@ -129,18 +127,21 @@ std::pair<CLI::App*, Command> add(CLI::App* command, std::shared_ptr<Arguments> 
 
 Command add_metadata_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* group = app.add_subcommand("metadata", "Take a server's metadata to a cluster.");
+  CLI::App* group =
+      app.add_subcommand("metadata", "Migrate the metadata of a standalone server to a cluster.");
   group->require_subcommand(1);
   CLI::App* export_app =
-      group->add_subcommand("export", "Write the metadata of a server that is stopped to a file.");
-  export_app->add_option("DATA_DIR", arguments->data_dir, "Its data.dir.")->required();
+      group->add_subcommand("export", "Export the metadata of a stopped standalone server to a file.");
+  export_app->add_option("DATA_DIR", arguments->data_dir, "The server's data.dir.")->required();
   CLI::App* import_app =
-      group->add_subcommand("import", "Read them into the ZooKeeper of a cluster that is stopped.");
-  import_app->add_option("ZOOKEEPER", arguments->zookeeper.servers, "Its zookeeper.address.")->required();
-  import_app->add_option("--root", arguments->zookeeper.root, "Its zookeeper.path.root.")
+      group->add_subcommand("import", "Import exported metadata into the ZooKeeper of a stopped cluster.");
+  import_app->add_option("ZOOKEEPER", arguments->zookeeper.servers, "The cluster's zookeeper.address.")
+      ->required();
+  import_app->add_option("--root", arguments->zookeeper.root, "The cluster's zookeeper.path.root.")
       ->capture_default_str();
   for (CLI::App* command : {export_app, import_app})
-    command->add_option("FILE", arguments->file, "The file; - or none: standard output or input.");
+    command->add_option("FILE", arguments->file,
+                        "Metadata file. Uses standard output or input if omitted or -.");
   return choose({add(export_app, arguments, export_metadata), add(import_app, arguments, import_metadata)});
 }
 

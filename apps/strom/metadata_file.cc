@@ -51,17 +51,16 @@ Result<MetadataNodes> read_metadata(std::istream& in) {
     if (number == 1) {
       if (line == kHead) continue;
       return make_error(ErrorCode::kInvalidConfig,
-                        "this is not what `strom metadata export` wrote; it begins with '{}'",
-                        text.substr(0, 60));
+                        "expected a file written by `strom metadata export`, found '{}'", text.substr(0, 60));
     }
     const bool has_path = line.is_object() && line.contains("path") && line["path"].is_string() &&
                           metastore::is_valid_path(line["path"].get<std::string>());
     auto data = has_path ? data_in(line) : std::nullopt;
     if (!data)
-      return make_error(ErrorCode::kInvalidConfig, "line {} is no node: '{}'", number, text.substr(0, 60));
+      return make_error(ErrorCode::kInvalidConfig, "line {}: invalid node '{}'", number, text.substr(0, 60));
     nodes.emplace(line["path"].get<std::string>(), std::move(*data));
   }
-  if (nodes.empty()) return make_error(ErrorCode::kInvalidConfig, "there are no metadata in the file");
+  if (nodes.empty()) return make_error(ErrorCode::kInvalidConfig, "the file contains no metadata");
   return nodes;
 }
 

@@ -57,7 +57,8 @@ Status drop(const Arguments& arguments, Session& session) {
 
 CLI::App* add(CLI::App& group, std::string name, std::string what, std::string values, Arguments& arguments) {
   CLI::App* command = group.add_subcommand(name, std::move(what));
-  command->add_option("TABLE", arguments.table, "database.table, or a table of the database `fluss`.")
+  command
+      ->add_option("TABLE", arguments.table, "Table name as database.table; the default database is `fluss`.")
       ->required();
   command->add_option("KEY=VALUE", arguments.values, std::move(values))->required(name != "list");
   add_server_options(*command, arguments.server);
@@ -71,13 +72,13 @@ Command add_partition_command(CLI::App& app) {
   CLI::App* group = app.add_subcommand("partition", "List, create and drop partitions of a table.");
   group->require_subcommand(1);
   const std::string all = "A value for each partition key of the table.";
-  CLI::App* list_app =
-      add(*group, "list", "A table's partitions.", "Only those with these values.", *arguments);
+  CLI::App* list_app = add(*group, "list", "List a table's partitions.",
+                           "List only partitions with these key values.", *arguments);
   add_output_option(*list_app, arguments->output);
   CLI::App* create_app = add(*group, "create", "Create a partition.", all, *arguments);
-  create_app->add_flag("--if-not-exists", arguments->ignore, "Not an error when it is there already.");
+  create_app->add_flag("--if-not-exists", arguments->ignore, "Succeed if the partition already exists.");
   CLI::App* drop_app = add(*group, "drop", "Drop a partition with all its data.", all, *arguments);
-  drop_app->add_flag("--if-exists", arguments->ignore, "Not an error when there is none.");
+  drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the partition does not exist.");
 
   return choose({with_session(list_app, arguments, list), with_session(create_app, arguments, create),
                  with_session(drop_app, arguments, drop)});

@@ -89,8 +89,8 @@ Status start(const Arguments& arguments, Session& session) {
   const auto current = look(session);
   if (current.ok() && current->rebalance.is_running()) {
     return make_error(ErrorCode::kRebalanceFailure,
-                      "one is running already: `strom cluster rebalance status --follow` waits for its end, "
-                      "`strom cluster rebalance cancel` stops it");
+                      "a rebalance is already running: wait for it with `strom cluster rebalance status "
+                      "--follow`, or stop it with `strom cluster rebalance cancel`");
   }
   std::vector<RebalanceGoal> goals = arguments.goals;
   if (goals.empty()) goals = {RebalanceGoal::kReplicas, RebalanceGoal::kLeaders};
@@ -101,7 +101,7 @@ Status start(const Arguments& arguments, Session& session) {
 Status cancel(Session& session) {
   const RebalanceProgress current = STROM_TRY(look(session));
   if (!current.rebalance.is_running())
-    return make_error(ErrorCode::kNoRebalanceInProgress, "none is running; the last one is {}",
+    return make_error(ErrorCode::kNoRebalanceInProgress, "no rebalance is running; the last one is {}",
                       to_string(current.rebalance.status));
   return session.ask(
       [&](Admin& admin, Deadline until) { return admin.cancel_rebalance(current.rebalance.id, until); });
@@ -111,11 +111,10 @@ Status cancel(Session& session) {
 Status check_all_moved(const RebalanceProgress& progress) {
   const size_t left = progress.moves.size() - count(progress, RebalanceStatus::kCompleted);
   if (left == 0) return {};
-  return make_error(
-      ErrorCode::kRebalanceFailure,
-      "{}; {} of {} buckets were not moved: `strom cluster rebalance status --buckets` shows which, "
-      "`strom cluster rebalance` tries again",
-      to_string(progress.rebalance.status), left, progress.moves.size());
+  return make_error(ErrorCode::kRebalanceFailure,
+                    "{}; {} of {} buckets were not moved: list them with `strom cluster rebalance status "
+                    "--buckets`, and retry with `strom cluster rebalance`",
+                    to_string(progress.rebalance.status), left, progress.moves.size());
 }
 
 Status rebalance(const Arguments& arguments, Session& session) {
@@ -137,22 +136,23 @@ void add_choice(CLI::Option* option, std::vector<std::pair<std::string, T>> word
 std::pair<CLI::App*, Command> add_rebalance_command(CLI::App& cluster) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* command = cluster.add_subcommand(
-      "rebalance", "Spread replicas and leaders over the tablet servers; look how far that is, or stop it.");
-  add_choice<Action>(command->add_option("ACTION", arguments->action, "Default: start."),
+      "rebalance", "Start, monitor or cancel a rebalance of replicas and leaders across the tablet servers.");
+  add_choice<Action>(command->add_option("ACTION", arguments->action, "Rebalance action. Default: start."),
                      {{"start", Action::kStart}, {"status", Action::kStatus}, {"cancel", Action::kCancel}},
                      "start|status|cancel");
-  CLI::Option* goals = command->add_option(
-      "--goal", arguments->goals,
-      "What a start shall reach: as many replicas on each server, as many leaders, no two replicas of a "
-      "bucket in one rack; several with commas, the first counts most. Default: replicas,leaders.");
+  CLI::Option* goals =
+      command->add_option("--goal", arguments->goals,
+                          "Comma-separated list of goals in priority order: equal replica counts, equal "
+                          "leader counts, or rack-aware placement. Default: replicas,leaders.");
   add_choice<RebalanceGoal>(goals->delimiter(',')->allow_extra_args(false),
                             {{"replicas", RebalanceGoal::kReplicas},
                              {"leaders", RebalanceGoal::kLeaders},
                              {"racks", RebalanceGoal::kRacks}},
                             "replicas|leaders|racks");
-  command->add_flag("--follow", arguments->follow, "Wait for its end; fails when a bucket was not moved.");
+  command->add_flag("--follow", arguments->follow,
+                    "Wait for the rebalance to finish; fail if a bucket was not moved.");
   command->add_flag("--buckets", arguments->show_buckets,
-                    "List the buckets, with their servers before and after.");
+                    "List each bucket with its replicas before and after the rebalance.");
   add_server_options(*command, arguments->server);
   add_output_option(*command, arguments->output);
   return with_session(command, arguments, rebalance);

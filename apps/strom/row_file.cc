@@ -23,7 +23,7 @@ Result<FileFormat> format_of(const FileArguments& arguments) {
     return FileFormat::kArrow;
   }
   return make_error(ErrorCode::kInvalidConfig,
-                    "{} does not tell its format by its name: give --format csv, json or arrow",
+                    "cannot infer the format of {}: specify --format csv, json or arrow",
                     arguments.file == "-" ? "standard input" : arguments.file);
 }
 
@@ -32,14 +32,14 @@ Result<FileFormat> format_of(const FileArguments& arguments) {
 void add_file_options(CLI::App& command, FileArguments& arguments, const std::string& columns) {
   command
       .add_option("--format", arguments.format,
-                  "csv, json (one object a line) or arrow (a file or a stream); else by the file's name.")
+                  "Input format: csv, json (one object per line) or arrow (IPC file or stream). Default: "
+                  "inferred from the file extension.")
       ->transform(CLI::CheckedTransformer(std::vector<std::pair<std::string, FileFormat>>{
           {"csv", FileFormat::kCsv}, {"json", FileFormat::kJson}, {"arrow", FileFormat::kArrow}}))
       ->option_text("csv|json|arrow");
-  command.add_option("--delimiter", arguments.delimiter, "Between the cells of a CSV file.")
-      ->capture_default_str();
+  command.add_option("--delimiter", arguments.delimiter, "CSV field delimiter.")->capture_default_str();
   command.add_flag("--no-header", arguments.no_header,
-                   "The CSV file has no line of names: its columns are " + columns + ", in their order.");
+                   "The CSV file has no header row; its fields are " + columns + ", in order.");
 }
 
 Result<std::unique_ptr<RowFile>> RowFile::open(const FileArguments& arguments) {
@@ -50,7 +50,7 @@ Result<std::unique_ptr<RowFile>> RowFile::open(const FileArguments& arguments) {
   if (arguments.file == "-") return rows;
   rows->file_.open(arguments.file, std::ios::binary);
   if (!rows->file_ || std::filesystem::is_directory(arguments.file)) {
-    return make_error(ErrorCode::kInvalidConfig, "can't read the file {}", arguments.file);
+    return make_error(ErrorCode::kInvalidConfig, "failed to read {}", arguments.file);
   }
   rows->in_ = &rows->file_;
   std::error_code error;

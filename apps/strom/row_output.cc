@@ -3,7 +3,7 @@
 namespace strom::app {
 
 void add_row_output_option(CLI::App& command, RowOutput& output) {
-  command.add_option("--output", output, "What to print. An arrow file is for a file, a stream for a pipe.")
+  command.add_option("--output", output, "Output format. Use arrow for a file and arrow-stream for a pipe.")
       ->transform(CLI::CheckedTransformer(
           std::vector<std::pair<std::string, RowOutput>>{{"table", RowOutput::kTable},
                                                          {"csv", RowOutput::kCsv},

@@ -162,7 +162,7 @@ std::unique_ptr<RowSink> write_arrow(std::FILE* out, const std::vector<Column>& 
 
 Status write_out(std::FILE* out, std::string_view text) {
   if (std::fwrite(text.data(), 1, text.size(), out) == text.size() && std::fflush(out) == 0) return {};
-  return make_error(ErrorCode::kStorage, "can't write the output: {}", std::strerror(errno));
+  return make_error(ErrorCode::kStorage, "failed to write the output: {}", std::strerror(errno));
 }
 
 }  // namespace strom::app

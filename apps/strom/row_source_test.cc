@@ -63,12 +63,11 @@ TEST(RowSource, Csv) {
 TEST(RowSource, CsvComplaints) {
   EXPECT_EQ(csv("id,name\n1,a\nx,b\n2,c\n"),
             (Lines{"(1, \"a\", null)", "line 3: column id: expected BIGINT NOT NULL, found 'x'"}));
-  EXPECT_EQ(
-      csv("id,color\n1,a\n"),
-      (Lines{"line 1: the table has no column 'color', only id, name, price; without a line of names use "
-             "--no-header"}));
-  EXPECT_EQ(csv("id,name\n1\n"), (Lines{"line 2: expected 2 cells, found 1"}));
-  EXPECT_EQ(csv("name\na\n"), (Lines{"line 2: column id: expected BIGINT NOT NULL, found nothing"}));
+  EXPECT_EQ(csv("id,color\n1,a\n"),
+            (Lines{"line 1: the table has no column 'color'; valid columns: id, name, price; use "
+                   "--no-header if the file has no header row"}));
+  EXPECT_EQ(csv("id,name\n1\n"), (Lines{"line 2: expected 2 fields, found 1"}));
+  EXPECT_EQ(csv("name\na\n"), (Lines{"line 2: column id: expected BIGINT NOT NULL, found null"}));
 }
 
 TEST(RowSource, Json) {

@@ -62,7 +62,7 @@ Status scan_log(const Arguments& arguments, const model::TableInfo& table, Sessi
   options.follow = arguments.print.follow;
   if (options.follow && arguments.print.output == RowOutput::kArrow && arguments.print.limit == 0) {
     return make_error(ErrorCode::kInvalidConfig,
-                      "an Arrow file has an end, and --follow has none: use arrow-stream");
+                      "--follow cannot write the Arrow file format: use arrow-stream");
   }
   auto scanner = STROM_TRY(session.run(
       [&](Deadline until) { return LogScanner::open(session.connection(), table.path, options, until); }));
@@ -73,11 +73,10 @@ Status scan_log(const Arguments& arguments, const model::TableInfo& table, Sessi
 
 Status scan_state(const Arguments& arguments, const model::TableInfo& table, Session& session) {
   if (arguments.from || arguments.print.follow) {
-    return make_error(
-        ErrorCode::kInvalidConfig,
-        "table {} has a primary key, so its rows are shown as they are now; --from and --follow are for "
-        "the log of their changes: add --changelog",
-        table.path);
+    return make_error(ErrorCode::kInvalidConfig,
+                      "table {} has a primary key, so a scan returns its current rows; to use --from or "
+                      "--follow, add --changelog",
+                      table.path);
   }
   auto options = STROM_TRY(options_of<client::KvScanOptions>(arguments, table));
   // The servers can count rows, but not those that match.
@@ -98,22 +97,23 @@ Status scan(const Arguments& arguments, Session& session) {
 }
 
 void add_choice_options(CLI::App& command, Arguments& arguments) {
-  command.add_option("--columns", arguments.columns, "Only these, in this order, with commas.")
+  command.add_option("--columns", arguments.columns, "Comma-separated list of columns to print, in order.")
       ->allow_extra_args(false)
       ->delimiter(',');
   command
-      .add_option(
-          "--where", arguments.where,
-          "Only rows that match, such as \"city = 'Berlin' AND fare > 10\". Knows =, <>, <, <=, >, >=, "
-          "IN, LIKE, IS NULL, AND, OR, NOT and parentheses.")
+      .add_option("--where", arguments.where,
+                  "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
+                  "LIKE, IS NULL, AND, OR, NOT and parentheses.")
       ->option_text("CONDITION");
-  command.add_option("--limit", arguments.print.limit, "Stop after so many rows.")
+  command.add_option("--limit", arguments.print.limit, "Maximum number of rows to print.")
       ->check(CLI::PositiveNumber);
-  command.add_option("--bucket", arguments.buckets, "Only these buckets; may be repeated.")
+  command
+      .add_option("--bucket", arguments.buckets,
+                  "ID of a bucket to scan; may be repeated. Default: all buckets.")
       ->allow_extra_args(false);
   command
       .add_option("--partition", arguments.partition,
-                  "key=value: only partitions with this value; may be repeated.")
+                  "Scan only partitions that match key=value; may be repeated.")
       ->allow_extra_args(false);
 }
 
@@ -121,21 +121,18 @@ void add_choice_options(CLI::App& command, Arguments& arguments) {
 
 Command add_scan_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = app.add_subcommand("scan", "Print the rows of a table, or the log of their changes.");
+  CLI::App* command = app.add_subcommand("scan", "Print the rows or the changelog of a table.");
   add_table_argument(*command, arguments->table);
   add_row_output_option(*command, arguments->print.output);
   add_choice_options(*command, *arguments);
-  command->add_flag(
-      "--changelog", arguments->print.changes,
-      "What happened to the rows instead: inserts, updates with the rows before and after, deletes.");
+  command->add_flag("--changelog", arguments->print.changes,
+                    "Print the changelog: inserts, updates (before and after images) and deletes.");
   command
       ->add_option("--from", arguments->from,
-                   "Where in the log to begin: earliest, latest, an offset (in each bucket), or the time at "
-                   "which rows "
-                   "were written, such as 2024-02-29T13:45:07Z. Default: earliest.")
+                   "Start position in the log: earliest, latest, an offset (applied to each bucket), or a "
+                   "commit timestamp such as 2024-02-29T13:45:07Z. Default: earliest.")
       ->option_text("POSITION");
-  command->add_flag("--follow", arguments->print.follow,
-                    "Go on with what is written to the log later, until it is stopped.");
+  command->add_flag("--follow", arguments->print.follow, "Keep printing new records until interrupted.");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, scan).second;
 }

@@ -81,8 +81,7 @@ Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, S
   while (left > 0) {
     const auto step = STROM_TRY(session.run([&](Deadline until) { return next_step(&scanner, until); }));
     if (!step.moved && !step.finished && !options.follow) {
-      return make_error(ErrorCode::kRequestTimeOut,
-                        "no server answered in time; --timeout gives them longer");
+      return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers; raise --timeout");
     }
     for (const auto& batch : step.batches) {
       auto some = STROM_TRY(rows_of(batch, options));

@@ -39,14 +39,13 @@ Status check_cluster_options(const Arguments& arguments, const Options& options)
   if (arguments.roles.both()) return {};
   if (options.get(option::kZooKeeperAddress).empty()) {
     return missing("zookeeper.address",
-                   "the servers of ZooKeeper, host:port, where the cluster has its metadata");
+                   "the ZooKeeper servers (host:port) that store the cluster's metadata");
   }
   if (!options.is_set(option::kRemoteDataDir)) {
-    return missing("remote.data.dir",
-                   "a directory that all servers of the cluster reach under the same name");
+    return missing("remote.data.dir", "a shared directory that has the same path on all servers");
   }
   if (arguments.roles.tablet_server && !options.is_set(option::kTabletServerId))
-    return missing("tablet-server.id", "a number of its own for each server");
+    return missing("tablet-server.id", "a unique ID for each server");
   return {};
 }
 
@@ -73,7 +72,7 @@ void say_what_runs(const Arguments& arguments, const Options& options, const ser
            to_string(std::span(server.endpoints())), arguments.command,
            fmt::join(data_dirs(options).value(), ","), options.get(option::kRemoteDataDir), server.shards());
   if (!options.unknown_keys().empty()) {
-    log_warn("server", "unknown configuration keys, which have no effect: {}",
+    log_warn("server", "unknown configuration keys are ignored keys={}",
              fmt::join(options.unknown_keys(), ", "));
   }
 }
@@ -113,6 +112,7 @@ int run_server(const Arguments& arguments) {
 
   auto options = load_options(arguments);
   if (!options.ok()) return fail(arguments, options.error());
+  set_log_level(options->get(option::kLoggingLevel));
   const size_t wanted = static_cast<size_t>(options->get(option::kShards));
   std::unique_ptr<ClockFile> clock;
   if (const std::string path = options->get(option::kTestClockFile); !path.empty()) {
@@ -161,17 +161,20 @@ Command add_process(CLI::App& app, std::string name, std::string what, server::R
   CLI::App* command = app.add_subcommand(std::move(name), std::move(what));
   command
       ->add_option("--config", arguments->config,
-                   "Configuration file, one `key: value` a line (Fluss's server.yaml).")
+                   "Configuration file with one `key: value` per line (Fluss's server.yaml).")
       ->check(CLI::ExistingFile);
-  command->add_option("-D", arguments->overrides,
-                      "key=value, instead of what the file says; may be repeated.");
+  command->add_option(
+      "-D", arguments->overrides,
+      "Set an option (key=value), taking precedence over the configuration file; may be repeated.");
   return [arguments] { return run_server(*arguments); };
 }
 
 }  // namespace
 
 Command add_server_command(CLI::App& app) {
-  return add_process(app, "server", "Run a server: all roles in one process, nothing else needed.", {});
+  return add_process(
+      app, "server",
+      "Run a standalone server: coordinator and tablet server in one process, without ZooKeeper.", {});
 }
 
 Command add_coordinator_command(CLI::App& app) {

@@ -31,7 +31,7 @@ Result<std::vector<async::Address>> parse_servers(std::string_view text) {
     servers.push_back(std::move(address));
   }
   if (servers.empty())
-    return make_error(ErrorCode::kInvalidConfig, "--server: expected host:port, found nothing");
+    return make_error(ErrorCode::kInvalidConfig, "--server: expected host:port, found an empty string");
   return servers;
 }
 
@@ -41,11 +41,11 @@ void add_server_options(CLI::App& command, ServerArguments& arguments) {
   // CLI11 would take the variable for other subcommands, too, which write to the same arguments.
   if (const char* named = std::getenv("STROM_SERVER")) arguments.servers = named;
   command
-      .add_option("--server", arguments.servers,
-                  "host:port of a server of the cluster; several with commas. Also $STROM_SERVER.")
+      .add_option(
+          "--server", arguments.servers,
+          "Comma-separated list of bootstrap servers (host:port). Can also be set with $STROM_SERVER.")
       ->capture_default_str();
-  command.add_option("--timeout", arguments.timeout, "How long the servers may take for an answer.")
-      ->capture_default_str();
+  command.add_option("--timeout", arguments.timeout, "Request timeout, such as 30s.")->capture_default_str();
 }
 
 Result<Millis> parse_timeout(const ServerArguments& arguments) {
@@ -63,8 +63,10 @@ Result<std::unique_ptr<Session>> Session::open(const ServerArguments& arguments)
                                     deadline);
   });
   if (!connection.ok()) {
-    return make_error(connection.code(), "{}. Is it running? --server or $STROM_SERVER says where it is",
-                      connection.error().message);
+    return make_error(
+        connection.code(),
+        "{}. Check that the server is running, or set its address with --server or $STROM_SERVER",
+        connection.error().message);
   }
   session->connection_ = std::move(*connection);
   session->admin_.emplace(*session->connection_);
@@ -96,7 +98,8 @@ int run_with_session(const CLI::App& command, const ServerArguments& arguments,
 }
 
 void add_table_argument(CLI::App& command, std::string& table) {
-  command.add_option("TABLE", table, "database.table, or a table of the database `fluss`.")->required();
+  command.add_option("TABLE", table, "Table name as database.table; the default database is `fluss`.")
+      ->required();
 }
 
 Result<model::TableInfo> table_of(Session& session, const model::TablePath& path) {

@@ -65,7 +65,7 @@ Status set_aggregates(std::vector<model::Column>& columns, const std::vector<std
     auto [name, function] = STROM_TRY(parse_setting(text));
     const auto column = std::ranges::find(columns, name, &model::Column::name);
     if (column == columns.end()) {
-      return make_error(ErrorCode::kInvalidTable, "--aggregate: there is no column '{}'", name);
+      return make_error(ErrorCode::kInvalidTable, "--aggregate: unknown column '{}'", name);
     }
     column->agg_function = model::AggFunction{std::move(function), {}};
   }
@@ -114,7 +114,7 @@ Status alter(const Arguments& arguments, Session& session) {
   const auto columns = STROM_TRY(parse_columns(arguments.columns));
   const auto changes = STROM_TRY(parse_changes(arguments.set, arguments.unset));
   if (columns.empty() && changes.empty()) {
-    return make_error(ErrorCode::kInvalidConfig, "nothing to change: give --add-column, --set or --unset");
+    return make_error(ErrorCode::kInvalidConfig, "nothing to change: specify --add-column, --set or --unset");
   }
   if (!columns.empty()) {
     STROM_TRY(
@@ -133,9 +133,11 @@ Status drop(const Arguments& arguments, Session& session) {
 CLI::App* add(CLI::App& group, const std::string& name, std::string what, Arguments& arguments) {
   CLI::App* command = group.add_subcommand(name, std::move(what));
   if (name == "list") {
-    command->add_option("DATABASE", arguments.name, "Its tables; of `fluss` when it is left out.");
+    command->add_option("DATABASE", arguments.name, "Database whose tables are listed. Default: `fluss`.");
   } else {
-    command->add_option("TABLE", arguments.name, "database.table, or a table of the database `fluss`.")
+    command
+        ->add_option("TABLE", arguments.name,
+                     "Table name as database.table; the default database is `fluss`.")
         ->required();
   }
   add_server_options(*command, arguments.server);
@@ -144,46 +146,45 @@ CLI::App* add(CLI::App& group, const std::string& name, std::string what, Argume
 
 void add_create_options(CLI::App& command, Arguments& arguments) {
   command
-      .add_option(
-          "--column", arguments.columns,
-          "'name TYPE [NOT NULL] [COMMENT 'text']': one for each column, in their order. Types are BOOLEAN, "
-          "TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), CHAR(n), STRING, BINARY(n), BYTES, "
-          "DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), ARRAY<t>, MAP<k, v>, ROW<name t, …>.")
+      .add_option("--column", arguments.columns,
+                  "Column definition, 'name TYPE [NOT NULL] [COMMENT 'text']'; repeat for each column, in "
+                  "order. Types: BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), "
+                  "CHAR(n), STRING, BINARY(n), BYTES, DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), "
+                  "ARRAY<t>, MAP<k, v>, ROW<name t, …>.")
       ->allow_extra_args(false)
       ->required();
   command
-      .add_option(
-          "--primary-key", arguments.primary_key,
-          "Columns that tell rows apart, with commas: rows can be updated, deleted and looked up then.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
-  command.add_option("--partition-by", arguments.partition_keys, "Columns whose values make the partitions.")
+      .add_option("--primary-key", arguments.primary_key,
+                  "Comma-separated list of primary key columns. Enables upserts, deletes and lookups.")
       ->allow_extra_args(false)
       ->delimiter(',');
   command
-      .add_option(
-          "--bucket-by", arguments.bucket_keys,
-          "Columns that choose a row's bucket; else the primary key does, or batches go to any. Those that "
-          "begin the primary key let rows be looked up by them.")
+      .add_option("--partition-by", arguments.partition_keys,
+                  "Comma-separated list of partition key columns.")
       ->allow_extra_args(false)
       ->delimiter(',');
-  command.add_option("--buckets", arguments.buckets, "Buckets of the table, or of each partition.")
+  command
+      .add_option("--bucket-by", arguments.bucket_keys,
+                  "Comma-separated list of columns that determine a row's bucket. Default: the primary key, "
+                  "if any. A prefix of the primary key enables prefix lookups.")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  command.add_option("--buckets", arguments.buckets, "Number of buckets of the table, or of each partition.")
       ->check(CLI::PositiveNumber);
-  command.add_option("--comment", arguments.comment, "What the table is for.");
+  command.add_option("--comment", arguments.comment, "Description of the table.");
   command
-      .add_option(
-          "--set", arguments.set,
-          "key=value: a property such as table.log.ttl=7d or table.merge-engine=aggregation, or one of your "
-          "own; may be repeated.")
+      .add_option("--set", arguments.set,
+                  "Set a table property or custom property (key=value), such as table.log.ttl=7d or "
+                  "table.merge-engine=aggregation; may be repeated.")
       ->allow_extra_args(false);
   command
       .add_option("--aggregate", arguments.aggregates,
-                  "column=function: how the merge engine `aggregation` merges it: sum, max, min, last_value, "
+                  "Function for the aggregation merge engine (column=function): sum, max, min, last_value, "
                   "listagg, …; may be repeated.")
       ->allow_extra_args(false);
   command.add_option("--auto-increment", arguments.auto_increment,
-                     "A column to which the servers give a new number with each new key.");
-  command.add_flag("--if-not-exists", arguments.ignore, "Not an error when it is there already.");
+                     "Auto-increment column, to which the server assigns a unique integer for each new key.");
+  command.add_flag("--if-not-exists", arguments.ignore, "Succeed if the table already exists.");
 }
 
 }  // namespace
@@ -192,24 +193,25 @@ Command add_table_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* group = app.add_subcommand("table", "List, show, create, alter and drop tables.");
   group->require_subcommand(1);
-  CLI::App* list_app = add(*group, "list", "Names of a database's tables.", *arguments);
-  CLI::App* info_app = add(*group, "info", "A table's columns, keys and properties.", *arguments);
+  CLI::App* list_app = add(*group, "list", "List a database's tables.", *arguments);
+  CLI::App* info_app = add(*group, "info", "Show a table's columns, keys and properties.", *arguments);
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
   info_app->add_flag("--buckets", arguments->show_buckets,
-                     "Its buckets instead, with the offsets that they hold.");
+                     "List the table's buckets and their offset ranges instead.");
   CLI::App* create_app = add(*group, "create", "Create a table.", *arguments);
   add_create_options(*create_app, *arguments);
   CLI::App* alter_app = add(*group, "alter", "Add columns to a table, or change its properties.", *arguments);
   alter_app
       ->add_option("--add-column", arguments->columns,
-                   "'name TYPE': added behind the others; may be repeated.")
+                   "Column to add after the existing ones, as 'name TYPE'; may be repeated.")
       ->allow_extra_args(false);
-  alter_app->add_option("--set", arguments->set, "key=value: sets a property; may be repeated.")
+  alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
       ->allow_extra_args(false);
-  alter_app->add_option("--unset", arguments->unset, "key: a property back to its default; may be repeated.")
+  alter_app
+      ->add_option("--unset", arguments->unset, "Reset a property to its default, by key; may be repeated.")
       ->allow_extra_args(false);
   CLI::App* drop_app = add(*group, "drop", "Drop a table with all its data.", *arguments);
-  drop_app->add_flag("--if-exists", arguments->ignore, "Not an error when there is none.");
+  drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the table does not exist.");
 
   return choose({with_session(list_app, arguments, list), with_session(info_app, arguments, info),
                  with_session(create_app, arguments, create), with_session(alter_app, arguments, alter),

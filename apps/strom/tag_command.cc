@@ -29,10 +29,10 @@ Status set_tag(const Arguments& arguments, Session& session) {
   });
   switch (done.code()) {
     case ErrorCode::kServerNotExist:
-      return make_error(done.code(), "{} `strom cluster status` lists those that are alive.",
+      return make_error(done.code(), "{} `strom cluster status` lists the live servers.",
                         done.error().message);
     case ErrorCode::kSeverTagAlreadyExist:
-      return make_error(done.code(), "{} The same command does that with the old tag and --remove.",
+      return make_error(done.code(), "{} To remove it, run this command with the old tag and --remove.",
                         done.error().message);
     default:
       return done;
@@ -43,17 +43,18 @@ Status set_tag(const Arguments& arguments, Session& session) {
 
 std::pair<CLI::App*, Command> add_tag_command(CLI::App& cluster) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = cluster.add_subcommand(
-      "tag", "Say that tablet servers will go: they get nothing new, and a rebalance takes what they have.");
+  CLI::App* command = cluster.add_subcommand("tag",
+                                             "Tag tablet servers for decommissioning or maintenance: they "
+                                             "receive no new replicas, and a rebalance drains them.");
   command->validate_positionals();  // what is no number is the tag
-  command->add_option("SERVER", arguments->servers, "Their numbers.")
+  command->add_option("SERVER", arguments->servers, "IDs of the tablet servers.")
       ->required()
       ->check(CLI::NonNegativeNumber);
-  command->add_option("TAG", arguments->tag, "For good, or for some time.")
+  command->add_option("TAG", arguments->tag, "Whether the servers go offline permanently or temporarily.")
       ->required()
       ->check(CLI::IsMember({kPermanent, kTemporary}))
       ->option_text(std::string(kPermanent) + "|" + kTemporary);
-  command->add_flag("--remove", arguments->remove, "Take the tag away.");
+  command->add_flag("--remove", arguments->remove, "Remove the tag.");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, set_tag);
 }

@@ -151,9 +151,9 @@ Result<format::Timestamp> parse_timestamp(std::string_view text, bool with_zone)
   if (good && !in.at_end()) good = (in.take('T') || in.take(' ')) && read_time(in, nanos);
   if (good && with_zone) good = read_zone(in, minutes);
   if (!good || !in.at_end()) {
-    return expected(
-        with_zone ? "a time such as 2024-02-29T13:45:07.123Z" : "a time such as 2024-02-29 13:45:07.123",
-        text);
+    return expected(with_zone ? "a timestamp such as 2024-02-29T13:45:07.123Z"
+                              : "a timestamp such as 2024-02-29 13:45:07.123",
+                    text);
   }
   const int64_t millis = day * kMillisOfDay + nanos / kNanosOfMilli - minutes * 60'000;
   return format::Timestamp{millis, static_cast<int32_t>(nanos % kNanosOfMilli)};

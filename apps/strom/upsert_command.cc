@@ -28,8 +28,7 @@ Result<model::TableInfo> keyed_table_of(Session& session, const std::string& nam
   auto table = STROM_TRY(table_of(session, path));
   if (table.has_primary_key()) return table;
   return make_error(ErrorCode::kNonPrimaryKeyTable,
-                    "table {} has no primary key: its rows stay as they are, and `strom append` adds others",
-                    path);
+                    "table {} has no primary key and is append-only: use `strom append`", path);
 }
 
 Result<std::unique_ptr<UpsertWriter>> open_writer(Session& session, const model::TablePath& path,
@@ -114,33 +113,32 @@ Status delete_rows(const Arguments& arguments, Session& session) {
 
 Command add_upsert_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = app.add_subcommand(
-      "upsert",
-      "Write the rows of a file into a table with a primary key: new ones, or in place of the old.");
+  CLI::App* command =
+      app.add_subcommand("upsert", "Insert or update the rows of a file in a primary-key table.");
   add_table_argument(*command, arguments->table);
-  command->add_option("FILE", arguments->file.file, "The file; - or nothing for standard input.");
+  command->add_option("FILE", arguments->file.file, "Input file. Reads standard input if omitted or -.");
   command
-      ->add_option(
-          "--columns", arguments->columns,
-          "Write only these, with commas; the others of a row stay as they are. With the primary key.")
+      ->add_option("--columns", arguments->columns,
+                   "Comma-separated list of columns for a partial update, including the primary key. Other "
+                   "columns keep their values.")
       ->allow_extra_args(false)
       ->delimiter(',');
-  add_file_options(*command, arguments->file, "those of --columns, else the table's");
+  add_file_options(*command, arguments->file, "those of --columns, or else the table's columns");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, upsert).second;
 }
 
 Command add_delete_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = app.add_subcommand("delete", "Delete rows of a table with a primary key.");
+  CLI::App* command = app.add_subcommand("delete", "Delete rows from a primary-key table.");
   add_table_argument(*command, arguments->table);
-  CLI::Option* keys =
-      command->add_option("KEY", arguments->keys, "The primary key; values of several columns with commas.");
+  CLI::Option* keys = command->add_option("KEY", arguments->keys,
+                                          "Primary key. The values of a composite key are comma-separated.");
   command
       ->add_option("--file", arguments->file.file,
-                   "A file with the keys, and perhaps other columns; - for standard input.")
+                   "File with the keys to delete, or - for standard input. Other columns are ignored.")
       ->excludes(keys);
-  add_file_options(*command, arguments->file, "those of the primary key");
+  add_file_options(*command, arguments->file, "the primary key columns");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, delete_rows).second;
 }

@@ -99,7 +99,7 @@ std::string complaint(std::string_view text, const DataType& type) {
 TEST(Values, RefusedText) {
   EXPECT_EQ(complaint("12a", DataType::integer()), "expected INT, found '12a'");
   EXPECT_EQ(complaint("", DataType::integer()), "expected INT, found ''");
-  EXPECT_EQ(complaint("128", DataType::tiny_int()), "128 is beyond the range of TINYINT");
+  EXPECT_EQ(complaint("128", DataType::tiny_int()), "128 is out of range for TINYINT");
   EXPECT_EQ(complaint("0f0", DataType::bytes()), "expected BYTES as pairs of hex digits, found '0f0'");
   EXPECT_EQ(complaint("[1", DataType::array(DataType::integer())), "expected ARRAY<INT> as JSON, found '[1'");
   EXPECT_NE(complaint("1.234", DataType::decimal(5, 2)), "accepted");
@@ -113,10 +113,10 @@ TEST(Values, RefusedJson) {
     return value.ok() ? "accepted" : value.error().message;
   };
   EXPECT_EQ(said(R"({"x": 1})"), "accepted");
-  EXPECT_EQ(said(R"({"y": []})"), "x: expected INT NOT NULL, found null or nothing");
+  EXPECT_EQ(said(R"({"y": []})"), "x: expected INT NOT NULL, found null or no value");
   EXPECT_EQ(said(R"({"x": true})"), "x: expected INT NOT NULL, found true");
   EXPECT_EQ(said(R"({"x": 1, "y": 5})"), "y: expected a JSON array, found 5");
-  EXPECT_EQ(said(R"({"x": 1, "z": 5})"), "there is no column 'z', only x, y");
+  EXPECT_EQ(said(R"({"x": 1, "z": 5})"), "unknown column 'z'; valid columns: x, y");
   EXPECT_EQ(said("7"), "expected a JSON object, found 7");
 }
 

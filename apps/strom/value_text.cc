@@ -27,7 +27,7 @@ Result<Value> parse_number(std::string_view text, const DataType& type) {
   if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
   const auto [stopped, error] = std::from_chars(text.data(), end, value);
   if (error == std::errc::result_out_of_range) {
-    return make_error(ErrorCode::kCorruptRecord, "{} is beyond the range of {}", text, type);
+    return make_error(ErrorCode::kCorruptRecord, "{} is out of range for {}", text, type);
   }
   if (error != std::errc() || stopped != end) return expected(type, text);
   return Value(value);

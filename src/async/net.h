@@ -18,7 +18,10 @@ struct Address {
   std::string host;  // a name or a number
   int port = 0;
   friend auto operator<=>(const Address&, const Address&) = default;
-  std::string to_string() const { return host + ":" + std::to_string(port); }
+  // host:port, with an IPv6 address in brackets.
+  std::string to_string() const {
+    return (host.contains(':') ? "[" + host + "]" : host) + ":" + std::to_string(port);
+  }
 };
 
 class Connection {

@@ -28,16 +28,15 @@ Result<std::vector<std::string>> data_dirs(const Options& options) {
   }
   for (size_t i = 0; i < dirs.size(); ++i) {
     if (dirs[i].empty()) {
-      return make_error(ErrorCode::kInvalidConfig, "{} {}; allowed is the path of a directory", key,
+      return make_error(ErrorCode::kInvalidConfig, "{} {}; expected a directory path", key,
                         several.empty() ? "is empty" : "has an empty entry");
     }
     for (size_t j = 0; j < i; ++j) {
       const std::string one = whole_path(dirs[i]), other = whole_path(dirs[j]);
       if (!one.starts_with(other) && !other.starts_with(one)) continue;
-      return make_error(
-          ErrorCode::kInvalidConfig,
-          "{} has {} and {}, one of which lies in the other; allowed are directories of their own", key,
-          dirs[j], dirs[i]);
+      return make_error(ErrorCode::kInvalidConfig,
+                        "{} has overlapping directories {} and {}; expected separate directories", key,
+                        dirs[j], dirs[i]);
     }
   }
   return dirs;

@@ -33,6 +33,14 @@ spdlog::level::level_enum to_spdlog(LogLevel level) {
 
 void set_log_level(LogLevel level) { logger().set_level(to_spdlog(level)); }
 
+void set_log_level(std::string_view name) {
+  LogLevel level = LogLevel::kInfo;
+  if (name == "debug") level = LogLevel::kDebug;
+  if (name == "warn") level = LogLevel::kWarn;
+  if (name == "error") level = LogLevel::kError;
+  set_log_level(level);
+}
+
 bool log_enabled(LogLevel level) { return logger().should_log(to_spdlog(level)); }
 
 void write_log(LogLevel level, std::string_view module, std::string_view message) {

@@ -12,6 +12,8 @@ enum class LogLevel { kDebug, kInfo, kWarn, kError };
 
 // Lines below `level` are dropped. Default kInfo.
 void set_log_level(LogLevel level);
+// `name` is a value of strom.logging.level; an empty one selects the default.
+void set_log_level(std::string_view name);
 bool log_enabled(LogLevel level);
 void write_log(LogLevel level, std::string_view module, std::string_view message);
 // Writes what is buffered; called before the process ends.

@@ -32,7 +32,7 @@ const OptionRow* find_row(std::string_view key) {
 }
 
 Error refuse(const OptionSetting& setting, std::string_view reason) {
-  return make_error(ErrorCode::kInvalidConfig, "{}: the value '{}' of {} can't be used: {}", setting.origin,
+  return make_error(ErrorCode::kInvalidConfig, "{}: invalid value '{}' for {}: {}", setting.origin,
                     setting.value, setting.key, reason);
 }
 
@@ -74,7 +74,7 @@ Result<std::vector<OptionSetting>> read_option_file(const std::string& path) {
   std::error_code ignored;
   std::ifstream file(path, std::ios::binary);
   if (!file || std::filesystem::is_directory(path, ignored)) {
-    return make_error(ErrorCode::kInvalidConfig, "the configuration file {} can't be read", path);
+    return make_error(ErrorCode::kInvalidConfig, "failed to read configuration file {}", path);
   }
   const std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
   return parse_option_lines(text, path);
@@ -109,7 +109,7 @@ Result<Options> Options::altered(const Alterations& alterations) const {
   std::map<std::string, OptionSetting> settings = settings_;
   for (const auto& [key, value] : alterations) {
     settings.erase(key);
-    if (value) settings.emplace(key, OptionSetting{key, *value, "altered while running"});
+    if (value) settings.emplace(key, OptionSetting{key, *value, "dynamic configuration"});
   }
   std::vector<OptionSetting> all;
   for (const auto& [key, setting] : settings) all.push_back(setting);
@@ -146,24 +146,24 @@ Status Options::finish() {
   const Listeners& bound = get(option::kBindListeners);
   if (bound.empty()) {
     return make_error(ErrorCode::kInvalidConfig,
-                      "bind.listeners is empty; allowed is NAME://host:port, at least one");
+                      "bind.listeners is empty; expected at least one NAME://host:port");
   }
   for (const Listener& listener : get(option::kAdvertisedListeners)) {
     if (has_listener(bound, listener.name)) continue;
     return make_error(ErrorCode::kInvalidConfig,
-                      "advertised.listeners names {}, which bind.listeners does not have; allowed are {}",
+                      "advertised.listeners names {}, which is not in bind.listeners; valid values: {}",
                       listener.name, names_of(bound));
   }
   if (is_set(option::kInternalListenerName) && !has_listener(bound, get(option::kInternalListenerName))) {
     return make_error(ErrorCode::kInvalidConfig,
-                      "internal.listener.name is {}, which bind.listeners does not have; allowed are {}",
+                      "internal.listener.name is {}, which is not in bind.listeners; valid values: {}",
                       get(option::kInternalListenerName), names_of(bound));
   }
   if (get(option::kDiskWriteRecoverRatio) > get(option::kDiskWriteLimitRatio)) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "server.data-disk.write-recover-ratio is {}; allowed is at most "
-                      "server.data-disk.write-limit-ratio, {}",
-                      get(option::kDiskWriteRecoverRatio), get(option::kDiskWriteLimitRatio));
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "server.data-disk.write-recover-ratio is {}; expected at most server.data-disk.write-limit-ratio, {}",
+        get(option::kDiskWriteRecoverRatio), get(option::kDiskWriteLimitRatio));
   }
   return {};
 }

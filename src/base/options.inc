@@ -5,211 +5,224 @@
 
 // Network.
 STROM_OPTION(kBindListeners, "bind.listeners", Listeners, "FLUSS://localhost:9123", kServer, {},
-             "The sockets to open, by name. Port 0 takes a free port.")
+             "Named listeners on which the server accepts connections. Port 0 selects a free port.")
 STROM_OPTION(
     kAdvertisedListeners, "advertised.listeners", Listeners, "", kServer, {},
-    "The addresses that clients are told, for the listeners named here; the others are told as bound.")
+    "Listener addresses published to clients. A listener that is not named here advertises its bind address.")
 STROM_OPTION(kInternalListenerName, "internal.listener.name", std::string, "FLUSS", kServer, {},
-             "The listener that servers use among themselves.")
+             "Name of the listener used for traffic between servers.")
 STROM_OPTION(kMaxRequestSize, "netty.server.max-request-size", MemorySize, "100mb", kServer, at_least(1024),
-             "A connection that announces a larger request is closed.")
+             "Maximum size of a request. The server closes a connection that sends a larger one.")
 STROM_OPTION(kMaxQueuedRequests, "netty.server.max-queued-requests", int32_t, "500", kServer, at_least(1),
-             "Requests of one connection that may be in progress; at this number it is not read until one is "
-             "answered.")
+             "Maximum number of in-flight requests per connection. At the limit the server stops reading "
+             "from the connection.")
 STROM_OPTION(kConnectionMaxIdleTime, "netty.connection.max-idle-time", Duration, "10 min", kServer,
-             at_least(1), "A connection without traffic for so long is closed.")
+             at_least(1), "Idle timeout after which the server closes a connection.")
 
 // Data.
 STROM_OPTION(kDataDir, "data.dir", std::string, "./strom-data", kTablet, {},
-             "The directory of local data. One process at a time may use it.")
-STROM_OPTION(
-    kDataDirs, "data.dirs", std::string, "", kTablet, {},
-    "Several such directories, on disks of their own, separated by commas: they stand for data.dir, and "
-    "buckets are spread over them.")
+             "Local data directory. Only one process at a time can use it.")
+STROM_OPTION(kDataDirs, "data.dirs", std::string, "", kTablet, {},
+             "Comma-separated list of local data directories, one per disk, across which buckets are "
+             "distributed. Takes precedence over data.dir.")
 STROM_OPTION(kRemoteDataDir, "remote.data.dir", std::string, "", kServer, {},
-             "The root of cold data and snapshots. Not set: `remote.data` under data.dir.")
-STROM_OPTION(kRemoteDataDirs, "remote.data.dirs", std::string, "", kServer, {},
-             "Several such roots, separated by commas, of which new tables and partitions name one each.")
+             "Root directory of remote storage. Defaults to `remote.data` under data.dir.")
+STROM_OPTION(
+    kRemoteDataDirs, "remote.data.dirs", std::string, "", kServer, {},
+    "Comma-separated list of remote storage roots. Each new table or partition is assigned one of them.")
 STROM_OPTION(kRemoteDataDirsStrategy, "remote.data.dirs.strategy", std::string, "round_robin", kCoordinator,
-             one_of("round_robin|weighted_round_robin"), "How that one is chosen.")
+             one_of("round_robin|weighted_round_robin"),
+             "Strategy for assigning an entry of remote.data.dirs to a new table or partition.")
 STROM_OPTION(kRemoteDataDirsWeights, "remote.data.dirs.weights", std::string, "", kCoordinator, {},
-             "For the weighted choice: a number for each of these roots, separated by commas.")
+             "Comma-separated list of weights for weighted_round_robin, one per entry of remote.data.dirs.")
 STROM_OPTION(kDiskWriteLimitRatio, "server.data-disk.write-limit-ratio", double, "0.85", kTablet,
-             between(0, 1),
-             "Share of the disk in use from which writes of clients are refused with a retriable error.")
-STROM_OPTION(kDiskWriteRecoverRatio, "server.data-disk.write-recover-ratio", double, "0.80", kTablet,
-             between(0, 1),
-             "Share of the disk in use at or below which writes are taken again; not above the limit ratio.")
+             between(0, 1), "Disk usage ratio at which client writes are rejected with a retriable error.")
+STROM_OPTION(
+    kDiskWriteRecoverRatio, "server.data-disk.write-recover-ratio", double, "0.80", kTablet, between(0, 1),
+    "Disk usage ratio at or below which writes resume. Must not exceed server.data-disk.write-limit-ratio.")
 STROM_OPTION(kDiskCheckInterval, "server.data-disk.check-interval", Duration, "30 s", kTablet, at_least(1),
-             "How often the use of the disk is looked at.")
+             "Interval between disk usage checks.")
 STROM_OPTION(kIoPoolSize, "server.io-pool.size", int32_t, "10", kServer, between(1, 1024),
-             "Threads for calls that may block: cold reads, directories, remote files.")
+             "Number of threads for blocking I/O: uncached reads, directory operations and remote files.")
 
 // Identity.
 STROM_OPTION(kTabletServerId, "tablet-server.id", int32_t, "0", kTablet, at_least(0),
-             "The number of this tablet server; a data directory belongs to one number for good.")
+             "Server ID of this tablet server. A data directory is permanently bound to one ID.")
 STROM_OPTION(kTabletServerRack, "tablet-server.rack", std::string, "", kTablet, {},
-             "The rack of this tablet server; replicas of a bucket are spread over racks.")
+             "Rack of this tablet server, for rack-aware replica placement.")
 
 STROM_OPTION(kShutdownMaxRetries, "tablet-server.controlled-shutdown.max-retries", int32_t, "3", kTablet,
              at_least(0),
-             "How often a server that stops asks the coordinator to let others lead its buckets.")
+             "Maximum number of attempts to transfer bucket leadership during a graceful shutdown.")
 STROM_OPTION(kShutdownRetryInterval, "tablet-server.controlled-shutdown.retry-interval", Duration, "1000 ms",
-             kTablet, at_least(0), "The pause between these requests.")
+             kTablet, at_least(0),
+             "Delay between attempts to transfer bucket leadership during a graceful shutdown.")
 
 // Metadata of a cluster of several processes. `strom server` keeps its own.
-STROM_OPTION(
-    kZooKeeperAddress, "zookeeper.address", std::string, "", kServer, {},
-    "The servers of ZooKeeper, host:port, separated by commas. `strom coordinator` and `strom tablet` "
-    "need it; `strom server` keeps its metadata itself.")
+STROM_OPTION(kZooKeeperAddress, "zookeeper.address", std::string, "", kServer, {},
+             "Comma-separated list of ZooKeeper servers (host:port). Required by `strom coordinator` and "
+             "`strom tablet`; `strom server` uses an embedded metadata store.")
 STROM_OPTION(kZooKeeperRoot, "zookeeper.path.root", std::string, "/fluss", kServer, {},
-             "The node below which the cluster has all of its own.")
-STROM_OPTION(
-    kZooKeeperSessionTimeout, "zookeeper.client.session-timeout", Duration, "60 s", kServer,
-    between(1, 2147483647),
-    "A process that ZooKeeper has not heard of for so long counts as gone. ZooKeeper bounds it: by default "
-    "to 40 s.")
+             "Root znode of the cluster's metadata.")
+STROM_OPTION(kZooKeeperSessionTimeout, "zookeeper.client.session-timeout", Duration, "60 s", kServer,
+             between(1, 2147483647),
+             "ZooKeeper session timeout, after which an unresponsive server is considered dead. ZooKeeper "
+             "caps it, by default at 40 s.")
 STROM_OPTION(kZooKeeperConnectionTimeout, "zookeeper.client.connection-timeout", Duration, "15 s", kServer,
-             at_least(1), "How long a request waits while no server of ZooKeeper can be reached.")
+             at_least(1), "Timeout of a metadata request while ZooKeeper is unreachable.")
 
 // Tables.
 STROM_OPTION(kDefaultBucketNumber, "default.bucket.number", int32_t, "1", kCoordinator, at_least(1),
-             "Buckets of a table that is created without a number.")
+             "Default number of buckets of a new table.")
 STROM_OPTION(kDefaultReplicationFactor, "default.replication.factor", int32_t, "1", kCoordinator, at_least(1),
-             "Replicas of a table that sets none.")
+             "Default replication factor of a new table.")
 STROM_OPTION(kMaxPartitionNum, "max.partition.num", int32_t, "1000", kCoordinator, at_least(0),
-             "Partitions that a table may have.")
+             "Maximum number of partitions per table.")
 STROM_OPTION(kMaxBucketNum, "max.bucket.num", int32_t, "4096", kCoordinator, at_least(1),
-             "Buckets that a table, or a partition of it, may have.")
+             "Maximum number of buckets per table or partition.")
 STROM_OPTION(kAllowCreateLogTables, "allow.create.log.tables", bool, "true", kCoordinator, {},
              "Whether log tables may be created.")
 STROM_OPTION(kAllowCreateKvTables, "allow.create.kv.tables", bool, "true", kCoordinator, {},
              "Whether primary-key tables may be created.")
 STROM_OPTION(kKvSnapshotsRetained, "kv.snapshot.num-retained", int32_t, "2", kCoordinator, at_least(1),
-             "Snapshots that are kept of each bucket of a primary-key table, besides those that are leased.")
+             "Number of KV snapshots retained per bucket, in addition to leased snapshots.")
 STROM_OPTION(kKvSnapshotLeaseCheckInterval, "kv.snapshot.lease.expiration-check-interval", Duration, "10 min",
-             kCoordinator, at_least(1), "How often leases of snapshots that are over are looked for.")
+             kCoordinator, at_least(1), "Interval between checks for expired KV snapshot leases.")
 STROM_OPTION(kProducerOffsetsTtl, "coordinator.producer-offsets.ttl", Duration, "24 h", kCoordinator,
-             at_least(1),
-             "How long the offsets that a producer registers are kept, unless it says so itself.")
+             at_least(1), "TTL of registered producer offsets, unless the producer specifies one.")
 STROM_OPTION(kProducerOffsetsCleanupInterval, "coordinator.producer-offsets.cleanup-interval", Duration,
-             "1 h", kCoordinator, at_least(1), "How often offsets of producers that are over are looked for.")
-STROM_OPTION(kAutoPartitionCheckInterval, "auto-partition.check.interval", Duration, "10 min", kCoordinator,
-             at_least(1), "How often partitions are created ahead and expired ones are dropped.")
+             "1 h", kCoordinator, at_least(1), "Interval between checks for expired producer offsets.")
+STROM_OPTION(
+    kAutoPartitionCheckInterval, "auto-partition.check.interval", Duration, "10 min", kCoordinator,
+    at_least(1),
+    "Interval between auto-partitioning runs, which create upcoming partitions and drop expired ones.")
 STROM_OPTION(kDatalakeFormat, "datalake.format", std::string, "", kServer,
              one_of("paimon|iceberg|lance|hudi"),
-             "Written into new tables, so that keys and buckets are encoded as that lake does.")
+             "Lake format whose key encoding and bucketing new tables use.")
 
 // Log.
 STROM_OPTION(kLogSegmentFileSize, "log.segment.file-size", MemorySize, "1024m", kTablet,
-             between(1, 2147483647), "A segment that would grow beyond this is closed and a new one begun.")
+             between(1, 2147483647), "Maximum size of a log segment before the log rolls to a new one.")
 STROM_OPTION(kLogIndexFileSize, "log.index.file-size", MemorySize, "10m", kTablet, between(16, 2147483647),
-             "Size of the index files of the segment that is written to; a full index closes the segment.")
+             "Maximum size of each index file of a log segment. A full index rolls the segment.")
 STROM_OPTION(kLogIndexIntervalSize, "log.index.interval-size", MemorySize, "4k", kTablet, at_least(0),
-             "Bytes of log between two entries of an index.")
+             "Number of log bytes between two index entries.")
 STROM_OPTION(kLogFlushIntervalMessages, "log.flush.interval-messages", int64_t, "9223372036854775807",
              kTablet, at_least(1),
-             "A log is synced to disk after so many rows; the default leaves it to the system.")
+             "Number of rows after which a log is fsynced. By default the row count never triggers an fsync.")
 STROM_OPTION(kLogFlushOffsetCheckpointInterval, "log.flush.offset.checkpoint-interval", Duration, "60 s",
-             kTablet, at_least(1), "How often logs are synced and their recovery points written down.")
+             kTablet, at_least(1),
+             "Interval at which logs are fsynced and their recovery points are checkpointed.")
 STROM_OPTION(kLogRetentionCheckInterval, "log.retention.check-interval", Duration, "5 min", kTablet,
-             at_least(1), "How often segments past their table's age limit are looked for.")
-STROM_OPTION(
-    kLogRetentionRollActiveSegment, "log.retention.roll-active-segment.enabled", bool, "false", kTablet, {},
-    "Whether a segment that is written to is closed when it is past the age limit, so that it can go.")
+             at_least(1), "Interval between checks for log segments that have exceeded their table's TTL.")
+STROM_OPTION(kLogRetentionRollActiveSegment, "log.retention.roll-active-segment.enabled", bool, "false",
+             kTablet, {}, "Whether an expired active segment is rolled so that retention can delete it.")
 STROM_OPTION(kHighWatermarkCheckpointInterval, "log.replica.high-watermark.checkpoint-interval", Duration,
-             "5 s", kTablet, at_least(1), "How often high watermarks are written down.")
+             "5 s", kTablet, at_least(1), "Interval between high watermark checkpoints.")
 STROM_OPTION(kMinInSyncReplicas, "log.replica.min-in-sync-replicas-number", int32_t, "1", kServer,
-             at_least(1), "In-sync replicas that a write with acks=all needs.")
+             at_least(1), "Minimum number of in-sync replicas (ISR) required for a write with acks=all.")
 STROM_OPTION(kMaxLagTime, "log.replica.max-lag-time", Duration, "30 s", kTablet, at_least(1),
-             "A follower that has not caught up with its leader for so long is no longer in sync.")
+             "Maximum time a follower can lag behind its leader before it is removed from the ISR.")
 STROM_OPTION(kReplicaFetchMaxBytes, "log.replica.fetch.max-bytes", MemorySize, "16mb", kTablet,
-             between(1, 1073741824), "Bytes in one answer to a follower; a single batch may be larger.")
+             between(1, 1073741824),
+             "Maximum size of a replica fetch response. A single batch can exceed it.")
 STROM_OPTION(kReplicaFetchMaxBucketBytes, "log.replica.fetch.max-bytes-for-bucket", MemorySize, "1mb",
              kTablet, between(1, 1073741824),
-             "Bytes of one bucket in such an answer; a single batch may be larger.")
+             "Maximum size per bucket in a replica fetch response. A single batch can exceed it.")
 STROM_OPTION(kReplicaFetchMinBytes, "log.replica.fetch.min-bytes", MemorySize, "1b", kTablet,
-             between(1, 1073741824), "A leader with less than this for a follower lets it wait.")
+             between(1, 1073741824),
+             "Minimum size of a replica fetch response. The leader waits up to "
+             "log.replica.fetch.wait-max-time for this much data.")
 STROM_OPTION(kReplicaFetchMaxWait, "log.replica.fetch.wait-max-time", Duration, "500 ms", kTablet,
-             at_least(1), "How long a follower waits for that; far below log.replica.max-lag-time.")
+             at_least(1),
+             "Maximum time a replica fetch waits for data. Keep it well below log.replica.max-lag-time.")
 STROM_OPTION(kReplicaFetchBackoff, "log.replica.fetch.backoff-interval", Duration, "1 s", kTablet,
-             at_least(1), "The longest pause of a follower after errors of its leader.")
+             at_least(1), "Maximum backoff of a follower after a failed replica fetch.")
 
 // Scans of primary-key tables.
 STROM_OPTION(kScannerTtl, "kv.scanner.ttl", Duration, "10 min", kTablet, at_least(1),
-             "A scan whose client has been silent for so long is closed.")
+             "Idle timeout after which the server closes a KV scanner.")
 STROM_OPTION(kScannerExpirationInterval, "kv.scanner.expiration-interval", Duration, "30 s", kTablet,
-             at_least(1), "How often such scans are looked for.")
+             at_least(1), "Interval between checks for idle KV scanners.")
 STROM_OPTION(kMaxScannersPerBucket, "kv.scanner.max-per-bucket", int32_t, "8", kTablet, at_least(1),
-             "Scans that may be open in one bucket.")
+             "Maximum number of open KV scanners per bucket.")
 STROM_OPTION(kMaxScannersPerServer, "kv.scanner.max-per-server", int32_t, "200", kTablet, at_least(1),
-             "Scans that may be open on this server.")
+             "Maximum number of open KV scanners per server.")
 STROM_OPTION(
     kMaxScannerBatchSize, "kv.scanner.max-batch-size", MemorySize, "10mb", kTablet, between(1, 1073741824),
-    "Bytes of rows in one answer of a scan, whatever the client asks for; a single row may be larger.")
+    "Maximum size of a KV scan response, regardless of the size requested. A single row can exceed it.")
 
 // Primary-key tables.
 STROM_OPTION(kKvSnapshotInterval, "kv.snapshot.interval", Duration, "10 min", kTablet, at_least(0),
-             "How often a snapshot is taken of each bucket that changed; 0 means never.")
+             "Interval between KV snapshots of each changed bucket; 0 disables snapshots.")
 
 // Idempotent writers.
 STROM_OPTION(kWriterIdExpirationTime, "server.writer-id.expiration-time", Duration, "7 d", kTablet,
-             at_least(1), "A writer that has been silent for so long is forgotten.")
+             at_least(1), "Idle time after which the ID of an idempotent writer expires.")
 STROM_OPTION(kWriterIdExpirationCheckInterval, "server.writer-id.expiration-check-interval", Duration,
-             "10 min", kTablet, at_least(1), "How often silent writers are looked for.")
+             "10 min", kTablet, at_least(1), "Interval between checks for expired writer IDs.")
 
 // State of primary-key tables. RocksDB's other options have no effect: docs/compat.md.
 STROM_OPTION(kKvBlockCacheSize, "kv.rocksdb.shared-block-cache.size", MemorySize, "256mb", kTablet,
-             at_least(1048576), "Memory for blocks of all states, with their indexes and filters.")
-STROM_OPTION(
-    kKvSharedWriteBufferSize, "kv.rocksdb.shared-write-buffer.size", MemorySize, "256mb", kTablet,
-    at_least(1048576),
-    "Memory for changes of all states that are not in files yet; then the largest states are flushed.")
+             at_least(1048576),
+             "Size of the block cache shared by all KV stores, including index and filter blocks.")
+STROM_OPTION(kKvSharedWriteBufferSize, "kv.rocksdb.shared-write-buffer.size", MemorySize, "256mb", kTablet,
+             at_least(1048576),
+             "Total memtable size across all KV stores. At the limit the largest memtables are flushed.")
 STROM_OPTION(kKvWriteBufferSize, "kv.rocksdb.writebuffer.size", MemorySize, "64mb", kTablet,
-             between(65536, 1073741824), "Changes of one state after which they go to a file.")
+             between(65536, 1073741824), "Size at which a KV store's memtable is flushed to an SST file.")
 STROM_OPTION(kKvWriteBufferCount, "kv.rocksdb.writebuffer.count", int32_t, "4", kTablet, between(2, 64),
-             "Such buffers that one state may have; when all are full, it takes no writes.")
+             "Maximum number of memtables per KV store. Writes stall when all are full.")
 STROM_OPTION(kKvRateLimit, "kv.rocksdb.shared-rate-limiter.bytes-per-sec", MemorySize, "9223372036854775807b",
-             kTablet, at_least(1), "Bytes a second that flushes and compactions of all states write at most.")
+             kTablet, at_least(1),
+             "Rate limit for flushes and compactions across all KV stores, in bytes per second.")
 STROM_OPTION(kKvBlockSize, "kv.rocksdb.block.blocksize", MemorySize, "4kb", kTablet, between(1024, 16777216),
-             "Size of a block, which is what a cold lookup reads.")
+             "Size of an SST block, the unit that an uncached lookup reads.")
 STROM_OPTION(kKvUseBloomFilter, "kv.rocksdb.use-bloom-filter", bool, "true", kTablet, {},
-             "Whether files have filters, which spare lookups of keys that they don't hold.")
+             "Whether SST files have Bloom filters, which avoid reads for absent keys.")
 STROM_OPTION(kKvBloomBitsPerKey, "kv.rocksdb.bloom-filter.bits-per-key", double, "10.0", kTablet,
-             between(1, 100), "Bits of such a filter for each key; more of them err less.")
+             between(1, 100), "Bloom filter bits per key. More bits lower the false-positive rate.")
 STROM_OPTION(kKvTableFileSize, "kv.rocksdb.compaction.level.target-file-size-base", MemorySize, "32mb",
-             kTablet, between(1048576, 2147483647), "Size of the files that compactions write.")
+             kTablet, between(1048576, 2147483647), "Target size of the SST files that compaction writes.")
 STROM_OPTION(kKvFirstLevelSize, "kv.rocksdb.compaction.level.max-size-level-base", MemorySize, "384mb",
-             kTablet, at_least(1048576), "Size of the first level; each further one is ten times as large.")
+             kTablet, at_least(1048576),
+             "Maximum size of a KV store's base level. Each further level is ten times larger.")
 STROM_OPTION(kKvSlowdownTrigger, "kv.backpressure.l0-slowdown-trigger", int32_t, "8", kTablet,
              between(1, 1000),
-             "Files of a state that wait for compaction from which its writers are told to slow down.")
-STROM_OPTION(kKvRowCacheSize, "strom.kv.row-cache.size", MemorySize, "256mb", kTablet, at_least(1048576),
-             "Memory for rows of all states that were written or read last: they are found without RocksDB.")
+             "Number of L0 SST files in a bucket's KV store at which write backpressure starts.")
+STROM_OPTION(
+    kKvRowCacheSize, "strom.kv.row-cache.size", MemorySize, "256mb", kTablet, at_least(1048576),
+    "Size of the row cache shared by all KV stores, which serves recently used rows without RocksDB.")
 STROM_OPTION(kKvThreads, "strom.kv.threads", int32_t, "0", kTablet, between(0, 1024),
-             "Threads for flushes, and as many for compactions, of all states; 0 means one a processor.")
+             "Number of KV flush threads, and of compaction threads; 0 means one per available CPU core.")
 
 // Strom's own.
 STROM_OPTION(kHttpListen, "strom.http.listen", OptionalHostPort, "", kServer, {},
-             "Address of the HTTP port with /metrics and /health. Not set: no HTTP port.")
-STROM_OPTION(kShards, "strom.shards", int32_t, "0", kServer, between(0, 1024),
-             "Threads that own buckets and connections; 0 means one a processor.")
+             "Address of the HTTP listener for /metrics and /health. HTTP is disabled if not set.")
+STROM_OPTION(kLoggingLevel, "strom.logging.level", std::string, "info", kServer,
+             one_of("debug|info|warn|error"),
+             "Minimum severity of the log lines that the server writes to standard error.")
 STROM_OPTION(
-    kRequestMemory, "strom.memory.requests", MemorySize, "256mb", kServer, at_least(1048576),
-    "Memory for the bodies of write requests in progress; when it is used up, connections are not read.")
+    kShards, "strom.shards", int32_t, "0", kServer, between(0, 1024),
+    "Number of shards (threads that own buckets and connections); 0 means one per available CPU core.")
+STROM_OPTION(kRequestMemory, "strom.memory.requests", MemorySize, "256mb", kServer, at_least(1048576),
+             "Memory budget for in-flight write requests. When it is exhausted, the server stops reading "
+             "from connections.")
 STROM_OPTION(kControlMemory, "strom.memory.control-reserve", MemorySize, "16mb", kServer, at_least(0),
-             "Memory beyond that for all other requests, so that writes that wait can't starve them.")
+             "Memory reserved for requests other than writes, in addition to strom.memory.requests, so that "
+             "pending writes cannot starve them.")
 STROM_OPTION(kAnswerMemory, "strom.memory.answers", MemorySize, "256mb", kServer, at_least(1048576),
-             "Memory for answers, from before their data is read until the client has taken them.")
+             "Memory budget for responses that are being built or sent.")
 STROM_OPTION(kSyncBeforeAck, "strom.log.sync-before-ack", bool, "false", kTablet, {},
-             "Whether a row is acknowledged only when it is synced to disk; many appends share one sync.")
+             "Whether writes are fsynced before they are acknowledged. Concurrent appends share one fsync "
+             "(group commit).")
 STROM_OPTION(kOrphansKeepTime, "strom.orphans.keep-time", Duration, "7 d", kTablet, at_least(0),
-             "How long logs of dropped tables that a start found are kept in orphaned.logs.")
+             "Retention time in orphaned.logs for logs of dropped tables that are found at startup.")
 STROM_OPTION(kScrubInterval, "strom.scrub.interval", Duration, "7 d", kTablet, at_least(0),
-             "How often every closed log segment is read and checked for damage; 0 means never.")
+             "Interval at which every closed log segment is checked for corruption; 0 disables scrubbing.")
 STROM_OPTION(kScrubRate, "strom.scrub.rate", MemorySize, "10mb", kTablet, at_least(1024),
-             "Bytes a second that these checks read at most.")
+             "Read rate limit of log scrubbing, in bytes per second.")
 STROM_OPTION(kTestClockFile, "strom.test.clock-file", std::string, "", kServer, {},
-             "For tests: the file that the time is read from.")
+             "For tests: file from which the server reads the current time.")
 STROM_OPTION(kTestControlPort, "strom.test.control-port", int32_t, "0", kServer, between(0, 65535),
-             "For tests: loopback port that answers questions about replicas; 0 means none.")
+             "For tests: loopback port for inspecting replicas; 0 disables it.")

@@ -12,7 +12,7 @@ namespace strom {
 namespace {
 
 // Those of upstream that something here reads. What reads them asks for the value each time, or is told.
-constexpr std::array<std::string_view, 10> kDynamic = {"datalake.format",
+constexpr std::array<std::string_view, 11> kDynamic = {"datalake.format",
                                                        "kv.rocksdb.shared-rate-limiter.bytes-per-sec",
                                                        "kv.snapshot.interval",
                                                        "log.replica.min-in-sync-replicas-number",
@@ -21,7 +21,8 @@ constexpr std::array<std::string_view, 10> kDynamic = {"datalake.format",
                                                        "remote.data.dirs.strategy",
                                                        "remote.data.dirs.weights",
                                                        "server.data-disk.write-limit-ratio",
-                                                       "server.data-disk.write-recover-ratio"};
+                                                       "server.data-disk.write-recover-ratio",
+                                                       "strom.logging.level"};
 
 constexpr std::array<std::string_view, 8> kSecretParts = {"password", "passwd", "secret",     "credential",
                                                           "jaas",     "token",  "access-key", "access.key"};
@@ -32,13 +33,12 @@ bool is_dynamic_option(std::string_view key) { return std::ranges::find(kDynamic
 
 Status check_alterable(std::string_view key) {
   if (is_dynamic_option(key)) return {};
-  std::string_view reason = "no server knows it";
-  if (is_unused_option(key)) reason = "it has no effect in this server";
+  std::string_view reason = "unknown option";
+  if (is_unused_option(key)) reason = "it has no effect in Strom";
   if (std::ranges::find(option_rows(), current_option_key(key), &OptionRow::key) != option_rows().end())
-    reason = "it is read at the start only, so set it in server.yaml and restart the server";
-  return make_error(ErrorCode::kConfig,
-                    "option '{}' can't be altered while the server runs: {}. Those that can are {}", key,
-                    reason, fmt::join(kDynamic, ", "));
+    reason = "it is read only at startup, so set it in server.yaml and restart the server";
+  return make_error(ErrorCode::kConfig, "option '{}' cannot be changed at run time: {}. Dynamic options: {}",
+                    key, reason, fmt::join(kDynamic, ", "));
 }
 
 bool is_secret_option(std::string_view key) {

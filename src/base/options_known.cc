@@ -27,15 +27,16 @@ struct Refused {
   std::string_view advice;
 };
 constexpr Refused kRefused[] = {
-    {"authorizer.enabled", "false", "access control is not supported yet; allowed is false"},
-    {"kafka.enabled", "false", "Kafka listeners are not supported yet; allowed is false"},
-    {"datalake.enabled", "false", "lake tables are not supported yet; allowed is false"},
-    {"config.providers", "", "values from other places are not supported yet; write the values themselves"},
-    {"zookeeper.client.config-path", "", "SASL and TLS to ZooKeeper are not supported yet; leave it out"},
-    {"coordinator.host", "", "this key is out of use; use bind.listeners: FLUSS://host:port"},
-    {"coordinator.port", "", "this key is out of use; use bind.listeners: FLUSS://host:port"},
-    {"tablet-server.host", "", "this key is out of use; use bind.listeners: FLUSS://host:port"},
-    {"tablet-server.port", "", "this key is out of use; use bind.listeners: FLUSS://host:port"},
+    {"authorizer.enabled", "false", "authorization (ACLs) is not supported yet; expected false"},
+    {"kafka.enabled", "false", "Kafka listeners are not supported yet; expected false"},
+    {"datalake.enabled", "false", "lake tables are not supported yet; expected false"},
+    {"config.providers", "", "configuration providers are not supported yet; set the values directly"},
+    {"zookeeper.client.config-path", "",
+     "SASL and TLS to ZooKeeper are not supported yet; remove the option"},
+    {"coordinator.host", "", "this key is obsolete; use bind.listeners: FLUSS://host:port"},
+    {"coordinator.port", "", "this key is obsolete; use bind.listeners: FLUSS://host:port"},
+    {"tablet-server.host", "", "this key is obsolete; use bind.listeners: FLUSS://host:port"},
+    {"tablet-server.port", "", "this key is obsolete; use bind.listeners: FLUSS://host:port"},
 };
 
 // Keys of Fluss that have no effect here; with `*` at the end, all keys that begin so.
@@ -93,7 +94,7 @@ Status check_protocols(std::string_view map) {
   if (to_lower(map).find(":sasl") == std::string::npos) return {};
   return make_error(
       ErrorCode::kInvalidConfig,
-      "authentication by SASL is not supported yet; allowed is LISTENER:PLAINTEXT, separated by commas");
+      "SASL authentication is not supported yet; expected a comma-separated list of LISTENER:PLAINTEXT");
 }
 
 }  // namespace

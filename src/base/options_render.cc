@@ -42,10 +42,9 @@ or its like. Such a value is kept in the metadata and counts more than the file 
 
 std::string render_sample_config() {
   std::string text =
-      "# Options of Strom with their defaults. One `key: value` a line; everything after a hash is "
-      "dropped.\n";
+      "# Strom options and their defaults. One `key: value` per line; a hash starts a comment.\n";
   for (const OptionRow& row : option_rows()) {
-    text += fmt::format("\n# {} Allowed is {}.\n# {}: {}\n", row.description,
+    text += fmt::format("\n# {} Valid values: {}.\n# {}: {}\n", row.description,
                         allowed_values(row.kind, row.constraint), row.key, row.default_text);
   }
   return text;

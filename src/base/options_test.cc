@@ -96,7 +96,7 @@ TEST(Options, ReadTypedValues) {
 // A bad value is refused with its key, its text and what is allowed, for each type and kind of constraint.
 TEST(Options, RefuseBadValues) {
   EXPECT_EQ(error_of({{"max.bucket.num", "many"}}),
-            "-D: the value 'many' of max.bucket.num can't be used: allowed is an integer of at least 1");
+            "-D: invalid value 'many' for max.bucket.num: expected an integer of at least 1");
   EXPECT_THAT(error_of({{"max.bucket.num", "0"}}), HasSubstr("of at least 1"));
   EXPECT_THAT(error_of({{"max.bucket.num", "2147483648"}}), HasSubstr("an integer"));
   EXPECT_THAT(error_of({{"server.data-disk.write-limit-ratio", "1.5"}}), HasSubstr("a number from 0 to 1"));
@@ -107,7 +107,7 @@ TEST(Options, RefuseBadValues) {
   EXPECT_THAT(error_of({{"auto-partition.check.interval", "0s"}}), HasSubstr("at least 1 ms"));
   EXPECT_THAT(error_of({{"auto-partition.check.interval", "soon"}}), HasSubstr("a duration such as"));
   EXPECT_THAT(error_of({{"bind.listeners", "localhost:9123"}}), HasSubstr("NAME://host:port"));
-  EXPECT_THAT(error_of({{"bind.listeners", "A://h:1,A://h:2"}}), HasSubstr("each name once"));
+  EXPECT_THAT(error_of({{"bind.listeners", "A://h:1,A://h:2"}}), HasSubstr("unique names"));
   EXPECT_THAT(error_of({{"bind.listeners", "A://h:65536"}}), HasSubstr("ports 0 to 65535"));
   EXPECT_THAT(error_of({{"strom.http.listen", "8080"}}), HasSubstr("host:port"));
   EXPECT_THAT(error_of({{"datalake.format", "delta"}}), HasSubstr("one of paimon, iceberg, lance, hudi"));
@@ -116,7 +116,7 @@ TEST(Options, RefuseBadValues) {
 // Options that only make sense together are checked together.
 TEST(Options, RefuseContradictions) {
   EXPECT_THAT(error_of({{"advertised.listeners", "CLIENT://h:1"}}), HasSubstr("CLIENT"));
-  EXPECT_THAT(error_of({{"internal.listener.name", "INTERNAL"}}), HasSubstr("allowed are FLUSS"));
+  EXPECT_THAT(error_of({{"internal.listener.name", "INTERNAL"}}), HasSubstr("valid values: FLUSS"));
   EXPECT_THAT(error_of({{"server.data-disk.write-recover-ratio", "0.9"}}),
               HasSubstr("write-limit-ratio, 0.85"));
   EXPECT_THAT(error_of({{"bind.listeners", ""}}), HasSubstr("at least one"));
@@ -134,20 +134,21 @@ TEST(Options, SeveralDataDirectories) {
   EXPECT_EQ(two.get(option::kRemoteDataDir), "/a/1/remote.data");
   EXPECT_THAT(error_of({{"data.dirs", "/a/1,"}}), HasSubstr("an empty entry"));
   for (const char* overlap : {"/a,/a/", "/a,/a/b/../c", "x/../y,y/z", "/a/b,/c,/a"})
-    EXPECT_THAT(error_of({{"data.dirs", overlap}}), HasSubstr("lies in the other")) << overlap;
+    EXPECT_THAT(error_of({{"data.dirs", overlap}}), HasSubstr("overlapping directories")) << overlap;
 }
 
 // A setting that turns on a feature that does not exist is refused; the same key with the harmless value is
 // not.
 TEST(Options, RefuseFeaturesThatAreMissing) {
   EXPECT_THAT(error_of({{"security.protocol.map", "CLIENT:SASL,FLUSS:PLAINTEXT"}}), HasSubstr("SASL"));
-  EXPECT_THAT(error_of({{"authorizer.enabled", "true"}}), HasSubstr("access control is not supported yet"));
+  EXPECT_THAT(error_of({{"authorizer.enabled", "true"}}),
+              HasSubstr("authorization (ACLs) is not supported yet"));
   EXPECT_THAT(error_of({{"kafka.enabled", "true"}}), HasSubstr("not supported yet"));
   EXPECT_THAT(error_of({{"datalake.enabled", "true"}}), HasSubstr("not supported yet"));
   EXPECT_THAT(error_of({{"remote.data.dirs", "/a,/b"},
                         {"remote.data.dirs.strategy", "WEIGHTED_ROUND_ROBIN"},
                         {"remote.data.dirs.weights", "1"}}),
-              HasSubstr("one for each"));
+              HasSubstr("one per directory"));
   EXPECT_THAT(error_of({{"tablet-server.port", "9124"}}), HasSubstr("use bind.listeners"));
   EXPECT_THAT(error_of({{"zookeeper.client.config-path", "/f"}}), HasSubstr("not supported yet"));
   EXPECT_TRUE(load({{"security.protocol.map", "CLIENT:PLAINTEXT"},
@@ -197,10 +198,10 @@ TEST(Options, OnlyDynamicOnesCanBeAltered) {
   EXPECT_EQ(check_alterable("data.dir").code(), ErrorCode::kConfig);
   EXPECT_THAT(check_alterable("data.dir").error().message, HasSubstr("restart the server"));
   EXPECT_THAT(check_alterable("zookeeper.client.retry-wait").error().message, HasSubstr("no effect"));
-  EXPECT_THAT(check_alterable("no.such.key").error().message, HasSubstr("no server knows it"));
+  EXPECT_THAT(check_alterable("no.such.key").error().message, HasSubstr("unknown option"));
   size_t dynamic = 0;
   for (const OptionRow& row : option_rows()) dynamic += is_dynamic_option(row.key);
-  EXPECT_EQ(dynamic, 10u);
+  EXPECT_EQ(dynamic, 11u);
   EXPECT_TRUE(is_secret_option("security.sasl.credentials"));
   EXPECT_FALSE(is_secret_option("data.dir"));
 }

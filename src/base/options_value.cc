@@ -104,7 +104,7 @@ struct Describe {
   std::string operator()(int64_t) const { return "an integer" + range_text(constraint, ""); }
   std::string operator()(double) const { return "a number" + range_text(constraint, ""); }
   std::string operator()(const std::string&) const {
-    return constraint.one_of.empty() ? "text" : words_text(constraint.one_of);
+    return constraint.one_of.empty() ? "a string" : words_text(constraint.one_of);
   }
   std::string operator()(std::chrono::milliseconds) const {
     return "a duration such as 500ms, 30 s or 7 d" +
@@ -115,9 +115,9 @@ struct Describe {
            (range_text(constraint, " bytes").empty() ? "" : "," + range_text(constraint, " bytes"));
   }
   std::string operator()(const Listeners&) const {
-    return "NAME://host:port, several separated by commas, each name once, ports 0 to 65535";
+    return "a comma-separated list of NAME://host:port with unique names and ports 0 to 65535";
   }
-  std::string operator()(const OptionalHostPort&) const { return "host:port, or nothing"; }
+  std::string operator()(const OptionalHostPort&) const { return "host:port, or empty"; }
 };
 
 }  // namespace
@@ -148,7 +148,7 @@ Result<OptionValue> parse_option_value(std::string_view text, const OptionValue&
   const std::string_view input = constraint.one_of.empty() ? trim(text) : std::string_view(word);
   const bool fits =
       std::visit([&](auto& typed) { return read(input, typed) && allowed(typed, constraint); }, value);
-  if (!fits) return invalid("allowed is {}", allowed_values(kind, constraint));
+  if (!fits) return invalid("expected {}", allowed_values(kind, constraint));
   return value;
 }
 
@@ -172,7 +172,7 @@ Result<Listeners> parse_listeners(std::string_view text) {
     const std::string_view name = entry.substr(0, mark);
     const bool twice =
         std::ranges::any_of(listeners, [&](const Listener& other) { return other.name == name; });
-    if (twice) return invalid("listener {} is there twice", name);
+    if (twice) return invalid("duplicate listener {}", name);
     listeners.push_back({std::string(name), STROM_TRY(parse_host_port(entry.substr(mark + 3)))});
   }
   return listeners;

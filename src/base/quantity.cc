@@ -101,7 +101,8 @@ Result<Quantity> parse(std::string_view text, std::span<const Unit> units, std::
   int64_t number = 0;
   auto [end, failure] = std::from_chars(rest.data(), rest.data() + digits, number);
   if (failure == std::errc::result_out_of_range) {
-    return make_error(ErrorCode::kInvalidConfig, "'{}' is too large a number: it must fit 64 bits", text);
+    return make_error(ErrorCode::kInvalidConfig, "'{}' is out of range: the number must fit in 64 bits",
+                      text);
   }
   if (digits == 0 || failure != std::errc{}) {
     return make_error(ErrorCode::kInvalidConfig, "'{}' does not start with a number: expected {}", text,
@@ -133,7 +134,8 @@ Result<Millis> parse_duration(std::string_view text) {
   if (quantity.factor < kMilli) return Millis(quantity.number / (kMilli / quantity.factor));
   int64_t factor = quantity.factor / kMilli;
   if (quantity.number > std::numeric_limits<int64_t>::max() / factor) {
-    return make_error(ErrorCode::kInvalidConfig, "'{}' is too long: milliseconds must fit 64 bits", text);
+    return make_error(ErrorCode::kInvalidConfig,
+                      "'{}' is too long: the duration in milliseconds must fit in 64 bits", text);
   }
   return Millis(quantity.number * factor);
 }
@@ -151,7 +153,8 @@ std::string format_duration(Millis duration) {
 Result<int64_t> parse_memory_size(std::string_view text) {
   Quantity quantity = STROM_TRY(parse(text, kMemoryUnits, kMemoryHelp));
   if (quantity.number > std::numeric_limits<int64_t>::max() / quantity.factor) {
-    return make_error(ErrorCode::kInvalidConfig, "'{}' is too large: bytes must fit 64 bits", text);
+    return make_error(ErrorCode::kInvalidConfig, "'{}' is too large: the size in bytes must fit in 64 bits",
+                      text);
   }
   return quantity.number * quantity.factor;
 }

@@ -24,11 +24,10 @@ Result<std::vector<RemoteDir>> remote_dirs(const Options& options) {
   if (dirs.empty() || options.get(option::kRemoteDataDirsStrategy) != "weighted_round_robin") return dirs;
   const std::vector<std::string> weights = words_of(options.get(option::kRemoteDataDirsWeights));
   if (weights.size() != dirs.size()) {
-    return make_error(
-        ErrorCode::kInvalidConfig,
-        "remote.data.dirs.weights has {} weights for the {} directories of remote.data.dirs; allowed "
-        "is one for each",
-        weights.size(), dirs.size());
+    return make_error(ErrorCode::kInvalidConfig,
+                      "remote.data.dirs.weights has {} weights for the {} directories of remote.data.dirs; "
+                      "expected one per directory",
+                      weights.size(), dirs.size());
   }
   for (size_t i = 0; i < dirs.size(); ++i) {
     const auto weight = parse_option_value(weights[i], int32_t{0}, {.min = 0});
@@ -38,7 +37,7 @@ Result<std::vector<RemoteDir>> remote_dirs(const Options& options) {
   }
   if (std::ranges::any_of(dirs, [](const RemoteDir& dir) { return dir.weight > 0; })) return dirs;
   return make_error(ErrorCode::kInvalidConfig,
-                    "remote.data.dirs.weights are all 0; allowed is at least one above 0");
+                    "remote.data.dirs.weights are all 0; expected at least one positive weight");
 }
 
 }  // namespace strom

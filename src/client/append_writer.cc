@@ -47,8 +47,8 @@ Task<Result<std::unique_ptr<AppendWriter>>> AppendWriter::open(Connection& conne
   STROM_CO_TRY(options.validate());
   auto table = STROM_CO_TRY(co_await Admin(connection).table(path, deadline));
   if (table.has_primary_key()) {
-    co_return make_error(ErrorCode::kInvalidTable,
-                         "table {} has a primary key: its rows are upserted, not appended", path);
+    co_return make_error(ErrorCode::kInvalidTable, "table {} has a primary key: use upsert instead of append",
+                         path);
   }
   auto router = STROM_CO_TRY(RowRouter::make(table));
   std::unique_ptr<AppendWriter> writer(

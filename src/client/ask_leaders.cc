@@ -73,7 +73,7 @@ Task<Result<std::vector<int64_t>>> ask_leaders(Connection& connection, model::Ph
     const Error failure = !round.ok()       ? round.error()
                           : numbers.failure ? *numbers.failure
                                             : make_error(ErrorCode::kUnknownServerError,
-                                                         "a server left out buckets of {}", path);
+                                                         "the response is missing buckets of {}", path);
     if (!may_pass(failure.code)) co_return failure;
     connection.metadata().forget(path);
     if (!co_await connection.pause(backoff.next(connection.random()), deadline)) co_return failure;

@@ -20,8 +20,8 @@ constexpr size_t kRemembered = 5;  // batches of one writer that a server can te
 Status WriterOptions::validate() const {
   if (!idempotent || (max_in_flight <= kRemembered && acks == -1)) return {};
   return make_error(ErrorCode::kInvalidConfig,
-                    "an idempotent writer has acks=-1 and at most {} batches per bucket in flight, found "
-                    "acks={} and {}; change them, or let the writer not be idempotent",
+                    "an idempotent writer requires acks=-1 and at most {} in-flight batches per bucket, "
+                    "found acks={} and {}; change them or disable idempotence",
                     kRemembered, acks, max_in_flight);
 }
 
@@ -81,8 +81,8 @@ Task<Status> BatchSender::room(Deadline deadline) {
     const async::WaitResult waited = co_await settled_.wait(deadline);
     if (waited != async::WaitResult::kReady) {
       co_return make_error(ErrorCode::kRequestTimeOut,
-                           "the servers did not take the rows of {} in time: {} bytes wait", table_.path,
-                           memory_);
+                           "timed out waiting for write buffer space for {}: {} bytes are pending",
+                           table_.path, memory_);
     }
   }
   if (failed_) co_return *failed_;
@@ -169,8 +169,8 @@ Task<Status> BatchSender::flush(Deadline deadline) {
   for (const auto& [queue, end] : wanted) {
     while (!failed_ && queue->first_open() < end) {
       if (co_await settled_.wait(deadline) != async::WaitResult::kReady) {
-        co_return make_error(ErrorCode::kRequestTimeOut, "not all rows of {} were acknowledged in time",
-                             table_.path);
+        co_return make_error(ErrorCode::kRequestTimeOut,
+                             "timed out waiting for rows of {} to be acknowledged", table_.path);
       }
     }
   }

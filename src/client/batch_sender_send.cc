@@ -49,7 +49,7 @@ bool BatchSender::collect(Target& target, std::vector<Request>& requests, Instan
     if (queue == nullptr || queue->empty()) continue;
     const Instant limit = queue->oldest().first_row + options_.linger + options_.delivery_timeout;
     if (limit <= now && !queue->oldest().on_its_way) {
-      fail(target.trouble.value_or(make_error(ErrorCode::kRequestTimeOut, "no server took them in time")));
+      fail(target.trouble.value_or(make_error(ErrorCode::kRequestTimeOut, "delivery timed out")));
       return true;
     }
     wake = std::min(wake, limit <= now ? Instant::never() : limit);
@@ -84,8 +84,8 @@ Task<void> BatchSender::locate(Target* target) {
     connection_.metadata().forget(target->path);
     auto placement = co_await place(target->path, deadline);
     if (placement.ok() && (*placement)->partition != target->placement->partition) {
-      placement = make_error(ErrorCode::kPartitionNotExists, "partition {} was dropped and created again",
-                             target->path);
+      placement =
+          make_error(ErrorCode::kPartitionNotExists, "partition {} was dropped and recreated", target->path);
     }
     if (!placement.ok()) {
       fail(placement.error());
@@ -118,7 +118,7 @@ Task<void> BatchSender::send(Request request) {
   for (const Request::Part& part : request.parts) message.parts.push_back({part.bucket, part.batch->bytes});
   const auto answers = co_await ask(request.leader, std::move(message));
   for (const Request::Part& part : request.parts) {
-    Result<model::Offset> offset = make_error(ErrorCode::kNetwork, "the server left out {}", part.bucket);
+    Result<model::Offset> offset = make_error(ErrorCode::kNetwork, "the response is missing {}", part.bucket);
     float pressure = 0;
     if (!answers.ok()) {
       offset = answers.error();

@@ -33,7 +33,8 @@ Task<Result<std::unique_ptr<KvScanner>>> KvScanner::open(Connection& connection,
                                                          KvScanOptions options, Deadline deadline) {
   auto table = STROM_CO_TRY(co_await Admin(connection).table(path, deadline));
   if (!table.has_primary_key()) {
-    co_return make_error(ErrorCode::kNonPrimaryKeyTable, "table {} has no primary key: read its log", path);
+    co_return make_error(ErrorCode::kNonPrimaryKeyTable, "table {} has no primary key: scan its log instead",
+                         path);
   }
   if (options.filter) STROM_CO_TRY(compared_columns(*options.filter, table));
   if (!options.partitions.entries.empty()) {
@@ -100,7 +101,7 @@ Task<void> KvScanner::work() {
     if (status.ok()) {
       ++read_;
     } else if (!failed_) {
-      failed_ = make_error(status.code(), "bucket {} of {} can't be read: {}", bucket->id, bucket->path,
+      failed_ = make_error(status.code(), "failed to read bucket {} of {}: {}", bucket->id, bucket->path,
                            status.error().message);
     }
     arrived_.notify_all();

@@ -55,16 +55,15 @@ Task<Result<KvScanner::Page>> KvScanner::ask_first(const Bucket* bucket, Deadlin
       STROM_CO_TRY(co_await connection_.metadata().placement(bucket->path, table_.table_id, deadline));
   const model::TableBucket key = placement->bucket(bucket->id);
   const auto leader = placement->leader(bucket->id);
-  if (!leader) co_return make_error(ErrorCode::kLeaderNotAvailable, "it has no leader");
+  if (!leader) co_return make_error(ErrorCode::kLeaderNotAvailable, "the bucket has no leader");
   Channel channel = STROM_CO_TRY(co_await connection_.metadata().server(*leader, deadline));
   if (options_.limit) {
     co_return Page{.bucket = key,
                    .records = STROM_CO_TRY(co_await limit_scan(channel, key, *options_.limit, deadline))};
   }
   if (!channel->highest_version(ApiKey::kScanKv).ok()) {
-    co_return make_error(
-        ErrorCode::kUnsupportedVersion,
-        "the server gives out the first rows of a bucket only, as Fluss does before 1.0: set a limit");
+    co_return make_error(ErrorCode::kUnsupportedVersion,
+                         "the server supports only limit scans, like Fluss before 1.0: set a limit");
   }
   proto::ScanKvRequest request;
   auto* asked = request.mutable_bucket_scan_req();
@@ -92,7 +91,7 @@ Task<Result<KvScanner::Page>> KvScanner::next_page(Page before) {
   auto records = response.ok() ? records_of(*response) : Result<Slice>(response.error());
   if (!records.ok()) {
     co_await give_up(std::move(before));
-    co_return make_error(records.code(), "the scan was interrupted, begin it again: {}",
+    co_return make_error(records.code(), "the scan was interrupted and must be restarted: {}",
                          records.error().message);
   }
   before.records = *std::move(records);

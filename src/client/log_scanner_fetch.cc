@@ -68,13 +68,14 @@ Task<void> LogScanner::locate(Source* source) {
   auto placement = co_await connection_.metadata().placement(source->path, table_.table_id,
                                                              connection_.attempt(scope_.until_stopped()));
   if (placement.ok() && (*placement)->partition != source->buckets.front()->key.partition) {
-    placement = make_error(ErrorCode::kPartitionNotExists, "{} was dropped and created again", source->path);
+    placement = make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated", source->path);
   }
   source->placement = placement.ok() ? *placement : nullptr;
   // Old partitions go while a log is followed.
   source->gone = options_.follow && placement.code() == ErrorCode::kPartitionNotExists;
-  const Error missing =
-      placement.ok() ? make_error(ErrorCode::kLeaderNotAvailable, "it has no leader") : placement.error();
+  const Error missing = placement.ok()
+                            ? make_error(ErrorCode::kLeaderNotAvailable, "the bucket has no leader")
+                            : placement.error();
   for (auto& bucket : source->buckets) {
     if (source->gone) bucket->end = bucket->next;
     if (!bucket->fetching && !bucket->done() && !leader_of(*bucket)) retry(*bucket, missing, false);
@@ -112,7 +113,7 @@ Task<Result<rpc::FetchLogResponse>> LogScanner::ask(model::ServerId leader, rpc:
 Task<void> LogScanner::fetch(Fetch fetch) {
   auto response = co_await ask(fetch.leader, request_for(fetch));
   for (Bucket* bucket : fetch.buckets) {
-    Status status = make_error(ErrorCode::kNetwork, "the server left it out");
+    Status status = make_error(ErrorCode::kNetwork, "the response is missing the bucket");
     if (!response.ok()) {
       status = response.error();
     } else if (!response->tables.empty()) {
@@ -135,7 +136,7 @@ Task<Status> LogScanner::receive(Bucket* bucket, rpc::FetchLogResponse::Bucket a
   if (answer.error) co_return *answer.error;
   if (answer.remote) {
     co_return make_error(ErrorCode::kUnsupportedVersion,
-                         "the records are in object storage, which this client can't read yet");
+                         "the records are in remote storage, which this client does not support yet");
   }
   bucket->failing_since = Instant::never();
   bucket->backoff.reset();

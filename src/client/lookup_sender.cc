@@ -24,7 +24,7 @@ void settle_bucket(std::span<const LookupSender::Question> questions,
                    Result<std::vector<LookupSender::BucketValues>>& answers) {
   const model::TableBucket& bucket = questions.front().bucket;
   Result<std::vector<std::vector<Slice>>> values =
-      make_error(ErrorCode::kNetwork, "the server left out bucket {}", bucket);
+      make_error(ErrorCode::kNetwork, "the response is missing bucket {}", bucket);
   if (!answers.ok()) values = answers.error();
   for (size_t i = 0; answers.ok() && i < answers->size(); ++i) {
     LookupSender::BucketValues& answer = (*answers)[i];
@@ -36,7 +36,7 @@ void settle_bucket(std::span<const LookupSender::Question> questions,
     }
   }
   if (values.ok() && values->size() != questions.size()) {
-    values = make_error(ErrorCode::kNetwork, "{} keys of bucket {} were asked for, {} were answered",
+    values = make_error(ErrorCode::kNetwork, "requested {} keys of bucket {}, but the response has {}",
                         questions.size(), bucket, values->size());
   }
   for (size_t i = 0; i < questions.size(); ++i) {
@@ -71,8 +71,8 @@ bool LookupSender::is_full(model::ServerId leader) const {
 Task<Status> LookupSender::room(model::ServerId leader, async::Deadline deadline) {
   while (is_full(leader)) {
     if (co_await taken_.wait(deadline) == async::WaitResult::kReady) continue;
-    co_return make_error(ErrorCode::kRequestTimeOut, "server {} did not answer in time: {} keys wait for it",
-                         leader, limits_.waiting);
+    co_return make_error(ErrorCode::kRequestTimeOut,
+                         "timed out waiting for server {}: {} lookups are pending", leader, limits_.waiting);
   }
   co_return Status();
 }

@@ -134,14 +134,17 @@ Task<Result<RowValue>> Lookuper::lookup_or_insert(RowValue key, Deadline deadlin
 Task<Result<std::vector<RowValue>>> Lookuper::lookup_or_insert_all(std::vector<RowValue> keys,
                                                                    Deadline deadline) {
   if (table_.is_partitioned()) {
-    co_return make_error(ErrorCode::kInvalidTable,
-                         "table {} is partitioned: lookups can't insert rows there, write them", table_.path);
+    co_return make_error(
+        ErrorCode::kInvalidTable,
+        "table {} is partitioned: insert-if-not-exists lookups are not supported; upsert the rows instead",
+        table_.path);
   }
   const Values found = STROM_CO_TRY(co_await find(&keys_, &inserting_, std::move(keys), deadline));
   std::vector<Slice> values = joined(found);
   if (values.size() < found.size()) {
     co_return make_error(ErrorCode::kUnsupportedVersion,
-                         "the servers insert no rows by lookups, as Fluss does since 0.9: write them");
+                         "the servers do not support insert-if-not-exists lookups (added in Fluss 0.9); "
+                         "upsert the rows instead");
   }
   co_return co_await decode(std::move(values), deadline);
 }
@@ -165,7 +168,7 @@ Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSende
     if (!asked.ok()) co_return std::move(asked).error();
     while (round->open > 0) {
       if (co_await round->answered.wait(deadline) == async::WaitResult::kReady) continue;
-      co_return make_error(ErrorCode::kRequestTimeOut, "no answer about keys of {} in time", table_.path);
+      co_return make_error(ErrorCode::kRequestTimeOut, "lookup in {} timed out", table_.path);
     }
     if (!round->failure) break;
     const Error failure = *round->failure;

@@ -50,13 +50,12 @@ Result<Placement> placement_in(const proto::MetadataResponse& response,
   for (const auto& table : response.table_metadata()) {
     if (path.partition || table.table_path().table_name() != path.path.table) continue;
     if (table.bucket_metadata().empty()) {
-      return make_error(ErrorCode::kPartitionSpecInvalid,
-                        "table {} is partitioned: its buckets belong to its partitions, so name one",
+      return make_error(ErrorCode::kPartitionSpecInvalid, "table {} is partitioned: specify a partition",
                         path.path);
     }
     return Placement{model::TableId(table.table_id()), std::nullopt, leaders_of(table.bucket_metadata())};
   }
-  return make_error(ErrorCode::kUnknownTableOrBucket, "the servers say nothing about {}", path);
+  return make_error(ErrorCode::kUnknownTableOrBucket, "the metadata response is missing {}", path);
 }
 
 }  // namespace
@@ -65,7 +64,7 @@ Task<Result<std::shared_ptr<const Placement>>> Metadata::placement(model::Physic
                                                                    Deadline deadline) {
   while (asking_.contains(path)) {
     if (co_await asked_.wait(deadline) != async::WaitResult::kReady) {
-      co_return make_error(ErrorCode::kRequestTimeOut, "no metadata of {} in time", path);
+      co_return make_error(ErrorCode::kRequestTimeOut, "timed out fetching metadata of {}", path);
     }
   }
   if (auto known = placements_.find(path); known != placements_.end()) co_return known->second;
@@ -83,7 +82,7 @@ Task<Result<std::shared_ptr<const Placement>>> Metadata::placement(model::Physic
   if (known != placements_.end() && known->second->table != table) placements_.erase(known);
   auto found = STROM_CO_TRY(co_await placement(path, deadline));
   if (found->table == table) co_return found;
-  co_return make_error(ErrorCode::kTableNotExist, "table {} was dropped and created again", path.path);
+  co_return make_error(ErrorCode::kTableNotExist, "table {} was dropped and recreated", path.path);
 }
 
 Task<Status> Metadata::ask(std::optional<model::PhysicalTablePath> path, Deadline deadline) {
@@ -113,7 +112,7 @@ Task<Result<Channel>> Metadata::any_server(Deadline deadline) {
 Task<Result<Channel>> Metadata::coordinator(Deadline deadline) {
   if (!coordinator_) STROM_CO_TRY(co_await refresh(deadline));
   if (!coordinator_) {
-    co_return make_error(ErrorCode::kLeaderNotAvailable, "the cluster has no coordinator at the moment");
+    co_return make_error(ErrorCode::kLeaderNotAvailable, "the cluster has no active coordinator");
   }
   co_return co_await channels_.get(*coordinator_, deadline);
 }
@@ -125,7 +124,7 @@ Task<Result<Channel>> Metadata::any_tablet_server(Deadline deadline) {
   }
   STROM_CO_TRY(co_await refresh(deadline));
   if (servers_.empty()) {
-    co_return make_error(ErrorCode::kLeaderNotAvailable, "the cluster has no tablet server at the moment");
+    co_return make_error(ErrorCode::kLeaderNotAvailable, "the cluster has no live tablet server");
   }
   co_return co_await first_of(servers(), deadline);
 }
@@ -150,7 +149,7 @@ Task<Result<Channel>> Metadata::first_of(std::vector<async::Address> candidates,
 Task<Result<Channel>> Metadata::server(model::ServerId id, Deadline deadline) {
   auto found = servers_.find(id);
   if (found == servers_.end()) {
-    co_return make_error(ErrorCode::kLeaderNotAvailable, "server {} is not in the cluster at the moment", id);
+    co_return make_error(ErrorCode::kLeaderNotAvailable, "server {} is not a live member of the cluster", id);
   }
   co_return co_await channels_.get(found->second, deadline);
 }

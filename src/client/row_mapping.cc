@@ -13,9 +13,9 @@ Status add_compared(const format::Predicate& filter, const model::TableInfo& tab
   if (const auto* test = std::get_if<format::Comparison>(&filter.node)) {
     const auto& columns = table.schema.columns();
     if (!test->column || *test->column >= columns.size() || columns[*test->column].type != test->type) {
-      return make_error(ErrorCode::kInvalidColumnProjection,
-                        "the filter was made for other columns than those that table {} has: make it again",
-                        table.path);
+      return make_error(
+          ErrorCode::kInvalidColumnProjection,
+          "the filter does not match the schema of table {}: rebuild it with the current schema", table.path);
     }
     to.push_back(static_cast<int32_t>(*test->column));
     return {};
@@ -63,7 +63,7 @@ Result<std::vector<model::Column>> columns_of(const model::TableInfo& table,
     }
     std::vector<std::string_view> known;
     for (const model::Column& column : all) known.push_back(column.name);
-    return make_error(ErrorCode::kInvalidColumnProjection, "table {} has no column '{}'; it has {}",
+    return make_error(ErrorCode::kInvalidColumnProjection, "table {} has no column '{}'; valid columns: {}",
                       table.path, name, fmt::join(known, ", "));
   }
   return chosen;

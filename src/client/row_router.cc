@@ -39,7 +39,7 @@ Result<RowRouter> RowRouter::make(const model::TableInfo& table) {
   for (const std::string& key : table.partition_keys) {
     const auto position = table.schema.index_of(key);
     if (!position) {
-      return make_error(ErrorCode::kInvalidTable, "partition key {} of {} is no column", key, table.path);
+      return make_error(ErrorCode::kInvalidTable, "partition key {} of {} is not a column", key, table.path);
     }
     router.partition_columns_.push_back({key, table.schema.columns()[*position].type, *position});
   }
@@ -61,14 +61,12 @@ Result<std::string> RowRouter::partition(const format::RowValue& row) const {
   for (const PartitionColumn& column : partition_columns_) {
     const auto value = name_of(row.fields.at(column.position), column.type.root);
     if (!value) {
-      return make_error(ErrorCode::kPartitionSpecInvalid,
-                        "column {} chooses the partition and needs a value of type {}", column.name,
-                        column.type);
+      return make_error(ErrorCode::kPartitionSpecInvalid, "partition column {} requires a value of type {}",
+                        column.name, column.type);
     }
     if (const auto reason = model::invalid_new_name_reason(*value)) {
-      return make_error(ErrorCode::kPartitionSpecInvalid,
-                        "'{}' of column {} can't be the name of a partition: {}", *value, column.name,
-                        *reason);
+      return make_error(ErrorCode::kPartitionSpecInvalid, "invalid partition value '{}' in column {}: {}",
+                        *value, column.name, *reason);
     }
     if (!name.empty()) name += model::kPartitionSeparator;
     name += *value;

@@ -13,8 +13,8 @@ namespace {
 
 Status expect_primary_key(const model::TableInfo& table) {
   if (table.has_primary_key()) return {};
-  return make_error(ErrorCode::kNonPrimaryKeyTable, "table {} has no primary key: it can be scanned only",
-                    table.path);
+  return make_error(ErrorCode::kNonPrimaryKeyTable,
+                    "table {} has no primary key: it supports scans but not lookups", table.path);
 }
 
 Result<KeyEncoding> stored_key_encoding(const model::TableInfo& table) {
@@ -55,11 +55,10 @@ Result<TableKeys> TableKeys::prefixes(const model::TableInfo& table) {
   const bool begins = bucket_key.size() < physical.size() &&
                       std::equal(bucket_key.begin(), bucket_key.end(), physical.begin());
   if (!begins || encoding != KeyEncoding::kCompacted) {
-    return make_error(
-        ErrorCode::kInvalidTable,
-        "table {} can't be looked up by a part of its key {}: that needs a bucket key of its first "
-        "columns, found {}",
-        table.path, model::print_names(physical), model::print_names(bucket_key));
+    return make_error(ErrorCode::kInvalidTable,
+                      "table {} does not support prefix lookup: the bucket key must be a prefix of the "
+                      "primary key {}, found {}",
+                      table.path, model::print_names(physical), model::print_names(bucket_key));
   }
   std::vector<std::string> names;
   for (const std::string& name : table.schema.primary_key()) {

@@ -62,9 +62,8 @@ TEST(TableKeys, Prefixes) {
 TEST(TableKeys, SaysWhyNot) {
   EXPECT_EQ(TableKeys::prefixes(table({}, {"region", "owner", "id"})).code(), ErrorCode::kInvalidTable);
   EXPECT_EQ(TableKeys::prefixes(table({}, {"owner"})).error().message,
-            "table db.t can't be looked up by a part of its key [region, owner, id]: that needs a bucket key "
-            "of its "
-            "first columns, found [owner]");
+            "table db.t does not support prefix lookup: the bucket key must be a prefix of the primary key "
+            "[region, owner, id], found [owner]");
   model::TableInfo log;
   EXPECT_EQ(TableKeys::whole(log).code(), ErrorCode::kNonPrimaryKeyTable);
 }

@@ -65,22 +65,22 @@ Result<std::vector<bool>> written_columns(const model::TableInfo& table,
     if (!position) {
       std::vector<std::string> all;
       for (const model::Column& column : columns) all.push_back(column.name);
-      return make_error(ErrorCode::kInvalidTargetColumn, "table {} has no column '{}'; it has {}", table.path,
-                        name, fmt::join(all, ", "));
+      return make_error(ErrorCode::kInvalidTargetColumn, "table {} has no column '{}'; valid columns: {}",
+                        table.path, name, fmt::join(all, ", "));
     }
     written[*position] = true;
   }
   for (const std::string& key : table.schema.primary_key()) {
     if (written[table.schema.index_of(key).value()]) continue;
     return make_error(ErrorCode::kInvalidTargetColumn,
-                      "column '{}' must be written, too: it is a part of the primary key of {}", key,
-                      table.path);
+                      "column '{}' is required: it is part of the primary key of {}", key, table.path);
   }
   for (const std::string& name : table.schema.auto_increment_columns()) {
     const size_t position = table.schema.index_of(name).value();
     if (written[position] && !names.empty()) {
       return make_error(ErrorCode::kInvalidTargetColumn,
-                        "column '{}' of {} can't be written: the servers give its values", name, table.path);
+                        "auto-increment column '{}' of {} cannot be written: the server assigns its values",
+                        name, table.path);
     }
     written[position] = false;
   }
@@ -101,7 +101,7 @@ Task<Result<std::unique_ptr<UpsertWriter>>> UpsertWriter::open(Connection& conne
   auto table = STROM_CO_TRY(co_await Admin(connection).table(path, deadline));
   if (!table.has_primary_key()) {
     co_return make_error(ErrorCode::kNonPrimaryKeyTable,
-                         "table {} has no primary key: its rows are appended, and stay as they are", path);
+                         "table {} has no primary key: it supports append, but not upsert or delete", path);
   }
   const auto written = STROM_CO_TRY(written_columns(table, options.columns));
   Plan plan{.router = STROM_CO_TRY(RowRouter::make(table)), .left_out = {}, .protocol = nullptr};

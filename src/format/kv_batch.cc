@@ -45,7 +45,7 @@ Result<ByteView> cut_batch(ByteView bytes, size_t header_size, std::string_view 
 
 Result<int32_t> read_count(ByteView bytes, size_t offset, std::string_view what) {
   const auto count = load_le<int32_t>(bytes.data() + offset);
-  if (count < 0) return make_error(ErrorCode::kCorruptRecord, "{}: found a record count of {}", what, count);
+  if (count < 0) return make_error(ErrorCode::kCorruptRecord, "{}: invalid record count {}", what, count);
   return count;
 }
 
@@ -56,8 +56,7 @@ Error leftover(std::string_view what, size_t count) {
 // The bytes of a record behind its length.
 Result<ByteView> read_record(ByteReader& reader, std::string_view what) {
   const auto length = STROM_TRY(reader.fixed<int32_t>());
-  if (length < 0)
-    return make_error(ErrorCode::kCorruptRecord, "{}: found a record of {} bytes", what, length);
+  if (length < 0) return make_error(ErrorCode::kCorruptRecord, "{}: invalid record length {}", what, length);
   return reader.bytes(static_cast<size_t>(length));
 }
 
@@ -87,8 +86,8 @@ uint32_t KvBatchView::computed_crc() const { return crc32c(bytes_.subspan(kSchem
 
 Status KvBatchView::check_crc() const {
   if (crc() == computed_crc()) return {};
-  return make_error(ErrorCode::kCorruptRecord,
-                    "KV batch: its header says CRC {:#010x}, its bytes have {:#010x}", crc(), computed_crc());
+  return make_error(ErrorCode::kCorruptRecord, "KV batch: CRC mismatch: stored {:#010x}, computed {:#010x}",
+                    crc(), computed_crc());
 }
 
 Result<std::vector<KvRecord>> KvBatchView::records() const {

@@ -14,7 +14,7 @@ Error corrupt(std::string_view what) {
 }
 
 Error cut_off(size_t expected, size_t found) {
-  return make_error(ErrorCode::kCorruptMessage, "record batch is cut off: expected {} bytes, found {}",
+  return make_error(ErrorCode::kCorruptMessage, "record batch is truncated: expected {} bytes, found {}",
                     expected, found);
 }
 
@@ -50,7 +50,7 @@ Result<LogBatchHeader> LogBatchHeader::parse(ByteView bytes) {
   if (bytes.size() <= layout::kMagic) return cut_off(kMinLogBatchHeaderSize, bytes.size());
   const uint8_t* at = bytes.data();
   if (at[layout::kMagic] > static_cast<uint8_t>(LogMagic::kV2)) {
-    return corrupt(fmt::format("unknown magic {}, known are 0 to 2", at[layout::kMagic]));
+    return corrupt(fmt::format("unknown magic {}, expected 0 to 2", at[layout::kMagic]));
   }
   LogBatchHeader header;
   header.magic = static_cast<LogMagic>(at[layout::kMagic]);
@@ -95,7 +95,7 @@ uint32_t LogBatchView::computed_crc() const { return crc32c(bytes_.subspan(layou
 Status LogBatchView::check_crc() const {
   uint32_t computed = computed_crc();
   if (computed == header_.crc) return {};
-  return corrupt(fmt::format("its CRC is {:08x}, that of its bytes is {:08x}", header_.crc, computed));
+  return corrupt(fmt::format("CRC mismatch: stored {:08x}, computed {:08x}", header_.crc, computed));
 }
 
 Result<ArrowRecords> LogBatchView::arrow_records() const {
@@ -115,7 +115,8 @@ bool is_complete_log_batch(ByteView bytes) {
 }
 
 void stamp(MutableBytes batch, model::Offset base, model::Timestamp commit) {
-  STROM_CHECK(batch.size() >= kMinLogBatchHeaderSize, "stamping {} bytes, which are no batch", batch.size());
+  STROM_CHECK(batch.size() >= kMinLogBatchHeaderSize, "cannot stamp {} bytes: shorter than a batch header",
+              batch.size());
   store_le(batch.data() + layout::kBaseOffset, base.value);
   store_le(batch.data() + layout::kCommitTimestamp, commit.value);
 }

@@ -9,7 +9,7 @@ constexpr size_t kLengthSize = 4;
 constexpr uint8_t kChangeTypeMask = 0x0f;
 
 Error corrupt(std::string_view what) {
-  return make_error(ErrorCode::kCorruptRecord, "corrupt records in a batch of a row format: {}", what);
+  return make_error(ErrorCode::kCorruptRecord, "corrupt records in a row-format batch: {}", what);
 }
 
 }  // namespace
@@ -24,18 +24,18 @@ void append_row_record(Buffer& to, ChangeType change, ByteView row) {
 
 Result<bool> RowRecordIterator::next() {
   if (left_ <= 0) {
-    if (!rest_.empty()) return corrupt(fmt::format("{} bytes behind the last record", rest_.size()));
+    if (!rest_.empty()) return corrupt(fmt::format("{} trailing bytes after the last record", rest_.size()));
     return false;
   }
   if (rest_.size() < kLengthSize) return corrupt(fmt::format("{} records are missing", left_));
   int64_t length = load_le<int32_t>(rest_.data());
   size_t available = rest_.size() - kLengthSize;
   if (length < 1 || static_cast<size_t>(length) > available) {
-    return corrupt(fmt::format("a record of {} bytes where {} are left", length, available));
+    return corrupt(fmt::format("invalid record length {} with {} bytes remaining", length, available));
   }
   ByteView body = rest_.subspan(kLengthSize, static_cast<size_t>(length));
   std::optional<ChangeType> change = change_type_of(body[0] & kChangeTypeMask);
-  if (!change) return corrupt(fmt::format("change type {} is unknown", body[0] & kChangeTypeMask));
+  if (!change) return corrupt(fmt::format("unknown change type {}", body[0] & kChangeTypeMask));
   record_ = RowRecord{.change = *change, .row = body.subspan(1)};
   rest_ = rest_.subspan(kLengthSize + body.size());
   --left_;

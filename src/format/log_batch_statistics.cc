@@ -15,7 +15,8 @@ Status check_columns(const BatchStatistics& statistics, size_t column_count) {
   for (size_t i = 0; i < statistics.columns.size(); ++i) {
     int16_t column = statistics.columns[i];
     if (column < 0 || static_cast<size_t>(column) >= column_count) {
-      return corrupt(fmt::format("column {} of a schema of {}", column, column_count));
+      return corrupt(
+          fmt::format("column {} is out of range for a schema of {} columns", column, column_count));
     }
     if (statistics.null_counts[i] < 0) {
       return corrupt(fmt::format("{} nulls in column {}", statistics.null_counts[i], column));
@@ -26,11 +27,11 @@ Status check_columns(const BatchStatistics& statistics, size_t column_count) {
 
 // Takes a row with its size in front from `rest`.
 Result<ByteView> take_row(ByteView& rest) {
-  if (rest.size() < 4) return corrupt("no size of the minimum or maximum row");
+  if (rest.size() < 4) return corrupt("the size of the minimum or maximum row is missing");
   int64_t size = load_le<int32_t>(rest.data());
   rest = rest.subspan(4);
   if (size < 0 || static_cast<size_t>(size) > rest.size()) {
-    return corrupt(fmt::format("a row of {} bytes where {} are left", size, rest.size()));
+    return corrupt(fmt::format("invalid row size {} with {} bytes remaining", size, rest.size()));
   }
   ByteView row = rest.first(static_cast<size_t>(size));
   rest = rest.subspan(row.size());
@@ -56,7 +57,7 @@ Result<BatchStatistics> parse_statistics(ByteView bytes, size_t column_count) {
   STROM_TRY(check_columns(statistics, column_count));
   statistics.min_row = STROM_TRY(take_row(rest));
   statistics.max_row = STROM_TRY(take_row(rest));
-  if (!rest.empty()) return corrupt(fmt::format("{} bytes behind the maximum row", rest.size()));
+  if (!rest.empty()) return corrupt(fmt::format("{} trailing bytes after the maximum row", rest.size()));
   return statistics;
 }
 

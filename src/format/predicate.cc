@@ -14,7 +14,7 @@ namespace {
 
 template <class... Args>
 Error wrong(fmt::format_string<Args...> format, Args&&... args) {
-  return make_error(ErrorCode::kUnknownServerError, "can't build the predicate: {}",
+  return make_error(ErrorCode::kUnknownServerError, "invalid predicate: {}",
                     fmt::format(format, std::forward<Args>(args)...));
 }
 
@@ -91,7 +91,7 @@ Status check_operator(const model::Column& column, Operator op, size_t literals)
   const bool text =
       column.type.root == model::TypeRoot::kChar || column.type.root == model::TypeRoot::kString;
   if (column.type.is_nested() || (is_text_test(op) && !text)) {
-    return wrong("operator {} does not take column '{}' of type {}", static_cast<int>(op), column.name,
+    return wrong("operator {} does not support column '{}' of type {}", static_cast<int>(op), column.name,
                  column.type);
   }
   const size_t expected = is_null_test(op) ? 0 : 1;
@@ -107,7 +107,7 @@ Status check_operator(const model::Column& column, Operator op, size_t literals)
 Result<Predicate> Predicate::compare(const Schema& schema, size_t column, Operator op,
                                      std::vector<Value> literals) {
   if (column >= schema.columns().size()) {
-    return wrong("column {} of a schema of {}", column, schema.columns().size());
+    return wrong("column {} is out of range for a schema of {} columns", column, schema.columns().size());
   }
   const model::Column& compared = schema.columns()[column];
   STROM_TRY(check_operator(compared, op, literals.size()));

@@ -10,7 +10,7 @@ namespace strom::format {
 namespace {
 
 Error corrupt(std::string_view what) {
-  return make_error(ErrorCode::kCorruptRecord, "can't project a corrupt Arrow batch: {}", what);
+  return make_error(ErrorCode::kCorruptRecord, "failed to project a corrupt Arrow batch: {}", what);
 }
 
 Status check_positions(size_t column_count, std::span<const int32_t> positions) {

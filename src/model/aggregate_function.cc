@@ -48,8 +48,8 @@ struct Function {
 constexpr auto kFunctions = std::to_array<Function>({
     {"sum", AggregateKind::kSum, is_number, "a number"},
     {"product", AggregateKind::kProduct, is_number, "a number"},
-    {"max", AggregateKind::kMax, is_ordered, "a number, a text, a date or a time"},
-    {"min", AggregateKind::kMin, is_ordered, "a number, a text, a date or a time"},
+    {"max", AggregateKind::kMax, is_ordered, "a number, a string, a date or a time"},
+    {"min", AggregateKind::kMin, is_ordered, "a number, a string, a date or a time"},
     {"last_value", AggregateKind::kLastValue, is_any, ""},
     {"last_value_ignore_nulls", AggregateKind::kLastValueIgnoreNulls, is_any, ""},
     {"first_value", AggregateKind::kFirstValue, is_any, ""},
@@ -87,7 +87,7 @@ Result<Aggregate> aggregate_of(const Column& column) {
   if (!column.agg_function) return aggregate;
   const Function* function = find(column.agg_function->type);
   if (function == nullptr) {
-    return make_error(kCode, "column '{}' has the aggregation function '{}', which is unknown; known are {}",
+    return make_error(kCode, "column '{}' has unknown aggregation function '{}'; valid values: {}",
                       column.name, column.agg_function->type, known_functions());
   }
   if (!function->takes(column.type.root)) {

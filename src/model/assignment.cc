@@ -26,7 +26,7 @@ Result<BucketId> bucket_id(std::string_view name) {
   int32_t id = 0;
   auto [end, failure] = std::from_chars(name.data(), name.data() + name.size(), id);
   if (failure != std::errc{} || end != name.data() + name.size() || id < 0) {
-    return make_error(kCode, "assignment node: '{}' is no bucket number", name);
+    return make_error(kCode, "assignment node: invalid bucket ID '{}'", name);
   }
   return BucketId(id);
 }
@@ -40,10 +40,10 @@ Result<BucketAssignments> buckets_from(const nlohmann::json& json) {
   for (const auto& [name, replicas] : found->items()) {
     std::vector<ServerId>& servers = buckets[STROM_TRY(bucket_id(name))];
     if (!replicas.is_array())
-      return make_error(kCode, "assignment node: bucket {} has no list of servers", name);
+      return make_error(kCode, "assignment node: bucket {} has no replica list", name);
     for (const nlohmann::json& replica : replicas) {
       if (!replica.is_number_integer()) {
-        return make_error(kCode, "assignment node: bucket {} has a server that is no number", name);
+        return make_error(kCode, "assignment node: bucket {} has an invalid server ID", name);
       }
       servers.emplace_back(replica.get<int32_t>());
     }

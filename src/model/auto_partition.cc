@@ -95,7 +95,7 @@ Result<std::vector<Token>> tokenize(std::string_view format) {
       tokens.push_back({.letter = c, .width = 1, .literal = {}});
     }
   }
-  if (quoted) return make_error(kCode, "time format '{}' has a quote that is not closed", format);
+  if (quoted) return make_error(kCode, "time format '{}' has an unterminated quote", format);
   return tokens;
 }
 
@@ -235,7 +235,7 @@ Status validate_time_format(std::string_view format, AutoPartitionUnit unit) {
   }
   std::string sample = print(tokens, {std::chrono::sys_days(std::chrono::days(20'000)), 11});
   if (auto reason = invalid_new_name_reason(sample)) {
-    return make_error(kCode, "time format '{}' makes the invalid partition value '{}': {}", format, sample,
+    return make_error(kCode, "time format '{}' produces the invalid partition value '{}': {}", format, sample,
                       *reason);
   }
   return {};
@@ -254,8 +254,8 @@ Status validate_auto_partition_time(const AutoPartitionOptions& options, const T
   std::string oldest = auto_partition_value(options, zone, now, -options.num_retention);
   if (*value < oldest) {
     return make_error(ErrorCode::kPartitionSpecInvalid,
-                      "partition value '{}' is out of date: the oldest partition that is kept is '{}'",
-                      *value, oldest);
+                      "partition value '{}' has expired: the oldest retained partition is '{}'", *value,
+                      oldest);
   }
   return {};
 }

@@ -37,9 +37,9 @@ void print_list(std::string_view name, BucketNumbers::const_iterator begin, Buck
 }
 
 Status read_list(const Json& list, TableBucket bucket, BucketNumbers& numbers) {
-  if (!list.is_array()) return make_error(kCode, "a list of buckets was expected");
+  if (!list.is_array()) return make_error(kCode, "expected an array of buckets");
   for (const Json& number : list) {
-    if (!number.is_number_integer()) return make_error(kCode, "bucket {}: no number", bucket);
+    if (!number.is_number_integer()) return make_error(kCode, "bucket {}: expected an integer", bucket);
     if (number.get<int64_t>() != kNone) numbers[bucket] = number.get<int64_t>();
     bucket.bucket = BucketId(bucket.bucket.value + 1);
   }
@@ -62,7 +62,7 @@ Result<NumbersNode> NumbersNode::parse_json(NumbersKind kind, std::string_view t
   const JsonObject object(json, kCode, what);
   NumbersNode node{Timestamp(STROM_TRY(object.int64("expiration_time"))), {}};
   const Json& tables = *STROM_TRY(object.get("tables"));
-  if (!tables.is_array()) return make_error(kCode, "{}: 'tables' is no list", what);
+  if (!tables.is_array()) return make_error(kCode, "{}: expected 'tables' to be an array", what);
   for (const Json& entry : tables) {
     const JsonObject table(entry, kCode, what);
     node.files[TableId(STROM_TRY(table.int64("table_id")))] = STROM_TRY(table.text(names_of(kind).file));
@@ -81,13 +81,12 @@ Result<std::string> numbers_to_json(NumbersKind kind, TableId table, const Bucke
     const TableBucket& last = std::prev(end)->first;
     places += int64_t{last.bucket.value} + 1;
     if (begin->first.bucket.value < 0 || places > kMaxPlaces) {
-      return make_error(kCode, "bucket {}: expected the numbers of a table's buckets, which begin with 0",
-                        last);
+      return make_error(kCode, "invalid bucket {}: expected a table's bucket IDs, starting at 0", last);
     }
     const bool first = begin == numbers.begin();
     if (!partition) {
       if (end != numbers.end()) {
-        return make_error(kCode, "table {}: some buckets have a partition and others none", table);
+        return make_error(kCode, "table {}: partitioned and unpartitioned buckets are mixed", table);
       }
       text += ",";
       print_list(names.buckets, begin, end, text);
@@ -105,7 +104,7 @@ Result<std::string> numbers_to_json(NumbersKind kind, TableId table, const Bucke
 Result<BucketNumbers> parse_numbers(NumbersKind kind, std::string_view text) {
   const Names names = names_of(kind);
   const Json json = STROM_TRY(parse_json_object(text, kCode));
-  const JsonObject object(json, kCode, "numbers of buckets");
+  const JsonObject object(json, kCode, "per-bucket values");
   const TableId table(STROM_TRY(object.int64("table_id")));
   BucketNumbers numbers;
   if (const Json* list = object.find(names.buckets)) {
@@ -113,9 +112,9 @@ Result<BucketNumbers> parse_numbers(NumbersKind kind, std::string_view text) {
   }
   const Json* partitions = object.find(names.partitions);
   if (partitions == nullptr) return numbers;
-  if (!partitions->is_array()) return make_error(kCode, "'{}' is no list", names.partitions);
+  if (!partitions->is_array()) return make_error(kCode, "expected '{}' to be an array", names.partitions);
   for (const Json& entry : *partitions) {
-    const JsonObject partition(entry, kCode, "numbers of a partition");
+    const JsonObject partition(entry, kCode, "per-bucket values of a partition");
     const PartitionId id(STROM_TRY(partition.int64("partition_id")));
     STROM_TRY(read_list(*STROM_TRY(partition.get(names.buckets)), {table, id, BucketId(0)}, numbers));
   }

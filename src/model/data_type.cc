@@ -102,7 +102,7 @@ Status validate_fields(const std::vector<DataField>& fields) {
       return make_error(ErrorCode::kInvalidTable, "a field of a ROW has no name");
     }
     if (!names.insert(field.name).second) {
-      return make_error(ErrorCode::kInvalidTable, "field '{}' comes twice in a ROW", field.name);
+      return make_error(ErrorCode::kInvalidTable, "duplicate field '{}' in a ROW", field.name);
     }
     STROM_TRY(validate(field.type));
   }

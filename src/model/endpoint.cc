@@ -23,7 +23,7 @@ bool is_host_character(char c) {
 Result<std::string> parse_host(std::string_view text) {
   if (text.starts_with('[') && text.ends_with(']')) text = text.substr(1, text.size() - 2);
   if (!std::ranges::all_of(text, is_host_character)) {
-    return make_error(ErrorCode::kInvalidConfig, "'{}' is no host name or address", text);
+    return make_error(ErrorCode::kInvalidConfig, "invalid host name or address '{}'", text);
   }
   return std::string(text);
 }
@@ -31,7 +31,7 @@ Result<std::string> parse_host(std::string_view text) {
 Result<Endpoint> parse_endpoint(std::string_view text) {
   auto wrong = [&] {
     return make_error(ErrorCode::kInvalidConfig,
-                      "'{}' is no endpoint: expected NAME://host:port with a port of 0 to 65535", text);
+                      "invalid endpoint '{}': expected NAME://host:port with a port from 0 to 65535", text);
   };
   size_t scheme = text.find("://");
   size_t colon = text.rfind(':');
@@ -57,7 +57,7 @@ Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
     size_t comma = std::min(text.find(',', from), text.size());
     Endpoint endpoint = STROM_TRY(parse_endpoint(trim(text.substr(from, comma - from))));
     if (find_endpoint(endpoints, endpoint.listener) != nullptr) {
-      return make_error(ErrorCode::kInvalidConfig, "listener '{}' comes twice in '{}'", endpoint.listener,
+      return make_error(ErrorCode::kInvalidConfig, "duplicate listener '{}' in '{}'", endpoint.listener,
                         text);
     }
     endpoints.push_back(std::move(endpoint));

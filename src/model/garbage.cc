@@ -74,7 +74,7 @@ Result<Garbage> parse_garbage(std::string_view text) {
   if (kind == "lease") return Garbage(NumbersGarbage{NumbersKind::kLease, STROM_TRY(object.text("id"))});
   if (kind == "producer")
     return Garbage(NumbersGarbage{NumbersKind::kProducer, STROM_TRY(object.text("id"))});
-  return make_error(kCode, "{}: '{}' is no kind of garbage", kWhat, kind);
+  return make_error(kCode, "{}: unknown kind '{}'", kWhat, kind);
 }
 
 }  // namespace strom::model

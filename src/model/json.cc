@@ -39,7 +39,7 @@ Result<Json> parse_json_object(std::string_view text, ErrorCode code) {
     return make_error(code, "the JSON is nested deeper than {} or has an object with more than {} members",
                       kMaxJsonDepth, kMaxJsonMembers);
   } catch (const Json::exception& e) {
-    return make_error(code, "not valid JSON: {}", e.what());
+    return make_error(code, "invalid JSON: {}", e.what());
   }
 }
 

@@ -32,18 +32,18 @@ Status check_local_name(const std::string& name) {
   const bool is_name = !name.empty() && name != "." && name != ".." &&
                        name.find_first_of(std::string_view("/\0", 2)) == std::string::npos;
   if (is_name) return {};
-  return make_error(kCode, "snapshot: '{}' is no file name", name);
+  return make_error(kCode, "snapshot: invalid file name '{}'", name);
 }
 
 Result<uint64_t> size_from(const JsonObject& object, std::string_view name) {
   const int64_t size = STROM_TRY(object.int64(name));
-  if (size < 0) return make_error(kCode, "snapshot: '{}' is {}", name, size);
+  if (size < 0) return make_error(kCode, "snapshot: invalid '{}': {}", name, size);
   return static_cast<uint64_t>(size);
 }
 
 Result<KvSnapshotFile> file_from(const Json& json) {
-  const JsonObject object(json, kCode, "file of a snapshot");
-  const JsonObject handle(*STROM_TRY(object.get("kv_file_handle")), kCode, "handle of a snapshot's file");
+  const JsonObject object(json, kCode, "snapshot file");
+  const JsonObject handle(*STROM_TRY(object.get("kv_file_handle")), kCode, "snapshot file handle");
   KvSnapshotFile file{.path = STROM_TRY(handle.text("path")),
                       .size = STROM_TRY(size_from(handle, "size")),
                       .local_name = STROM_TRY(object.text("local_path"))};
@@ -68,7 +68,7 @@ Result<std::vector<KvSnapshotIds>> ids_from(const JsonObject& document) {
   std::vector<KvSnapshotIds> ids;
   if (document.find("auto_inc_id_range") == nullptr) return ids;
   for (const Json& item : *STROM_TRY(array_of(document, "auto_inc_id_range"))) {
-    const JsonObject range(item, kCode, "ids of a snapshot");
+    const JsonObject range(item, kCode, "snapshot auto-increment range");
     ids.push_back({STROM_TRY(range.int32("column_id")), STROM_TRY(range.int64("start")),
                    STROM_TRY(range.int64("end"))});
   }
@@ -114,7 +114,7 @@ std::string KvSnapshot::to_json() const {
 Result<KvSnapshot> KvSnapshot::parse_json(std::string_view text) {
   const Json json = STROM_TRY(parse_json_object(text, kCode));
   const JsonObject document(json, kCode, "snapshot");
-  const JsonObject handles(*STROM_TRY(document.get("kv_snapshot_handle")), kCode, "files of a snapshot");
+  const JsonObject handles(*STROM_TRY(document.get("kv_snapshot_handle")), kCode, "snapshot handle");
   KvSnapshot snapshot{.bucket = STROM_TRY(bucket_from(document)),
                       .id = STROM_TRY(document.int64("snapshot_id")),
                       .location = STROM_TRY(document.text("snapshot_location")),

@@ -105,7 +105,7 @@ Status validate_partition_filter(const TablePath& table, const std::vector<std::
                                  const PartitionSpec& filter) {
   for (const auto& [key, value] : filter.entries) {
     if (contains(partition_keys, key)) continue;
-    return make_error(kCode, "'{}' is no partition key of table {}: its partition keys are {}", key, table,
+    return make_error(kCode, "'{}' is not a partition key of table {}: its partition keys are {}", key, table,
                       print_names(partition_keys));
   }
   return {};

@@ -18,7 +18,7 @@ TEST(TablePath, NamesObeyTheRules) {
   }
   EXPECT_EQ(invalid_name_reason("__internal"), std::nullopt);
   EXPECT_EQ(validate_table_name("a.b").error().message,
-            "Table name a.b is invalid: 'a.b' may hold only ASCII letters and digits, '_' and '-'");
+            "Table name a.b is invalid: 'a.b' may contain only ASCII letters and digits, '_' and '-'");
 }
 
 TEST(TablePath, ReadAndPrint) {

@@ -23,7 +23,7 @@ Status read_moves(const JsonObject& table, std::map<TableBucket, BucketMove>& mo
   if (auto partition = STROM_TRY(table.optional_int64("partition_id")))
     bucket.partition = PartitionId(*partition);
   const Json& buckets = *STROM_TRY(table.get("buckets"));
-  if (!buckets.is_array()) return make_error(kCode, "{}: 'buckets' is no list", kRebalanceNode);
+  if (!buckets.is_array()) return make_error(kCode, "{}: expected 'buckets' to be an array", kRebalanceNode);
   for (const Json& entry : buckets) {
     const JsonObject move(entry, kCode, kRebalanceNode);
     bucket.bucket = BucketId(STROM_TRY(move.int32("bucket_id")));
@@ -79,10 +79,11 @@ Result<Rebalance> Rebalance::parse_json(std::string_view json) {
   Rebalance rebalance{.id = STROM_TRY(object.text("rebalance_id"))};
   const int32_t status = STROM_TRY(object.int32("rebalance_status"));
   if (status < 0 || status > static_cast<int32_t>(RebalanceStatus::kTimedOut))
-    return make_error(kCode, "{}: status {} is unknown", kRebalanceNode, status);
+    return make_error(kCode, "{}: unknown status {}", kRebalanceNode, status);
   rebalance.status = static_cast<RebalanceStatus>(status);
   const Json& plan = *STROM_TRY(object.get("rebalance_plan"));
-  if (!plan.is_array()) return make_error(kCode, "{}: 'rebalance_plan' is no list", kRebalanceNode);
+  if (!plan.is_array())
+    return make_error(kCode, "{}: expected 'rebalance_plan' to be an array", kRebalanceNode);
   for (const Json& table : plan)
     STROM_TRY(read_moves(JsonObject(table, kCode, kRebalanceNode), rebalance.moves));
   return rebalance;

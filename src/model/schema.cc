@@ -36,7 +36,7 @@ Status complete_ids(Schema::Parts& parts) {
   if (std::ranges::none_of(parts.columns, has_id)) {
     assign_missing_ids(parts.columns);
   } else if (!std::ranges::all_of(parts.columns, has_id)) {
-    return make_error(kCode, "all columns must have an id, or none of them");
+    return make_error(kCode, "either all columns or none must have an ID");
   }
 
   std::unordered_set<int32_t> seen;
@@ -51,10 +51,10 @@ Status complete_ids(Schema::Parts& parts) {
     for_each_nested_id(column.type, visit);
   }
   if (twice) {
-    return make_error(kCode, "ids of columns and nested fields must be unique, but {} comes twice", *twice);
+    return make_error(kCode, "duplicate ID {}: IDs of columns and nested fields must be unique", *twice);
   }
   if (!parts.columns.empty() && parts.highest_field_id.value_or(highest) < highest) {
-    return make_error(kCode, "the highest field id is given as {}, but id {} is in use",
+    return make_error(kCode, "the highest field ID is given as {}, but ID {} is in use",
                       *parts.highest_field_id, highest);
   }
   if (!parts.highest_field_id) parts.highest_field_id = highest;
@@ -64,7 +64,7 @@ Status complete_ids(Schema::Parts& parts) {
 Result<const Column*> find_column(const std::vector<Column>& columns, std::string_view name,
                                   std::string_view role) {
   auto at = std::ranges::find(columns, name, &Column::name);
-  if (at == columns.end()) return make_error(kCode, "{} '{}' is no column of the table", role, name);
+  if (at == columns.end()) return make_error(kCode, "{} '{}' is not a column of the table", role, name);
   return &*at;
 }
 
@@ -75,7 +75,7 @@ Status check_names(const std::vector<Column>& columns) {
       return make_error(kCode, "a column has no name");
     }
     if (!names.insert(column.name).second) {
-      return make_error(kCode, "column '{}' comes twice", column.name);
+      return make_error(kCode, "duplicate column '{}'", column.name);
     }
   }
   return {};
@@ -87,7 +87,7 @@ Status check_auto_increment(const Schema::Parts& parts) {
     return make_error(kCode, "auto-increment columns are for primary-key tables only");
   }
   if (parts.auto_increment_columns.size() > 1) {
-    return make_error(kCode, "a table can have one auto-increment column, found {}",
+    return make_error(kCode, "a table can have at most one auto-increment column, found {}",
                       parts.auto_increment_columns.size());
   }
   const std::string& name = parts.auto_increment_columns[0];
@@ -106,7 +106,7 @@ Status complete_primary_key(Schema::Parts& parts) {
   std::unordered_set<std::string_view> names;
   for (const std::string& name : parts.primary_key) {
     if (!names.insert(name).second) {
-      return make_error(kCode, "column '{}' comes twice in the primary key", name);
+      return make_error(kCode, "duplicate column '{}' in the primary key", name);
     }
     STROM_TRY(find_column(parts.columns, name, "primary key column"));
   }

@@ -130,7 +130,7 @@ Result<DataType> data_type_from(const Json& json) {
   JsonObject object(json, kCode, "data type");
   std::string name = STROM_TRY(object.text("type"));
   std::optional<TypeRoot> root = find_type_root(name);
-  if (!root) return make_error(kCode, "data type: '{}' is no known type", name);
+  if (!root) return make_error(kCode, "unknown data type '{}'", name);
   DataType type = STROM_TRY(type_of_root(*root, object));
   if (*root == TypeRoot::kRow) type.fields = STROM_TRY(fields_from(*STROM_TRY(object.get("fields"))));
   type.nullable = STROM_TRY(object.boolean_or("nullable", true));

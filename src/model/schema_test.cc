@@ -95,9 +95,9 @@ TEST(Schema, RefusesBrokenSchemas) {
     EXPECT_NE(built.error().message.find(mention), std::string::npos) << built.error().message;
   };
   auto a = [] { return SchemaBuilder().column("a", DataType::integer()); };
-  refused(a().column("a", DataType::string()), "column 'a' comes twice");
+  refused(a().column("a", DataType::string()), "duplicate column 'a'");
   refused(a().primary_key({"b"}), "primary key column 'b'");
-  refused(a().primary_key({"a", "a"}), "twice in the primary key");
+  refused(a().primary_key({"a", "a"}), "duplicate column 'a' in the primary key");
   refused(a().auto_increment("a"), "primary-key tables only");
   refused(a().primary_key({"a"}).auto_increment("a"), "can't be part of the primary key");
   refused(a().column("s", DataType::string()).primary_key({"a"}).auto_increment("s"), "INT or BIGINT");
@@ -106,7 +106,7 @@ TEST(Schema, RefusesBrokenSchemas) {
   refused(SchemaBuilder().column("d", DataType::decimal(39, 0)),
           "DECIMAL precision must be between 1 and 38");
   refused(SchemaBuilder().column("r", DataType::row({{"x", DataType::date()}, {"x", DataType::date()}})),
-          "field 'x' comes twice");
+          "duplicate field 'x'");
 
   EXPECT_EQ(Schema::make({.columns = {{.name = "a", .type = DataType::string(), .id = 4},
                                       {.name = "b", .type = DataType::string(), .id = 4}}})

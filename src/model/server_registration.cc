@@ -32,7 +32,7 @@ Result<ServerId> server_id(std::string_view name, std::string_view what) {
   int32_t server = 0;
   auto [end, failure] = std::from_chars(name.data(), name.data() + name.size(), server);
   if (failure == std::errc{} && end == name.data() + name.size()) return ServerId(server);
-  return make_error(kCode, "{}: '{}' is no server id", what, name);
+  return make_error(kCode, "{}: invalid server ID '{}'", what, name);
 }
 
 // A member that servers of Fluss neither write nor look at.
@@ -76,7 +76,8 @@ Result<TabletServerRegistration> TabletServerRegistration::parse_json(std::strin
   server.registered = Timestamp(STROM_TRY(object.int64("register_timestamp")));
   server.rack = STROM_TRY(object.optional_text("rack"));
   if (const Json* cores = object.find("cpu_cores")) {
-    if (!cores->is_number()) return make_error(kCode, "tablet server node: 'cpu_cores' is no number");
+    if (!cores->is_number())
+      return make_error(kCode, "tablet server node: expected 'cpu_cores' to be a number");
     server.cpu_cores = cores->get<double>();
   }
   server.memory_bytes = STROM_TRY(object.optional_int64("memory_bytes"));
@@ -103,7 +104,7 @@ Result<ServerTags> ServerTags::parse_json(std::string_view json) {
   for (const auto& [name, value] : by_server.items()) {
     const ServerId server = STROM_TRY(server_id(name, "server tags node"));
     int32_t tag = STROM_TRY(object.int32(name));
-    if (tag != 0 && tag != 1) return make_error(kCode, "server tags node: tag {} is unknown", tag);
+    if (tag != 0 && tag != 1) return make_error(kCode, "server tags node: unknown tag {}", tag);
     result.tags[server] = static_cast<ServerTag>(tag);
   }
   return result;

@@ -15,7 +15,7 @@ constexpr int kVersion = 1;
 Status check_partition_keys(const TableDescriptor& table) {
   for (const std::string& key : table.partition_keys) {
     if (!table.schema.index_of(key))
-      return make_error(kCode, "partition key '{}' is no column of the table", key);
+      return make_error(kCode, "partition key '{}' is not a column of the table", key);
     if (table.has_primary_key() && !contains(table.schema.primary_key(), key)) {
       return make_error(kCode, "partition keys {} of a primary-key table must be part of its primary key {}",
                         print_names(table.partition_keys), print_names(table.schema.primary_key()));
@@ -31,7 +31,7 @@ Status check_bucket_keys(const TableDescriptor& table) {
                         print_names(table.bucket_keys()), print_names(table.partition_keys));
     }
     if (!table.schema.index_of(key))
-      return make_error(kCode, "bucket key '{}' is no column of the table", key);
+      return make_error(kCode, "bucket key '{}' is not a column of the table", key);
     if (table.has_primary_key() && !contains(table.schema.primary_key(), key)) {
       return make_error(kCode, "bucket keys {} of a primary-key table must be part of its primary key {}",
                         print_names(table.bucket_keys()), print_names(table.schema.primary_key()));
@@ -46,7 +46,7 @@ Status give_default_bucket_keys(TableDescriptor& table) {
   if (!table.distribution) table.distribution.emplace();
   table.distribution->bucket_keys = physical_primary_key(table.schema, table.partition_keys);
   if (table.distribution->bucket_keys.empty()) {
-    return make_error(kCode, "primary key {} must have a column that is no partition key",
+    return make_error(kCode, "primary key {} must have a column that is not a partition key",
                       print_names(table.schema.primary_key()));
   }
   return {};

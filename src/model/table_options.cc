@@ -61,7 +61,7 @@ Status read_number(std::string_view key, const std::string& value, To& to) {
   if (digits.size() > 1 && digits[0] == '+' && digits[1] != '-') digits.remove_prefix(1);
   auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
   if (failure != std::errc{} || end != digits.data() + digits.size()) {
-    return wrong(key, value, fmt::format("a whole number of {} bits", 8 * sizeof(number)));
+    return wrong(key, value, fmt::format("a {}-bit integer", 8 * sizeof(number)));
   }
   to = number;
   return {};

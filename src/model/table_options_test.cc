@@ -63,9 +63,8 @@ TEST(TableOptions, BadValuesSayWhatIsAllowed) {
   EXPECT_EQ(
       message("table.log.format", "parquet"),
       "Invalid value 'parquet' for config 'table.log.format': expected one of ARROW, INDEXED, COMPACTED");
-  EXPECT_EQ(
-      message("table.replication.factor", "3000000000"),
-      "Invalid value '3000000000' for config 'table.replication.factor': expected a whole number of 32 bits");
+  EXPECT_EQ(message("table.replication.factor", "3000000000"),
+            "Invalid value '3000000000' for config 'table.replication.factor': expected a 32-bit integer");
   EXPECT_NE(message("table.log.ttl", "7").find("table.log.ttl"), std::string::npos);
   EXPECT_NE(message("table.auto-partition.enabled", "yes").find("false, true"), std::string::npos);
   for (const char* number : {"", "+", "+-3", "1.5", " 1", "0x1"}) message("table.replication.factor", number);

@@ -23,7 +23,7 @@ std::optional<std::string> invalid_name_reason(std::string_view name) {
     return fmt::format("it has {} characters, the limit is {}", name.size(), kMaxNameLength);
   }
   if (!std::ranges::all_of(name, is_name_character)) {
-    return fmt::format("'{}' may hold only ASCII letters and digits, '_' and '-'", name);
+    return fmt::format("'{}' may contain only ASCII letters and digits, '_' and '-'", name);
   }
   return std::nullopt;
 }

@@ -90,7 +90,7 @@ bool is_database_name(std::string_view id) {
 }
 
 Error broken(std::string_view id) {
-  return make_error(ErrorCode::kInvalidConfig, "the system's file of time zone '{}' can't be read", id);
+  return make_error(ErrorCode::kInvalidConfig, "failed to read the tzdata file of time zone '{}'", id);
 }
 
 }  // namespace
@@ -144,11 +144,10 @@ Result<TimeZone> TimeZone::find(std::string_view id) {
     Buffer file = read_file(fmt::format("{}{}", kDatabase, id));
     if (!file.empty()) return parse_tzif(file, id);
   }
-  return make_error(
-      ErrorCode::kInvalidConfig,
-      "'{}' is no time zone of this machine: expected an offset such as 'GMT+8', or a name such as "
-      "'Europe/Berlin' of its database (package tzdata)",
-      id);
+  return make_error(ErrorCode::kInvalidConfig,
+                    "unknown time zone '{}': expected an offset such as 'GMT+8', or a name such as "
+                    "'Europe/Berlin' from the system's database (package tzdata)",
+                    id);
 }
 
 TimeZone TimeZone::of_machine() {

@@ -47,7 +47,7 @@ class Parser {
   explicit Parser(std::string_view text) : in_(text) {}
 
   Result<DataType> type(int depth = 0) {
-    if (depth > kMaxDepth) return expected("fewer types inside of each other");
+    if (depth > kMaxDepth) return expected("a less deeply nested type");
     const size_t begin = in_.position();
     const std::string_view name = in_.word();
     const auto* found =
@@ -60,7 +60,7 @@ class Parser {
     if (found->parameters > 0) STROM_TRY(parameters(*found, result));
     if (result.is_nested()) STROM_TRY(children(result, depth));
     if (in_.take_word("NOT")) {
-      if (!in_.take_word("NULL")) return expected("NULL behind NOT");
+      if (!in_.take_word("NULL")) return expected("NULL after NOT");
       result.nullable = false;
     } else {
       in_.take_word("NULL");
@@ -99,7 +99,7 @@ class Parser {
     const std::string_view digits = in_.word();
     int32_t value = 0;
     const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    if (error != std::errc() || end != digits.data() + digits.size()) return expected("a number in front");
+    if (error != std::errc() || end != digits.data() + digits.size()) return expected("a preceding number");
     return value;
   }
 
@@ -131,7 +131,7 @@ class Parser {
     } else {
       type.children.push_back(STROM_TRY(this->type(depth + 1)));
       if (type.root == TypeRoot::kMap) {
-        if (!in_.take(',')) return expected("',' and the type of the values");
+        if (!in_.take(',')) return expected("',' and the value type");
         type.children.push_back(STROM_TRY(this->type(depth + 1)));
       }
     }

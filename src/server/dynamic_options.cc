@@ -44,6 +44,7 @@ Task<Status> DynamicOptions::refresh() {
 }
 
 void DynamicOptions::apply(const model::DynamicConfig& config) {
+  const std::string previous_level = current_.get(option::kLoggingLevel);
   altered_ = config.entries;
   auto together = initial_.altered(altered_);
   if (together.ok()) {
@@ -64,6 +65,9 @@ void DynamicOptions::apply(const model::DynamicConfig& config) {
                options.error().message);
     }
   }
+  // The level is process-wide, so a program that embeds servers keeps its own unless the option changes.
+  if (current_.get(option::kLoggingLevel) != previous_level)
+    set_log_level(current_.get(option::kLoggingLevel));
   for (const auto& [key, value] : altered_)
     log_info("server", "applied dynamic configuration key={} value={}", key,
              value ? shown(key, *value) : "(not set)");

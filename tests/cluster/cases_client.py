@@ -153,7 +153,7 @@ def choice_of_rows(directory):
         assert strom.rows("t", "--from", "latest") == [] == strom.rows("t", "--from", later)
         assert len(strom.rows("t", "--from", "2024-01-01")) == 10
         expect(strom("scan", "t", "--from", "yesterday", status=1), r"expected earliest, latest, an offset, or a time")
-        expect(strom("scan", "t", "--columns", "id,nam", status=1), r"has no column 'nam'; it has id, name")
+        expect(strom("scan", "t", "--columns", "id,nam", status=1), r"has no column 'nam'; valid columns: id, name")
         expect(strom("scan", "t", "--bucket", "1", status=1), r"buckets 0 to 0, found 1")
         assert strom("scan", "t", "--limit", "1") == "id  name\n--  ----\n 0  n0\n"
 
@@ -185,7 +185,7 @@ def rows_that_match(directory):
         (log,) = pathlib.Path(server.options["data.dir"]).glob("fluss/t-*/log-0/*.log")
         flip_bit(log, 12 + int.from_bytes(log.read_bytes()[8:12], "little") - 1)  # the last byte of the first batch
         assert len(strom.rows("t", "--where", "id >= 100")) == 14
-        expect(strom("scan", "t", status=1), r"bucket 0 of fluss\.t can't be read at offset 0")
+        expect(strom("scan", "t", status=1), r"failed to read bucket 0 of fluss\.t at offset 0")
 
 
 @case()
@@ -256,7 +256,7 @@ def bench_measures_servers(directory):
         for waited in (measure("start"), measure("recover", "b.t"), measure("recover", "b.keyed")):
             assert waited["seconds"] > 0 and waited["server_mb"] > 1 and waited["server_cpu_s"] >= 0, waited
         expect(strom("bench", "recover", "b.none", "--pid", str(server.process.pid), "--timeout", "100 ms", status=1), "b.none")
-        expect(strom("bench", "scan", "b.t", "--pid", "999999999", status=1), "--pid 999999999: there is no such process")
+        expect(strom("bench", "scan", "b.t", "--pid", "999999999", status=1), "--pid 999999999: no such process")
 
 
 @case()
@@ -279,14 +279,14 @@ def says_what_is_wrong(directory):
         said = strom("append", "t", "--format", "csv", text="id,name\n1,a\n2,b\nx,c\n4,d\n", status=1)
         expect(said, r"^strom append: .*line 4: column id: expected INT NOT NULL, found 'x'\. The 2 rows before it were appended\n$")
         assert len(strom.rows("t")) == 2
-        expect(strom("append", "t", "--format", "csv", text="id,color\n", status=1), r"no column 'color', only id, name")
+        expect(strom("append", "t", "--format", "csv", text="id,color\n", status=1), r"no column 'color'; valid columns: id, name")
         expect(strom("append", "t", "--format", "json", text='{"name": "a"}', status=1), r"line 1: id: expected INT NOT NULL")
-        expect(strom("append", "t", str(pathlib.Path(directory) / "absent.csv"), status=1), r"can't read the file .*absent\.csv")
-        expect(strom("append", "t", status=1), r"give --format csv, json or arrow")
+        expect(strom("append", "t", str(pathlib.Path(directory) / "absent.csv"), status=1), r"failed to read .*absent\.csv")
+        expect(strom("append", "t", status=1), r"specify --format csv, json or arrow")
         expect(strom("append", "nowhere", "--format", "csv", status=1), r"fluss\.nowhere")
         expect(strom("scan", "nowhere.t", status=1), r"nowhere\.t")
         server.stop()
-        expect(strom("table", "list", status=1), rf"no server can be reached at localhost:{server.port}.* --server or \$STROM_SERVER")
+        expect(strom("table", "list", status=1), rf"failed to connect to any server at localhost:{server.port}.* --server or \$STROM_SERVER")
     done = subprocess.run([BINARY, "table", "list"], capture_output=True, text=True, timeout=30, check=False,
                           env={"STROM_SERVER": f"localhost:{free_port()},nonsense:port"})
     assert done.returncode == 1, done

@@ -69,8 +69,8 @@ def partitioned_rows(directory):
         assert found(strom("lookup", "orders", "us,1", "--columns", "total", "--output", "json")) == [{"total": "2.00"}]
         assert sorted(row["id"] for row in strom.rows("orders", "--partition", "region=us")) == [1, 2]
         assert len(strom.rows("orders", "--limit", "1")) == 1
-        expect(strom("lookup", "orders", "--prefix", "us", status=1), r"can't be looked up by a part of its key \[id\]")
-        expect(strom("lookup", "orders", "eu,9", "--insert", status=1), r"is partitioned: lookups can't insert")
+        expect(strom("lookup", "orders", "--prefix", "us", status=1), r"does not support prefix lookup: .* primary key \[id\]")
+        expect(strom("lookup", "orders", "eu,9", "--insert", status=1), r"is partitioned: insert-if-not-exists lookups are not supported")
 
 
 @case()
@@ -115,14 +115,14 @@ def says_what_to_use(directory):
         strom.create("log", ["id INT"])
         strom.create("keyed", ["id INT", "n INT"], "--primary-key", "id")
         rows = {"text": "id\n1\n"}
-        expect(strom("append", "keyed", "--format", "csv", **rows, status=1), r"^strom append: .*has a primary key: `strom upsert` ")
-        expect(strom("upsert", "log", "--format", "csv", **rows, status=1), r"^strom upsert: .*no primary key.*`strom append` ")
+        expect(strom("append", "keyed", "--format", "csv", **rows, status=1), r"^strom append: .*has a primary key: use `strom upsert`")
+        expect(strom("upsert", "log", "--format", "csv", **rows, status=1), r"^strom upsert: .*no primary key.*`strom append`")
         expect(strom("delete", "log", "1", status=1), r"^strom delete: .*no primary key")
         expect(strom("lookup", "log", "1", status=1), r"^strom lookup: .*no primary key")
         expect(strom("lookup", "keyed", "x", status=1), r"key 'x': id: expected INT NOT NULL, found 'x'")
         expect(strom("scan", "keyed", "--follow", status=1), r"add --changelog")
         expect(strom("upsert", "keyed", "--format", "csv", "--columns", "n", text="n\n1\n", status=1),
-               r"column 'id' must be written, too: it is a part of the primary key")
+               r"column 'id' is required: it is part of the primary key")
         expect(strom("table", "create", "t", "--column", "id INT", "--primary-key", "no", status=1), r"no")
 
 
@@ -152,7 +152,7 @@ def bench_writes_and_finds_rows(directory):
         assert late["put_max_ms"] > 900 * (late["seconds"] - 1), late
         measure("put", "bench.sums", "--sums", "--rows", "1000", "--keys", "10")
         assert sum(row["hits"] for row in strom.rows("bench.sums")) == 1000
-        expect(strom("bench", "lookup", "--keys", "100000", status=1), r"row \d+ is not there: --keys is how many there are")
+        expect(strom("bench", "lookup", "--keys", "100000", status=1), r"row \d+ not found: the table must contain --keys rows")
 
 
 @case()

@@ -78,7 +78,7 @@ def d101_servers_come_back(directory):
     with their rows; so does a cluster that was stopped."""
     with Cluster(directory) as cluster:
         assert len(cluster.ask("status")["tablet_servers"]) == 3
-        expect(cluster.start(status=1), r"runs in .* already")
+        expect(cluster.start(status=1), r"is already running in ")
         with cluster.client() as client:
             client.create_database("db")
             client.create_table("db.t", buckets=6)
@@ -193,7 +193,7 @@ def a_server_joins_a_cluster(directory):
         server.stop()
         cluster.strom("metadata", "export", data, file)
         zookeeper = f"localhost:{cluster.port + 2}"
-        expect(cluster.strom("metadata", "import", zookeeper, file, status=1), r"servers of the cluster run")
+        expect(cluster.strom("metadata", "import", zookeeper, file, status=1), r"the cluster has running servers")
         cluster.strom("metadata", "import", zookeeper, file, "--root", "/moved")
 
         options = {**server.options, "zookeeper.address": zookeeper, "zookeeper.path.root": "/moved", "tablet-server.id": "0",

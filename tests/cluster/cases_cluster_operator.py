@@ -35,5 +35,5 @@ def a_server_leaves(directory):
         after = wait_for_leaders(cluster, table, 6)
         assert 2 not in after.values(), after
         assert sorted(read_all(cluster, table, after)) == sorted(rows)
-        expect(operate("rebalance", "cancel", status=1), r"none is running")
+        expect(operate("rebalance", "cancel", status=1), r"no rebalance is running")
         assert cluster.ask("elect", "db.t", "3") == {"leader": after[3]}

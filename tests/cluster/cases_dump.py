@@ -133,9 +133,9 @@ def snapshots_of_tables(directory):
     assert found["files"] == [{"name": "000012.sst", "shared": True, "bytes": 9, "path": f"file:{table}", "damage": None}]
     write(directory, "a", b"123456780")
     copy = write(directory, "copy", document.read_bytes())
-    assert dump(copy, status=1)["files"][0]["damage"] == "its checksum is wrong"
+    assert dump(copy, status=1)["files"][0]["damage"] == "checksum mismatch"
     table.unlink()
-    assert dump(document, status=1)["files"][0]["damage"] == "it is missing"
+    assert dump(document, status=1)["files"][0]["damage"] == "file not found"
 
 
 @case()
@@ -166,7 +166,7 @@ def damage(directory):
 
     index = write(directory, f"{FIRST}.index", struct.pack(">iiii", 3, 100, 2, 200))
     expect(dump(index, status=1)["damage"], "byte 8")
-    expect(refused(write(directory, "high-watermark-checkpoint", b"0\n2\n1 0 5\n")), "high-watermark-checkpoint is damaged",
+    expect(refused(write(directory, "high-watermark-checkpoint", b"0\n2\n1 0 5\n")), "high-watermark-checkpoint is corrupt",
            "expected 2 entries, found 1")
 
 
@@ -175,6 +175,6 @@ def refusals(directory):
     """What is no file of a server, or can't be done, is refused with what was expected."""
     expect(refused(write(directory, "notes.txt", b"nothing")), r"notes\.txt", r"expected a segment")
     expect(refused(directory), "is a directory", r"metadata\.store")
-    expect(refused(write(directory, "empty.index"), "--rows"), "--rows is for segments")
+    expect(refused(write(directory, "empty.index"), "--rows"), "--rows requires a log segment")
     expect(refused(write(directory, f"{FIRST}.log", golden_batch("arrow")), "--rows"), "--schema")
     expect(refused(pathlib.Path(directory) / "gone"), "gone")

@@ -233,7 +233,7 @@ TEST_F(ClientTest, StopsAtADamagedBatch) {
   };
   for (const Error& error : w.run(read(w.connection.get())).value()) {
     EXPECT_EQ(error.code, ErrorCode::kCorruptRecord) << error.message;
-    EXPECT_TRUE(error.message.starts_with("bucket 0 of fluss.t can't be read at offset ")) << error.message;
+    EXPECT_TRUE(error.message.starts_with("failed to read bucket 0 of fluss.t at offset ")) << error.message;
   }
 }
 

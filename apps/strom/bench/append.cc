@@ -103,13 +103,16 @@ Status append(const Append& arguments, Session& session) {
 Subcommand add_append(CLI::App& bench) {
   auto arguments = std::make_shared<Append>();
   arguments->table = "bench.rows";
-  auto added = add_load(bench, arguments, "append", "Append rows as fast as the servers take them.", append);
+  auto added = add_load(bench, arguments, "append", "Measure append throughput on a log table.", append);
   add_table_options(*added.first, *arguments);
   add_writer_options(*added.first, arguments->writer);
-  added.first->add_option("--bytes", arguments->bytes, "Of the values of all rows.")->capture_default_str();
-  added.first->add_option("--batch", arguments->batch, "Of the values of a batch.")->capture_default_str();
+  added.first->add_option("--bytes", arguments->bytes, "Total size of the values to append.")
+      ->capture_default_str();
+  added.first->add_option("--batch", arguments->batch, "Size of the values in one batch.")
+      ->capture_default_str();
   added.first
-      ->add_option("--columns", arguments->columns, "Of the table, unless it is there: a number, and texts.")
+      ->add_option("--columns", arguments->columns,
+                   "Number of columns if the table is created: one integer, the rest strings.")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   return added;

@@ -77,13 +77,14 @@ Subcommand add_buckets(CLI::App& bench) {
   auto arguments = std::make_shared<Buckets>();
   arguments->table = "bench.many";
   arguments->buckets = 1000;
-  auto added =
-      add_load(bench, arguments, "buckets",
-               "Make tables TABLE_0, TABLE_1, ... with many buckets and a row in each, and ask for the "
-               "metadata of the first.",
-               buckets);
+  auto added = add_load(bench, arguments, "buckets",
+                        "Create tables TABLE_0, TABLE_1, ... with many buckets, append one row per bucket, "
+                        "and fetch the metadata of the first table.",
+                        buckets);
   add_table_options(*added.first, *arguments);
-  added.first->add_option("--total", arguments->total, "Buckets of all tables; --buckets of each.")
+  added.first
+      ->add_option("--total", arguments->total,
+                   "Total number of buckets across all tables; each table has --buckets.")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   return added;

@@ -131,21 +131,22 @@ Status connections(const Connections& arguments, Session& session) {
 Subcommand add_connections(CLI::App& bench) {
   auto arguments = std::make_shared<Connections>();
   arguments->table = "bench.rows";
-  auto added = add_load(bench, arguments, "connections", "Many clients at once, of which some append rows.",
-                        connections);
+  auto added = add_load(bench, arguments, "connections",
+                        "Open many concurrent connections, some of which append rows.", connections);
   add_table_options(*added.first, *arguments);
-  added.first->add_option("--connections", arguments->connections, "How many clients.")
+  added.first->add_option("--connections", arguments->connections, "Number of client connections.")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
   added.first
-      ->add_option("--active", arguments->active,
-                   "So many of them append one row after the other; each waits until it is acknowledged.")
+      ->add_option(
+          "--active", arguments->active,
+          "Number of connections that append rows, each waiting for an acknowledgment before the next row.")
       ->check(CLI::Range(0, 1'000'000))
       ->capture_default_str();
   add_time_option(*added.first, arguments->seconds);
   added.first
       ->add_option("--rows-each", arguments->rows_each,
-                   "Instead of a time: each active one appends so many rows.")
+                   "Number of rows per active connection. Takes precedence over --seconds.")
       ->check(CLI::Range(1, 1'000'000))
       ->excludes("--seconds");
   return added;

@@ -31,12 +31,14 @@ format::RowValue make_keyed_row(int64_t number, size_t bytes) {
 }
 
 void add_keys_option(CLI::App& command, int64_t& keys) {
-  command.add_option("--keys", keys, "How many rows the table has.")->check(CLI::PositiveNumber)->required();
+  command.add_option("--keys", keys, "Number of distinct keys in the table.")
+      ->check(CLI::PositiveNumber)
+      ->required();
 }
 
 Error row_is_missing(int64_t number) {
-  return make_error(ErrorCode::kInvalidConfig, "row {} is not there: --keys is how many there are, from 0 on",
-                    number);
+  return make_error(ErrorCode::kInvalidConfig,
+                    "row {} not found: the table must contain --keys rows, numbered from 0", number);
 }
 
 void add_popularity_option(CLI::App& command, Popularity& popularity) {
@@ -44,7 +46,7 @@ void add_popularity_option(CLI::App& command, Popularity& popularity) {
                                                            {"zipf", Popularity::kZipf}};
   command
       .add_option("--popularity", popularity,
-                  "Which rows: uniform takes all alike, zipf a few most of the time, as people do.")
+                  "Key distribution: uniform, or zipf (skewed toward a few hot keys).")
       ->transform(CLI::CheckedTransformer(kNames, CLI::ignore_case))
       ->default_str("uniform");
 }

@@ -61,8 +61,8 @@ Task<Status> read_rows(Run* run, LogScanner* scanner, bool first) {
     const async::Deadline deadline{run->session->deadline().at, &run->failed};
     const auto batches = STROM_CO_TRY(co_await scanner->poll(deadline));
     if (batches.empty()) {
-      co_return make_error(ErrorCode::kRequestTimeOut, "{} of {} rows were read, then none came any more",
-                           read, run->rows());
+      co_return make_error(ErrorCode::kRequestTimeOut, "timed out after reading {} of {} rows", read,
+                           run->rows());
     }
     const int64_t now = run->session->connection().loop().now().ns;
     for (const client::LogRows& batch : batches) {
@@ -107,18 +107,20 @@ Status latency(const Latency& arguments, Session& session) {
 Subcommand add_latency(CLI::App& bench) {
   auto arguments = std::make_shared<Latency>();
   arguments->table = "bench.rows";
-  auto added =
-      add_load(bench, arguments, "latency",
-               "Append rows at a steady rate, and measure how long each takes to a reader.", latency);
+  auto added = add_load(bench, arguments, "latency",
+                        "Measure end-to-end latency (append to read) at a fixed append rate.", latency);
   add_table_options(*added.first, *arguments);
-  added.first->add_option("--acks", arguments->acks, "As for `append`.")
+  added.first
+      ->add_option("--acks", arguments->acks,
+                   "Required acknowledgments: -1 for all in-sync replicas, 1 for the leader, 0 for none.")
       ->check(CLI::IsMember({-1, 0, 1}))
       ->capture_default_str();
-  added.first->add_option("--rate", arguments->rate, "Rows a second.")
+  added.first->add_option("--rate", arguments->rate, "Target append rate, in rows per second.")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
   add_time_option(*added.first, arguments->seconds);
-  added.first->add_option("--readers", arguments->readers, "So many, each of which gets all rows.")
+  added.first
+      ->add_option("--readers", arguments->readers, "Number of readers, each of which reads every row.")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   return added;

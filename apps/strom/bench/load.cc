@@ -18,8 +18,7 @@ void add_options(CLI::App& command, Arguments& arguments) {
   command
       .add_option(
           "--pid", arguments.processes,
-          "A process of the servers, when it runs on this machine: what it takes of the processors and "
-          "of memory is told, too. Several with commas.")
+          "Comma-separated list of local server process IDs whose CPU time and memory usage are reported.")
       ->allow_extra_args(false)
       ->delimiter(',');
   add_server_options(command, arguments.server);
@@ -31,19 +30,19 @@ void add_table_name(CLI::App& command, std::string& table) {
 
 void add_table_options(CLI::App& command, TableArguments& arguments) {
   add_table_name(command, arguments.table);
-  command.add_option("--row-bytes", arguments.row_bytes, "Of the values of a row.")
+  command.add_option("--row-bytes", arguments.row_bytes, "Size of the values in one row, in bytes.")
       ->check(CLI::Range(8, 1'000'000))
       ->capture_default_str();
-  command.add_option("--buckets", arguments.buckets, "Of the table, unless it is there.")
+  command.add_option("--buckets", arguments.buckets, "Number of buckets if the table is created.")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   command
       .add_option("--replication-factor", arguments.replicas,
-                  "Of the table, unless it is there. Default: the servers' own.")
+                  "Replication factor if the table is created. Default: the cluster's default.")
       ->check(CLI::PositiveNumber);
   command
       .add_option("--set", arguments.settings,
-                  "key=value: an option of the table, unless it is there, such as "
+                  "Table property (key=value) if the table is created, such as "
                   "table.log.arrow.compression.type=none.")
       ->allow_extra_args(false);
 }
@@ -51,17 +50,16 @@ void add_table_options(CLI::App& command, TableArguments& arguments) {
 void add_writer_options(CLI::App& command, WriterArguments& arguments) {
   command
       .add_option("--acks", arguments.acks,
-                  "Who has a row when it counts as written: -1 all in-sync replicas, 1 the leader, 0 nobody "
-                  "says.")
+                  "Required acknowledgments: -1 for all in-sync replicas, 1 for the leader, 0 for none.")
       ->check(CLI::IsMember({-1, 0, 1}))
       ->capture_default_str();
-  command.add_option("--writers", arguments.writers, "That write at the same time.")
+  command.add_option("--writers", arguments.writers, "Number of concurrent writers.")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
 }
 
 void add_time_option(CLI::App& command, int64_t& seconds) {
-  command.add_option("--seconds", seconds, "For how long.")
+  command.add_option("--seconds", seconds, "Duration of the run, in seconds.")
       ->check(CLI::Range(1, 86'400))
       ->capture_default_str();
 }

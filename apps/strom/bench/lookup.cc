@@ -85,18 +85,19 @@ Subcommand add_lookup(CLI::App& bench) {
   add_table_name(*added.first, arguments->table);
   add_keys_option(*added.first, arguments->keys);
   add_popularity_option(*added.first, arguments->popularity);
-  added.first->add_option("--lookups", arguments->lookups, "How many.")
+  added.first->add_option("--lookups", arguments->lookups, "Total number of lookups.")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   added.first
-      ->add_option("--callers", arguments->callers,
-                   "So many at a time; each waits for its row. Those of one moment go in one request.")
+      ->add_option(
+          "--callers", arguments->callers,
+          "Number of concurrent callers, each with one lookup in flight. Concurrent lookups are batched.")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
-  added.first->add_option("--request-keys", arguments->request_keys, "Of a request, at most.")
+  added.first->add_option("--request-keys", arguments->request_keys, "Maximum number of keys per request.")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
-  added.first->add_flag("--prefix", arguments->prefix, "By the beginning of keys, which 100 rows share.");
+  added.first->add_flag("--prefix", arguments->prefix, "Use prefix lookups; each prefix matches 100 rows.");
   return added;
 }
 

@@ -52,7 +52,7 @@ struct Run {
   std::vector<int64_t> put_times;
   std::vector<int64_t> lookup_times;
   Status failed;
-  Progress progress{"put and found"};
+  Progress progress{"upserted and looked up"};
 };
 
 Task<void> look_up(Run* run, int64_t number, Instant due) {
@@ -70,9 +70,10 @@ Task<Status> look_up_all(Run* run) {
   for (int64_t i = 0; i < count && run->failed.ok(); ++i) {
     const Instant due = co_await wait_until_due(&run->loop, begin, i, run->arguments.lookups);
     if (run->lookups.running() >= kMostWaiting) {
-      run->failed = make_error(ErrorCode::kRequestTimeOut,
-                               "{} lookups wait for the servers, which can't answer {} a second",
-                               kMostWaiting, run->arguments.lookups);
+      run->failed =
+          make_error(ErrorCode::kRequestTimeOut,
+                     "{} lookups are pending: the servers cannot sustain {} per second; lower --lookups",
+                     kMostWaiting, run->arguments.lookups);
       break;
     }
     run->lookups.spawn(look_up(run, run->found_rows.next(), due));
@@ -131,18 +132,19 @@ Subcommand add_mixed(CLI::App& bench) {
   arguments->table = "bench.keyed";
   auto added =
       add_load(bench, arguments, "mixed",
-               "Put and look up rows at steady rates, in a table that `strom bench put` has filled.", mixed);
+               "Upsert and look up rows at fixed rates in a table that `strom bench put` has filled.", mixed);
   add_table_name(*added.first, arguments->table);
   add_keys_option(*added.first, arguments->keys);
   add_popularity_option(*added.first, arguments->popularity);
-  added.first->add_option("--puts", arguments->puts, "A second.")
+  added.first->add_option("--puts", arguments->puts, "Target rate of upserts, in rows per second.")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
-  added.first->add_option("--lookups", arguments->lookups, "A second.")
+  added.first->add_option("--lookups", arguments->lookups, "Target rate of lookups, in keys per second.")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
   add_time_option(*added.first, arguments->seconds);
-  added.first->add_option("--row-bytes", arguments->row_bytes, "Of the values of a row that is put.")
+  added.first
+      ->add_option("--row-bytes", arguments->row_bytes, "Size of the values in one upserted row, in bytes.")
       ->check(CLI::Range(8, 1'000'000))
       ->capture_default_str();
   return added;

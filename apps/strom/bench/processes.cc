@@ -15,8 +15,7 @@ namespace {
 
 Error no_process(int process) {
   return make_error(ErrorCode::kInvalidConfig,
-                    "--pid {}: there is no such process on this machine, or it belongs to another user",
-                    process);
+                    "--pid {}: no such process on this machine, or it belongs to another user", process);
 }
 
 Result<std::string> read(int process, std::string_view name) {

@@ -82,22 +82,25 @@ Status put(const Put& arguments, Session& session) {
 Subcommand add_put(CLI::App& bench) {
   auto arguments = std::make_shared<Put>();
   arguments->table = "bench.keyed";
-  auto added = add_load(bench, arguments, "put",
-                        "Upsert rows into a table with a primary key as fast as the servers take them.", put);
+  auto added = add_load(bench, arguments, "put", "Measure upsert throughput on a primary-key table.", put);
   add_table_options(*added.first, *arguments);
   add_writer_options(*added.first, arguments->writer);
-  added.first->add_option("--batch", arguments->batch, "Of the values of a batch.")->capture_default_str();
-  added.first->add_option("--rows", arguments->rows, "How many.")
+  added.first->add_option("--batch", arguments->batch, "Size of the values in one batch.")
+      ->capture_default_str();
+  added.first->add_option("--rows", arguments->rows, "Total number of rows to upsert.")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   added.first
-      ->add_option("--keys", arguments->keys,
-                   "Rows 0 to KEYS in random order, again and again; else each row has a new key.")
+      ->add_option(
+          "--keys", arguments->keys,
+          "Number of distinct keys, updated repeatedly in random order. Default: every row has a new key.")
       ->check(CLI::PositiveNumber);
   add_popularity_option(*added.first, arguments->popularity);
   added.first->get_option("--popularity")->needs("--keys");
-  added.first->add_flag("--partial", arguments->partial, "Write one column of each row.");
-  added.first->add_flag("--sums", arguments->sums, "A table that is made adds up a column.");
+  added.first->add_flag("--partial", arguments->partial,
+                        "Use partial updates that write one column per row.");
+  added.first->add_flag("--sums", arguments->sums,
+                        "If the table is created, use the aggregation merge engine to sum a column.");
   return added;
 }
 

@@ -26,8 +26,7 @@ Task<Status> read_all(Scanner* scanner, Session* session, Progress* progress, ui
   while (!scanner->finished()) {
     const auto batches = STROM_CO_TRY(co_await scanner->poll(session->deadline()));
     if (batches.empty() && !scanner->finished()) {
-      co_return make_error(ErrorCode::kRequestTimeOut,
-                           "no server answered in time; --timeout gives them longer");
+      co_return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers; raise --timeout");
     }
     for (const auto& batch : batches) *bytes += batch.batch().size();
     if (progress != nullptr) progress->show(scanner->totals().rows, scanner->done());
@@ -73,21 +72,22 @@ Status scan(const Scan& arguments, Session& session) {
 
 Subcommand add_scan(CLI::App& bench) {
   auto arguments = std::make_shared<Scan>();
-  auto added = add_load(bench, arguments, "scan", "Read a table to its end.", scan);
+  auto added = add_load(bench, arguments, "scan", "Measure the throughput of a full table scan.", scan);
   add_table_name(*added.first, arguments->table);
   added.first
       ->add_option("--columns", arguments->columns,
-                   "Only these, with commas. Servers send no others of a log table.")
+                   "Comma-separated list of columns to read. Log tables use server-side column projection.")
       ->allow_extra_args(false)
       ->delimiter(',');
   added.first
-      ->add_option("--readers", arguments->readers, "So many at the same time, each of which reads all.")
+      ->add_option("--readers", arguments->readers,
+                   "Number of concurrent readers, each of which reads the whole table.")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
   added.first
-      ->add_option(
-          "--limit", arguments->limit,
-          "Of a table with a primary key: so many rows of a bucket, in one answer, which Fluss 0.9 has, too.")
+      ->add_option("--limit", arguments->limit,
+                   "Number of rows per bucket to read with a limit scan (primary-key tables only; also works "
+                   "with Fluss 0.9).")
       ->check(CLI::PositiveNumber);
   return added;
 }

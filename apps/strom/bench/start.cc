@@ -34,7 +34,8 @@ Status is_whole(Session& session) {
   const auto servers =
       STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.servers(until); }));
   if (servers.coordinator && !servers.tablet_servers.empty()) return {};
-  return make_error(ErrorCode::kLeaderNotAvailable, "the servers have no coordinator, or no tablet server");
+  return make_error(ErrorCode::kLeaderNotAvailable,
+                    "the cluster has no active coordinator or no live tablet server");
 }
 
 // Rows, and all buckets.
@@ -50,7 +51,7 @@ Status is_there(Session& session, const model::TablePath& path) {
   while (!scanner->finished()) {
     const auto rows = STROM_TRY(session.run([&](Deadline until) { return scanner->poll(until); }));
     if (rows.empty() && !scanner->finished())
-      return make_error(ErrorCode::kRequestTimeOut, "no server has answered in time");
+      return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers");
   }
   if (scanner->totals().rows > 0) return {};
   return empty;
@@ -90,14 +91,13 @@ Subcommand measured(CLI::App* command, std::shared_ptr<Start> arguments) {
 
 Subcommand add_start(CLI::App& bench) {
   auto [command, arguments] =
-      add_wait(bench, "start", "Wait for servers, and tell how long after the start of --pid they answered.");
+      add_wait(bench, "start", "Measure the time from the start of process --pid until the servers respond.");
   return measured(command, std::move(arguments));
 }
 
 Subcommand add_recover(CLI::App& bench) {
   auto [command, arguments] = add_wait(
-      bench, "recover",
-      "Wait for the rows of a table, and tell how long after the start of --pid they were there again.");
+      bench, "recover", "Measure the time from the start of process --pid until a table is readable again.");
   add_table_name(*command, arguments->table);
   command->get_option("TABLE")->required();
   return measured(command, std::move(arguments));

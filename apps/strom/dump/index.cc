@@ -28,7 +28,9 @@ Result<bool> index(const Source& source, Report& report, std::string_view kind,
   for (const Entry& entry : entries) report.entry(cells(base, entry));
   report.end_list();
   report.fact("used_bytes", bytes);
-  report.fact("damage", whole ? Json() : Json(fmt::format("byte {}: no entry that grows", bytes)));
+  report.fact("damage", whole
+                            ? Json()
+                            : Json(fmt::format("byte {}: index entry is incomplete or out of order", bytes)));
   return whole;
 }
 

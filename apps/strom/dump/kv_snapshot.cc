@@ -14,11 +14,11 @@ namespace {
 std::string damage_of(async::Disk& disk, const model::KvSnapshotFile& file) {
   const auto path = fs::local_path(file.path);
   if (!path.ok()) return path.error().message;
-  if (!disk.exists(*path)) return "it is missing";
+  if (!disk.exists(*path)) return "file not found";
   const auto content = fs::content_of(disk, *path);
   if (!content.ok()) return content.error().message;
-  if (content->size != file.size) return fmt::format("it has {} bytes", content->size);
-  if (file.crc32c && content->crc32c != *file.crc32c) return "its checksum is wrong";
+  if (content->size != file.size) return fmt::format("size mismatch: found {} bytes", content->size);
+  if (file.crc32c && content->crc32c != *file.crc32c) return "checksum mismatch";
   return {};
 }
 
@@ -28,7 +28,7 @@ Result<bool> kv_snapshot(const Source& source, Report& report) {
   const Buffer json = STROM_TRY(source.disk.read_file(source.path));
   const auto snapshot = model::KvSnapshot::parse_json(as_text(json));
   if (!snapshot.ok())
-    return make_error(snapshot.code(), "{} is damaged: {}", source.path, snapshot.error().message);
+    return make_error(snapshot.code(), "{} is corrupt: {}", source.path, snapshot.error().message);
   const model::TableBucket& bucket = snapshot->bucket;
   report.fact("kind", "snapshot of a primary-key table");
   report.fact("table_id", bucket.table.value);

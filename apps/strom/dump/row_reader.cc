@@ -18,7 +18,7 @@ namespace node_paths = model::node_paths;
 namespace {
 
 constexpr std::string_view kGiveSchema =
-    "give the table's schema as JSON by --schema, and its log format by --log-format";
+    "specify the table's JSON schema with --schema and its log format with --log-format";
 
 // The table of a segment, and the metadata store of the data directory in which it lies.
 struct Place {
@@ -77,7 +77,7 @@ Result<RowReader> RowReader::make(const Source& source, const RowOptions& option
     const Buffer json = STROM_TRY(source.disk.read_file(options.schema_file));
     auto schema = model::Schema::parse_json(as_text(json));
     if (!schema.ok()) {
-      return make_error(ErrorCode::kInvalidConfig, "{} is no schema: {}", options.schema_file,
+      return make_error(ErrorCode::kInvalidConfig, "invalid schema in {}: {}", options.schema_file,
                         schema.error().message);
     }
     reader.given_ = schema->row_type();
@@ -86,14 +86,13 @@ Result<RowReader> RowReader::make(const Source& source, const RowOptions& option
   }
   const auto place = find_place(source);
   if (!place) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "{} does not lie in a data directory with a metadata store: {}", source.path,
-                      kGiveSchema);
+    return make_error(ErrorCode::kInvalidConfig, "{} is not in a data directory with a metadata store: {}",
+                      source.path, kGiveSchema);
   }
   const auto nodes = STROM_TRY(metastore::read_embedded(place->store));
   const auto table = nodes.find(node_paths::table(place->table));
   if (table == nodes.end()) {
-    return make_error(ErrorCode::kInvalidConfig, "{} knows no table {}, perhaps it was dropped: {}",
+    return make_error(ErrorCode::kInvalidConfig, "{} has no table {}, which may have been dropped: {}",
                       place->store, place->table, kGiveSchema);
   }
   const auto registration = STROM_TRY(model::TableRegistration::parse_json(as_text(table->second.data)));

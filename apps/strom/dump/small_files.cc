@@ -16,7 +16,7 @@ namespace {
 
 // The file's name before what is wrong with it.
 Error in_file(const Source& source, const Error& error) {
-  return {error.code, fmt::format("{} is damaged: {}", source.path, error.message)};
+  return {error.code, fmt::format("{} is corrupt: {}", source.path, error.message)};
 }
 
 }  // namespace
@@ -82,8 +82,8 @@ Result<bool> incarnation(const Source& source, Report& report) {
 Result<bool> marker(const Source& source, Report& report) {
   const bool clean = source.path.ends_with(local_paths::kCleanShutdownMarker);
   report.fact("kind", "marker");
-  report.fact("meaning", clean ? "the last process stopped in order; no log needs recovery"
-                               : "who uses the directory holds a lock on this file");
+  report.fact("meaning", clean ? "the last shutdown was graceful; no log needs recovery"
+                               : "the process that uses the directory holds a lock on this file");
   return true;
 }
 

@@ -19,7 +19,7 @@ constexpr size_t kLeastFrame = 10;  // bytes of the shortest frame of either cod
 ZSTD_CCtx* zstd_context(int level) {
   thread_local const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context(ZSTD_createCCtx(),
                                                                                   ZSTD_freeCCtx);
-  STROM_CHECK(context != nullptr, "no memory for ZSTD");
+  STROM_CHECK(context != nullptr, "out of memory creating a ZSTD context");
   const auto set = [](ZSTD_cParameter parameter, int value) {
     const size_t outcome = ZSTD_CCtx_setParameter(context.get(), parameter, value);
     STROM_CHECK(!ZSTD_isError(outcome), "ZSTD: {}", ZSTD_getErrorName(outcome));
@@ -44,7 +44,8 @@ Error corrupt(std::string_view what) {
 
 Status decompress_lz4(ByteView in, MutableBytes out) {
   LZ4F_dctx* raw = nullptr;
-  STROM_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&raw, LZ4F_VERSION)), "no memory for LZ4");
+  STROM_CHECK(!LZ4F_isError(LZ4F_createDecompressionContext(&raw, LZ4F_VERSION)),
+              "out of memory creating an LZ4 context");
   std::unique_ptr<LZ4F_dctx, decltype(&LZ4F_freeDecompressionContext)> context(
       raw, &LZ4F_freeDecompressionContext);
   size_t read = 0;
@@ -59,7 +60,7 @@ Status decompress_lz4(ByteView in, MutableBytes out) {
     written += out_size;
     if (hint == 0) break;  // the frame is complete
     // No progress means that the input ends early or that more comes out than was declared.
-    if (in_size == 0 && out_size == 0) return corrupt("LZ4: the frame does not fit the declared length");
+    if (in_size == 0 && out_size == 0) return corrupt("LZ4: the frame does not match the declared length");
   }
   if (written != out.size()) return corrupt(fmt::format("LZ4: {} bytes, declared {}", written, out.size()));
   return {};
@@ -117,7 +118,7 @@ Result<ByteView> decode_buffer(Compression compression, ByteView stored, size_t&
   // Before the codec: an empty buffer has no frame at all.
   if (length == 0) return ByteView();
   if (length < 0 || static_cast<uint64_t>(length) > budget) {
-    return corrupt(fmt::format("it would decompress to {} bytes, {} are allowed", length, budget));
+    return corrupt(fmt::format("it would decompress to {} bytes, the limit is {}", length, budget));
   }
   budget -= static_cast<size_t>(length);
   storage.resize(static_cast<size_t>(length));

@@ -31,19 +31,19 @@ Error corrupt_columns(std::string_view what) {
 
 Result<ByteView> ColumnReader::next_buffer(Buffer& storage) {
   if (buffer_ == message_.metadata.buffers.size())
-    return corrupt_columns("it has fewer buffers than its schema takes");
+    return corrupt_columns("it has fewer buffers than its schema requires");
   ByteView stored = message_.buffer(buffer_++);
   return decode_buffer(message_.metadata.compression, stored, bytes_left_, storage);
 }
 
 Result<ColumnReader::Validity> ColumnReader::next_node(size_t count) {
   if (node_ == message_.metadata.nodes.size())
-    return corrupt_columns("it has fewer nodes than its schema takes");
+    return corrupt_columns("it has fewer nodes than its schema requires");
   const FieldNode& node = message_.metadata.nodes[node_++];
   if (static_cast<uint64_t>(node.length) < count) {
-    return corrupt_columns(fmt::format("a column of {} values where {} are needed", node.length, count));
+    return corrupt_columns(fmt::format("a column has {} values, expected {}", node.length, count));
   }
-  if (count > values_left_) return corrupt_columns("it has more values than are allowed");
+  if (count > values_left_) return corrupt_columns("its value count exceeds the limit");
   values_left_ -= count;
   Validity validity;
   validity.bits = STROM_TRY(next_buffer(validity.storage));

@@ -100,7 +100,7 @@ Result<EncodedReader> EncodedReader::open(ByteView bytes, const DataType& row_ty
   for (const model::DataField& field : row_type.fields) {
     reader.columns_.push_back(STROM_TRY(Column::read(columns, field.type, reader.row_count_)));
   }
-  if (!columns.at_end()) return corrupt_columns("it has more nodes or buffers than its schema takes");
+  if (!columns.at_end()) return corrupt_columns("it has more nodes or buffers than its schema requires");
   return reader;
 }
 

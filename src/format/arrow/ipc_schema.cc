@@ -131,13 +131,12 @@ std::string_view foreign_type(int type) {
     case 24:
       return "string_view; cast it to string";
     default:
-      return "one that is not known here";
+      return "unknown type";
   }
 }
 
 Error refused(const flat::Field& field, std::string_view type) {
-  return make_error(ErrorCode::kInvalidTable,
-                    "column '{}' of the Arrow data has a type that no table has: {}",
+  return make_error(ErrorCode::kInvalidTable, "column '{}' of the Arrow data has an unsupported type: {}",
                     field.name() != nullptr ? field.name()->string_view() : "", type);
 }
 
@@ -206,7 +205,7 @@ Result<DataType> plain_type(const flat::Field& field) {
       return DataType::boolean();
     case flat::Type_Decimal: {
       const flat::Decimal& type = *field.type_as_Decimal();
-      if (type.bit_width() != 128) return refused(field, "decimal of other than 128 bits");
+      if (type.bit_width() != 128) return refused(field, "decimal whose width is not 128 bits");
       return DataType::decimal(type.precision(), type.scale());
     }
     case flat::Type_Date:
@@ -269,7 +268,8 @@ Result<std::vector<DataField>> read_schema_message(ByteView message) {
   const FlatMessage flat = STROM_TRY(FlatMessage::parse(message, kSchemaLimits));
   const flat::Schema* schema = flat->header_as_Schema();
   if (schema == nullptr) return corrupt_message("expected the schema first");
-  if (schema->endianness() != flat::Endianness_Little) return corrupt_message("its numbers are big-endian");
+  if (schema->endianness() != flat::Endianness_Little)
+    return corrupt_message("big-endian data is not supported");
   return fields_of(schema->fields());
 }
 

@@ -69,7 +69,7 @@ Result<std::optional<ByteView>> IpcReader::next() {
     if (!size) break;
     if (*size > kMaxMessageSize) {
       return make_error(ErrorCode::kCorruptRecord,
-                        "an Arrow message of {} bytes; write smaller record batches", *size);
+                        "an Arrow message of {} bytes is too large; write smaller record batches", *size);
     }
     if (rest.size() < *size) break;
     position_ += *size;

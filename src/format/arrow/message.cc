@@ -49,9 +49,11 @@ Result<RecordBatchView> RecordBatchView::of(const flat::Message& message, size_t
   RecordBatchView view;
   view.record_count = batch->length();
   view.body_length = message.body_length();
-  if (view.record_count < 0) return corrupt_message(fmt::format("{} records", view.record_count));
+  if (view.record_count < 0)
+    return corrupt_message(fmt::format("invalid record count {}", view.record_count));
   if (view.body_length < 0 || static_cast<uint64_t>(view.body_length) > body_space) {
-    return corrupt_message(fmt::format("a body of {} bytes where {} follow", view.body_length, body_space));
+    return corrupt_message(
+        fmt::format("body length {} exceeds the remaining {} bytes", view.body_length, body_space));
   }
   view.compression = STROM_TRY(compression_of(batch->compression()));
   view.nodes_ = bytes_of(batch->nodes());
@@ -85,7 +87,8 @@ Result<FlatMessage> FlatMessage::parse(ByteView bytes, FlatLimits limits) {
   const int32_t size = load_le<int32_t>(bytes.data() + 4);
   const ByteView rest = bytes.subspan(kPrefixSize);
   if (size <= 0 || size > kMaxMetadataSize || static_cast<size_t>(size) > rest.size()) {
-    return corrupt_message(fmt::format("{} bytes of metadata where {} follow", size, rest.size()));
+    return corrupt_message(
+        fmt::format("metadata length {} exceeds the remaining {} bytes", size, rest.size()));
   }
   FlatMessage message;
   message.head_size_ = kPrefixSize + static_cast<size_t>(size);
@@ -94,7 +97,7 @@ Result<FlatMessage> FlatMessage::parse(ByteView bytes, FlatLimits limits) {
   flatbuffers::Verifier verifier(reinterpret_cast<const uint8_t*>(message.words_.data()),
                                  static_cast<size_t>(size), limits.depth, limits.tables);
   if (!flat::VerifyMessageBuffer(verifier)) {
-    return corrupt_message("its metadata is no valid flatbuffer");
+    return corrupt_message("its metadata is not a valid FlatBuffer");
   }
   return message;
 }
@@ -132,7 +135,7 @@ Result<std::optional<size_t>> message_size(ByteView bytes) {
   if (plausible && bytes.size() - kPrefixSize < static_cast<size_t>(size)) return std::optional<size_t>();
   const FlatMessage flat = STROM_TRY(FlatMessage::parse(bytes, kSchemaLimits));
   if (flat->body_length() < 0) {
-    return corrupt_message(fmt::format("a body of {} bytes", flat->body_length()));
+    return corrupt_message(fmt::format("invalid body length {}", flat->body_length()));
   }
   return std::optional<size_t>(flat.head_size() + static_cast<size_t>(flat->body_length()));
 }
@@ -145,7 +148,7 @@ Result<size_t> message_head_size(ByteView bytes) {
 }
 
 void append_message_head(Buffer& to, const RecordBatchMetadata& metadata) {
-  STROM_CHECK(metadata.body_length % 8 == 0, "a body of {} bytes", metadata.body_length);
+  STROM_CHECK(metadata.body_length % 8 == 0, "invalid body length {}", metadata.body_length);
   flatbuffers::FlatBufferBuilder builder;
   // A flatbuffer grows from its end, so the order of these calls is the order of the bytes; it is that of
   // Arrow's writer.

@@ -86,7 +86,7 @@ Status MessageProjection::apply(ByteView message, size_t size, Buffer& to,
   const FlatMessage flat = STROM_TRY(FlatMessage::parse(message, kRecordBatchLimits));
   const RecordBatchView batch = STROM_TRY(RecordBatchView::of(*flat, size - flat.head_size()));
   if (batch.nodes() != total_nodes_ || batch.buffers() != total_buffers_) {
-    return corrupt_message(fmt::format("{} nodes and {} buffers, but its schema takes {} and {}",
+    return corrupt_message(fmt::format("{} nodes and {} buffers, but its schema requires {} and {}",
                                        batch.nodes(), batch.buffers(), total_nodes_, total_buffers_));
   }
   const Form& form = forms_[static_cast<size_t>(batch.compression)];

@@ -15,9 +15,9 @@ Result<std::vector<RowValue>> read_rows(ByteView bytes, const DataType& row_type
   std::vector<std::vector<Value>> columns;
   for (const model::DataField& field : row_type.fields)
     columns.push_back(STROM_TRY(reader.read(field.type, count)));
-  if (!reader.at_end()) return corrupt_columns("it has more nodes or buffers than its schema takes");
+  if (!reader.at_end()) return corrupt_columns("it has more nodes or buffers than its schema requires");
   // Without columns nothing has bounded the count yet.
-  if (count > limits.values) return corrupt_columns("it has more rows than are allowed");
+  if (count > limits.values) return corrupt_columns("its row count exceeds the limit");
   std::vector<RowValue> rows(count);
   for (size_t i = 0; i < count; ++i) {
     rows[i].fields.reserve(columns.size());

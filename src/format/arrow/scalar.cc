@@ -21,8 +21,7 @@ int64_t units_per_second(int32_t precision) {
 }
 
 Error out_of_range(const DataType& type, int64_t number) {
-  return make_error(ErrorCode::kCorruptRecord, "{} is beyond what {} can hold in an Arrow batch", number,
-                    type);
+  return make_error(ErrorCode::kCorruptRecord, "{} is out of range for {} in an Arrow batch", number, type);
 }
 
 template <class T>

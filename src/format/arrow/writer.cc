@@ -35,7 +35,7 @@ ArrowWriter& ArrowWriter::operator=(ArrowWriter&&) noexcept = default;
 Status ArrowWriter::count(size_t bytes) {
   if (bytes > kMaxValueBytes - std::min(value_bytes_, kMaxValueBytes)) {
     return make_error(ErrorCode::kRecordTooLarge,
-                      "a row of {} bytes does not fit into a batch of {} bytes, {} allowed", bytes,
+                      "a row of {} bytes does not fit into a batch of {} bytes, the limit is {}", bytes,
                       value_bytes_, kMaxValueBytes);
   }
   value_bytes_ += bytes;

@@ -120,7 +120,7 @@ Status check_composite(std::string_view text) {
     return {};
   return make_error(
       ErrorCode::kCorruptRecord,
-      "expected a text without ',' other than {} and {} in a Hudi key of several columns, found \"{}\"",
+      "expected a string without ',' other than {} and {} in a composite Hudi key, found \"{}\"",
       kNullPlaceholder, kEmptyPlaceholder, text);
 }
 

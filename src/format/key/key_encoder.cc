@@ -59,7 +59,7 @@ KeyEncoding bucket_key_encoding(std::optional<LakeFormat> lake) {
 
 Result<KeyEncoding> primary_key_encoding(const PrimaryKeyRule& rule) {
   if (rule.kv_format_version != 1 && rule.kv_format_version != 2) {
-    return make_error(ErrorCode::kInvalidTable, "expected version 1 or 2 of the key-value format, found {}",
+    return make_error(ErrorCode::kInvalidTable, "expected KV format version 1 or 2, found {}",
                       rule.kv_format_version);
   }
   if (rule.lake == LakeFormat::kHudi) return KeyEncoding::kCompacted;
@@ -170,8 +170,10 @@ Result<RowValue> KeyEncoder::decode(ByteView key) const {
   // A row has one key: under another spelling of it, such as a longer varint, it would be there twice.
   const Buffer written = STROM_TRY(encode_key(row));
   if (!std::ranges::equal(written, key)) {
-    return make_error(ErrorCode::kCorruptRecord, "{} key: expected {} bytes that say {}, found {} others",
-                      to_string(encoding_), written.size(), debug_text(row), key.size());
+    return make_error(
+        ErrorCode::kCorruptRecord,
+        "{} key is not canonical: expected the {} bytes that encode {}, found {} different bytes",
+        to_string(encoding_), written.size(), debug_text(row), key.size());
   }
   return row;
 }

@@ -85,11 +85,10 @@ RowLayout::RowLayout(RowFormat format, const DataType& row_type) : format_(forma
 }
 
 Error RowLayout::broken_at(size_t index) const {
-  return make_error(
-      ErrorCode::kCorruptRecord,
-      "expected {} row of {} fields, found one whose field {} (counted from 0) ends behind the row or "
-      "is no value of its type",
-      format_ == RowFormat::kCompacted ? "a COMPACTED" : "an INDEXED", arity(), index);
+  return make_error(ErrorCode::kCorruptRecord,
+                    "expected {} row of {} fields, but field {} (zero-based) extends past the end of the row "
+                    "or is invalid for its type",
+                    format_ == RowFormat::kCompacted ? "a COMPACTED" : "an INDEXED", arity(), index);
 }
 
 Result<RowLayout::Cursor> RowLayout::begin(ByteView row) const {

@@ -74,7 +74,7 @@ Status store_scalar(uint8_t* to, const DataType& type, const Value& value) {
       store_le(to, STROM_TRY(expect_timestamp(type, value)).millis);
       return {};
     default:
-      STROM_CHECK(false, "{} is no scalar", type);
+      STROM_CHECK(false, "{} is not a scalar type", type);
   }
 }
 
@@ -102,7 +102,7 @@ Value load_scalar(const uint8_t* from, const DataType& type) {
     case TypeRoot::kTimestampLtz:
       return Timestamp{.millis = load_le<int64_t>(from)};
     default:
-      STROM_CHECK(false, "{} is no scalar", type);
+      STROM_CHECK(false, "{} is not a scalar type", type);
   }
 }
 
