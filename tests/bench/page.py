@@ -3,61 +3,61 @@ import statistics
 
 # Figure, what it is, its unit, whether more is better, and what it should be.
 LOG_FIGURES = [
-    ("append_cpu_s_per_gb", "append: processor time for a GB", "s", False, "5 ×"),
-    ("append_mb_per_s", "append: throughput", "MB/s", True, "3 ×"),
-    ("append_of_bare", "append: part of what this machine can receive and write", "%", True, ""),
-    ("scan_cpu_s_per_gb", "scan: processor time for a GB", "s", False, ""),
-    ("scan_mb_per_s", "scan: throughput", "MB/s", True, "3 ×"),
-    ("scan_of_bare", "scan: part of what this machine can send", "%", True, "80 %"),
-    ("disk_scan_cpu_s_per_gb", "scan of {log}, {little} GB of memory left: processor time for a GB", "s", False, ""),
-    ("disk_scan_mb_per_s", "the same: throughput", "MB/s", True, ""),
-    ("fan_out_cpu_s_per_gb", "ten readers of the same rows: processor time for a GB", "s", False, ""),
-    ("projected_per_cpu_s", "rows of which one of 20 columns is read", "/ CPU s", True, "5 ×"),
-    ("latency_p50_ms", "append until read: median", "ms", False, ""),
-    ("latency_p99_ms", "append until read: 99 % are faster", "ms", False, "< 5 ms"),
-    ("latency_p99_9_ms", "append until read: 99.9 % are faster", "ms", False, ""),
-    ("java_latency_p50_ms", "the same with Fluss's Java client: median", "ms", False, "< 5 ms"),
-    ("java_latency_p99_ms", "the same with Fluss's Java client: 99 % are faster", "ms", False, ""),
+    ("append_cpu_s_per_gb", "Append, CPU time per GB", "s", False, "5 ×"),
+    ("append_mb_per_s", "Append, throughput", "MB/s", True, "3 ×"),
+    ("append_of_bare", "Append, share of baseline throughput", "%", True, ""),
+    ("scan_cpu_s_per_gb", "Scan, CPU time per GB", "s", False, ""),
+    ("scan_mb_per_s", "Scan, throughput", "MB/s", True, "3 ×"),
+    ("scan_of_bare", "Scan, share of baseline throughput", "%", True, "80 %"),
+    ("disk_scan_cpu_s_per_gb", "Cold scan ({log} log, {little} GB of free memory), CPU time per GB", "s", False, ""),
+    ("disk_scan_mb_per_s", "Cold scan, throughput", "MB/s", True, ""),
+    ("fan_out_cpu_s_per_gb", "Fan-out to ten readers, CPU time per GB", "s", False, ""),
+    ("projected_per_cpu_s", "Projection of 1 of 20 columns, rows", "/ CPU s", True, "5 ×"),
+    ("latency_p50_ms", "End-to-end latency (append to read), p50", "ms", False, ""),
+    ("latency_p99_ms", "End-to-end latency, p99", "ms", False, "< 5 ms"),
+    ("latency_p99_9_ms", "End-to-end latency, p99.9", "ms", False, ""),
+    ("java_latency_p50_ms", "End-to-end latency with the Java client, p50", "ms", False, "< 5 ms"),
+    ("java_latency_p99_ms", "End-to-end latency with the Java client, p99", "ms", False, ""),
 ]
 KEYED_FIGURES = [
-    ("put_new_per_cpu_s", "put new rows: {keyed_rows}, into memory", "/ CPU s", True, "3 ×"),
-    ("put_many_per_cpu_s", "put new rows: {many_rows}, so that files are merged meanwhile", "/ CPU s", True, "3 ×"),
-    ("put_update_per_cpu_s", "put rows that are there", "/ CPU s", True, "3 ×"),
-    ("put_partial_per_cpu_s", "put one column of rows", "/ CPU s", True, "3 ×"),
-    ("put_sum_per_cpu_s", "put rows that are summed up", "/ CPU s", True, "3 ×"),
-    ("lookup_per_cpu_s", "look up rows, many at a time", "/ CPU s", True, "5 ×"),
-    ("prefix_per_cpu_s", "rows by the beginning of their keys", "/ CPU s", True, ""),
-    ("keyed_scan_per_cpu_s", "scan all rows", "/ CPU s", True, ""),
-    ("lookup_p50_ms", "look up one row after the other: median", "ms", False, ""),
-    ("lookup_p99_ms", "look up one row after the other: 99 % are faster", "ms", False, ""),
-    ("mixed_put_p99_ms", "puts and lookups at once: 99 % of the puts are faster", "ms", False, ""),
-    ("mixed_lookup_p99_ms", "puts and lookups at once: 99 % of the lookups are faster", "ms", False, ""),
+    ("put_new_per_cpu_s", "Insert of {keyed_rows} rows, in memory", "/ CPU s", True, "3 ×"),
+    ("put_many_per_cpu_s", "Insert of {many_rows} rows, with flushes and compaction", "/ CPU s", True, "3 ×"),
+    ("put_update_per_cpu_s", "Update", "/ CPU s", True, "3 ×"),
+    ("put_partial_per_cpu_s", "Partial update of one column", "/ CPU s", True, "3 ×"),
+    ("put_sum_per_cpu_s", "Aggregation merge engine (sum)", "/ CPU s", True, "3 ×"),
+    ("lookup_per_cpu_s", "Batched lookup", "/ CPU s", True, "5 ×"),
+    ("prefix_per_cpu_s", "Prefix lookup", "/ CPU s", True, ""),
+    ("keyed_scan_per_cpu_s", "Full scan", "/ CPU s", True, ""),
+    ("lookup_p50_ms", "Sequential lookup latency, p50", "ms", False, ""),
+    ("lookup_p99_ms", "Sequential lookup latency, p99", "ms", False, ""),
+    ("mixed_put_p99_ms", "Mixed workload, upsert latency, p99", "ms", False, ""),
+    ("mixed_lookup_p99_ms", "Mixed workload, lookup latency, p99", "ms", False, ""),
 ]
 SERVER_FIGURES = [
-    ("start_s", "start until it answers", "s", False, "20 ×"),
-    ("recovery_s", "killed: start until the rows of a table are found", "s", False, "< 2 s"),
-    ("long_recovery_s", "killed: start until a log of {log} is there", "s", False, "5 ×"),
-    ("idle_mb", "memory when idle", "MB", False, "20 ×"),
-    ("loaded_mb", "memory after the append", "MB", False, ""),
-    ("buckets_mb", "memory with {buckets} buckets of log tables", "MB", False, "10 ×"),
-    ("bucket_mb", "memory of an idle bucket with a primary key", "MB", False, ""),
-    ("connected_mb", "memory with 1,000 clients", "MB", False, ""),
-    ("connections_per_cpu_s", "1,000 clients, of which 100 append a row each, again and again", "/ CPU s", True, ""),
-    ("metadata_p99_ms", "metadata of a table with 1,000 buckets: 99 % are faster", "ms", False, "< 50 ms"),
+    ("start_s", "Startup time", "s", False, "20 ×"),
+    ("recovery_s", "Crash recovery, primary-key table", "s", False, "< 2 s"),
+    ("long_recovery_s", "Crash recovery, {log} log", "s", False, "5 ×"),
+    ("idle_mb", "Idle memory", "MB", False, "20 ×"),
+    ("loaded_mb", "Memory after the append workload", "MB", False, ""),
+    ("buckets_mb", "Memory with {buckets} log buckets", "MB", False, "10 ×"),
+    ("bucket_mb", "Memory per idle primary-key bucket", "MB", False, ""),
+    ("connected_mb", "Memory with 1,000 clients", "MB", False, ""),
+    ("connections_per_cpu_s", "Single-row appends from 100 of 1,000 clients", "/ CPU s", True, ""),
+    ("metadata_p99_ms", "Metadata request for 1,000 buckets, p99", "ms", False, "< 50 ms"),
 ]
 
 CLUSTER_FIGURES = [
-    ("append_cpu_s_per_gb", "append: processor time for a GB", "s", False, ""),
-    ("append_mb_per_s", "append: throughput", "MB/s", True, ""),
-    ("loaded_mb", "memory after the append", "MB", False, ""),
-    ("fail_over_s", "a leader is killed: until the next row is acknowledged", "s", False, "< 15 s"),
-    ("restart_pause_s", "rolling restart: longest wait for an acknowledgement", "s", False, "< 1 s"),
-    ("buckets_mb", "many buckets: memory", "MB", False, ""),
-    ("buckets_threads", "many buckets: threads", "", False, ""),
-    ("buckets_handles", "many buckets: open files and connections", "", False, ""),
+    ("append_cpu_s_per_gb", "Append, CPU time per GB", "s", False, ""),
+    ("append_mb_per_s", "Append, throughput", "MB/s", True, ""),
+    ("loaded_mb", "Memory after the append workload", "MB", False, ""),
+    ("fail_over_s", "Failover time after a leader crash", "s", False, "< 15 s"),
+    ("restart_pause_s", "Rolling restart, longest write stall", "s", False, "< 1 s"),
+    ("buckets_mb", "Many buckets, memory", "MB", False, ""),
+    ("buckets_threads", "Many buckets, threads", "", False, ""),
+    ("buckets_handles", "Many buckets, file descriptors", "", False, ""),
 ]
 
-HEADER = """| | Strom | Fluss | ratio | in single rounds | aim |
+HEADER = """| Workload | Strom | Fluss | Ratio | Min–max over runs | Target |
 |---|---:|---:|---:|---:|---:|
 """
 
@@ -66,126 +66,108 @@ CLUSTER_TABLES = {"table": CLUSTER_FIGURES}
 
 SERVERS = """# Performance
 
-Strom {version} beside Fluss's Java server 0.9.1: the same loads on one machine, in {rounds}, in each of them one server after the
-other. `./dev bench` measures and writes this page; no figure in its tables is entered by hand.
+Strom {version} and the Fluss 0.9.1 Java server ran the same workloads on one machine, one after the other. Figures are medians of {rounds}.
+`./dev bench` measures them and generates this page.
 
-Figures are medians of the rounds. A ratio says how many times better Strom is; single rounds have its spread, or that of Strom's own
-figure where an aim is one. Processor time and memory are those of the server,
-with all of its processes: Fluss has a ZooKeeper, a coordinator and a tablet server.
+A ratio above 1 favours Strom. The min–max column is the range of that ratio, or of Strom's own figure where the target is absolute.
+"/ CPU s" means rows per second of server CPU time. For Fluss, CPU time and memory include ZooKeeper, the coordinator and the tablet server.
 
-**Before each start other programs used {busy:.0f} % of the processors** (median). Memory hardly depends on that, processor time a little; times and
-throughput do, and say little unless it is near 0 %.
+**Background CPU load before each start was {busy:.0f} %** (median). Latency and throughput are meaningful only if it is near 0 %;
+CPU time is less sensitive to it, and memory hardly at all.
 
 ## Log tables
 
 {log_table}
 
-## Tables with a primary key
+## Primary-key tables
 
 {keyed_table}
 
-## Starts, memory, many of all
+## Startup, memory and connections
 
 {server_table}
 
-## Growth
+## Scaling
 
 {growth}
-## What limits
+## Missed targets and bottlenecks
 
-- **Append**: a loop that does nothing but receive and write to a file needs {bare_append_s:.2f} s of a processor for a GB here, through the
-  kernel's page cache as both servers write. Beside that Strom needs time for the checksum, to sync full segments, and for
-  memory of batches that wait, while the loop has one piece in the processor's cache. Fluss needs less and less for its first GBs,
-  while the JVM compiles; it is measured after that. The aims can't be reached in this way.
-  Around the page cache the loop needs {bare_direct_s:.2f} s; then the server has to keep in its own memory what readers need next, which is not
-  built. Throughput can't rise as much as the processor time falls: the client needs the other half of this machine.
-  To ask for a file's room ahead saves an eighth of the processor time, but most loads stood still for most of a second meanwhile. Tried
-  without gain: to keep free memory for a minute instead of ten seconds, and a newer version of the library for checksums.
-  Who fills segments faster than the disk takes them waits when a new one begins, for seconds if need be; others don't.
-- **Scan**: the reader checks what it gets, and the loop that shows what the machine can send does not.
-  In earlier rounds a scan now and then took several times as long as the others. Why is not shown, and medians would hide it.
-- **Growth** is not even for new rows of a table with a primary key, and the case with more of them than memory fails. Two other ways to
-  compact did not change that ([decision 16](decisions/0016-states-stay-in-levels.md)). The low figure for millions of rows is no sign of the
-  opposite: their cost rises in steps, one of which lies just before the second size, and more steeply after the third.
-  On a shared host the processor time of single rounds can differ by half, which is more than the test allows between sizes; other cases
-  have failed in one run and passed in the next. A case that fails shows its rounds.
-- **Starts**: of a killed server with primary keys, the rows that RocksDB had not written yet are put in again from the changelog.
-  Those of tables that nobody writes to are written after some seconds.
-- **New rows of a table with a primary key** cost more the more there are, since RocksDB sorts them again for each of its levels. A
-  few that go into memory show none of that in either server. Of what many cost in Strom, a fifth each is for writing files, for what
-  the put does to rows and changelog, and for the rows that lookups find in memory.
-- **Scans of tables with a primary key** go through RocksDB row by row, in both servers.
+- **Append misses both its CPU and its throughput target.** A bare receive-and-write loop already costs {bare_append_s:.2f} CPU s/GB with buffered I/O,
+  which both servers use. Strom adds checksums, fsync of full segments and buffering. With direct I/O the loop costs {bare_direct_s:.2f} CPU s/GB, but
+  that needs a read cache, which Strom lacks. The client takes half of the machine, which caps throughput, and Fluss is measured after JIT
+  warm-up. [Decision 5](decisions/0005-one-ordered-writer.md) lists rejected optimisations.
+- **A writer faster than the disk stalls** at segment roll, possibly for seconds. Other buckets do not.
+- **Some scans took several times as long as others.** The cause is unknown, and medians hide it. The reader verifies the data; the baseline
+  loop does not.
+- **Inserts into a primary-key table cost n log n**, because of compaction ([decision 16](decisions/0016-states-stay-in-levels.md)). The in-memory
+  workload does not show this on either server. In the larger one, SST writes, merging with changelog encoding, and the row cache each take a
+  fifth of Strom's CPU time.
+- **Crash recovery of a primary-key table** replays unflushed rows from the changelog. Idle stores are flushed after a few seconds.
+- **Primary-key scans** iterate through RocksDB row by row, on both servers.
 
-## How it is measured
+## Method
 
-- Machine: {machine}. The clients run on it, too, and need as much of it as a server or more: throughput is that of both together.
-- Fluss runs on {java} with `{jvm}`, as its scripts start it. Options that matter for speed have their defaults
-  in both servers; each table has one bucket unless more is said.
-- Append, scan and the loads of tables with a primary key run twice, first on other tables, so that the JVM has compiled what it needs;
-  between, the server has time for what it left for later. The machine's memory is full of a file's pages, as on one that has run for some time: a virtual
-  machine has to get free memory from its host, which takes longer than what the server does with it.
-  A GB is 10⁹ bytes as they are sent, compressed as the tables' defaults say.
-- What this machine can send: a loop that reads from a file in memory and sends to another process, which does nothing with it
-  ([bare.py](../tests/bench/bare.py)). It runs right before a scan, since the speed of this machine changes within minutes. Scans of log
-  tables are medians of {scans}.
-- Append until read: {rate} rows a second, each sent at once, to a reader that waits for them. Time counts from when a row is due, also
-  when the writer is late. Fluss's server keeps a fetch that waits for rows of a table with one replica until the client's
-  `client.scanner.log.fetch.wait-max-time` (500 ms) is over; Strom answers it when rows come. With Fluss's Java client 1.0.0, one thread
-  appends and another polls ([Latency.java](../tests/bench/java/src/Latency.java)).
-- Rows of tables with a primary key: how many for a second of the server's processor time (/ CPU s). There are {keyed_rows} of 100 bytes,
-  all of them in memory, unless more is said. Updates and lookups choose them at random; 128 keys travel in a request, as Fluss's Java client has it; a
-  beginning of a key has 100 rows. The scan is the one that Fluss 0.9.1 has, of all rows in one answer.
-- Puts and lookups at once: 1,000 of each a second.
-- Of 1,000 clients 100 append, since Fluss's server sometimes leaves some without an answer when all do.
-- {little} GB of memory left: other programs have taken the rest before the scan begins, and the log does not fit. The disk is read.
-- Killed: with `kill -9`. Fluss's next tablet server is started when ZooKeeper has given up the killed one, for which it would wait.
-- Idle: {idle} s after the last request. Memory is resident memory; pages that processes share count once. That of a bucket with a
-  primary key: of {keyed_buckets} with a few rows in each.
+- **Hardware:** {machine}. Clients share the machine and use at least as much CPU as the server.
+- **Configuration:** performance options have their defaults, and tables have one bucket unless stated. Fluss runs on
+  {java} with `{jvm}`, as in its start scripts. A GB is 10⁹ bytes on the wire, after default compression.
+- **Warm-up:** append, scan and primary-key workloads first run on other tables, and background work is allowed to finish. The page cache is
+  filled beforehand, because a virtual machine is slow to obtain untouched memory from its host.
+- **Baseline:** for scans, a loop that sends a cached file to a process that discards it ([bare.py](../tests/bench/bare.py)). It runs immediately
+  before the scan, since the machine's speed drifts within minutes. Log scans are medians of {scans}.
+- **End-to-end latency:** {rate} unbatched rows per second to a long-polling reader, timed from the scheduled send. The large ratios arise because,
+  on a single-replica table, Fluss holds the fetch until `client.scanner.log.fetch.wait-max-time` (500 ms) expires, while Strom responds when rows
+  arrive. The Java 1.0.0 client appends on one thread and polls on another ([Latency.java](../tests/bench/java/src/Latency.java)).
+- **Primary-key tables:** {keyed_rows} rows of 100 bytes, all in memory, unless stated. Updates and lookups use random keys, with 128 keys per request
+  as in the Java client. A prefix matches 100 rows. The full scan is one limit scan, which Fluss 0.9.1 supports.
+- **Mixed workload:** 1,000 upserts and 1,000 lookups per second.
+- **Connections:** only 100 of 1,000 clients append, because Fluss sometimes fails to respond when all do.
+- **Cold scan:** other processes leave {little} GB of memory free, so the log is read from disk.
+- **Crash recovery:** from restart after `kill -9` until the table is readable. Fluss is restarted after its old ZooKeeper session has expired.
+- **Memory:** resident memory, with shared pages counted once. Idle means {idle} s after the last request. Per-bucket memory is averaged over
+  {keyed_buckets} buckets with a few rows each.
 
-The commands, which work with any server, `--server HOST:PORT`, and tell what it uses of processors and memory with `--pid`:
+The [benchmark commands](benchmarking.md) accept `--server HOST:PORT`, and `--pid` to report server CPU time and memory:
 
 {commands}
 
 Measured on {date}.
 """
 
-GROWTH_TITLE, NEXT_TITLE = "## Growth\n", "## What limits\n"
+GROWTH_TITLE, NEXT_TITLE = "## Scaling\n", "## Missed targets and bottlenecks\n"
 GROWTH = """
-`./dev test full bench` measures three sizes of a load on Strom, and what one more GB, byte, row, bucket or client costs: of processor time,
-of memory, or of what is read from files and written to them. Below is that cost between the second and the third size,
-as a part of that between the first two: 1 × is even, and the test allows up to 1.2 ×. Of several rounds the lowest cost counts.
+`./dev test full bench` runs each workload on Strom at three sizes and takes the lowest cost over its runs. The ratio is the marginal cost
+between the last two sizes divided by that between the first two, so 1 × is linear. Memory and file I/O cases fail above their limit.
+CPU cases only report, because CPU time varies by up to half on a shared host.
 
-| | sizes | one more costs |
-|---|---|---:|
+| Cost and workload | Sizes | Marginal cost ratio | Limit |
+|---|---|---:|---:|
 {rows}
 
-Measured apart from the other tables, last on {date}: {machine}.
+Measured separately, on {date}: {machine}.
 
 """
 
 CLUSTERS_TITLE = "## Clusters\n"
 CLUSTERS = CLUSTERS_TITLE + """
-Strom {version} beside Fluss 0.9.1 again: three tablet servers, a coordinator and a ZooKeeper of each, in {rounds}.
-`./dev bench --cluster` measures and writes this part.
+Strom {version} and Fluss 0.9.1, each with three tablet servers, a coordinator and ZooKeeper. Figures are medians of {rounds} of
+`./dev bench --cluster`.
 
 {table}
 
-Processor time and memory are those of the coordinator and the tablet servers together; ZooKeeper, which both need, is not in them.
-**Before each start other programs used {busy:.0f} % of the processors** (median).
+CPU time and memory are totals over the coordinator and tablet servers, without ZooKeeper.
+**Background CPU load before each start was {busy:.0f} %** (median).
 
-- Machine: {machine}. All servers and the clients run on it. Fluss runs on {java} with `{jvm}`. Options that matter for speed have
-  their defaults in both.
-- Append: to a table with a bucket for each server and three replicas of each. A row counts when all replicas that are in sync have it
-  (`acks` −1).
-- Killed leader, rolling restart: a writer appends to a table with one bucket and three replicas, the next row when the last one is
-  acknowledged. Refused or cut off, it asks the servers in turn, without the longer and longer pauses of real clients.
-- A leader is killed with `kill -9`, and the time ends with the acknowledgement of the first row that was sent after that. Sessions with
-  ZooKeeper last {session} s in both clusters, and only their end tells that a server is dead.
-- Rolling restart: one tablet server after the other is stopped in order and started again, each when all replicas are in sync.
-- Many buckets: {buckets}, in tables of up to 1,000, with one replica and one row each, {idle} s after the last one, in a cluster
-  that has done nothing else.
+- **Hardware:** {machine}, shared by all servers and clients.
+- **Configuration:** performance options have their defaults. Fluss runs on {java} with `{jvm}`.
+- **Append:** three buckets, replication factor 3, `acks=-1`.
+- **Failover and rolling restart:** one writer appends synchronously to one bucket with three replicas. On an error it tries each server in
+  turn, without the exponential backoff of real clients.
+- **Failover time** runs from `kill -9` of the leader to the acknowledgement of the first row sent after it. Both clusters detect the crash by
+  ZooKeeper session expiry, set to {session} s.
+- **Rolling restart:** each tablet server is restarted gracefully once all replicas are in sync.
+- **Many buckets:** {buckets} single-replica buckets with one row each, in tables of up to 1,000 buckets, on a fresh cluster after {idle} s idle.
 
-The commands, which work with any cluster:
+Commands:
 
 {commands}
 
@@ -222,7 +204,7 @@ def render(part, tables, results):
     rounds, facts = results["rounds"], results["facts"]
     drawn = {name: HEADER + rows(figures, results) for name, figures in tables.items()}
     return part.format(**{**facts, "commands": "\n".join("    " + command for command in facts["commands"])}, **drawn,
-                       rounds="one round" if len(rounds) == 1 else f"{len(rounds)} rounds",
+                       rounds="one run" if len(rounds) == 1 else f"{len(rounds)} runs",
                        busy=100 * statistics.median(found["busy"] for each in rounds for found in each.values()))
 
 
@@ -231,11 +213,17 @@ def one_table(tables, results):
     return HEADER + rows([figure for figures in tables.values() for figure in figures], results)
 
 
+def growth_row(name, found):
+    sizes = "; ".join(f"{size:,}" for size in found["sizes"])
+    limit = f"{found['limit']} ×" if found["limit"] else "–"
+    return f"| {name} | {sizes} | {found['ratio']:.2f} × | {limit} |"
+
+
 def with_growth(page, growth, machine, date):
     """The page with the part about growth made anew."""
     before, title, rest = page.partition(GROWTH_TITLE)
     _, next_title, after = rest.partition(NEXT_TITLE)
-    lines = (f"| {name} | {', '.join(f'{size:,}' for size in found['sizes'])} | {found['ratio']:.2f} × |" for name, found in growth.items())
+    lines = (growth_row(name, found) for name, found in growth.items())
     return before + title + GROWTH.format(rows="\n".join(lines), machine=machine, date=date) + next_title + after
 
 
