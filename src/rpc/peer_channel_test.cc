@@ -47,7 +47,7 @@ class PeerChannelTest : public ::testing::Test {
 // A server is reached as soon as it is there, at the address that it has then, and again after the connection
 // broke.
 TEST_F(PeerChannelTest, FindsItsServer) {
-  EXPECT_EQ(call(), "NETWORK_EXCEPTION tablet server 3 has no address now");
+  EXPECT_EQ(call(), "NETWORK_EXCEPTION no address is known for tablet server 3");
   address_ = async::Address{"server", 7};
   EXPECT_TRUE(call().starts_with("NETWORK_EXCEPTION")) << call();
   address_ = server_.address();

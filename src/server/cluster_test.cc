@@ -85,8 +85,8 @@ TEST_F(Cluster, D112BadOptionsSayWhy) {
               HasSubstr("write-recover-ratio"));
   EXPECT_THAT(error(alteration(kMinInSync, "0")), HasSubstr("at least 1"));
   EXPECT_THAT(error(alteration("max.bucket.num", "65")), HasSubstr("restart"));
-  EXPECT_THAT(error(alteration(kMinInSync, "1", 2)), HasSubstr("appended"));
-  EXPECT_THAT(error(alteration(kMinInSync, "1", 3)), HasSubstr("subtracted"));
+  EXPECT_THAT(error(alteration(kMinInSync, "1", 2)), HasSubstr("append and subtract"));
+  EXPECT_THAT(error(alteration(kMinInSync, "1", 3)), HasSubstr("append and subtract"));
   EXPECT_THAT(error(alteration(kMinInSync, "1", 9)), HasSubstr("operation 9"));
   send<ApiKey::kAlterClusterConfigs>({});
   EXPECT_EQ(described(kMinInSync), "");
