@@ -1,49 +1,83 @@
-# strom_module(NAME DEPS module... LIBS target...): library strom_NAME from *.cc, and strom_NAME_test from *_test.cc.
-# Test support shared between modules is in *_testing.{h,cc}: it goes into strom_NAME_testing, which only tests link.
+# strom_unity(TARGET [APART file...] [OWN name...]): compiles many files of the target as one translation unit, which
+# parses the headers and instantiates their templates once. The preset `debug` compiles each file alone, for clang-tidy.
 #
-# TOGETHER: for modules of many small files with heavy headers. Several files are compiled at once, which takes a third of
-# the time; not in the preset `debug`, where each is compiled alone. APART: files that share names with others there. The
-# preset `fuzz` does so with all modules. OWN: a name that many files there have for something of their own.
+# File-local names must then be unique in the target. OWN lists names that several files define for themselves and that no
+# header uses; APART lists files that are compiled alone.
+function(strom_unity target)
+  cmake_parse_arguments(arg "" "" "APART;OWN" ${ARGN})
+  if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+    return()
+  endif()
+  set(prologue "#define STROM_JOIN_(a, b) a##b\n#define STROM_JOIN(a, b) STROM_JOIN_(a, b)")
+  foreach(name IN LISTS arg_OWN)
+    string(APPEND prologue "\n#define ${name} STROM_JOIN(${name}_, STROM_FILE)")
+  endforeach()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 20 UNITY_BUILD_UNIQUE_ID STROM_FILE
+                        UNITY_BUILD_CODE_BEFORE_INCLUDE "${prologue}")
+  set_source_files_properties(${arg_APART} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+endfunction()
+
+# strom_test_code(TARGET [header...]): test code is compiled without optimization, with GoogleTest and the given headers
+# precompiled. The library under test keeps its flags.
+function(strom_test_code target)
+  target_compile_options(${target} PRIVATE -O0)
+  if(CMAKE_BUILD_TYPE STREQUAL "Debug")
+    return()
+  endif()
+  target_precompile_headers(${target} PRIVATE <algorithm> <map> <random> <gmock/gmock.h> <gtest/gtest.h> <base/result.h> ${ARGN})
+  target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
+  if(STROM_CCACHE) # a precompiled header holds absolute paths, so clones must not share it
+    set_target_properties(${target} PROPERTIES
+                          CXX_COMPILER_LAUNCHER "env;CCACHE_SLOPPINESS=pch_defines,time_macros;${STROM_CCACHE}")
+  endif()
+endfunction()
+
+# strom_module(NAME DEPS module... LIBS target...): library strom_NAME from *.cc, and strom_NAME_test from *_test.cc.
+# Test support shared between modules is in *_testing.{h,cc} and in the files named by SIMULATOR: it goes into
+# strom_NAME_testing, which only tests link. APART and OWN are those of strom_unity. TEST_HEADERS are precompiled for the tests.
 function(strom_module name)
-  cmake_parse_arguments(arg "TOGETHER" "OWN" "DEPS;LIBS;APART" ${ARGN})
+  cmake_parse_arguments(arg "" "" "DEPS;LIBS;APART;OWN;SIMULATOR;TEST_HEADERS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cc)
   set(tests ${sources})
   set(testing ${sources})
+  list(TRANSFORM arg_SIMULATOR PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  list(REMOVE_ITEM sources ${arg_SIMULATOR} "")
   list(FILTER sources EXCLUDE REGEX "(_test|_testing)\\.cc$")
   list(FILTER tests INCLUDE REGEX "_test\\.cc$")
   list(FILTER testing INCLUDE REGEX "_testing\\.cc$")
-
-  if(sources)
-    add_library(strom_${name} STATIC ${sources})
-    set(visibility PUBLIC)
-    if((arg_TOGETHER OR STROM_FUZZ) AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
-      set_target_properties(strom_${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
-      set_source_files_properties(${arg_APART} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-      if(arg_OWN)
-        set_target_properties(strom_${name} PROPERTIES UNITY_BUILD_UNIQUE_ID STROM_FILE
-                              UNITY_BUILD_CODE_BEFORE_INCLUDE "#define ${arg_OWN} STROM_FILE")
-      endif()
-    endif()
-  else()
-    add_library(strom_${name} INTERFACE)
-    set(visibility INTERFACE)
-  endif()
-  target_include_directories(strom_${name} ${visibility} ${CMAKE_SOURCE_DIR}/src ${CMAKE_BINARY_DIR}/src)
   list(TRANSFORM arg_DEPS PREPEND strom_)
-  target_link_libraries(strom_${name} ${visibility} ${arg_DEPS} ${arg_LIBS})
 
+  add_library(strom_${name} STATIC ${sources})
+  strom_unity(strom_${name} APART ${arg_APART} OWN ${arg_OWN})
+  target_include_directories(strom_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src>
+                             $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/src> $<INSTALL_INTERFACE:include/strom>)
+  target_link_libraries(strom_${name} PUBLIC ${arg_DEPS} ${arg_LIBS})
+  if(NOT STROM_WITH_TESTS)
+    return()
+  endif()
+
+  if(arg_SIMULATOR)
+    add_library(strom_${name}_simulator STATIC ${arg_SIMULATOR})
+    strom_unity(strom_${name}_simulator)
+    target_link_libraries(strom_${name}_simulator PUBLIC strom_${name})
+  endif()
+  set(support)
+  foreach(module IN LISTS arg_DEPS ITEMS strom_${name})
+    list(APPEND support $<TARGET_NAME_IF_EXISTS:${module}_simulator>)
+    if(TARGET ${module}_testing)
+      list(APPEND support ${module}_testing)
+    endif()
+  endforeach()
   if(testing)
     add_library(strom_${name}_testing STATIC ${testing})
-    target_link_libraries(strom_${name}_testing PUBLIC strom_${name} GTest::gtest)
+    target_compile_options(strom_${name}_testing PRIVATE -O0)
+    target_link_libraries(strom_${name}_testing PUBLIC strom_${name} ${support} GTest::gtest)
+    list(APPEND support strom_${name}_testing)
   endif()
   if(tests)
     add_executable(strom_${name}_test ${tests})
-    target_link_libraries(strom_${name}_test PRIVATE strom_${name} GTest::gmock GTest::gtest GTest::gtest_main)
-    foreach(dependency IN LISTS arg_DEPS ITEMS strom_${name})
-      if(TARGET ${dependency}_testing)
-        target_link_libraries(strom_${name}_test PRIVATE ${dependency}_testing)
-      endif()
-    endforeach()
+    strom_test_code(strom_${name}_test ${arg_TEST_HEADERS})
+    target_link_libraries(strom_${name}_test PRIVATE strom_${name} ${support} GTest::gmock GTest::gtest GTest::gtest_main)
     add_test(NAME ${name} COMMAND strom_${name}_test)
   endif()
 

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include <CLI/CLI.hpp>
@@ -67,11 +68,21 @@ int run_with_session(const CLI::App& command, const ServerArguments& arguments,
 
 // A subcommand that talks to servers, for choose(): `work(arguments, session)` is what it does.
 template <class Arguments, class F>
+  requires std::is_class_v<F>
 std::pair<CLI::App*, Command> with_session(CLI::App* command, std::shared_ptr<Arguments> arguments, F work) {
   return {command, [=] {
             return run_with_session(*command, arguments->server,
                                     [&](Session& session) { return work(*arguments, session); });
           }};
+}
+
+// The same for a function, which may be overloaded.
+template <class Arguments>
+std::pair<CLI::App*, Command> with_session(
+    CLI::App* command, std::shared_ptr<Arguments> arguments,
+    std::type_identity_t<Status (*)(const Arguments&, Session&)> work) {
+  return with_session(command, std::move(arguments),
+                      [work](const Arguments& given, Session& session) { return work(given, session); });
 }
 
 // TABLE

@@ -1,9 +1,6 @@
-# RocksDB from its source, which tools/setup brings. Debian's library has its assertions on: puts of random keys take a
-# quarter more processor time with it. The same in all presets; sanitizers look at Strom's code only.
-set(ROCKSDB_SOURCE ${CMAKE_SOURCE_DIR}/build/rocksdb-7.8.3)
-if(NOT EXISTS ${ROCKSDB_SOURCE}/CMakeLists.txt)
-  message(FATAL_ERROR "The source of RocksDB is missing in ${ROCKSDB_SOURCE}: run ./dev setup")
-endif()
+# RocksDB, built from the source that tools/setup downloads. Debian's library has assertions enabled, which makes random
+# puts a quarter more expensive. The flags are the same in all presets; sanitizers cover Strom's code only.
+set(ROCKSDB_SOURCE ${STROM_ROCKSDB_SOURCE})
 
 # These are its options, whether it calls them option() or keeps them in the cache.
 set(CMAKE_POLICY_DEFAULT_CMP0077 NEW)
@@ -20,7 +17,7 @@ set(WITH_TRACE_TOOLS OFF)
 set(WITH_BENCHMARK_TOOLS OFF)
 set(ROCKSDB_BUILD_SHARED OFF)
 set(PORTABLE ON)
-set(FORCE_SSE42 ON)
+set(FORCE_SSE42 ${STROM_X86_64})
 set(USE_RTTI ON)
 set(FAIL_ON_WARNINGS OFF)
 set(BUILD_DATE "" CACHE STRING "the same in every build")
@@ -29,14 +26,24 @@ set(BUILD_DATE "" CACHE STRING "the same in every build")
 set(CMAKE_CXX_FLAGS_DEBUG "${CMAKE_CXX_FLAGS_RELEASE}")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELEASE} -DROCKSDB_USE_RTTI")
 set(CMAKE_CXX_STANDARD 17)
-set(CMAKE_UNITY_BUILD ON)
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
 set_directory_properties(PROPERTIES
-  COMPILE_OPTIONS "-w;-O2;-DNDEBUG;-ffunction-sections;-fdata-sections;-ffile-prefix-map=${CMAKE_SOURCE_DIR}=." LINK_OPTIONS "")
-add_subdirectory(${ROCKSDB_SOURCE} ${CMAKE_BINARY_DIR}/rocksdb EXCLUDE_FROM_ALL)
+  COMPILE_OPTIONS "-w;-O2;-DNDEBUG;-ffunction-sections;-fdata-sections;-ffile-prefix-map=${PROJECT_SOURCE_DIR}=." LINK_OPTIONS "")
+add_subdirectory(${ROCKSDB_SOURCE} ${PROJECT_BINARY_DIR}/rocksdb EXCLUDE_FROM_ALL)
 # It puts ccache before every compiler, also where ours has it already: then nothing is cached.
 set_property(GLOBAL PROPERTY RULE_LAUNCH_COMPILE)
 set_property(GLOBAL PROPERTY RULE_LAUNCH_LINK)
+
+# Its tools, C bindings, transactions and most utilities are never linked, so they are not compiled.
+get_target_property(sources rocksdb SOURCES)
+set(optional ${sources})
+set(needed cassandra checkpoint compaction_filters counted_fs env_timed merge_operators object_registry
+           table_properties_collectors trace transactions/snapshot_checker ttl wal_filter write_batch_with_index)
+list(JOIN needed "|" needed)
+list(FILTER optional INCLUDE REGEX "^utilities/(${needed})|^env/(env_chroot|fs_remap)")
+list(FILTER sources EXCLUDE REGEX
+     "^(tools|utilities)/|^test_util/(testutil|transaction_test_util)|^db/(c|repair|experimental)\\.cc|^table/sst_file_dumper|^env/(env_chroot|fs_remap)")
+set_target_properties(rocksdb PROPERTIES SOURCES "${sources};${optional}" UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)
+
 add_library(strom_rocksdb INTERFACE)
 target_include_directories(strom_rocksdb SYSTEM INTERFACE ${ROCKSDB_SOURCE}/include)
 target_link_libraries(strom_rocksdb INTERFACE rocksdb)

@@ -1,1 +1,2 @@
-strom_module(async TOGETHER DEPS base LIBS Boost::headers Threads::Threads)
+strom_module(async DEPS base LIBS Boost::headers Threads::Threads SIMULATOR sim.cc sim_disk.cc sim_net.cc
+             TEST_HEADERS <async/runtime_testing.h>)

@@ -8,6 +8,12 @@
 
 #include <fmt/format.h>
 
+// fmt 9 has no precompiled instance of this function, which would cost each translation unit a second.
+#if FMT_VERSION / 10000 == 9
+extern template void fmt::detail::vformat_to(fmt::detail::buffer<char>&, fmt::string_view, fmt::format_args,
+                                             fmt::detail::locale_ref);
+#endif
+
 namespace strom {
 [[noreturn]] void check_failed(const char* file, int line, const char* condition, std::string_view message);
 }  // namespace strom

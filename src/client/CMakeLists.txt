@@ -1,1 +1,1 @@
-strom_module(client TOGETHER DEPS base async model format rpc APART ask_leaders.cc)
+strom_module(client DEPS base async model format rpc OWN Numbers TEST_HEADERS <client/admin.h>)

@@ -1,1 +1,2 @@
-strom_module(coordinator TOGETHER DEPS base async model format fs rpc metastore APART plan_database.cc)
+strom_module(coordinator DEPS base async model format fs rpc metastore OWN check_id kDefaultDatabase
+             TEST_HEADERS <coordinator/coordinator_testing.h>)

@@ -1,1 +1,2 @@
-strom_module(kv TOGETHER DEPS base async model format log APART mark_file.cc LIBS RocksDB::rocksdb nlohmann_json::nlohmann_json roaring::roaring)
+strom_module(kv DEPS base async model format log LIBS RocksDB::rocksdb nlohmann_json::nlohmann_json roaring::roaring
+             SIMULATOR memory_stores.cc TEST_HEADERS <kv/tablet_testing.h>)

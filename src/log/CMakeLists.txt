@@ -1,1 +1,2 @@
-strom_module(log TOGETHER DEPS base async model format APART writer_snapshot.cc LIBS nlohmann_json::nlohmann_json)
+strom_module(log DEPS base async model format LIBS nlohmann_json::nlohmann_json OWN kChecksum kVersion malformed
+             TEST_HEADERS <log/log_testing.h>)

@@ -1,1 +1,2 @@
-strom_module(metastore TOGETHER DEPS base async model LIBS RocksDB::rocksdb ZooKeeper::client)
+strom_module(metastore DEPS base async model LIBS RocksDB::rocksdb ZooKeeper::client SIMULATOR simulated.cc
+             TEST_HEADERS <async/runtime_testing.h>)

@@ -1,1 +1,1 @@
-strom_module(model DEPS base APART data_type.cc table_descriptor.cc OWN kCode LIBS nlohmann_json::nlohmann_json)
+strom_module(model DEPS base LIBS nlohmann_json::nlohmann_json APART data_type.cc OWN kCode kVersion)

@@ -4,25 +4,28 @@ set(strom_proto_sources)
 set(strom_proto_headers)
 foreach(proto IN LISTS strom_protos)
   cmake_path(GET proto STEM stem)
-  list(APPEND strom_proto_sources ${CMAKE_BINARY_DIR}/src/rpc/proto/${stem}.pb.cc)
-  list(APPEND strom_proto_headers ${CMAKE_BINARY_DIR}/src/rpc/proto/${stem}.pb.h)
+  list(APPEND strom_proto_sources ${PROJECT_BINARY_DIR}/src/rpc/proto/${stem}.pb.cc)
+  list(APPEND strom_proto_headers ${PROJECT_BINARY_DIR}/src/rpc/proto/${stem}.pb.h)
 endforeach()
 add_custom_command(
   OUTPUT ${strom_proto_sources} ${strom_proto_headers}
-  COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_BINARY_DIR}/src/rpc/proto
-  COMMAND protobuf::protoc --proto_path=${CMAKE_SOURCE_DIR}/src --cpp_out=${CMAKE_BINARY_DIR}/src ${strom_protos}
+  COMMAND ${CMAKE_COMMAND} -E make_directory ${PROJECT_BINARY_DIR}/src/rpc/proto
+  COMMAND protobuf::protoc --proto_path=${PROJECT_SOURCE_DIR}/src --cpp_out=${PROJECT_BINARY_DIR}/src ${strom_protos}
   DEPENDS ${strom_protos}
   COMMENT "Generating messages from rpc/proto"
   VERBATIM)
 add_library(strom_rpc_proto STATIC ${strom_proto_sources} ${strom_proto_headers})
-set_target_properties(strom_rpc_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
+add_custom_target(strom_rpc_generated DEPENDS ${strom_proto_headers})
+add_dependencies(strom_rpc_proto strom_rpc_generated)
+set_target_properties(strom_rpc_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 20)
 # Warnings of generated code are nobody's; -O1 takes half the time of -O2, and no hot path runs through these messages.
 target_compile_options(strom_rpc_proto PRIVATE -w $<$<NOT:$<CONFIG:Debug>>:-O1>)
 if(STROM_FUZZ) # inputs find their way through it, but what is looked for is ours
   target_compile_options(strom_rpc_proto PRIVATE -O0 -fno-sanitize=address,undefined)
 endif()
-target_include_directories(strom_rpc_proto SYSTEM PUBLIC ${CMAKE_BINARY_DIR}/src)
+target_include_directories(strom_rpc_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/src>)
 target_link_libraries(strom_rpc_proto PUBLIC protobuf::libprotobuf-lite)
 
-strom_module(rpc TOGETHER DEPS base async model APART messages/fetch_log_response.cc messages/produce_log.cc messages/put_kv.cc
-             messages/lookup.cc messages/prefix_lookup.cc LIBS strom_rpc_proto protobuf::libprotobuf-lite)
+strom_module(rpc DEPS base async model LIBS strom_rpc_proto protobuf::libprotobuf-lite
+             APART tcp_channel.cc OWN read_request read_request_bucket read_response read_response_bucket read_bucket read_table
+             TEST_HEADERS <rpc/connection_testing.h>)

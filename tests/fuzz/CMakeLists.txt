@@ -8,7 +8,7 @@ endif()
 add_executable(strom_fuzz)
 set_target_properties(strom_fuzz PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 function(fuzz_sources group)
-  list(TRANSFORM ARGN REPLACE "^src/" "${CMAKE_SOURCE_DIR}/src/")
+  list(TRANSFORM ARGN REPLACE "^src/" "${PROJECT_SOURCE_DIR}/src/")
   target_sources(strom_fuzz PRIVATE ${ARGN})
   set_source_files_properties(${ARGN} PROPERTIES UNITY_GROUP ${group})
 endfunction()
@@ -30,7 +30,7 @@ fuzz_sources(log src/async/disk.cc src/async/sim.cc src/async/sim_disk.cc src/as
              src/log/choosing_reader.cc src/log/segment.cc src/log/segment_io.cc src/log/segment_loader.cc
              src/log/segment_scan.cc src/log/writer_state.cc src/rpc/messages/produce_log.cc)
 
-target_include_directories(strom_fuzz PRIVATE ${CMAKE_SOURCE_DIR})
+target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(strom_fuzz PRIVATE strom_format strom_model strom_base_testing strom_rpc_proto
                                          nlohmann_json::nlohmann_json roaring::roaring)
 target_link_options(strom_fuzz PRIVATE -fsanitize=fuzzer)
