@@ -1,0 +1,60 @@
+"""Fixtures for tests of real processes: a standalone server and a cluster, stopped when the test ends."""
+
+import contextlib
+import itertools
+
+import pytest
+
+from cluster import Cluster
+from server import Server
+
+
+@pytest.fixture
+def make_server(tmp_path):
+    """Returns a function that takes options and creates a Server in its own directory, without starting it."""
+    numbers = itertools.count()
+    with contextlib.ExitStack() as stack:
+
+        def make(options=None):
+            directory = tmp_path / f"server-{next(numbers)}"
+            directory.mkdir()
+            return stack.enter_context(Server(directory).with_options(options or {}))
+
+        yield make
+
+
+@pytest.fixture
+def server(make_server):
+    """A running standalone server."""
+    return make_server().start()
+
+
+@pytest.fixture
+def make_cluster(tmp_path):
+    """Returns a function that takes options and starts ZooKeeper, a coordinator and `servers` tablet servers."""
+    numbers = itertools.count()
+    with contextlib.ExitStack() as stack:
+
+        def make(options=None, servers=3):
+            cluster = Cluster(tmp_path / f"cluster-{next(numbers)}", servers, **(options or {}))
+            stack.push(cluster)  # also stops the processes of a failed start
+            stack.callback(lambda: print(cluster.logs(30)))  # pytest shows this only for a failed test
+            cluster.start()
+            return cluster
+
+        yield make
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    """A running cluster of three tablet servers."""
+    return make_cluster()
+
+
+def pytest_unconfigure(config):
+    """Prints the summary line that tools/run_parts counts."""
+    reporter = config.pluginmanager.get_plugin("terminalreporter")
+    if reporter is None:
+        return
+    passed, failed, errors, skipped = (len(reporter.stats.get(kind, ())) for kind in ("passed", "failed", "error", "skipped"))
+    reporter.write_line(f"{passed} passed, {failed + errors} failed" + (f", {skipped} skipped" if skipped else ""))

@@ -1,0 +1,13 @@
+"""The fixtures start servers that accept and return rows."""
+
+import pytest
+
+from cli import scan, strom, write
+
+
+@pytest.mark.parametrize("kind", ["server", "cluster"])
+def test_appended_rows_are_scanned(request, kind):
+    target = request.getfixturevalue(kind)
+    strom(target, "table", "create", "t", "--column", "k INT")
+    write(target, "append", "t", [{"k": 1}, {"k": 2}])
+    assert scan(target, "t") == [{"k": 1}, {"k": 2}]
