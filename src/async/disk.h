@@ -34,6 +34,8 @@ class File {
   // find out.
   virtual Status sync() = 0;
   virtual Result<uint64_t> size() const = 0;
+  // The time of the last write, in milliseconds since the epoch.
+  virtual Result<int64_t> modified_ms() const = 0;
 
   Status write(uint64_t offset, ByteView bytes) { return write(offset, std::span(&bytes, 1)); }
 };

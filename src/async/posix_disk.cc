@@ -91,6 +91,12 @@ class PosixFile final : public File {
     return static_cast<uint64_t>(info.st_size);
   }
 
+  Result<int64_t> modified_ms() const override {
+    struct stat info;
+    if (::fstat(fd_.get(), &info) != 0) return system_error("failed to stat", path_, errno);
+    return int64_t{info.st_mtim.tv_sec} * 1000 + info.st_mtim.tv_nsec / 1'000'000;
+  }
+
  private:
   // Writes all vectors, which it uses up, and moves `offset` on.
   Status write_all(uint64_t& offset, std::vector<iovec>& vectors) {

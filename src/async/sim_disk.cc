@@ -49,6 +49,7 @@ class SimFile final : public File {
     }
     SimDiskImage::apply(inode_->current, change);
     inode_->unsynced.push_back(std::move(change));
+    inode_->modified_ms = image_.world_.clock().wall_ms();
     return {};
   }
 
@@ -57,6 +58,7 @@ class SimFile final : public File {
     SimDiskImage::Change change{.offset = size, .cut = true};
     SimDiskImage::apply(inode_->current, change);
     inode_->unsynced.push_back(std::move(change));
+    inode_->modified_ms = image_.world_.clock().wall_ms();
     return {};
   }
 
@@ -74,6 +76,11 @@ class SimFile final : public File {
   Result<uint64_t> size() const override {
     STROM_TRY(alive("failed to get the size of"));
     return static_cast<uint64_t>(inode_->current.size());
+  }
+
+  Result<int64_t> modified_ms() const override {
+    STROM_TRY(alive("failed to stat"));
+    return inode_->modified_ms;
   }
 
  private:

@@ -51,6 +51,7 @@ class SimDiskImage {
     Buffer current;
     Buffer durable;
     std::vector<Change> unsynced;
+    int64_t modified_ms = 0;
   };
   struct NamedInode {
     std::string path;

@@ -21,7 +21,11 @@ struct FileEntry {
   std::string name;
   uint64_t size = 0;  // of a file
   bool is_directory = false;
-  friend bool operator==(const FileEntry&, const FileEntry&) = default;
+  int64_t modified_ms = 0;  // of a file: when it was written, since the epoch, by the store's clock
+  // Ignores the modification time.
+  friend bool operator==(const FileEntry& a, const FileEntry& b) {
+    return a.name == b.name && a.size == b.size && a.is_directory == b.is_directory;
+  }
 };
 
 struct Copy {
@@ -53,6 +57,10 @@ class FileSystem {
   virtual async::Task<Result<Content>> download(async::EventLoop& loop, Copy copy) = 0;
   // A small file, whole; nothing when it is not there.
   virtual async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path) = 0;
+  // `length` bytes at `offset`; fewer only at the end of the file, none beyond it. A missing file is an
+  // error.
+  virtual async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                                 uint64_t length) = 0;
   // The entries directly below, by name; none when there is no such directory.
   virtual async::Task<Result<std::vector<FileEntry>>> list(async::EventLoop& loop, std::string directory) = 0;
   // Fine when it is not there.

@@ -75,6 +75,15 @@ Result<std::optional<Buffer>> read_file(Disk& disk, const std::string& uri) {
   return std::optional<Buffer>(STROM_TRY(disk.read_file(path)));
 }
 
+Result<Buffer> read_file_range(Disk& disk, const std::string& uri, uint64_t offset, uint64_t length) {
+  const auto file = STROM_TRY(disk.open(STROM_TRY(local_path(uri)), OpenMode::kRead));
+  const uint64_t size = STROM_TRY(file->size());
+  if (offset >= size) return Buffer();
+  Buffer content(std::min(length, size - offset));
+  content.resize(STROM_TRY(file->read(offset, content)));
+  return content;
+}
+
 Result<std::vector<FileEntry>> list_directory(Disk& disk, const std::string& uri) {
   const std::string path = STROM_TRY(local_path(uri));
   std::vector<FileEntry> entries;
@@ -85,6 +94,7 @@ Result<std::vector<FileEntry>> list_directory(Disk& disk, const std::string& uri
       auto file = disk.open(async::join_path(path, entry.name), OpenMode::kRead);
       if (!file.ok()) continue;  // it went meanwhile
       entry.size = STROM_TRY((*file)->size());
+      entry.modified_ms = STROM_TRY((*file)->modified_ms());
     }
     entries.push_back(std::move(entry));
   }
@@ -116,6 +126,13 @@ Task<Result<Content>> LocalFileSystem::download(async::EventLoop& loop, Copy cop
 
 Task<Result<std::optional<Buffer>>> LocalFileSystem::read(async::EventLoop& loop, std::string path) {
   return on_disk(runtime_, loop, [path = std::move(path)](Disk& disk) { return read_file(disk, path); });
+}
+
+Task<Result<Buffer>> LocalFileSystem::read_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                                 uint64_t length) {
+  return on_disk(runtime_, loop, [path = std::move(path), offset, length](Disk& disk) {
+    return read_file_range(disk, path, offset, length);
+  });
 }
 
 Task<Result<std::vector<FileEntry>>> LocalFileSystem::list(async::EventLoop& loop, std::string directory) {

@@ -16,6 +16,8 @@ class LocalFileSystem final : public FileSystem {
   async::Task<Result<Content>> upload(async::EventLoop& loop, Copy copy) override;
   async::Task<Result<Content>> download(async::EventLoop& loop, Copy copy) override;
   async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path) override;
+  async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                         uint64_t length) override;
   async::Task<Result<std::vector<FileEntry>>> list(async::EventLoop& loop, std::string directory) override;
   async::Task<Status> remove(async::EventLoop& loop, std::string path) override;
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory) override;
