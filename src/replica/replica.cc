@@ -137,8 +137,9 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
 
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   auto self = shared_from_this();
-  const Millis keep = table_->options.log_local_ttl.value_or(table_->options.log_ttl);
-  if (closed_ || keep.count() <= 0) co_return Status();
+  // A segment without a remote copy outlives table.log.local-ttl. Zero in either option disables expiry.
+  const Millis keep = table_->options.log_ttl;
+  if (closed_ || keep.count() <= 0 || table_->options.log_local_ttl == Millis(0)) co_return Status();
   const model::Timestamp oldest = now - keep.count();
   auto is_old = [oldest](const log::SegmentInfo& segment) {
     return segment.max_timestamp != model::kNoTimestamp && segment.max_timestamp < oldest;
