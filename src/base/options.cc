@@ -1,9 +1,6 @@
 #include "base/options.h"
 
 #include <algorithm>
-#include <filesystem>
-#include <fstream>
-#include <iterator>
 
 #include "base/data_dirs.h"
 #include "base/options_known.h"
@@ -49,36 +46,6 @@ std::string names_of(const Listeners& listeners) {
 }  // namespace
 
 std::span<const OptionRow> option_rows() { return kRows; }
-
-Result<std::vector<OptionSetting>> parse_option_lines(std::string_view text, std::string_view name) {
-  std::vector<OptionSetting> settings;
-  for (int number = 1; !text.empty(); ++number) {
-    const size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    const std::string_view content = trim(line.substr(0, line.find('#')));
-    if (content.empty()) continue;
-    const size_t colon = content.find(": ");
-    if (colon == 0 || colon == std::string_view::npos) {
-      return make_error(ErrorCode::kInvalidConfig,
-                        "{}:{}: expected 'key: value' with a space after the colon, found '{}'", name, number,
-                        content);
-    }
-    settings.push_back({std::string(trim(content.substr(0, colon))),
-                        std::string(trim(content.substr(colon + 2))), fmt::format("{}:{}", name, number)});
-  }
-  return settings;
-}
-
-Result<std::vector<OptionSetting>> read_option_file(const std::string& path) {
-  std::error_code ignored;
-  std::ifstream file(path, std::ios::binary);
-  if (!file || std::filesystem::is_directory(path, ignored)) {
-    return make_error(ErrorCode::kInvalidConfig, "failed to read configuration file {}", path);
-  }
-  const std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
-  return parse_option_lines(text, path);
-}
 
 Result<OptionSetting> parse_option_override(std::string_view text) {
   const size_t equals = text.find('=');

@@ -58,8 +58,8 @@ struct OptionSetting {
   std::string origin;
 };
 
-// The lines of a configuration file. Not YAML: no nesting, no quotes, everything after a `#` is dropped, even
-// inside a value, and the colon is followed by a space. `name` is used in origins and errors.
+// The lines of a configuration file, a flat subset of YAML: `key: value`, optionally quoted. Outside quotes,
+// every `#` starts a comment. `name` is used in origins and errors.
 Result<std::vector<OptionSetting>> parse_option_lines(std::string_view text, std::string_view name);
 Result<std::vector<OptionSetting>> read_option_file(const std::string& path);
 // `key=value`

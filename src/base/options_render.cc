@@ -20,21 +20,21 @@ std::string_view scope_text(OptionScope scope) {
 
 constexpr std::string_view kPageHead = R"(# Configuration
 
-Made from `src/base/options.inc` by `./dev gen`.
+Generated from `src/base/options.inc` by `./dev gen`.
 
     strom server [--config server.yaml] [-D key=value …]
 
-The file has one `key: value` a line, with a space after the colon. It is Fluss's format, which is not YAML: no nesting, no
-quotes, and everything after a `#` is dropped, even inside a value. `-D` overrides the file; of several values of one key
-the last counts. Keys and values are Fluss's, so that a configuration of Fluss works here.
+Keys and values are Fluss's, so a Fluss configuration works. The file is UTF-8, up to 1 MiB, with one `key: value` per line: a
+subset of YAML without nesting or escapes. A value may be quoted; outside quotes, every `#` starts a comment. `-D` takes
+precedence over the file, and the last value of a key wins.
 
-A value that is not allowed stops the start, and so does a setting that would turn on what Strom can't do yet. Keys of Fluss
-that have no effect here are accepted; keys that nobody knows are listed in one warning.
+Startup fails on an invalid value, or on a setting that enables an unsupported feature. Fluss keys without effect in Strom are
+accepted, and unknown keys are listed in one warning. With less than 3 GiB of memory, the [memory budgets](limits.md#memory)
+default to smaller values than this table gives.
 
-Options that are marked "dynamic" can also be altered while the servers run, with `alterClusterConfigs` of the Java client
-or its like. Such a value is kept in the metadata and counts more than the file until it is deleted.
+Options marked "dynamic" can be [changed at run time](operations/deployment.md#dynamic-configuration).
 
-| key | default | allowed | read by | meaning |
+| Key | Default | Valid values | Read by | Description |
 |---|---|---|---|---|
 )";
 
