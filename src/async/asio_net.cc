@@ -1,10 +1,14 @@
 #include "async/asio_net.h"
 
+#include <set>
+
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/cancellation_signal.hpp>
 #include <boost/asio/connect.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
 #include <netinet/tcp.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -200,16 +204,24 @@ std::string name_of(const tcp::endpoint& endpoint) {
   return address + ":" + std::to_string(endpoint.port());
 }
 
+// Listens on every address of a host name. Its sockets are in an epoll set, so one wait covers them all.
 class AsioListener final : public Listener {
  public:
-  AsioListener(EventLoop& loop, tcp::acceptor acceptor, Address local)
-      : loop_(loop), acceptor_(std::move(acceptor)), local_(std::move(local)) {}
+  AsioListener(EventLoop& loop, std::vector<tcp::acceptor> acceptors, int epoll, Address local)
+      : loop_(loop),
+        acceptors_(std::move(acceptors)),
+        pending_(context_of(loop), epoll),
+        local_(std::move(local)) {}
 
   Task<Result<std::unique_ptr<Connection>>> accept(EventLoop& target) override {
     tcp::socket socket(context_of(target));
-    auto start = [this, &socket](auto handler) { acceptor_.async_accept(socket, std::move(handler)); };
+    auto start = [this](auto handler) { pending_.async_wait(Descriptor::wait_read, std::move(handler)); };
     Alarm alarm(loop_);
-    auto error = co_await OperationAwaiter<decltype(start)>(alarm, Deadline{}, std::move(start));
+    boost::system::error_code error;
+    do {
+      error = co_await OperationAwaiter<decltype(start)>(alarm, Deadline{}, start);
+      if (!error) error = accept_pending(socket);
+    } while (error == boost::asio::error::would_block || error == boost::asio::error::connection_aborted);
     if (error) co_return network_error("accept on", local_.to_string(), error.message());
     boost::system::error_code no_peer;
     auto remote = socket.remote_endpoint(no_peer);
@@ -219,16 +231,63 @@ class AsioListener final : public Listener {
 
   void close() override {
     boost::system::error_code ignored;
-    acceptor_.close(ignored);
+    pending_.close(ignored);
+    for (tcp::acceptor& acceptor : acceptors_) acceptor.close(ignored);
   }
 
   Address local() const override { return local_; }
 
  private:
+  using Descriptor = boost::asio::posix::stream_descriptor;
+
+  // The sockets take turns, so that a busy one does not starve the others.
+  boost::system::error_code accept_pending(tcp::socket& socket) {
+    boost::system::error_code error = boost::asio::error::would_block;
+    for (size_t tried = 0; tried < acceptors_.size() && error == boost::asio::error::would_block; ++tried)
+      acceptors_[next_++ % acceptors_.size()].accept(socket, error);
+    return error;
+  }
+
   EventLoop& loop_;
-  tcp::acceptor acceptor_;
+  std::vector<tcp::acceptor> acceptors_;
+  size_t next_ = 0;
+  Descriptor pending_;  // readable while one of the acceptors has a connection
   Address local_;
 };
+
+// Binds all endpoints to one port. Skips addresses that this machine lacks, such as ::1 with IPv6 disabled.
+boost::system::error_code bind_all(EventLoop& loop, const std::set<tcp::endpoint>& endpoints,
+                                   std::vector<tcp::acceptor>& bound) {
+  bound.clear();
+  boost::system::error_code error;
+  for (tcp::endpoint endpoint : endpoints) {
+    if (!bound.empty()) endpoint.port(bound.front().local_endpoint().port());
+    tcp::acceptor acceptor(context_of(loop));
+    acceptor.open(endpoint.protocol(), error);
+    if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+    if (!error) acceptor.non_blocking(true, error);
+    if (!error) acceptor.bind(endpoint, error);
+    if (!error) acceptor.listen(1024, error);
+    if (!error) {
+      bound.push_back(std::move(acceptor));
+    } else if (error.value() != EADDRNOTAVAIL && error.value() != EAFNOSUPPORT) {
+      return error;
+    }
+  }
+  return bound.empty() ? error : boost::system::error_code();
+}
+
+// An epoll descriptor that is readable while one of the acceptors is; -1 and errno on failure.
+int watch_all(std::vector<tcp::acceptor>& acceptors) {
+  const int epoll = ::epoll_create1(EPOLL_CLOEXEC);
+  for (tcp::acceptor& acceptor : acceptors) {
+    epoll_event event{.events = EPOLLIN};
+    if (epoll < 0 || ::epoll_ctl(epoll, EPOLL_CTL_ADD, acceptor.native_handle(), &event) == 0) continue;
+    ::close(epoll);
+    return -1;
+  }
+  return epoll;
+}
 
 // When the other machine has lost its power, or a link was cut, TCP tries again for a quarter of an hour, but
 // less and less often: with both back, the connection would be silent for up to two minutes more. Whoever
@@ -245,16 +304,20 @@ Result<std::unique_ptr<Listener>> AsioNetwork::listen(EventLoop& loop, const Add
   tcp::resolver resolver(context_of(loop));
   auto found = resolver.resolve(address.host, std::to_string(address.port), tcp::resolver::passive, error);
   if (error) return network_error("failed to resolve", address.to_string(), error.message());
-  tcp::acceptor acceptor(context_of(loop));
-  const tcp::endpoint endpoint = *found.begin();
-  acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor.bind(endpoint, error);
-  if (!error) acceptor.listen(1024, error);
+  std::set<tcp::endpoint> endpoints;
+  for (const auto& entry : found) endpoints.insert(entry.endpoint());
+  std::vector<tcp::acceptor> acceptors;
+  // A port that the system chose for one address may be taken on another.
+  for (int attempts = address.port == 0 ? 10 : 1; attempts > 0; --attempts) {
+    error = bind_all(loop, endpoints, acceptors);
+    if (error != boost::asio::error::address_in_use) break;
+  }
   if (error) return network_error("failed to listen on", address.to_string(), error.message());
-  Address local{address.host, acceptor.local_endpoint().port()};
+  const int epoll = watch_all(acceptors);
+  if (epoll < 0) return network_error("failed to listen on", address.to_string(), std::strerror(errno));
+  Address local{address.host, acceptors.front().local_endpoint().port()};
   return std::unique_ptr<Listener>(
-      std::make_unique<AsioListener>(loop, std::move(acceptor), std::move(local)));
+      std::make_unique<AsioListener>(loop, std::move(acceptors), epoll, std::move(local)));
 }
 
 Task<Result<std::unique_ptr<Connection>>> AsioNetwork::connect(EventLoop& loop, Address address,

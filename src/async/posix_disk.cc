@@ -230,7 +230,10 @@ class PosixDisk final : public Disk {
     int fd = open_handle(path, O_RDWR | O_CREAT);
     if (fd < 0) return system_error("failed to open", path, errno);
     auto held = std::make_unique<PosixLock>(fd);
-    if (::flock(fd, LOCK_EX | LOCK_NB) != 0) {
+    // Fluss takes a record lock and older versions of Strom an flock; neither kind excludes the other.
+    struct flock whole_file{.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    if (::flock(fd, LOCK_EX | LOCK_NB) != 0 ||
+        (::fcntl(fd, F_OFD_SETLK, &whole_file) != 0 && (errno == EAGAIN || errno == EACCES))) {
       return make_error(ErrorCode::kInvalidConfig,
                         "{} is locked: another process uses this directory; stop it or give this one a "
                         "directory of its own",

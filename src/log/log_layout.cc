@@ -22,8 +22,10 @@ std::string day_of(model::Timestamp time) {
                      static_cast<unsigned>(day.day()));
 }
 
-// Names of databases have no dots.
-bool is_database(std::string_view name) { return !name.contains('.') && name != paths::kRemoteLogIndexCache; }
+// Other entries, such as lost+found, are not the server's and may be unreadable.
+bool is_database(std::string_view name) {
+  return !model::invalid_name_reason(name) && name != paths::kRemoteLogIndexCache;
+}
 
 // Logs below `root`/`relative`. What a crash kept from being deleted is deleted. `sync`: the last process may
 // have died between making a directory and syncing the one above.
