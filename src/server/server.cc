@@ -1,11 +1,13 @@
 #include "server/server.h"
 
+#include "base/data_dirs.h"
 #include "base/logging.h"
 #include "metastore/follow.h"
 #include "metastore/lasting.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "rpc/in_process_channel.h"
+#include "server/cluster_id.h"
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
 
@@ -106,19 +108,33 @@ Task<Status> Server::open_storage(Backends backends) {
   facts_.remote_data_dir = remote_->root();
   const Handles handles = share_out(runtime_.disk().max_handles());
   max_connections_ = handles.connections;
-  if (roles_.tablet_server) {
-    tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
-    STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
-    facts_.life = tablet_->life();
+  // The cluster ID is checked before the data directories are opened, because opening modifies them.
+  ClusterStorage storage{.runtime = runtime_, .remote = *remote_};
+  if (roles_.tablet_server) storage.data_dirs = STROM_CO_TRY(data_dirs(options_));
+  STROM_CO_TRY(co_await open_metastore(std::move(backends.open_metastore)));
+  const std::string cluster = STROM_CO_TRY(co_await check_cluster_id(storage, *metastore_));
+  if (!roles_.tablet_server) co_return Status();
+  tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
+  STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
+  facts_.life = tablet_->life();
+  STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
+  co_await record_cluster_id(storage, *metastore_, cluster);
+  co_return Status();
+}
+
+Task<Status> Server::open_metastore(OpenMetastore open) {
+  const std::string& data_dir = options_.get(option::kDataDir);
+  std::unique_ptr<async::DirectoryLock> lock;  // an embedded store is in the data directory
+  if (roles_.both()) {
+    STROM_CO_TRY(runtime_.disk().create_directories(data_dir));
+    lock = STROM_CO_TRY(runtime_.disk().lock(async::join_path(data_dir, model::local_paths::kLockFile)));
   }
   metastore_ = STROM_CO_TRY(co_await metastore::open_lasting(
-      runtime_.loop(0),
-      [open = std::move(backends.open_metastore), &runtime = runtime_,
-       directory = async::join_path(options_.get(option::kDataDir), model::local_paths::kMetadataStore)] {
+      runtime_.loop(0), [open = std::move(open), &runtime = runtime_,
+                         directory = async::join_path(data_dir, model::local_paths::kMetadataStore)] {
         return open(runtime, runtime.loop(0), directory);
       }));
-  if (tablet_ == nullptr) co_return Status();
-  co_return co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores));
+  co_return Status();
 }
 
 Status Server::listen() {

@@ -71,6 +71,7 @@ class Server {
   Server(async::Runtime& runtime, const Options& options, MetricRegistry& metrics, Roles roles);
   async::Task<Status> start(Backends backends);
   async::Task<Status> open_storage(Backends backends);
+  async::Task<Status> open_metastore(OpenMetastore open);
   Status listen();
   void make_shards();
   async::Task<Status> start_roles();

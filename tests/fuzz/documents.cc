@@ -8,6 +8,7 @@
 #include "model/assignment.h"
 #include "model/auto_partition.h"
 #include "model/bucket_numbers.h"
+#include "model/cluster_marker.h"
 #include "model/kv_snapshot.h"
 #include "model/kv_snapshot_node.h"
 #include "model/local_paths.h"
@@ -88,6 +89,7 @@ const std::vector<Kind>& kinds() {
       kind<PartitionRegistration>({PartitionRegistration{TableId(1), PartitionId(2), "s3://b"}.to_json()}),
       kind<ServerTags>({ServerTags{{{ServerId(0), ServerTag::kTemporaryOffline}}}.to_json()}),
       kind<KnownServers>({KnownServers{{{ServerId(0), Incarnation(7)}}}.to_json()}),
+      kind<ClusterMarker>({ClusterMarker{"3f2a"}.to_json()}),
       kind<Rebalance>({Rebalance{"r",
                                  RebalanceStatus::kRunning,
                                  {{{TableId(1), PartitionId(2), BucketId(0)},

@@ -6,6 +6,7 @@ import itertools
 import pytest
 
 from cluster import Cluster
+from harness import poll
 from server import Server
 
 
@@ -40,6 +41,8 @@ def make_cluster(tmp_path):
             stack.push(cluster)  # also stops the processes of a failed start
             stack.callback(lambda: print(cluster.logs(30)))  # pytest shows this only for a failed test
             cluster.start()
+            names = ["coordinator", *cluster.tablet_servers()]  # until its startup ends, SIGTERM kills a process
+            poll(lambda: all("serves Fluss clients" in cluster.log(name) for name in names), "startup has not ended")
             return cluster
 
         yield make

@@ -12,6 +12,7 @@
 #include "remote/snapshot_upload.h"
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/typed.h"
+#include "server/cluster_id.h"
 #include "server/tablet/id_ranges.h"
 #include "server/tablet/kv_snapshots.h"
 
@@ -106,6 +107,9 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket) {
 
 Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   const async::Instant begin = scope_.loop().now();
+  STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote](Home& home) {
+    return check_remote_root(*remote, home.metastore, home.loop);
+  }));
   const size_t owner = services_.owner(bucket.id);
   const auto checkpoint = STROM_CO_TRY(co_await services_.tablet(
       owner,

@@ -1,0 +1,27 @@
+// ClusterMarker: which cluster a metadata store, a data directory or a remote directory belongs to. Pure; any
+// thread. Format: docs/formats/cluster-id.md. Fluss has no counterpart.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace strom::model {
+
+struct ClusterMarker {
+  // In the root of a data directory or remote directory. No database can have this name.
+  static constexpr std::string_view kFile = ".strom_cluster";
+  static constexpr std::string_view kNode = "/strom/cluster_id";
+  // Its children are the remote directories that have been given a marker file.
+  static constexpr std::string_view kRemoteRootsNode = "/strom/remote_roots";
+
+  std::string id;
+
+  std::string to_json() const;
+  // kStorage if the document is malformed or fails its checksum.
+  static Result<ClusterMarker> parse_json(std::string_view text);
+  friend bool operator==(const ClusterMarker&, const ClusterMarker&) = default;
+};
+
+}  // namespace strom::model
