@@ -14,13 +14,29 @@ target_include_directories(strom_app PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(strom_app PUBLIC strom_server strom_client CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(strom_app PUBLIC STROM_VERSION="${PROJECT_VERSION}")
 
+# libbacktrace, which comes with GCC, names the functions in the stack trace of a crash.
+file(GLOB gcc_directories /usr/lib/gcc/*/*)
+find_library(BACKTRACE_LIBRARY backtrace HINTS ${gcc_directories})
+find_path(BACKTRACE_INCLUDE_DIR backtrace.h HINTS ${gcc_directories} PATH_SUFFIXES include)
+if(BACKTRACE_LIBRARY AND BACKTRACE_INCLUDE_DIR)
+  target_link_libraries(strom_app PRIVATE ${BACKTRACE_LIBRARY})
+  set_source_files_properties(crash_report.cc PROPERTIES
+                              COMPILE_DEFINITIONS "STROM_BACKTRACE_HEADER=\"${BACKTRACE_INCLUDE_DIR}/backtrace.h\"")
+endif()
+
 add_library(strom_app_bench STATIC ${bench})
 strom_unity(strom_app_bench OWN Run)
 target_link_libraries(strom_app_bench PUBLIC strom_app)
 
 add_executable(strom main.cc)
 set_target_properties(strom PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
-target_link_libraries(strom PRIVATE strom_app strom_app_bench PkgConfig::strom_pc_jemalloc)
+# The archive bundles libraries in lib/strom. DT_RPATH, unlike DT_RUNPATH, also applies to their dependencies.
+set_target_properties(strom PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/strom" BUILD_WITH_INSTALL_RPATH ON)
+target_link_options(strom PRIVATE -Wl,--disable-new-dtags)
+target_link_libraries(strom PRIVATE strom_app strom_app_bench)
+if(NOT STROM_SANITIZE) # sanitizers need their own allocator
+  target_link_libraries(strom PRIVATE PkgConfig::strom_pc_jemalloc)
+endif()
 
 if(STROM_WITH_TESTS)
   add_executable(strom_app_test ${tests})

@@ -210,6 +210,11 @@ Status start_cluster(const LocalCluster& cluster) {
 Status stop_cluster(const LocalCluster& cluster) {
   std::error_code error;
   const fs::path directory = fs::absolute(cluster.directory, error).lexically_normal();
+  if (!fs::is_directory(directory / "zookeeper", error)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "no cluster found in {}; expected the directory given to `strom cluster start`",
+                      directory.string());
+  }
   Status stopped;
   for (const fs::path& home : homes_in(directory)) {
     const Status one = stop_process(home);

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "commands.h"
+#include "crash_report.h"
 
 // Read by jemalloc when the process starts: one arena for each processor instead of four. Free memory goes
 // back to the system after 10 s and pieces of 8 MB and more at once, as by default: kept for longer, it comes
@@ -14,6 +15,7 @@ const char* malloc_conf = "percpu_arena:percpu";
 
 int main(int argc, char** argv) {
   using namespace strom::app;
+  report_fatal_signals();
   CLI::App app{"Strom: a streaming storage server that speaks the Apache Fluss protocol.", "strom"};
   app.set_version_flag("--version", "strom " STROM_VERSION);
   app.require_subcommand(0, 1);  // with 1, a command that there is none of is reported as missing

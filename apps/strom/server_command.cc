@@ -6,10 +6,12 @@
 #include <link.h>
 #include <sys/mman.h>
 
+#include "async/resource_limits.h"
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
 #include "base/data_dirs.h"
 #include "base/logging.h"
+#include "base/memory_defaults.h"
 #include "clock_file.h"
 #include "commands.h"
 #include "file_handles.h"
@@ -57,9 +59,10 @@ server::OpenMetastore metastore_of(const Arguments& arguments, const Options& op
   };
 }
 
-Result<Options> load_options(const Arguments& arguments) {
-  std::vector<OptionSetting> settings;
-  if (!arguments.config.empty()) settings = STROM_TRY(read_option_file(arguments.config));
+Result<Options> load_options(const Arguments& arguments, const async::ResourceLimits& limits) {
+  std::vector<OptionSetting> settings = memory_defaults(limits.memory_bytes);
+  if (!arguments.config.empty())
+    std::ranges::move(STROM_TRY(read_option_file(arguments.config)), std::back_inserter(settings));
   for (const std::string& text : arguments.overrides)
     settings.push_back(STROM_TRY(parse_option_override(text)));
   Options options = STROM_TRY(Options::from_settings(settings));
@@ -71,6 +74,13 @@ void say_what_runs(const Arguments& arguments, const Options& options, const ser
   log_info("server", "strom {} serves Fluss clients at {} role={} data={} remote={} shards={}", STROM_VERSION,
            to_string(std::span(server.endpoints())), arguments.command,
            fmt::join(data_dirs(options).value(), ","), options.get(option::kRemoteDataDir), server.shards());
+  for (const model::Endpoint& endpoint : server.endpoints()) {
+    if (endpoint.host.find_first_not_of("0.:") != std::string::npos) continue;
+    log_warn("server",
+             "advertising a wildcard address, which other machines cannot connect to; set "
+             "advertised.listeners listener={}",
+             endpoint.to_string());
+  }
   if (!options.unknown_keys().empty()) {
     log_warn("server", "unknown configuration keys are ignored keys={}",
              fmt::join(options.unknown_keys(), ", "));
@@ -110,9 +120,12 @@ int run_server(const Arguments& arguments) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow is an error of the write
 
-  auto options = load_options(arguments);
+  const async::ResourceLimits limits = async::read_resource_limits();
+  auto options = load_options(arguments, limits);
   if (!options.ok()) return fail(arguments, options.error());
   set_log_level(options->get(option::kLoggingLevel));
+  log_info("server", "detected resource limits cpu_cores={} memory_bytes={}", limits.cpu_cores,
+           limits.memory_bytes);
   const size_t wanted = static_cast<size_t>(options->get(option::kShards));
   std::unique_ptr<ClockFile> clock;
   if (const std::string path = options->get(option::kTestClockFile); !path.empty()) {
@@ -120,13 +133,12 @@ int run_server(const Arguments& arguments) {
     if (!opened.ok()) return fail(arguments, opened.error());
     clock = std::move(*opened);
   }
-  async::SystemRuntime runtime({.shards = wanted != 0 ? wanted : async::SystemRuntime::processors(),
+  async::SystemRuntime runtime({.shards = wanted != 0 ? wanted : limits.cpu_cores,
                                 .pool_threads = static_cast<size_t>(options->get(option::kIoPoolSize)),
                                 .wall_clock = clock.get()});
   MetricRegistry metrics;
   async::EventLoop& home = runtime.loop(0);
-  const kv::RocksConfig rocks =
-      kv::RocksConfig::from(*options, static_cast<int>(async::SystemRuntime::processors()));
+  const kv::RocksConfig rocks = kv::RocksConfig::from(*options, static_cast<int>(limits.cpu_cores));
   auto make_stores = [rocks](async::Runtime& of, log::FileCache& files) {
     return kv::make_rocks_stores(files, of.pool(), rocks);
   };

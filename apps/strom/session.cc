@@ -1,11 +1,11 @@
 #include "session.h"
 
-#include <charconv>
 #include <cstdlib>
 
 #include <fmt/format.h>
 
 #include "base/logging.h"
+#include "base/options_value.h"
 #include "base/quantity.h"
 
 namespace strom::app {
@@ -19,16 +19,12 @@ Result<std::vector<async::Address>> parse_servers(std::string_view text) {
   while (!text.empty()) {
     const std::string_view one = text.substr(0, text.find(','));
     text.remove_prefix(std::min(text.size(), one.size() + 1));
-    const size_t colon = one.rfind(':');
-    async::Address address{std::string(one.substr(0, colon)), kDefaultPort};
-    bool good = !address.host.empty();
-    if (colon != std::string_view::npos) {
-      const char* end = one.data() + one.size();
-      const auto [stopped, error] = std::from_chars(one.data() + colon + 1, end, address.port);
-      good = good && error == std::errc() && stopped == end && address.port > 0 && address.port <= 65535;
-    }
-    if (!good) return make_error(ErrorCode::kInvalidConfig, "--server: expected host:port, found '{}'", one);
-    servers.push_back(std::move(address));
+    const bool has_port = one.contains(':') && !one.ends_with(']');
+    const auto parsed =
+        parse_host_port(has_port ? std::string(one) : fmt::format("{}:{}", one, kDefaultPort));
+    if (!parsed.ok() || parsed->port == 0 || parsed->host.ends_with(':'))
+      return make_error(ErrorCode::kInvalidConfig, "--server: expected host:port, found '{}'", one);
+    servers.push_back({parsed->host, parsed->port});
   }
   if (servers.empty())
     return make_error(ErrorCode::kInvalidConfig, "--server: expected host:port, found an empty string");

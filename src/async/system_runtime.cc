@@ -1,6 +1,7 @@
 #include "async/system_runtime.h"
 
 #include "async/posix_disk.h"
+#include "async/resource_limits.h"
 
 namespace strom::async {
 
@@ -14,7 +15,7 @@ SystemRuntime::SystemRuntime(Config config)
   }
 }
 
-size_t SystemRuntime::processors() { return std::max(1u, std::thread::hardware_concurrency()); }
+size_t SystemRuntime::processors() { return read_resource_limits().cpu_cores; }
 
 std::unique_ptr<Worker> SystemRuntime::make_writer(const std::string& name) {
   return std::make_unique<ThreadWorker>(1, name);

@@ -2,12 +2,15 @@
 
 #include <pthread.h>
 
+#include "async/signal_stack.h"
+
 namespace strom::async {
 
 ThreadWorker::ThreadWorker(size_t threads, const std::string& name) {
   for (size_t i = 0; i < threads; ++i) {
     threads_.emplace_back([this, name] {
       pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
+      const SignalStack signal_stack;
       run();
     });
   }
