@@ -1,0 +1,27 @@
+# Install rules. The component `server` is the binary with its manual; `client` is the C++ client, for find_package(strom).
+include(CMakePackageConfigHelpers)
+include(GNUInstallDirs)
+
+install(TARGETS strom COMPONENT server)
+install(FILES README.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server)
+install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server)
+
+set(client_modules base async model format rpc client)
+foreach(module IN LISTS client_modules ITEMS rpc_proto)
+  set_target_properties(strom_${module} PROPERTIES EXPORT_NAME ${module})
+  install(TARGETS strom_${module} EXPORT strom COMPONENT client)
+endforeach()
+foreach(module IN LISTS client_modules)
+  install(DIRECTORY src/${module} DESTINATION include/strom COMPONENT client
+          FILES_MATCHING PATTERN "*.h" PATTERN "*.inc" REGEX "(_testing|/sim(_[a-z]+)?)\\.h$" EXCLUDE)
+endforeach()
+install(DIRECTORY ${PROJECT_BINARY_DIR}/src/rpc/proto DESTINATION include/strom/rpc COMPONENT client
+        FILES_MATCHING PATTERN "*.pb.h")
+target_compile_features(strom_client INTERFACE cxx_std_23)
+add_library(strom::client ALIAS strom_client)
+
+set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/strom)
+write_basic_package_version_file(strom-config-version.cmake COMPATIBILITY AnyNewerVersion)
+install(EXPORT strom NAMESPACE strom:: FILE strom-targets.cmake DESTINATION ${package_dir} COMPONENT client)
+install(FILES cmake/strom-config.cmake ${PROJECT_BINARY_DIR}/strom-config-version.cmake DESTINATION ${package_dir}
+        COMPONENT client)

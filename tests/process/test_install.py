@@ -1,0 +1,83 @@
+"""The packages, the installed C++ client and a fresh clone work outside this checkout."""
+
+import pathlib
+import re
+import subprocess
+
+import pytest
+
+from accounts import shared_directory, unprivileged_server
+from cli import scan, strom, write
+from server import ROOT
+
+
+def output_of(*command, **options):
+    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, check=False, **options)
+    assert done.returncode == 0, f"{command}:\n{done.stdout[-4000:]}{done.stderr[-4000:]}"
+    return done.stdout
+
+
+@pytest.fixture
+def outside():
+    with shared_directory() as directory:
+        yield directory
+
+
+@pytest.fixture(scope="module")
+def packages(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("packages")
+    output_of(ROOT / "tools/package", directory)
+    return {path.suffix: path for path in directory.iterdir()}
+
+
+def assert_serves(binary, directory, *arguments):
+    with unprivileged_server(binary, directory, *arguments) as server:
+        strom(server, "table", "create", "t", "--column", "k INT", binary=binary)
+        write(server, "append", "t", [{"k": 1}, {"k": 2}])
+        assert scan(server, "t") == [{"k": 1}, {"k": 2}]
+        assert "unknown configuration keys" not in server.text()
+
+
+def test_the_archive_needs_only_glibc(packages, outside):
+    output_of("tar", "--extract", "--file", packages[".gz"], "--directory", outside)
+    [binary] = outside.glob("strom-*/bin/strom")
+    libraries = re.findall(r"=> (\S+)", output_of("ldd", binary))
+    system = {pathlib.Path(path).name.split(".")[0] for path in libraries if not path.startswith(str(outside))}
+    assert "libc" in system
+    assert system <= {"libc", "libm", "libdl", "libpthread", "librt", "libresolv"}
+    assert_serves(binary, outside)
+
+
+def test_the_deb_has_a_service_and_a_working_configuration(packages, outside):
+    output_of("dpkg-deb", "--extract", packages[".deb"], outside / "root")
+    assert "libjemalloc2" in output_of("dpkg-deb", "--field", packages[".deb"], "Depends")
+    unit = (outside / "root/lib/systemd/system/strom.service").read_text()
+    binary, config = re.search(r"^ExecStart=/(\S+) \S+ --config /(\S+)$", unit, re.M).groups()
+    assert_serves(outside / "root" / binary, outside, "--config", outside / "root" / config, "-D", "strom.http.listen=")
+
+
+@pytest.mark.timeout(600)
+def test_an_outside_project_uses_the_installed_client(server, tmp_path):
+    prefix, build = tmp_path / "prefix", tmp_path / "build"
+    output_of("cmake", "--install", ROOT / "build/release", "--prefix", prefix)
+    assert output_of(prefix / "bin/strom", "--version").startswith("strom ")
+    options = ["-DCMAKE_C_COMPILER=clang-19", "-DCMAKE_CXX_COMPILER=clang++-19", f"-DCMAKE_PREFIX_PATH={prefix}"]
+    output_of("cmake", "-S", ROOT / "examples/client", "-B", build, "-G", "Ninja", *options)
+    output_of("cmake", "--build", build)
+    assert output_of(build / "readings", "localhost", server.port).splitlines() == ['("roof", 21.5)', '("cellar", 12)']
+    assert [row["sensor"] for row in scan(server, "readings")] == ["roof", "cellar"]
+
+
+@pytest.mark.timeout(1800)
+def test_a_clone_builds_and_serves(outside):
+    """Builds the last commit, which ccache makes quick."""
+    output_of("git", "clone", "--quiet", f"file://{ROOT}", outside / "clone")
+    assert "--config" in output_of("./dev", "run", "--help", cwd=outside / "clone")
+    assert not list(outside.glob("clone/build/release/**/*_test"))
+    assert_serves(outside / "clone/build/release/strom", outside)
+
+
+def test_the_binary_has_no_simulator():
+    symbols = output_of("nm", "--demangle", ROOT / "build/release/strom")
+    assert "strom::async::SystemRuntime" in symbols
+    assert not re.findall(r"strom::[\w:]*(?:::Sim[A-Z]|MemoryStore)\w*", symbols)
