@@ -7,6 +7,7 @@
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/writer_snapshot.h"
+#include "model/cluster_marker.h"
 #include "model/kv_snapshot.h"
 #include "model/remote_paths.h"
 
@@ -32,6 +33,7 @@ enum class Kind {
   kOffsetCheckpoint,
   kDiskProperties,
   kIncarnation,
+  kClusterMarker,
   kMarker,
   kKvSnapshot,
   kMetadataStore,
@@ -43,6 +45,7 @@ std::optional<Kind> kind_of_name(const Source& source, std::string_view name) {
     return Kind::kOffsetCheckpoint;
   if (name == local_paths::kDiskProperties) return Kind::kDiskProperties;
   if (name == local_paths::kIncarnation) return Kind::kIncarnation;
+  if (name == model::ClusterMarker::kFile) return Kind::kClusterMarker;
   if (name == local_paths::kLockFile || name == local_paths::kCleanShutdownMarker) return Kind::kMarker;
   if (name == model::remote_paths::kSnapshotDocument) return Kind::kKvSnapshot;
   // A copy under another name; nothing in an index says what it is.
@@ -100,6 +103,8 @@ Result<bool> print(const Arguments& arguments, Kind kind, const Source& source, 
       return dump::disk_properties(source, report);
     case Kind::kIncarnation:
       return dump::incarnation(source, report);
+    case Kind::kClusterMarker:
+      return dump::cluster_marker(source, report);
     case Kind::kMarker:
       return dump::marker(source, report);
     case Kind::kKvSnapshot:

@@ -115,7 +115,7 @@ def d56_d57_a_damaged_snapshot(directory):
         server.start()
         expect_rows(server, table, rows)
         log = server.text()
-        assert f"snap-{newest['snapshot_id']}/_METADATA reason={damaged} is damaged" in log, server.tail()
+        assert f"snap-{newest['snapshot_id']}/_METADATA reason={damaged} is corrupt" in log, server.tail()
         assert re.search(rf"restored a snapshot .* snapshot={older['snapshot_id']} ", log), server.tail()
 
         with server.client() as client:

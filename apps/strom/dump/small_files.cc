@@ -7,6 +7,7 @@
 #include "log/disk_properties.h"
 #include "log/incarnation.h"
 #include "log/writer_snapshot.h"
+#include "model/cluster_marker.h"
 
 namespace strom::app::dump {
 
@@ -76,6 +77,15 @@ Result<bool> incarnation(const Source& source, Report& report) {
   report.fact("boot_id", last->boot_id);
   report.fact("synced", last->synced);
   if (!last->companions.empty()) report.fact("companions", last->companions);
+  return true;
+}
+
+Result<bool> cluster_marker(const Source& source, Report& report) {
+  const Buffer text = STROM_TRY(source.disk.read_file(source.path));
+  const auto parsed = model::ClusterMarker::parse_json(as_text(text));
+  if (!parsed.ok()) return in_file(source, parsed.error());
+  report.fact("kind", "cluster marker");
+  report.fact("cluster_id", parsed->id);
   return true;
 }
 
