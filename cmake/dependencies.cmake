@@ -18,14 +18,15 @@ pkg_check_modules(strom_pc_jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 # The presets name the source that tools/setup downloads; a plain `cmake` uses the distribution's library.
 set(STROM_ROCKSDB_SOURCE "" CACHE PATH "Source directory of RocksDB 7.8 to build, instead of using an installed RocksDB")
 if(NOT STROM_ROCKSDB_SOURCE)
-  find_package(RocksDB CONFIG)
-  if(NOT RocksDB_FOUND)
-    message(FATAL_ERROR "RocksDB not found: install its development package, or set STROM_ROCKSDB_SOURCE to its source")
+  find_package(RocksDB CONFIG QUIET)
+  set(STROM_ROCKSDB_SOURCE ${PROJECT_SOURCE_DIR}/build/rocksdb-7.8.3)
+endif()
+if(NOT RocksDB_FOUND)
+  if(NOT EXISTS ${STROM_ROCKSDB_SOURCE}/CMakeLists.txt)
+    message(FATAL_ERROR "RocksDB not found, neither installed nor as source in ${STROM_ROCKSDB_SOURCE}: install its "
+                        "development package, set STROM_ROCKSDB_SOURCE, or run ./dev setup")
   endif()
-elseif(EXISTS ${STROM_ROCKSDB_SOURCE}/CMakeLists.txt)
   add_subdirectory(${PROJECT_SOURCE_DIR}/cmake/rocksdb)
-else()
-  message(FATAL_ERROR "RocksDB's source not found in ${STROM_ROCKSDB_SOURCE} (STROM_ROCKSDB_SOURCE): run ./dev setup")
 endif()
 
 # ZooKeeper's client has no file for CMake or pkg-config. Its headers are where the compiler looks by itself.

@@ -79,7 +79,7 @@ Result<std::unique_ptr<TestPort>> TestPort::open(const Services& services, KvSna
 }
 
 void TestPort::start() {
-  log_info("server", "answers tests at {}", listener_->local().to_string());
+  log_info("server", "test control port started address={}", listener_->local().to_string());
   scope_.spawn(accept_all());
 }
 
