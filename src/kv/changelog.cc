@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "format/arrow/writer.h"
+#include "format/batch_limits.h"
 #include "format/log_batch_builder.h"
 #include "format/row/field_values.h"
 #include "kv/recode_fields.h"
@@ -28,6 +29,14 @@ format::arrow::WriterOptions writer_options(const model::TableOptions& options) 
   if (options.arrow_compression == model::ArrowCompression::kLz4Frame) compression = Compression::kLz4Frame;
   if (options.arrow_compression == model::ArrowCompression::kZstd) compression = Compression::kZstd;
   return {.compression = compression, .zstd_level = options.zstd_level, .compress_from = kCompressFrom};
+}
+
+Status check_changelog_bytes(size_t bytes) {
+  if (bytes <= format::kMaxLogBatchBytes) return {};
+  return make_error(ErrorCode::kRecordTooLarge,
+                    "the changelog of this write has at least {} bytes, the limit is {}; it includes the "
+                    "previous rows, so update or delete fewer rows per batch",
+                    bytes, format::kMaxLogBatchBytes);
 }
 
 std::vector<size_t> key_positions(const model::Schema& schema) {
@@ -158,7 +167,9 @@ void ChangelogBuilder::reserve(size_t records, size_t bytes) {
 }
 
 Status ChangelogBuilder::add(ChangeType change, const StoredRow& row, std::span<const FieldBytes> fields) {
-  return batch_->add(change, row, fields);
+  STROM_TRY(batch_->add(change, row, fields));
+  // Before compression, because readers limit the decompressed size too.
+  return check_changelog_bytes(batch_->arrow ? batch_->arrow->value_bytes() : batch_->records.size());
 }
 
 int32_t ChangelogBuilder::record_count() const {
@@ -167,12 +178,7 @@ int32_t ChangelogBuilder::record_count() const {
 
 Result<Buffer> ChangelogBuilder::finish() && {
   if (batch_->arrow && !batch_->changes.empty()) batch_->records.set_arrow(batch_->changes, *batch_->arrow);
-  constexpr size_t kMaxBatch = std::numeric_limits<int32_t>::max();
-  if (batch_->records.size() > kMaxBatch) {
-    return make_error(ErrorCode::kRecordTooLarge,
-                      "the changelog batch of this put would be {} bytes; the limit is {}",
-                      batch_->records.size(), kMaxBatch);
-  }
+  STROM_TRY(check_changelog_bytes(batch_->records.size()));
   return std::move(batch_->records).finish();
 }
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "format/batch_limits.h"
 #include "log/log_internal.h"
 
 namespace strom::log {
@@ -83,6 +84,11 @@ Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin, 
     if (check_crc) STROM_TRY(batches.batch().check_crc());
     LogBatchHeader batch = batches.batch().header();
     if (origin == AppendOrigin::kLeader) {
+      if (static_cast<size_t>(batch.size) > format::kMaxLogBatchBytes) {
+        return make_error(ErrorCode::kRecordTooLarge,
+                          "a batch for bucket {} has {} bytes, the limit is {}; send smaller batches",
+                          spec_.bucket, batch.size, format::kMaxLogBatchBytes);
+      }
       batch.base_offset = plan.next;
       batch.commit_timestamp = plan.timestamp;
     } else if (batch.base_offset != plan.next) {
