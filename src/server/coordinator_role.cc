@@ -52,7 +52,7 @@ struct CoordinatorRole::Term {
             [this, own, self = home.facts().server](model::ServerId server) {
               return own != nullptr && server == self ? own : &peers.tablet_server(server);
             },
-            address.endpoints),
+            address.endpoints, static_cast<size_t>(options.get(option::kMaxRequestSize).bytes)),
         coordinator(home.runtime(), home.loop(), place.metastore, *home.facts().remote, control,
                     {coordinator_settings(options, home.facts().remote_data_dir), address,
                      options.get(option::kAutoPartitionCheckInterval),

@@ -5,6 +5,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/control_requests.h"
+#include "server/coordinator/split_update.h"
 
 namespace strom::server {
 
@@ -27,12 +28,26 @@ Result<rpc::Channel*> RpcControlClient::channel(model::ServerId server) const {
   return channel;
 }
 
+bool RpcControlClient::fits(size_t message_bytes) const {
+  constexpr size_t kFrameHeaderAllowance = 64;
+  return message_bytes + kFrameHeaderAllowance <= max_request_bytes_;
+}
+
 Task<Result<std::vector<std::pair<TableBucket, Error>>>> RpcControlClient::notify_leaders(
     coordinator::Receiver to, model::CoordinatorEpoch epoch,
     std::vector<coordinator::BucketLeadership> buckets, async::Deadline deadline) {
+  auto request = addressed(notify_leaders_request(epoch, buckets), to);
+  if (!fits(request.ByteSizeLong()) && buckets.size() > 1) {
+    request = {};
+    const auto middle = buckets.begin() + std::ssize(buckets) / 2;
+    auto first = STROM_CO_TRY(co_await notify_leaders(to, epoch, {buckets.begin(), middle}, deadline));
+    const auto second = STROM_CO_TRY(co_await notify_leaders(to, epoch, {middle, buckets.end()}, deadline));
+    first.insert(first.end(), second.begin(), second.end());
+    co_return first;
+  }
   rpc::Channel* server = STROM_CO_TRY(channel(to.server));
-  auto response = STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kNotifyLeaderAndIsr>(
-      *server, addressed(notify_leaders_request(epoch, buckets), to), deadline));
+  auto response = STROM_CO_TRY(
+      co_await rpc::call<rpc::ApiKey::kNotifyLeaderAndIsr>(*server, std::move(request), deadline));
   std::vector<std::pair<TableBucket, Error>> refused;
   for (const auto& answer : response.notify_buckets_leader_resp()) {
     if (!answer.has_error_code()) continue;
@@ -46,9 +61,14 @@ Task<Status> RpcControlClient::update_metadata(
     coordinator::Receiver to, model::CoordinatorEpoch epoch,
     std::map<model::ServerId, model::TabletServerRegistration> live_servers,
     coordinator::MetadataUpdate update, async::Deadline deadline) {
+  auto request = addressed(update_metadata_request(epoch, coordinator_, live_servers, update), to);
+  if (auto second = fits(request.ByteSizeLong()) ? std::nullopt : split_off_second_half(update)) {
+    request = {};
+    STROM_CO_TRY(co_await update_metadata(to, epoch, live_servers, std::move(update), deadline));
+    co_return co_await update_metadata(to, epoch, std::move(live_servers), *std::move(second), deadline);
+  }
   rpc::Channel* server = STROM_CO_TRY(channel(to.server));
-  STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kUpdateMetadata>(
-      *server, addressed(update_metadata_request(epoch, coordinator_, live_servers, update), to), deadline));
+  STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kUpdateMetadata>(*server, std::move(request), deadline));
   co_return Status();
 }
 

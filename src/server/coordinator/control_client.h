@@ -15,9 +15,12 @@ class RpcControlClient final : public coordinator::ControlClient {
   // The way to a server; null when there is none now. A channel outlives the calls that were begun on it.
   using Channels = std::function<rpc::Channel*(model::ServerId)>;
 
-  // `coordinator`: where clients reach the coordinator, told to all servers.
-  RpcControlClient(Channels channels, std::vector<model::Endpoint> coordinator)
-      : channels_(std::move(channels)), coordinator_(std::move(coordinator)) {}
+  // `coordinator`: where clients reach the coordinator, told to all servers. Metadata and leader
+  // updates larger than `max_request_bytes` are sent as several requests.
+  RpcControlClient(Channels channels, std::vector<model::Endpoint> coordinator, size_t max_request_bytes)
+      : channels_(std::move(channels)),
+        coordinator_(std::move(coordinator)),
+        max_request_bytes_(max_request_bytes) {}
 
   async::Task<Result<std::vector<std::pair<model::TableBucket, Error>>>> notify_leaders(
       coordinator::Receiver to, model::CoordinatorEpoch epoch,
@@ -37,9 +40,11 @@ class RpcControlClient final : public coordinator::ControlClient {
 
  private:
   Result<rpc::Channel*> channel(model::ServerId server) const;
+  bool fits(size_t message_bytes) const;
 
   Channels channels_;
   std::vector<model::Endpoint> coordinator_;
+  size_t max_request_bytes_;
 };
 
 }  // namespace strom::server
