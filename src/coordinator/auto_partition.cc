@@ -1,5 +1,7 @@
 #include "coordinator/auto_partition.h"
 
+#include <algorithm>
+
 #include "base/logging.h"
 #include "coordinator/plan.h"
 
@@ -22,15 +24,17 @@ void add_expired(const TableState& table, const model::AutoPartitionOptions& opt
     auto resolved = model::ResolvedPartition::from_name(table.registration.partition_keys, name);
     if (!resolved.ok()) continue;
     const std::string* value = resolved->find(key);
-    if (value != nullptr && *value < oldest)
+    // Text order is time order only among values in the time format.
+    if (value != nullptr && model::is_partition_time(options, *value) && *value < oldest)
       events.push_back(DropPartition{table.path, spec_of(table, name), true});
   }
 }
 
 void add_ahead(const TableState& table, const model::AutoPartitionOptions& options,
-               const model::TimeZone& zone, Timestamp now, std::vector<Event>& events) {
+               const model::TimeZone& zone, Timestamp now, int32_t max_partitions,
+               std::vector<Event>& events) {
   if (table.registration.partition_keys.size() != 1) return;
-  for (int32_t ahead = 0; ahead < options.num_precreate; ++ahead) {
+  for (int32_t ahead = 0; ahead < std::min(options.num_precreate, max_partitions); ++ahead) {
     const std::string name = model::auto_partition_value(options, zone, now, ahead);
     if (!table.partitions.contains(name))
       events.push_back(CreatePartition{table.path, spec_of(table, name), true});
@@ -39,7 +43,7 @@ void add_ahead(const TableState& table, const model::AutoPartitionOptions& optio
 
 }  // namespace
 
-std::vector<Event> auto_partition_events(const TableState& table, Timestamp now) {
+std::vector<Event> auto_partition_events(const TableState& table, Timestamp now, int32_t max_partitions) {
   std::vector<Event> events;
   if (!table.is_partitioned()) return events;
   const model::TableInfo info = table_info(table);
@@ -50,14 +54,14 @@ std::vector<Event> auto_partition_events(const TableState& table, Timestamp now)
     return events;
   }
   add_expired(table, info.options.auto_partition, *zone, now, events);
-  add_ahead(table, info.options.auto_partition, *zone, now, events);
+  add_ahead(table, info.options.auto_partition, *zone, now, max_partitions, events);
   return events;
 }
 
-std::vector<Event> auto_partition_events(const State& state, Timestamp now) {
+std::vector<Event> auto_partition_events(const State& state, Timestamp now, int32_t max_partitions) {
   std::vector<Event> events;
   for (const auto& [path, table] : state.tables) {
-    for (Event& event : auto_partition_events(table, now)) events.push_back(std::move(event));
+    for (Event& event : auto_partition_events(table, now, max_partitions)) events.push_back(std::move(event));
   }
   return events;
 }

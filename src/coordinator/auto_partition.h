@@ -11,9 +11,9 @@ namespace strom::coordinator {
 
 // Partitions to drop come first, so that they make room within max.partition.num. Nothing for a table that is
 // not auto-partitioned, and none are made ahead for a table with several partition keys: their other values
-// are not known.
-std::vector<Event> auto_partition_events(const TableState& table, Timestamp now);
+// are not known. At most `max_partitions` are created ahead, whatever the table's options say.
+std::vector<Event> auto_partition_events(const TableState& table, Timestamp now, int32_t max_partitions);
 // The same for all tables.
-std::vector<Event> auto_partition_events(const State& state, Timestamp now);
+std::vector<Event> auto_partition_events(const State& state, Timestamp now, int32_t max_partitions);
 
 }  // namespace strom::coordinator

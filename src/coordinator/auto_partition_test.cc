@@ -7,6 +7,7 @@ namespace {
 
 // 2024-03-01T10:00:00Z
 constexpr Timestamp kNow(1709287200000);
+constexpr int32_t kMaxPartitions = 1000;
 
 TableState day_table(std::vector<std::string> keys, model::Properties more,
                      std::vector<std::string> partitions) {
@@ -40,7 +41,7 @@ using Texts = std::vector<std::string>;
 // Today and the days after it are made ahead, those that exist are left alone.
 TEST(AutoPartition, MakesPartitionsAhead) {
   auto table = day_table({"dt"}, {{"table.auto-partition.num-precreate", "3"}}, {"20240302"});
-  EXPECT_EQ(described(auto_partition_events(table, kNow)),
+  EXPECT_EQ(described(auto_partition_events(table, kNow, kMaxPartitions)),
             (Texts{"create {dt=20240301}", "create {dt=20240303}"}));
 }
 
@@ -51,12 +52,12 @@ TEST(AutoPartition, DropsWhatIsPastRetention) {
                             {"table.auto-partition.num-retention", "2"}};
   auto table =
       day_table({"dt"}, options, {"20240226", "20240227", "20240228", "20240229", "20240301", "20240401"});
-  EXPECT_EQ(described(auto_partition_events(table, kNow)),
+  EXPECT_EQ(described(auto_partition_events(table, kNow, kMaxPartitions)),
             (Texts{"drop {dt=20240226}", "drop {dt=20240227}"}));
   const Timestamp midnight(1709337600000);  // 2024-03-02T00:00:00Z
-  EXPECT_EQ(described(auto_partition_events(table, midnight)),
+  EXPECT_EQ(described(auto_partition_events(table, midnight, kMaxPartitions)),
             (Texts{"drop {dt=20240226}", "drop {dt=20240227}", "drop {dt=20240228}"}));
-  EXPECT_EQ(auto_partition_events(table, midnight - 1).size(), 2u);
+  EXPECT_EQ(auto_partition_events(table, midnight - 1, kMaxPartitions).size(), 2u);
 }
 
 // Each unit counts retention and what is made ahead in itself.
@@ -67,7 +68,7 @@ TEST(AutoPartition, AllUnits) {
                             {"table.auto-partition.num-precreate", "2"},
                             {"table.auto-partition.num-retention", "1"}},
                            std::move(partitions));
-    return described(auto_partition_events(table, kNow));
+    return described(auto_partition_events(table, kNow, kMaxPartitions));
   };
   EXPECT_EQ(due("HOUR", {"2024030108", "2024030109", "2024030110"}),
             (Texts{"drop {dt=2024030108}", "create {dt=2024030111}"}));
@@ -80,9 +81,9 @@ TEST(AutoPartition, AllUnits) {
 TEST(AutoPartition, LeavesAloneWhatItShould) {
   model::Properties keep{{"table.auto-partition.num-precreate", "0"},
                          {"table.auto-partition.num-retention", "-1"}};
-  EXPECT_TRUE(auto_partition_events(day_table({"dt"}, keep, {"20000101"}), kNow).empty());
+  EXPECT_TRUE(auto_partition_events(day_table({"dt"}, keep, {"20000101"}), kNow, kMaxPartitions).empty());
   model::Properties off{{"table.auto-partition.enabled", "false"}};
-  EXPECT_TRUE(auto_partition_events(day_table({"dt"}, off, {"20000101"}), kNow).empty());
+  EXPECT_TRUE(auto_partition_events(day_table({"dt"}, off, {"20000101"}), kNow, kMaxPartitions).empty());
 }
 
 // With several keys only the time decides what goes, whatever the other values; nothing is made ahead.
@@ -91,8 +92,14 @@ TEST(AutoPartition, SeveralKeysAreDroppedByTime) {
                             {"table.auto-partition.num-precreate", "2"},
                             {"table.auto-partition.num-retention", "1"}};
   auto table = day_table({"region", "dt"}, options, {"us$20240228", "eu$20240228", "us$20240229"});
-  EXPECT_EQ(described(auto_partition_events(table, kNow)),
+  EXPECT_EQ(described(auto_partition_events(table, kNow, kMaxPartitions)),
             (Texts{"drop {region=eu, dt=20240228}", "drop {region=us, dt=20240228}"}));
+}
+
+TEST(AutoPartition, StoredPrecreateCountIsCappedAtThePartitionLimit) {
+  auto table = day_table({"dt"}, {{"table.auto-partition.num-precreate", "2147483647"}}, {});
+  EXPECT_EQ(described(auto_partition_events(table, kNow, 2)),
+            (Texts{"create {dt=20240301}", "create {dt=20240302}"}));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "coordinator/load.h"
+#include "coordinator/removal_commit.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -114,6 +115,7 @@ Task<Status> Coordinator::start() {
   took_part_ = true;
   took_part_signal_.notify_all();
   STROM_CO_TRY(taken);
+  STROM_CO_TRY(co_await remove_abandoned_tables());
   STROM_CO_TRY(co_await await_leaders());
   // Before the requests that have come meanwhile: they need servers, and the database that is always there.
   auto servers = std::make_shared<Pending>(loop_, STROM_CO_TRY(co_await news_of_servers()));
@@ -225,7 +227,8 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
     co_return;
   }
   pending->answer = std::move(made.answer);
-  Status committed = co_await commit(std::move(made.writes), made.in_parts);
+  Status committed = co_await (made.removes_in_steps ? remove_in_steps(std::move(made.writes))
+                                                     : commit(std::move(made.writes), made.in_parts));
   if (!committed.ok()) {
     reply(*pending, std::move(committed));
     co_return;
@@ -273,6 +276,25 @@ Task<Status> Coordinator::commit(std::vector<Operation> writes, bool in_parts) {
   if (committed.ok() && !part.empty()) committed = co_await commit_at_once(std::move(part));
   if (!committed.ok() && began) resign(committed.error().message);  // the state lacks what the store has
   co_return committed;
+}
+
+Task<Status> Coordinator::remove_in_steps(std::vector<Operation> writes) {
+  const CommitTransaction fenced = [this](std::vector<Operation> step) {
+    return commit_at_once(std::move(step));
+  };
+  Status removed = co_await commit_removals(store_, fenced, std::move(writes));
+  if (!removed.ok()) resign(removed.error().message);  // some steps may have been committed
+  co_return removed;
+}
+
+// Before any event: a new table of the same name would inherit their schemas and partitions.
+Task<Status> Coordinator::remove_abandoned_tables() {
+  std::vector<Operation> writes;
+  for (const TablePath& path : std::exchange(state_.abandoned_tables, {})) {
+    log_info("coordinator", "removing nodes of an interrupted create or drop table={}", path);
+    writes.push_back(Operation::remove_tree(node_paths::table(path)));
+  }
+  co_return co_await remove_in_steps(std::move(writes));
 }
 
 Task<Status> Coordinator::commit_at_once(std::vector<Operation> writes) {

@@ -34,13 +34,15 @@ void Coordinator::queue_auto_partitions(const Event& event) {
   if (auto* altered = std::get_if<AlterTable>(&event)) path = &altered->path;
   const TableState* table = path != nullptr ? state_.find_table(*path) : nullptr;
   if (table == nullptr) return;
-  auto due = auto_partition_events(*table, Timestamp(runtime_.clock().wall_ms()));
+  auto due =
+      auto_partition_events(*table, Timestamp(runtime_.clock().wall_ms()), settings().max_partition_num);
   if (!due.empty()) scope_.spawn(submit_due(*this, std::move(due)));
 }
 
 Task<void> Coordinator::keep_auto_partitions() {
   while (!scope_.stopping()) {
-    co_await submit_due(*this, auto_partition_events(state_, Timestamp(runtime_.clock().wall_ms())));
+    co_await submit_due(*this, auto_partition_events(state_, Timestamp(runtime_.clock().wall_ms()),
+                                                     settings().max_partition_num));
     co_await async::sleep_for(loop_, config_.auto_partition_interval, &scope_.stop_source());
   }
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "coordinator/admission.h"
 
 namespace strom::coordinator {
 
@@ -82,6 +83,12 @@ Task<Status> Leases::save(std::string id, LeaseState lease, std::set<TableId> ch
 Task<Result<BucketNumbers>> Leases::acquire(std::string id, async::Duration duration,
                                             BucketNumbers snapshots) {
   STROM_CO_TRY(check_id(id));
+  if (!has_only_znode_characters(id) && !coordinator_.state().leases.contains(id)) {
+    // Without the ID: some clients can't decode a message that is not UTF-8.
+    co_return make_error(ErrorCode::kUnknownServerError,
+                         "invalid lease ID: expected UTF-8 without control characters, private-use "
+                         "characters or characters from U+FFF0 up");
+  }
   const auto turn = co_await files_.take_turn(NumbersKind::kLease, id);
   Status saved;
   for (int i = 0; i < kTries; ++i) {

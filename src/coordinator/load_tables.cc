@@ -124,12 +124,15 @@ Task<Status> load_tables(Metastore& store, async::EventLoop& loop, State& state)
       paths.push_back({name, std::move(table)});
   }
   std::vector<TableState> tables;
-  auto loaded = co_await async::for_each(loop, std::move(paths), kNodesAtOnce, [&store](TablePath path) {
-    return load_table(store, std::move(path));
-  });
-  for (auto& one : loaded) {
-    auto table = STROM_CO_TRY(std::move(one));
-    if (table) tables.push_back(*std::move(table));
+  auto loaded = co_await async::for_each(
+      loop, paths, kNodesAtOnce, [&store](TablePath path) { return load_table(store, std::move(path)); });
+  for (size_t i = 0; i < loaded.size(); ++i) {
+    auto table = STROM_CO_TRY(std::move(loaded[i]));
+    if (table) {
+      tables.push_back(*std::move(table));
+    } else {
+      state.abandoned_tables.push_back(paths[i]);
+    }
   }
   STROM_CO_TRY(co_await load_partitions(store, loop, tables));
   STROM_CO_TRY(co_await load_buckets(store, loop, tables));

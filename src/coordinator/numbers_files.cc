@@ -13,6 +13,9 @@ namespace remote_paths = model::remote_paths;
 
 namespace {
 
+// Bounds the files that a request writes before its node, which lists them, is checked.
+constexpr size_t kMaxTablesPerOwner = 10'000;
+
 std::string owner_dir(const fs::FileSystem& files, NumbersKind kind, const std::string& owner) {
   return files.root() + "/" +
          (kind == NumbersKind::kLease ? remote_paths::kv_lease_dir(owner)
@@ -55,6 +58,10 @@ Task<Result<std::map<TableId, std::string>>> NumbersFiles::write(NumbersKind kin
                                                                  BucketNumbers numbers) {
   std::map<TableId, BucketNumbers> tables;
   for (const auto& entry : numbers) tables[entry.first.table].insert(entry);
+  if (tables.size() > kMaxTablesPerOwner) {
+    co_return make_error(ErrorCode::kRecordTooLarge, "the request for '{}' names {} tables, the limit is {}",
+                         owner, tables.size(), kMaxTablesPerOwner);
+  }
   std::map<TableId, std::string> written;
   for (const auto& [table, part] : tables) {
     const std::string document = STROM_CO_TRY(model::numbers_to_json(kind, table, part));

@@ -53,6 +53,7 @@ struct Plan {
   Answer answer;                             // of the kind that the event names
   std::vector<metastore::Operation> writes;  // one commit; the shell adds the fence of the coordinator epoch
   bool in_parts = false;                     // or several, since each write leaves a valid state behind
+  bool removes_in_steps = false;             // or several, only if one is too large: see commit_removals()
   std::vector<Change> changes;               // once the writes are durable
   std::vector<Send> sends;                   // after the changes, in this order to each server
 };

@@ -1,4 +1,5 @@
 // Altering a table: properties, or columns added at the end.
+#include "coordinator/admission.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
@@ -16,12 +17,18 @@ void tell_table(const State& state, const TableState& table, Plan& plan) {
   if (!news.servers.empty()) plan.sends.push_back(std::move(news));
 }
 
-Result<Plan> alter_columns(const State& state, const TableState& table, const AlterTable& event) {
+Result<Plan> alter_columns(const State& state, const Settings& settings, const TableState& table,
+                           const AlterTable& event) {
+  STROM_TRY(check_field_ids(table.schema));
   TableState altered = table;
   altered.schema =
       STROM_TRY(add_columns(table.schema, event.add_columns, table_info(table).options.merge_engine));
   Plan plan;
   if (altered.schema == table.schema) return plan;
+  const model::TableDescriptor previous = table_info(table).descriptor();
+  model::TableDescriptor descriptor = previous;
+  descriptor.schema = altered.schema;
+  STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
   altered.schema_id = table.schema_id.next();
   plan.writes.push_back(Operation::create(model::node_paths::schema(table.path, altered.schema_id),
                                           to_buffer(altered.schema.to_json())));
@@ -50,10 +57,12 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   }
   altered.registration.modified = now;
   // Checked before table_info(), which expects properties that can be read.
-  model::TableDescriptor descriptor = current.descriptor();
+  const model::TableDescriptor previous = current.descriptor();
+  model::TableDescriptor descriptor = previous;
   descriptor.properties = altered.registration.properties;
   descriptor.custom_properties = altered.registration.custom_properties;
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
+  STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
   plan.writes.push_back(
       Operation::set(model::node_paths::table(table.path), to_buffer(altered.registration.to_json())));
   tell_table(state, altered, plan);
@@ -73,7 +82,7 @@ Plan plan_alter_table(const State& state, const Settings& settings, const AlterT
     return refused;
   }
   auto made = event.add_columns.empty() ? alter_properties(state, settings, *table, event, now)
-                                        : alter_columns(state, *table, event);
+                                        : alter_columns(state, settings, *table, event);
   if (made.ok()) return std::move(*made);
   refused.reply = std::move(made).error();
   return refused;

@@ -5,6 +5,7 @@
 
 #include "base/options_dynamic.h"
 #include "base/remote_dirs.h"
+#include "coordinator/admission.h"
 #include "coordinator/plan.h"
 #include "coordinator/settlement.h"
 #include "model/node_paths.h"
@@ -83,14 +84,17 @@ Plan plan_alter_cluster_configs(const State& state, const Settings& settings,
     return plan;
   }
   if (config == state.config) return plan;
+  const std::string json = config.to_json();
+  plan.reply = check_document_size(ErrorCode::kConfig, "the dynamic configuration", json.size(),
+                                   state.config.to_json().size());
+  if (!plan.reply.ok()) return plan;
   // Together with what the file says: one option may bound another.
   const auto options = settings.options.altered(config.entries);
   if (!options.ok()) {
     plan.reply = make_error(ErrorCode::kConfig, "{}", options.error().message);
     return plan;
   }
-  plan.writes.push_back(
-      Operation::put(std::string(model::node_paths::kDynamicConfig), to_buffer(config.to_json())));
+  plan.writes.push_back(Operation::put(std::string(model::node_paths::kDynamicConfig), to_buffer(json)));
   plan.changes.push_back(PutConfig{std::move(config)});
   let_watermarks_go(state, settings, *options, plan);
   return plan;

@@ -1,4 +1,5 @@
 // Databases: create, alter, drop.
+#include "coordinator/admission.h"
 #include "coordinator/plan.h"
 #include "model/node_paths.h"
 
@@ -28,6 +29,9 @@ Plan plan_create_database(const State& state, const CreateDatabase& event, Times
     return plan;
   }
   model::DatabaseRegistration registration{event.descriptor, now, now};
+  plan.reply = check_database_directory(event.name);
+  if (plan.reply.ok()) plan.reply = check_database_limits(event.name, registration, nullptr);
+  if (!plan.reply.ok()) return plan;
   plan.writes.push_back(
       Operation::create(model::node_paths::database(event.name), to_buffer(registration.to_json())));
   plan.changes.push_back(PutDatabase{event.name, std::move(registration)});
@@ -49,6 +53,8 @@ Plan plan_alter_database(const State& state, const AlterDatabase& event, Timesta
   if (event.comment && event.comment->empty()) altered.descriptor.comment = std::nullopt;
   if (properties == found->second.descriptor.custom_properties && !event.comment) return plan;
   altered.modified = now;
+  plan.reply = check_database_limits(event.name, altered, &found->second);
+  if (!plan.reply.ok()) return plan;
   plan.writes.push_back(
       Operation::set(model::node_paths::database(event.name), to_buffer(altered.to_json())));
   plan.changes.push_back(PutDatabase{event.name, std::move(altered)});
@@ -72,6 +78,7 @@ Plan plan_drop_database(const State& state, const Settings& settings, const Drop
                    "database {} still has tables; drop them first, or drop with cascade", event.name);
     return plan;
   }
+  plan.removes_in_steps = true;
   for (auto it = state.tables.lower_bound(TablePath{event.name, ""});
        it != state.tables.end() && it->first.database == event.name; ++it) {
     drop_table(state, settings, it->second, plan);

@@ -1,6 +1,7 @@
 // What clients leave for a time: leases on snapshots, and where a producer's writing began.
 #include <algorithm>
 
+#include "coordinator/admission.h"
 #include "coordinator/plan.h"
 #include "model/node_paths.h"
 
@@ -29,8 +30,12 @@ Plan plan_save_lease(const State& state, const SaveLease& event) {
                             snapshot, bucket);
     return plan;
   }
-  plan.writes.push_back(Operation::put(node_paths::kv_snapshot_lease(event.id),
-                                       to_buffer(event.lease.node.to_json(NumbersKind::kLease))));
+  const std::string json = event.lease.node.to_json(NumbersKind::kLease);
+  plan.reply = check_document_size(
+      ErrorCode::kRecordTooLarge, fmt::format("the table list of lease {}", event.id), json.size(),
+      before == state.leases.end() ? 0 : before->second.node.to_json(NumbersKind::kLease).size());
+  if (!plan.reply.ok()) return plan;
+  plan.writes.push_back(Operation::put(node_paths::kv_snapshot_lease(event.id), to_buffer(json)));
   plan.changes.push_back(PutLease{event.id, event.lease});
   if (before != state.leases.end() && before->second.node.files != event.lease.node.files)
     add_garbage(model::NumbersGarbage{NumbersKind::kLease, event.id}, plan);
@@ -49,13 +54,16 @@ Plan plan_drop_lease(const State& state, const DropLease& event, Timestamp now) 
 
 Plan plan_register_producer(const State& state, const RegisterProducer& event, Timestamp now) {
   Plan plan;
+  const std::string json = event.node.to_json(NumbersKind::kProducer);
+  plan.reply = check_document_size(ErrorCode::kRecordTooLarge,
+                                   fmt::format("the table list of producer {}", event.id), json.size());
+  if (!plan.reply.ok()) return plan;
   auto before = state.producers.find(event.id);
   if (before != state.producers.end()) {
     if (before->second.expires > now) return plan;
     add_garbage(model::NumbersGarbage{NumbersKind::kProducer, event.id}, plan);
   }
-  plan.writes.push_back(
-      Operation::put(node_paths::producer(event.id), to_buffer(event.node.to_json(NumbersKind::kProducer))));
+  plan.writes.push_back(Operation::put(node_paths::producer(event.id), to_buffer(json)));
   plan.changes.push_back(PutProducer{event.id, event.node});
   return plan;
 }

@@ -1,4 +1,5 @@
 // Partitions: create and drop.
+#include "coordinator/admission.h"
 #include "coordinator/assignment.h"
 #include "coordinator/election.h"
 #include "coordinator/plan.h"
@@ -44,9 +45,14 @@ Status check_limits(const Settings& settings, const TableState& table, const std
 
 Status check_time(const TableState& table, const model::ResolvedPartition& partition, Timestamp now) {
   const model::TableInfo info = table_info(table);
-  if (!info.is_auto_partitioned()) return {};
-  auto zone = STROM_TRY(info.options.auto_partition.zone());
-  return model::validate_auto_partition_time(info.options.auto_partition, zone, partition, now);
+  const model::AutoPartitionOptions& options = info.options.auto_partition;
+  if (options.enabled)
+    return model::validate_auto_partition_time(options, STROM_TRY(options.zone()), partition, now);
+  // An explicit time format still applies, unless no row could match it: DATE values have a fixed format.
+  const std::string& key = options.time_key(partition.keys);
+  if (partition.find(key) == nullptr || table.schema.find(key)->type.root == model::TypeRoot::kDate)
+    return {};
+  return model::validate_auto_partition_time(options, model::TimeZone(), partition, now);
 }
 
 struct NewPartition {
@@ -58,13 +64,16 @@ Result<NewPartition> check(const State& state, const Settings& settings, const T
                            const CreatePartition& event, const Input& input) {
   auto resolved = STROM_TRY(model::resolve_partition(event.path, table.registration.partition_keys,
                                                      event.spec, model::PartitionUse::kNew));
-  STROM_TRY(check_time(table, resolved, input.now));
   NewPartition made{resolved.name(), {}};
   if (event.ignore_if_exists && table.partitions.contains(made.name)) return made;
+  STROM_TRY(check_time(table, resolved, input.now));
+  STROM_TRY(check_partition_directory(made.name, PartitionId(state.next_partition_id)));
   const int32_t replication_factor = table_info(table).options.replication_factor.value_or(1);
   made.assignment = STROM_TRY(assign_replicas(table.registration.bucket_count, replication_factor,
                                               servers_for_replicas(state), input.random));
   STROM_TRY(check_limits(settings, table, made.name));
+  STROM_TRY(check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",
+                                model::PartitionAssignment{table.id(), made.assignment}.to_json().size()));
   return made;
 }
 

@@ -102,7 +102,7 @@ Plan plan_stop_server(const State& state, const Settings& settings, const StopSe
 }
 
 Plan plan_replicas_stopped(const State& state, const ReplicasStopped& event) {
-  Plan plan;
+  Plan plan{.removes_in_steps = true};
   std::map<DeletionKey, Deletion> touched;
   std::vector<TableBucket> gone;  // of which no replica is left
   for (const TableBucket& bucket : event.stopped) {

@@ -110,7 +110,7 @@ Plan plan_commit_kv_snapshot(const State& state, const Settings& settings, const
 }
 
 Plan plan_end_kv_snapshots(const State& state, const Settings& settings, const EndKvSnapshots& event) {
-  Plan plan;
+  Plan plan{.removes_in_steps = true};
   for (const TableBucket& bucket : event.buckets) {
     const auto place = state.find_bucket(bucket);
     if (!place) continue;

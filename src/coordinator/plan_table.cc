@@ -1,4 +1,5 @@
 // Tables: create and drop.
+#include "coordinator/admission.h"
 #include "coordinator/assignment.h"
 #include "coordinator/election.h"
 #include "coordinator/plan.h"
@@ -27,6 +28,10 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   if (!lake.empty() && !descriptor.properties.contains(model::kLakeFormatKey))
     descriptor.properties.set(model::kLakeFormatKey, lake);
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
+  // A table that exists is not checked against limits that it may predate.
+  if (state.find_table(event.path) != nullptr) return descriptor;
+  STROM_TRY(check_database_directory(event.path.database));
+  STROM_TRY(check_table_limits(event.path, descriptor, nullptr, settings.max_partition_num));
   return descriptor;
 }
 
@@ -79,6 +84,9 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
                                     servers_for_replicas(state), input.random);
     if (!assigned.ok()) return refuse(assigned.error());
     assignment = std::move(*assigned);
+    const Status fits = check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",
+                                            model::TableAssignment{assignment}.to_json().size());
+    if (!fits.ok()) return refuse(fits.error());
   }
   if (event.ignore_if_exists && state.find_table(event.path) != nullptr) return {};
   if (!state.databases.contains(event.path.database)) {
@@ -127,6 +135,7 @@ Plan plan_drop_table(const State& state, const Settings& settings, const DropTab
   Plan plan;
   const TableState* table = state.find_table(event.path);
   if (table != nullptr) {
+    plan.removes_in_steps = true;
     drop_table(state, settings, *table, plan);
   } else if (!event.ignore_if_missing) {
     plan.reply = make_error(ErrorCode::kTableNotExist, "table {} does not exist", event.path);

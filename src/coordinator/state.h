@@ -121,6 +121,7 @@ struct State {
   int64_t next_partition_id = 0;
   std::map<std::string, model::DatabaseRegistration> databases;
   std::map<TablePath, TableState> tables;
+  std::vector<TablePath> abandoned_tables;  // nodes left by an interrupted create or drop, found when loading
   std::map<TableId, TablePath> paths;
   std::map<PartitionId, std::string> partition_names;
   std::map<ServerId, model::TabletServerRegistration> servers;  // alive

@@ -23,9 +23,7 @@ std::string day_of(model::Timestamp time) {
 }
 
 // Other entries, such as lost+found, are not the server's and may be unreadable.
-bool is_database(std::string_view name) {
-  return !model::invalid_name_reason(name) && name != paths::kRemoteLogIndexCache;
-}
+bool is_database(std::string_view name) { return !model::invalid_name_reason(name); }
 
 // Logs below `root`/`relative`. What a crash kept from being deleted is deleted. `sync`: the last process may
 // have died between making a directory and syncing the one above.

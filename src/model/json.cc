@@ -12,23 +12,29 @@ struct TooLarge {};
 // Counts members per open object and stops the parser at a limit.
 class Limits {
  public:
+  explicit Limits(JsonSource source)
+      : max_depth_(source == JsonSource::kStored ? kMaxJsonDepth + 8 : kMaxJsonDepth),
+        max_members_(source == JsonSource::kStored ? std::numeric_limits<size_t>::max() : kMaxJsonMembers) {}
+
   bool operator()(int depth, Json::parse_event_t event, Json&) {
-    if (depth > kMaxJsonDepth) throw TooLarge{};
+    if (depth > max_depth_) throw TooLarge{};
     if (event == Json::parse_event_t::object_start) members_.push_back(0);
     if (event == Json::parse_event_t::object_end) members_.pop_back();
-    if (event == Json::parse_event_t::key && ++members_.back() > kMaxJsonMembers) throw TooLarge{};
+    if (event == Json::parse_event_t::key && ++members_.back() > max_members_) throw TooLarge{};
     return true;
   }
 
  private:
+  int max_depth_;
+  size_t max_members_;
   std::vector<size_t> members_;
 };
 
 }  // namespace
 
-Result<Json> parse_json_object(std::string_view text, ErrorCode code) {
+Result<Json> parse_json_object(std::string_view text, ErrorCode code, JsonSource source) {
   try {
-    Limits limits;
+    Limits limits(source);
     auto callback = [&limits](int depth, Json::parse_event_t event, Json& value) {
       return limits(depth, event, value);
     };

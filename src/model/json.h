@@ -23,7 +23,11 @@ using Json = nlohmann::ordered_json;  // keeps the order of members
 // errors.
 inline constexpr int kMaxJsonDepth = 200;
 inline constexpr size_t kMaxJsonMembers = 5000;
-Result<Json> parse_json_object(std::string_view text, ErrorCode code);
+// Stored metadata may have grown past the limits through ALTER requests. It may have any number of members,
+// and the few levels that a schema and a descriptor add around a column type.
+enum class JsonSource : uint8_t { kRequest, kStored };
+Result<Json> parse_json_object(std::string_view text, ErrorCode code,
+                               JsonSource source = JsonSource::kRequest);
 
 // The member with what Strom adds to a document of Fluss, whose readers skip it.
 inline constexpr const char* kOwnMember = "strom";

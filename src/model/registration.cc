@@ -21,7 +21,7 @@ std::string DatabaseRegistration::to_json() const {
 }
 
 Result<DatabaseRegistration> DatabaseRegistration::parse_json(std::string_view json) {
-  Json document = STROM_TRY(parse_json_object(json, kCode));
+  Json document = STROM_TRY(parse_json_object(json, kCode, JsonSource::kStored));
   JsonObject object(document, kCode, "database node");
   DatabaseRegistration registration;
   registration.descriptor.comment = STROM_TRY(object.optional_text("comment"));
@@ -63,7 +63,7 @@ std::string TableRegistration::to_json() const {
 }
 
 Result<TableRegistration> TableRegistration::parse_json(std::string_view json) {
-  Json document = STROM_TRY(parse_json_object(json, kCode));
+  Json document = STROM_TRY(parse_json_object(json, kCode, JsonSource::kStored));
   JsonObject object(document, kCode, "table node");
   TableRegistration table;
   table.table_id = TableId(STROM_TRY(object.int64("table_id")));

@@ -174,7 +174,7 @@ Result<Schema> schema_from(const Json& json) {
 std::string Schema::to_json() const { return dump_json(json_of(*this)); }
 
 Result<Schema> Schema::parse_json(std::string_view json) {
-  return schema_from(STROM_TRY(parse_json_object(json, kCode)));
+  return schema_from(STROM_TRY(parse_json_object(json, kCode, JsonSource::kStored)));
 }
 
 }  // namespace strom::model

@@ -5,6 +5,7 @@
 #include "model/json.h"
 #include "model/names.h"
 #include "model/schema_json.h"
+#include "model/stored_descriptor.h"
 
 namespace strom::model {
 namespace {
@@ -109,6 +110,11 @@ std::string TableDescriptor::to_json() const {
 
 Result<TableDescriptor> TableDescriptor::parse_json(std::string_view json) {
   return normalize(STROM_TRY(descriptor_from(STROM_TRY(parse_json_object(json, kCode)))));
+}
+
+Result<TableDescriptor> parse_stored_descriptor(std::string_view json) {
+  return normalize(
+      STROM_TRY(descriptor_from(STROM_TRY(parse_json_object(json, kCode, JsonSource::kStored)))));
 }
 
 }  // namespace strom::model

@@ -1,5 +1,6 @@
 #include "server/convert/metadata.h"
 
+#include "model/stored_descriptor.h"
 #include "server/convert/names.h"
 #include "server/convert/servers.h"
 
@@ -32,7 +33,7 @@ void write(const BucketMetadata& bucket, proto::PbBucketMetadata& message) {
 }
 
 Result<model::TableInfo> table_info(const proto::PbTableMetadata& message) {
-  auto descriptor = STROM_TRY(model::TableDescriptor::parse_json(message.table_json()));
+  auto descriptor = STROM_TRY(model::parse_stored_descriptor(message.table_json()));
   std::optional<std::string> remote_data_dir;
   if (message.has_remote_data_dir()) remote_data_dir = message.remote_data_dir();
   auto registration = STROM_TRY(model::TableRegistration::make(model::TableId(message.table_id()), descriptor,

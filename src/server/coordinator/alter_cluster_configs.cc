@@ -12,6 +12,7 @@ namespace {
 
 async::Task<Result<proto::AlterClusterConfigsResponse>> alter(Services& services,
                                                               proto::AlterClusterConfigsRequest request) {
+  STROM_CO_TRY(check_change_count(request.alter_configs_size()));
   coordinator::AlterClusterConfigs event;
   for (const proto::PbAlterConfig& message : request.alter_configs()) {
     coordinator::AlterClusterConfigs::Change change{.key = message.config_key()};

@@ -46,6 +46,9 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
   auto options = STROM_TRY(option_changes(request.config_changes()));
   event.set = std::move(options.set);
   event.reset = std::move(options.reset);
+  STROM_TRY(check_change_count(request.add_columns_size()));
+  if (request.add_columns_size() > 0)
+    STROM_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.ByteSizeLong()));
   for (const auto& added : request.add_columns()) event.add_columns.push_back(STROM_TRY(column(added)));
   const bool columns = !event.add_columns.empty() || changes_columns_otherwise(request);
   if (request.config_changes_size() > 0 && columns) {

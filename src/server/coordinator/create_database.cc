@@ -13,6 +13,7 @@ async::Task<Result<proto::CreateDatabaseResponse>> create(Services& services,
   STROM_CO_TRY(model::validate_database_name(request.database_name()));
   coordinator::CreateDatabase event{request.database_name(), {}, request.ignore_if_exists()};
   if (request.has_database_json()) {
+    STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidDatabase, request.database_json().size()));
     event.descriptor = STROM_CO_TRY(model::DatabaseDescriptor::parse_json(request.database_json()));
   }
   STROM_CO_TRY(co_await submit(services, std::move(event)));

@@ -14,6 +14,7 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services,
   coordinator::CreateTable event;
   event.path = table_path(request.table_path());
   STROM_CO_TRY(event.path.validate());
+  STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.table_json().size()));
   event.descriptor = STROM_CO_TRY(model::TableDescriptor::parse_json(request.table_json()));
   event.ignore_if_exists = request.ignore_if_exists();
   STROM_CO_TRY(co_await submit(services, std::move(event)));

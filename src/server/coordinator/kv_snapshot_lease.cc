@@ -61,13 +61,19 @@ Task<Result<proto::AcquireKvSnapshotLeaseResponse>> acquire(Services& services,
   co_return response;
 }
 
+Task<Status> release_at_home(coordinator::Remote& remote, std::string id,
+                             std::vector<model::TableBucket> buckets) {
+  for (const model::TableBucket& bucket : buckets) STROM_CO_TRY(remote.check_has_snapshots(bucket.table));
+  co_return co_await remote.leases().release(std::move(id), std::move(buckets));
+}
+
 Task<Result<proto::ReleaseKvSnapshotLeaseResponse>> release(Services& services,
                                                             proto::ReleaseKvSnapshotLeaseRequest request) {
   std::vector<model::TableBucket> buckets;
   for (const auto& bucket : request.buckets_to_release()) buckets.push_back(table_bucket(bucket));
   STROM_CO_TRY(
       co_await on_coordinator(services, [id = request.lease_id(), buckets](coordinator::Remote& remote) {
-        return remote.leases().release(id, buckets);
+        return release_at_home(remote, id, buckets);
       }));
   co_return proto::ReleaseKvSnapshotLeaseResponse();
 }

@@ -25,6 +25,20 @@ async::Task<Status> submit(Services& services, coordinator::Event event) {
       [event = std::move(event)](Home& home) { return submit_at_home(home, event); });
 }
 
+Status check_change_count(int changes) {
+  constexpr int kMaxChanges = 5000;
+  if (changes <= kMaxChanges) return {};
+  return make_error(ErrorCode::kInvalidConfig, "the request has {} changes, the limit is {}; split it",
+                    changes, kMaxChanges);
+}
+
+Status check_descriptor_bytes(ErrorCode code, size_t bytes) {
+  constexpr size_t kMaxBytes = 4 << 20;  // allows for whitespace, which is not stored
+  if (bytes <= kMaxBytes) return {};
+  return make_error(code, "the descriptor in the request has {} bytes, the limit is {}; make it smaller",
+                    bytes, kMaxBytes);
+}
+
 Status add_change(const proto::PbAlterConfig& message, OptionChanges& changes) {
   const std::string& key = message.config_key();
   std::erase(changes.reset, key);

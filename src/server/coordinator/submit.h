@@ -43,6 +43,10 @@ auto on_coordinator(Services& services, F function) {
   return services.home([function = std::move(function)](Home& home) { return run_at_home(home, function); });
 }
 
+// Bound the work of decoding a DDL request, which is quadratic in places.
+Status check_change_count(int changes);
+Status check_descriptor_bytes(ErrorCode code, size_t bytes);
+
 // Changes of options as they stand in a request, sorted by what they do. A key that comes twice has its last
 // change.
 struct OptionChanges {
@@ -53,6 +57,7 @@ struct OptionChanges {
 Status add_change(const proto::PbAlterConfig& message, OptionChanges& changes);
 template <class Messages>
 Result<OptionChanges> option_changes(const Messages& messages) {
+  STROM_TRY(check_change_count(messages.size()));
   OptionChanges changes;
   for (const proto::PbAlterConfig& message : messages) STROM_TRY(add_change(message, changes));
   return changes;
