@@ -7,6 +7,7 @@
 
 #include "async/sim.h"
 #include "coordinator/control_testing.h"
+#include "coordinator/coordinator_testing.h"
 #include "metastore/simulated.h"
 #include "model/node_paths.h"
 #include "model/remote_paths.h"
@@ -20,15 +21,6 @@ using model::KvSnapshot;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using namespace std::chrono_literals;
-
-template <class T>
-Task<void> keep(Task<T> task, std::optional<T>* result) {
-  result->emplace(co_await std::move(task));
-}
-Task<void> keep_end(Task<void> task, std::optional<bool>* ended) {
-  co_await std::move(task);
-  ended->emplace(true);
-}
 
 class RemoteTest : public ::testing::Test {
  protected:
