@@ -33,4 +33,5 @@ def write(target, command, table, rows):
 
 def scan(target, table, *arguments):
     """Returns a table's rows as dictionaries."""
-    return [json.loads(line) for line in strom(target, "scan", table, "--output", "json", *arguments).splitlines()]
+    lines = strom(target, "scan", table, "--output", "json", *arguments).split("\n")  # splitlines() also splits at U+0085
+    return [json.loads(line) for line in lines if line]
