@@ -67,7 +67,7 @@ class Key {
   MadeRows made_;
 };
 
-class MergerTest : public testing::TestWithParam<KvFormat> {
+class MergerTest : public ::testing::TestWithParam<KvFormat> {
  protected:
   model::TableOptions options(std::optional<MergeEngine> engine = {}) {
     model::TableOptions options;
@@ -76,7 +76,7 @@ class MergerTest : public testing::TestWithParam<KvFormat> {
     return options;
   }
 };
-INSTANTIATE_TEST_SUITE_P(Formats, MergerTest, testing::Values(KvFormat::kCompacted, KvFormat::kIndexed),
+INSTANTIATE_TEST_SUITE_P(Formats, MergerTest, ::testing::Values(KvFormat::kCompacted, KvFormat::kIndexed),
                          [](const auto& param) { return std::string(to_string(param.param)); });
 
 // Without an engine the last row wins, as the very bytes that came, and the old one need not be read.
