@@ -119,13 +119,14 @@ Task<Status> Cleaner::remove_snapshot(model::SnapshotGarbage garbage) {
     }
     const auto in_use = STROM_CO_TRY(co_await shared_files_in_use(garbage.bucket));
     for (const model::KvSnapshotFile& file : ended->shared) {
-      if (!in_use.contains(file.path)) STROM_CO_TRY(co_await files_.remove(loop_, file.path));
+      if (!in_use.contains(file.remote_name())) STROM_CO_TRY(co_await files_.remove(loop_, file.path));
     }
   }
   co_return co_await files_.remove_all(loop_, async::parent_path(garbage.metadata_path));
 }
 
-// Of all committed snapshots of a bucket. An error when one can't be read: it may need any file.
+// Of all committed snapshots of a bucket, by name: two paths can lead to one file. An error when one can't be
+// read: it may need any file.
 Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket bucket) {
   std::vector<std::string> documents;
   if (const auto place = coordinator_.state().find_bucket(bucket)) {
@@ -136,7 +137,7 @@ Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket buc
     auto document = STROM_CO_TRY(co_await files_.read(loop_, path));
     if (!document) co_return make_error(ErrorCode::kStorage, "retained snapshot {} not found", path);
     KvSnapshot snapshot = STROM_CO_TRY(KvSnapshot::parse_json(as_text(*document)));
-    for (model::KvSnapshotFile& file : snapshot.shared) in_use.insert(std::move(file.path));
+    for (const model::KvSnapshotFile& file : snapshot.shared) in_use.insert(file.remote_name());
   }
   co_return in_use;
 }

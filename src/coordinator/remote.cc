@@ -1,6 +1,7 @@
 #include "coordinator/remote.h"
 
 #include "base/logging.h"
+#include "coordinator/snapshot_files.h"
 #include "model/remote_paths.h"
 
 namespace strom::coordinator {
@@ -89,7 +90,8 @@ Task<Status> Remote::commit(model::KvSnapshot snapshot, LeaderEpoch leader_epoch
                          coordinator_epoch};
   STROM_CO_TRY(coordinator_.check(event));
   STROM_CO_TRY(check_location(snapshot));
-  const std::string document = snapshot.to_json();
+  STROM_CO_TRY(co_await check_snapshot_files(files_, loop_, snapshot));
+  const std::string document = snapshot.to_checksummed_json();
   STROM_CO_TRY(co_await files_.write(loop_, snapshot.document(), Buffer(document.begin(), document.end())));
   co_return co_await coordinator_.submit(std::move(event));
 }

@@ -116,6 +116,15 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   // See Store::checkpoint(). Runs on a worker; the tablet goes on.
   async::Task<Result<StateMark>> checkpoint(std::string directory);
 
+  // --- kv_tablet_verify.cc
+  // When a read, a compaction or a check finds the store corrupt, the tablet is broken() and `handler` is
+  // called on the shard, unless the tablet is closing. Opening it again rebuilds the store.
+  void on_corruption(std::function<void(Error)> handler);
+  // See Store::scrub().
+  async::Task<Result<StoreScrubStep>> scrub(StoreScrubStep last);
+  // Verifies an SST file of a checkpoint(). It is shared with the store, so corruption fails the store too.
+  async::Task<Status> verify_checkpoint_file(std::string path);
+
   // Refuses new calls, ends all scans, waits for the calls that run, brings the state to the disk.
   async::Task<Status> close();
   // Closes and deletes the state.

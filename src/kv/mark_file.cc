@@ -31,6 +31,13 @@ Result<IdRange> parse_ids(const Json& object) {
   return IdRange{static_cast<int32_t>(column), next, STROM_TRY(number(object, "end", next))};
 }
 
+Result<ManifestPrefix> parse_manifest_prefix(const Json& object) {
+  if (!object.is_object()) return malformed("an object 'manifest'");
+  return ManifestPrefix{static_cast<uint64_t>(STROM_TRY(number(object, "number", 1))),
+                        static_cast<uint64_t>(STROM_TRY(number(object, "size", 0))),
+                        static_cast<uint32_t>(STROM_TRY(number(object, "checksum", 0)))};
+}
+
 Result<FileMarks> parse_marks(std::string_view json) {
   const size_t end = json.rfind(kChecksum);
   const Json document = Json::parse(json, nullptr, false);
@@ -48,6 +55,7 @@ Result<FileMarks> parse_marks(std::string_view json) {
   marks.may_hold = model::Offset(STROM_TRY(number(document, "may_hold", marks.holds.applied.value)));
   if (document.contains("last_file"))
     marks.last_file = static_cast<uint64_t>(STROM_TRY(number(document, "last_file", 0)));
+  if (document.contains("manifest")) marks.manifest = STROM_TRY(parse_manifest_prefix(document["manifest"]));
   marks.holds.row_count.reset();
   if (document.contains("row_count")) marks.holds.row_count = STROM_TRY(number(document, "row_count", 0));
   if (document.contains("ids")) marks.holds.ids = STROM_TRY(parse_ids(document["ids"]));
@@ -65,6 +73,10 @@ Result<FileMarks> MarkFile::read() const {
 Status MarkFile::write(const FileMarks& marks) const {
   std::string json = fmt::format(R"({{"version":{},"applied":{},"may_hold":{},"last_file":{})", kVersion,
                                  marks.holds.applied, marks.may_hold, marks.last_file);
+  if (const ManifestPrefix& manifest = marks.manifest; manifest.number != 0) {
+    json += fmt::format(R"(,"manifest":{{"number":{},"size":{},"checksum":{}}})", manifest.number,
+                        manifest.size, manifest.crc32c);
+  }
   if (marks.holds.row_count) json += fmt::format(R"(,"row_count":{})", *marks.holds.row_count);
   if (const auto& ids = marks.holds.ids) {
     json +=

@@ -11,12 +11,22 @@
 
 namespace strom::kv {
 
+// The first `size` bytes of a RocksDB MANIFEST. RocksDB takes a corrupt record length for the end of the
+// file, and would open an earlier state of the store.
+struct ManifestPrefix {
+  uint64_t number = 0;  // 0: not known
+  uint64_t size = 0;
+  uint32_t crc32c = 0;
+  friend bool operator==(const ManifestPrefix&, const ManifestPrefix&) = default;
+};
+
 //   changelog   |- in the files -|- perhaps in the files, in part -|- not in the files
 //                          holds.applied                      may_hold
 struct FileMarks {
   StateMark holds;
   model::Offset may_hold{0};
-  uint64_t last_file = 0;  // the number of the newest file; 0: not known
+  uint64_t last_file = 0;        // the number of the newest file; 0: not known
+  ManifestPrefix manifest = {};  // lists the files of `holds`
   friend bool operator==(const FileMarks&, const FileMarks&) = default;
 };
 

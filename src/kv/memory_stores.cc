@@ -54,6 +54,11 @@ std::optional<Rows> decode(ByteView bytes) {
   return rows;
 }
 
+Status verify_rows_file(async::Disk& disk, const std::string& path) {
+  if (decode(STROM_TRY(disk.read_file(path, SIZE_MAX)))) return {};
+  return make_error(ErrorCode::kCorruptRecord, "{} is corrupt: its checksum does not match", path);
+}
+
 class MemoryCursor final : public StoreCursor {
  public:
   MemoryCursor(std::shared_ptr<const Rows> rows, StateMark mark)
@@ -189,6 +194,33 @@ class MemoryStore final : public Store {
     return on_disk_.holds;
   }
 
+  void on_corruption(std::function<void(const Error&)> handler) override {
+    std::lock_guard lock(mutex_);
+    on_corruption_ = std::move(handler);
+    if (corrupt_) on_corruption_(broken_.error());
+  }
+
+  Result<StoreScrubStep> scrub(StoreScrubStep) override {
+    std::unique_lock flushing(flush_mutex_);
+    if (file_.empty()) return StoreScrubStep{.done = true};
+    const std::string path = async::join_path(directory_.files(), file_);
+    const Status verified = disk_.exists(path) ? verify_rows_file(disk_, path)
+                                               : make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
+    flushing.unlock();
+    if (verified.ok()) return StoreScrubStep{.done = true};
+    if (verified.code() == ErrorCode::kCorruptRecord) mark_corrupt(verified.error().message);
+    return store_error(directory_.path(), verified.error());
+  }
+
+  void mark_corrupt(std::string_view reason) override {
+    std::scoped_lock lock(flush_mutex_, mutex_);
+    if (std::exchange(corrupt_, true)) return;
+    directory_.distrust(reason);
+    broken_ =
+        make_error(ErrorCode::kKvStorage, "the KV store in {} is corrupt: {}", directory_.path(), reason);
+    if (on_corruption_) on_corruption_(broken_.error());
+  }
+
  private:
   Status write(const Rows& rows, const StateMark& mark) {
     on_disk_.may_hold = std::max(on_disk_.may_hold, mark.applied);
@@ -220,6 +252,8 @@ class MemoryStore final : public Store {
   uint64_t writes_on_disk_ = 0;
   bool refused_ = false;
   Status broken_;
+  bool corrupt_ = false;
+  std::function<void(const Error&)> on_corruption_;
 };
 
 class MemoryStores final : public Stores {
@@ -246,6 +280,8 @@ class MemoryStores final : public Stores {
   Status adopt(const std::string& directory, const StateMark& mark) override {
     return StoreDirectory(disk_, directory).adopt(mark);
   }
+
+  Status verify_file(const std::string& path) const override { return verify_rows_file(disk_, path); }
 
   Status remove(const std::string& directory) override { return StoreDirectory(disk_, directory).remove(); }
 

@@ -22,10 +22,18 @@ class IdSource {
                                                    int64_t count) = 0;
 };
 
+struct SnapshotExtent {
+  model::Offset offset;  // the snapshot has all changes before it
+  uint64_t bytes = 0;    // 0: not known
+};
+
 class SnapshotSource {
  public:
   virtual ~SnapshotSource() = default;
-  // Fills `directory`, which must not exist, with the newest snapshot of the bucket that is whole, ready for
+  // The snapshot that restore() would try first, from the metadata alone. Nothing when there is none.
+  virtual async::Task<Result<std::optional<SnapshotExtent>>> newest(model::TableBucket bucket,
+                                                                    model::Offset log_end) = 0;
+  // Replaces `directory` with the newest snapshot of the bucket that is whole, ready for
   // Stores::adopt(); snapshots that are not are skipped, and the reason is logged. Nothing when there is
   // none. Snapshots that reach behind `log_end` are of no use, since a power loss took the end of the
   // changelog. kDiskWriteLocked: the disk has no room for it. Another error: nobody can say whether there is

@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "kv/id_pool.h"
+#include "kv/store_directory.h"
 
 namespace strom::kv {
 
@@ -14,7 +15,7 @@ namespace {
 
 constexpr size_t kReplayBytes = 1 << 20;
 // Replaying less is as quick as looking for a snapshot.
-constexpr uint64_t kSnapshotPays = 32 << 20;
+constexpr uint64_t kSnapshotPays = 4 << 20;
 constexpr async::Duration kRetryFullStore = std::chrono::milliseconds(5);
 constexpr async::Duration kLongestStall = std::chrono::minutes(1);
 
@@ -103,6 +104,19 @@ void advance(StateMark& mark, const Replayed& replayed, const Table& table) {
   }
 }
 
+// An estimate, which takes the records of a segment to be of equal size.
+uint64_t log_bytes_between(const log::Log& log, Offset from, Offset to) {
+  double bytes = 0;
+  for (const log::SegmentInfo& segment : log.segments()) {
+    const int64_t records =
+        std::min(segment.end_offset, to).value - std::max(segment.base_offset, from).value;
+    if (records <= 0) continue;
+    bytes += static_cast<double>(segment.bytes) * static_cast<double>(records) /
+             static_cast<double>(segment.end_offset.value - segment.base_offset.value);
+  }
+  return static_cast<uint64_t>(bytes);
+}
+
 class Recovery {
  public:
   Recovery(TabletSurroundings around, KvTablet::Spec spec, log::Log& log, Offset watermark,
@@ -112,6 +126,7 @@ class Recovery {
   Task<Result<RecoveredState>> run() {
     Status opened = co_await open();
     if (opened.ok()) opened = co_await take_snapshot();
+    if (opened.ok()) opened = co_await on_directory(&StoreDirectory::remove_leftovers);
     if (opened.ok()) opened = co_await replay();
     if (opened.ok()) co_return std::move(state_);
     co_await close();
@@ -122,7 +137,10 @@ class Recovery {
   Task<Status> open();
   Task<void> close();
   Task<Status> take_snapshot();
-  Task<Result<bool>> restore();
+  Task<bool> snapshot_pays();
+  Task<Result<std::optional<StateMark>>> download(bool has_gap);
+  Task<Status> install(StateMark mark);
+  Task<Status> on_directory(Status (StoreDirectory::*work)());
   Task<Status> replay();
   Task<Result<std::vector<Replayed>>> read(const Decoder& decoder, Offset from);
   Task<Status> apply(std::vector<Replayed> replayed);
@@ -152,40 +170,66 @@ Task<void> Recovery::close() {
   });
 }
 
-Task<Status> Recovery::take_snapshot() {
-  const bool has_gap = state_.applied.applied < log_.start_offset();
-  const bool pays = state_.applied.applied == Offset(0) && log_.size_bytes() > kSnapshotPays;
-  if (!has_gap && !pays) co_return Status();
-  const Offset had = state_.applied.applied;
-  auto restored = co_await restore();
-  // Without one, the changelog is replayed from its beginning, unless there is no room for the state.
-  if (!restored.ok() && (has_gap || restored.code() == ErrorCode::kDiskWriteLocked))
-    co_return restored.error();
-  if (!restored.ok()) {
-    log_warn("kv", "recovering without a snapshot bucket={} reason={}", log_.bucket(),
-             restored.error().message);
-  }
-  STROM_CO_TRY(co_await open());
-  if (state_.applied.applied >= log_.start_offset()) co_return Status();
-  co_return not_rebuilt(
-      log_.bucket(),
-      fmt::format("its changelog starts at offset {}, the KV store in {} ended at {}, and {}",
-                  log_.start_offset(), spec_.directory, had,
-                  restored.ok() && *restored ? "the latest snapshot also ends before the changelog starts"
-                                             : "there is no snapshot"));
+Task<Status> Recovery::on_directory(Status (StoreDirectory::*work)()) {
+  return async::run_on(around_.runtime.pool(), around_.loop, [this, work] {
+    StoreDirectory directory(around_.runtime.disk(), spec_.directory);
+    return (directory.*work)();
+  });
 }
 
-// Replaces the store, which is closed then.
-Task<Result<bool>> Recovery::restore() {
+// Whether the newest snapshot is smaller than the part of the changelog that it saves replaying.
+Task<bool> Recovery::snapshot_pays() {
+  const Offset from = state_.applied.applied;
+  if (log_bytes_between(log_, from, log_.end_offset()) <= kSnapshotPays) co_return false;
+  const auto newest = co_await around_.snapshots.newest(log_.bucket(), log_.end_offset());
+  if (!newest.ok() || !newest->has_value()) co_return false;
+  const uint64_t saved = log_bytes_between(log_, from, (*newest)->offset);
+  // An empty store would have to write as much as the snapshot has.
+  co_return saved > 0 && (from == Offset(0) || saved > (*newest)->bytes);
+}
+
+// The local store stays until a snapshot that is ahead of it is downloaded and verified.
+Task<Status> Recovery::take_snapshot() {
+  const Offset had = state_.applied.applied;
+  const bool has_gap = had < log_.start_offset();
+  if (!has_gap && !co_await snapshot_pays()) co_return Status();
+  const auto restored = co_await download(has_gap);
+  if (!restored.ok()) {
+    // Without one, the changelog is replayed, unless there is no room for the state.
+    if (has_gap || (had == Offset(0) && restored.code() == ErrorCode::kDiskWriteLocked))
+      co_return restored.error();
+    log_warn("kv", "recovering without a snapshot bucket={} reason={}", log_.bucket(),
+             restored.error().message);
+    co_return Status();
+  }
+  const std::optional<StateMark>& mark = *restored;
+  if (mark && mark->applied > had && mark->applied >= log_.start_offset())
+    STROM_CO_TRY(co_await install(*mark));
+  if (state_.applied.applied >= log_.start_offset()) co_return Status();
+  co_return not_rebuilt(
+      log_.bucket(), fmt::format("its changelog starts at offset {}, the KV store in {} ended at {}, and {}",
+                                 log_.start_offset(), spec_.directory, had,
+                                 mark ? "the latest snapshot also ends before the changelog starts"
+                                      : "there is no snapshot"));
+}
+
+Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {
+  const std::string staging = StoreDirectory(around_.runtime.disk(), spec_.directory).restore_directory();
+  auto restored = co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, log_.end_offset());
+  if (restored.code() != ErrorCode::kDiskWriteLocked || !has_gap) co_return restored;
+  // There is no room for both, and the local files can't be brought up to date.
   co_await close();
-  auto remove = [this] { return around_.stores.remove(spec_.directory); };
-  STROM_CO_TRY(co_await async::run_on(around_.runtime.pool(), around_.loop, remove));
-  const auto mark = STROM_CO_TRY(
-      co_await around_.snapshots.restore(spec_.path, log_.bucket(), spec_.directory, log_.end_offset()));
-  if (!mark) co_return false;
-  auto adopt = [this, &mark] { return around_.stores.adopt(spec_.directory, *mark); };
+  STROM_CO_TRY(co_await on_directory(&StoreDirectory::remove));
+  STROM_CO_TRY(co_await open());
+  co_return co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, log_.end_offset());
+}
+
+Task<Status> Recovery::install(StateMark mark) {
+  co_await close();
+  STROM_CO_TRY(co_await on_directory(&StoreDirectory::replace_with_restored));
+  auto adopt = [this, &mark] { return around_.stores.adopt(spec_.directory, mark); };
   STROM_CO_TRY(co_await async::run_on(around_.runtime.pool(), around_.loop, adopt));
-  co_return true;
+  co_return co_await open();
 }
 
 Task<Status> Recovery::replay() {

@@ -75,11 +75,17 @@ class RocksCursor final : public StoreCursor {
     if (is_in_files_) rows_->Next();
   }
 
+  // An I/O error, such as running out of file descriptors, is no reason to discard the store.
+  Error failure(const rocksdb::Status& status) {
+    if (status.IsCorruption()) return marks_.damaged(status);
+    return make_error(ErrorCode::kKvStorage, "failed to scan the KV store: {}", status.ToString());
+  }
+
   // Finds the next key that has a row. A change hides what the files have of its key.
   Result<bool> settle() {
     while (true) {
       const PlacedChange* change = changes_->at();
-      if (!rows_->Valid() && !rows_->status().ok()) return marks_.damaged(rows_->status());
+      if (!rows_->Valid() && !rows_->status().ok()) return failure(rows_->status());
       if (change == nullptr && !rows_->Valid()) {
         ended_ = true;
         return false;

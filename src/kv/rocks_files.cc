@@ -1,5 +1,7 @@
 #include "kv/rocks_files.h"
 
+#include "base/crc32c.h"
+
 namespace strom::kv {
 
 using rocksdb::FileOptions;
@@ -20,6 +22,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   IOStatus Read(uint64_t offset, size_t size, const IOOptions&, rocksdb::Slice* result, char* scratch,
                 IODebugContext*) const override {
     const auto file = files_.open(path_);
+    if (!file.ok() && !files_.disk().exists(path_)) return IOStatus::Corruption(path_, "is missing");
     if (!file.ok()) return IOStatus::IOError(file.error().message);
     const auto count = (*file)->read(offset, {reinterpret_cast<uint8_t*>(scratch), size});
     if (!count.ok()) return IOStatus::IOError(count.error().message);
@@ -51,7 +54,10 @@ class AddedFile final : public rocksdb::FSWritableFile {
  public:
   AddedFile(RocksFiles& files, std::string path, const FileOptions& options,
             std::unique_ptr<FSWritableFile> file)
-      : files_(files), path_(std::move(path)), options_(options), file_(std::move(file)) {}
+      : files_(files), path_(std::move(path)), options_(options), file_(std::move(file)) {
+    const std::string& manifest = files_.manifest_path_;
+    if (path_.starts_with(manifest)) written_.number = std::strtoull(&path_[manifest.size()], nullptr, 10);
+  }
 
   using FSWritableFile::Append;
   IOStatus Append(const rocksdb::Slice& data, const IOOptions& options, IODebugContext* debug) override {
@@ -59,7 +65,8 @@ class AddedFile final : public rocksdb::FSWritableFile {
       IOStatus opened = files_.ReopenWritableFile(path_, options_, &file_, debug);
       if (!opened.ok()) return opened;
     }
-    size_ += data.size();
+    written_.size += data.size();
+    written_.crc32c = crc32c(as_bytes(data.ToStringView()), written_.crc32c);
     return file_->Append(data, options, debug);
   }
   IOStatus Flush(const IOOptions& options, IODebugContext* debug) override {
@@ -68,7 +75,12 @@ class AddedFile final : public rocksdb::FSWritableFile {
   IOStatus Sync(const IOOptions& options, IODebugContext* debug) override {
     if (file_ == nullptr) return IOStatus::OK();
     IOStatus synced = files_.syncs_ ? file_->Sync(options, debug) : IOStatus::OK();
-    return synced.ok() ? Close(options, debug) : synced;
+    if (synced.ok()) synced = Close(options, debug);
+    if (synced.ok() && written_.number != 0) {
+      std::lock_guard lock(files_.manifest_mutex_);
+      files_.manifest_ = written_;
+    }
+    return synced;
   }
   IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
     if (file_ == nullptr) return IOStatus::OK();
@@ -76,14 +88,14 @@ class AddedFile final : public rocksdb::FSWritableFile {
     file_.reset();
     return closed;
   }
-  uint64_t GetFileSize(const IOOptions&, IODebugContext*) override { return size_; }
+  uint64_t GetFileSize(const IOOptions&, IODebugContext*) override { return written_.size; }
 
  private:
   RocksFiles& files_;
   const std::string path_;
   const FileOptions options_;
   std::unique_ptr<FSWritableFile> file_;
-  uint64_t size_ = 0;
+  ManifestPrefix written_;  // without a number for other files
 };
 
 class SyncedDirectory final : public rocksdb::FSDirectory {
@@ -108,8 +120,15 @@ class SyncedDirectory final : public rocksdb::FSDirectory {
   const std::string path_;
 };
 
-RocksFiles::RocksFiles(log::FileCache& files)
-    : FileSystemWrapper(rocksdb::FileSystem::Default()), files_(files) {}
+RocksFiles::RocksFiles(log::FileCache& files, const std::string& directory)
+    : FileSystemWrapper(rocksdb::FileSystem::Default()),
+      files_(files),
+      manifest_path_(directory + "/MANIFEST-") {}
+
+ManifestPrefix RocksFiles::manifest() const {
+  std::lock_guard lock(manifest_mutex_);
+  return manifest_;
+}
 
 IOStatus RocksFiles::with_handle(const std::string& path, const std::function<IOStatus()>& open) {
   IOStatus opened = open();

@@ -7,22 +7,26 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 
+#include "kv/mark_file.h"
 #include "log/file_cache.h"
 
 namespace strom::kv {
 
 class RocksFiles final : public rocksdb::FileSystemWrapper {
  public:
-  // `files` outlives it.
-  explicit RocksFiles(log::FileCache& files);
+  // `files` outlives it. `directory` is the one that RocksDB opens.
+  RocksFiles(log::FileCache& files, const std::string& directory);
   const char* Name() const override { return "StromFiles"; }
 
   // What RocksDB writes before this need not be durable: the state is built anew when a power loss takes it.
   void sync_from_now_on() { syncs_ = true; }
+  // What RocksDB has written and synced to its newest MANIFEST, whatever the disk has made of it.
+  ManifestPrefix manifest() const;
 
   rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
                                       std::unique_ptr<rocksdb::FSSequentialFile>* file,
@@ -55,7 +59,10 @@ class RocksFiles final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus with_handle(const std::string& path, const std::function<rocksdb::IOStatus()>& open);
 
   log::FileCache& files_;
+  const std::string manifest_path_;  // up to the number; the copy in a checkpoint has another directory
   std::atomic<bool> syncs_ = false;
+  mutable std::mutex manifest_mutex_;
+  ManifestPrefix manifest_;
 };
 
 }  // namespace strom::kv

@@ -27,10 +27,12 @@ Status FlushMarks::write_may_hold(model::Offset end) {
   return write(marks);
 }
 
-Status FlushMarks::write_holds(const StateMark& mark) {
+Status FlushMarks::write_holds(const StateMark& mark, std::optional<ManifestPrefix> manifest) {
   std::lock_guard lock(file_mutex_);
-  const FileMarks marks{
-      .holds = mark, .may_hold = std::max(on_disk_.may_hold, mark.applied), .last_file = last_file_};
+  const FileMarks marks{.holds = mark,
+                        .may_hold = std::max(on_disk_.may_hold, mark.applied),
+                        .last_file = last_file_,
+                        .manifest = manifest.value_or(on_disk_.manifest)};
   return marks == on_disk_ ? broken() : write(marks);
 }
 
@@ -58,7 +60,15 @@ Error FlushMarks::damaged(const rocksdb::Status& status) {
     if (!std::exchange(damaged_, true)) directory_.distrust(status.ToString());
   }
   fail(error);
+  std::lock_guard lock(mutex_);
+  if (!std::exchange(corruption_, error) && on_corruption_) on_corruption_(error);
   return error;
+}
+
+void FlushMarks::on_corruption(std::function<void(const Error&)> handler) {
+  std::lock_guard lock(mutex_);
+  on_corruption_ = std::move(handler);
+  if (corruption_) on_corruption_(*corruption_);
 }
 
 void FlushMarks::OnExternalFileIngested(rocksdb::DB*, const rocksdb::ExternalFileIngestionInfo& info) {

@@ -22,10 +22,13 @@ class FlushMarks final : public rocksdb::EventListener {
   void fail(Error error);
   // The files are damaged: the next open empties the store. Returns the reason as an error.
   Error damaged(const rocksdb::Status& status);
+  // See Store::on_corruption().
+  void on_corruption(std::function<void(const Error&)> handler);
 
   // Durable when they return; else the store is broken. Only whoever flushes.
   Status write_may_hold(model::Offset end);
-  Status write_holds(const StateMark& mark);
+  // Without `manifest`, no file was added since the last call.
+  Status write_holds(const StateMark& mark, std::optional<ManifestPrefix> manifest = std::nullopt);
   StateMark holds() const;
 
   // --- RocksDB
@@ -41,6 +44,8 @@ class FlushMarks final : public rocksdb::EventListener {
   StoreDirectory& directory_;
   mutable std::mutex mutex_;
   Status broken_;
+  std::optional<Error> corruption_;
+  std::function<void(const Error&)> on_corruption_;
 
   mutable std::mutex file_mutex_;  // never taken by the shard
   FileMarks on_disk_;

@@ -7,6 +7,8 @@
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "kv/rocks_verify.h"
+
 namespace strom::kv {
 
 RocksStore::RocksStore(std::shared_ptr<RocksShared> shared, log::FileCache& files,
@@ -19,7 +21,7 @@ RocksStore::RocksStore(std::shared_ptr<RocksShared> shared, log::FileCache& file
           WritePressure::Limits{.first_file = shared_->config().pressure_from_tables,
                                 .last_file = shared_->options().level0_slowdown_writes_trigger,
                                 .tables = shared_->config().store_write_buffers})),
-      files_(std::make_shared<RocksFiles>(files)),
+      files_(std::make_shared<RocksFiles>(files, directory_.files())),
       env_(rocksdb::NewCompositeEnv(files_)),
       open_(std::make_shared<MemTable>(shared_->table_bytes())),
       applied_(marks.holds) {
@@ -34,8 +36,10 @@ RocksStore::RocksStore(std::shared_ptr<RocksShared> shared, log::FileCache& file
   opened = rocksdb::DB::Open(options, directory_.files(), &db);
   if (!opened.ok()) return;
   db_.reset(db);
-  // What a list of files lost at its end can't be seen in it.
-  if (has_last && !lists_from(marks.last_file)) {
+  // For marks without `manifest`: what a MANIFEST lost at its end can't be seen in it. Rows need files,
+  // unless a flush that the mark does not cover deleted them all.
+  const bool needs_files = marks.holds.row_count.value_or(0) > 0 && marks.may_hold == marks.holds.applied;
+  if ((has_last && !lists_from(marks.last_file)) || (needs_files && !lists_from(0))) {
     opened = rocksdb::Status::Corruption("the newest SST files are missing from the MANIFEST");
     db_.reset();
     return;
@@ -169,7 +173,7 @@ Status RocksStore::write_table(const std::shared_ptr<SealedTable>& table) {
                             directory_.path(), added.ToString()));
     return marks_->broken();
   }
-  STROM_TRY(marks_->write_holds(table->end()));
+  STROM_TRY(marks_->write_holds(table->end(), files_->manifest()));
   pressure_->look(*db_);
   FilesSnapshot files;
   {
@@ -321,9 +325,16 @@ Result<StateMark> RocksStore::checkpoint(const std::string& directory) {
   const std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   constexpr uint64_t kWithoutFlush = std::numeric_limits<uint64_t>::max();
   if (status.ok()) status = checkpoint->CreateCheckpoint(directory, kWithoutFlush);
-  if (status.ok()) return marks_->holds();
-  return make_error(ErrorCode::kKvStorage, "failed to checkpoint the KV store in {} to {}: {}",
-                    directory_.path(), directory, status.ToString());
+  if (!status.ok()) {
+    STROM_TRY(verify_sizes_and_manifest());  // a missing file would fail every later checkpoint too
+    return make_error(ErrorCode::kKvStorage, "failed to checkpoint the KV store in {} to {}: {}",
+                      directory_.path(), directory, status.ToString());
+  }
+  const ManifestPrefix manifest = files_->manifest();
+  STROM_TRY(verify_sizes_and_manifest());
+  const Status copied = verify_manifest_copy(directory_.disk(), directory_.files(), manifest, directory);
+  if (!copied.ok()) return store_error(directory_.path(), copied.error());
+  return marks_->holds();
 }
 
 }  // namespace strom::kv

@@ -33,8 +33,21 @@ class RocksStore final : public Store, private FlushedStore {
   Result<StoredValues> get(std::span<const ByteView> keys) const override;
   Status flush() override;
   Result<StateMark> checkpoint(const std::string& directory) override;
+  void on_corruption(std::function<void(const Error&)> handler) override {
+    marks_->on_corruption(std::move(handler));
+  }
+  Result<StoreScrubStep> scrub(StoreScrubStep last) override;
+  void mark_corrupt(std::string_view reason) override;
 
  private:
+  // --- rocks_store_verify.cc; corruption that they find makes the store corrupt
+  enum class VerifyDepth : uint8_t { kSize, kBlocks };
+  Status note_verified(const Status& verified);
+  std::map<uint64_t, uint64_t> live_files() const;  // sizes by file number
+  Status verify_live_file(uint64_t number, uint64_t size, VerifyDepth depth);
+  Status verify_live_manifest();
+  Status verify_sizes_and_manifest();
+
   size_t open_bytes() const override;
   uint64_t writes() const override;
   void begin_flush() override;

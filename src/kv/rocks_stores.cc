@@ -1,6 +1,7 @@
 #include "kv/rocks_stores.h"
 
 #include "kv/rocks_store.h"
+#include "kv/rocks_verify.h"
 
 namespace strom::kv {
 namespace {
@@ -26,6 +27,15 @@ class RocksStores final : public Stores {
     FileMarks marks = STROM_TRY(directory.prepare(log_end));
     if (marks.may_hold > model::Offset(0) && !disk_.exists(async::join_path(directory.files(), "CURRENT")))
       marks = STROM_TRY(directory.empty("its CURRENT file is missing"));
+    // Before the open, which deletes the files that the MANIFEST does not list.
+    if (marks.manifest.number != 0) {
+      const Status verified = verify_current(disk_, directory.files(), marks.manifest);
+      if (verified.code() == ErrorCode::kCorruptRecord) {
+        marks = STROM_TRY(directory.empty(verified.error().message));
+      } else if (!verified.ok()) {
+        return store_error(path, verified.error());
+      }
+    }
     rocksdb::Status opened;
     auto store = std::make_unique<RocksStore>(shared_, files_, path, marks, opened);
     if (is_damage(opened)) {
@@ -41,6 +51,8 @@ class RocksStores final : public Stores {
   Status adopt(const std::string& directory, const StateMark& mark) override {
     return StoreDirectory(disk_, directory).adopt(mark);
   }
+
+  Status verify_file(const std::string& path) const override { return verify_sst(path); }
 
   Status remove(const std::string& directory) override { return StoreDirectory(disk_, directory).remove(); }
 

@@ -4,6 +4,7 @@
 // what was not flushed. Both pass the tests of store_test.cc. Upstream counterpart: kv/rocksdb/RocksDBKv.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -60,6 +61,14 @@ class StoreCursor {
 // How long a cursor will be there. One that waits for its reader between pages should not hold much memory.
 enum class CursorUse : uint8_t { kOneCall, kScan };
 
+// Progress of a scrub, which verifies one file per step. A default value is the start.
+struct StoreScrubStep {
+  uint64_t file = 0;       // the number of the file that this step verified
+  uint64_t last_file = 0;  // the newest file at the start; later ones are left to the next scrub
+  uint64_t bytes = 0;      // read by this step
+  bool done = false;
+};
+
 class Store {
  public:
   // Closes it, which may wait for the disk; what was not flushed is lost, as after a crash. No call is
@@ -80,6 +89,9 @@ class Store {
   // key. The positions of the other keys.
   virtual std::vector<size_t> get_cached(std::span<const HashedKey> keys, StoredValues& values) const = 0;
   virtual std::unique_ptr<StoreCursor> cursor(CursorUse use) = 0;
+  // `handler` is called once when the store is found corrupt, on any thread; at once if it already is. It
+  // must not use the store.
+  virtual void on_corruption(std::function<void(const Error&)> handler) = 0;
 
   // --- on workers: may wait
   // Of keys that get_cached() has left over: what the files have.
@@ -89,6 +101,10 @@ class Store {
   // Makes `directory`, which must not exist, with a copy that needs no more space where files can be shared,
   // and that any RocksDB since 6.20 opens. Returns what exactly the copy holds; apply() goes on meanwhile.
   virtual Result<StateMark> checkpoint(const std::string& directory) = 0;
+  // Verifies the next file on the disk. A corrupt file makes the store corrupt.
+  virtual Result<StoreScrubStep> scrub(StoreScrubStep last) = 0;
+  // Fails all further writes and checkpoints; the next open discards the store.
+  virtual void mark_corrupt(std::string_view reason) = 0;
 };
 
 class Stores {
@@ -114,6 +130,9 @@ class Stores {
   // Makes `directory`, which holds what a checkpoint had, a store that is ready for open() with this mark.
   // Blocks.
   virtual Status adopt(const std::string& directory, const StateMark& mark) = 0;
+  // Verifies the checksums within an SST file of a checkpoint. kCorruptRecord: they don't match. Other
+  // errors: it could not be read. Blocks.
+  virtual Status verify_file(const std::string& path) const = 0;
   // Deletes a store that is not open. Blocks.
   virtual Status remove(const std::string& directory) = 0;
 };

@@ -15,7 +15,7 @@ Result<FileMarks> StoreDirectory::prepare(model::Offset log_end) {
     const auto found = has_tables();
     if (!found.ok()) return store_error(path_, found.error());
     if (*found) return empty("its mark file is missing");
-    STROM_TRY(remove());
+    STROM_TRY(remove_except(discarded()));
     return make();
   }
   if (disk_.exists(next_file())) {  // the process ended during a flush
@@ -38,8 +38,59 @@ Status StoreDirectory::remove() {
 
 Result<FileMarks> StoreDirectory::empty(std::string_view reason) {
   log_warn("kv", "discarding and rebuilding KV store path={} reason={}", path_, reason);
-  STROM_TRY(remove());
+  if (const Status kept = set_aside(); !kept.ok())
+    log_warn("kv", "failed to keep the discarded KV store path={} reason={}", path_, kept.error().message);
+  STROM_TRY(remove_except(discarded()));
+  // A power loss must not bring the store back after the changelog has reused its offsets.
+  if (Status synced = disk_.sync_directory(path_); !synced.ok()) return store_error(path_, synced.error());
   return make();
+}
+
+// If the rebuild finds no snapshot, these files are all that is left of the rows. Files that are already
+// there stay: nothing was rebuilt since.
+Status StoreDirectory::set_aside() {
+  const std::string kept = async::join_path(discarded(), "db");
+  if (!disk_.exists(files()) || disk_.exists(kept)) return {};
+  STROM_TRY(disk_.create_directories(discarded()));
+  if (mark_.exists()) {
+    STROM_TRY(disk_.rename(async::join_path(path_, MarkFile::kName),
+                           async::join_path(discarded(), MarkFile::kName)));
+  }
+  return disk_.rename(files(), kept);
+}
+
+// The mark goes first: files without it are never opened.
+Status StoreDirectory::remove_except(const std::string& kept) {
+  const auto remove_entries = [&]() -> Status {
+    STROM_TRY(disk_.remove(async::join_path(path_, MarkFile::kName)));
+    for (const async::DirectoryEntry& entry : STROM_TRY(disk_.list(path_))) {
+      const std::string path = async::join_path(path_, entry.name);
+      if (path != kept) STROM_TRY(disk_.remove_all(path));
+    }
+    return {};
+  };
+  if (Status removed = remove_entries(); !removed.ok()) return store_error(path_, removed.error());
+  return {};
+}
+
+Status StoreDirectory::replace_with_restored() {
+  const std::string restored = restore_directory();
+  STROM_TRY(remove_except(restored));
+  const auto move_up = [&]() -> Status {
+    for (const async::DirectoryEntry& entry : STROM_TRY(disk_.list(restored)))
+      STROM_TRY(disk_.rename(async::join_path(restored, entry.name), async::join_path(path_, entry.name)));
+    return disk_.remove_all(restored);
+  };
+  if (Status moved = move_up(); !moved.ok()) return store_error(path_, moved.error());
+  return {};
+}
+
+Status StoreDirectory::remove_leftovers() {
+  for (const std::string& path : {restore_directory(), discarded()}) {
+    if (!disk_.exists(path)) continue;
+    if (Status removed = disk_.remove_all(path); !removed.ok()) return store_error(path_, removed.error());
+  }
+  return {};
 }
 
 Result<FileMarks> StoreDirectory::make() {

@@ -2,6 +2,8 @@
 //     state.mark    what the files hold (mark_file.h)
 //     db/           the files
 //     next.sst      one that is being written and is not among them yet
+//     restore/      a snapshot that is being downloaded
+//     discarded/    a store that can't be used, until there is something to rebuild it from
 // Blocks. Format: docs/formats/kv-state.md.
 #pragma once
 
@@ -19,20 +21,29 @@ class StoreDirectory {
   const std::string& path() const { return path_; }
   std::string files() const { return async::join_path(path_, "db"); }
   std::string next_file() const { return async::join_path(path_, "next.sst"); }
+  std::string restore_directory() const { return async::join_path(path_, "restore"); }
+  async::Disk& disk() const { return disk_; }
   const MarkFile& mark() const { return mark_; }
 
   // What the store may be opened with. It is made when it is not there, and emptied when it can't be trusted
   // or may hold changes from `log_end` on.
   Result<FileMarks> prepare(model::Offset log_end);
   Status remove();
-  // Removes all that is there and logs the reason.
+  // Moves the store to discarded/, starts an empty one and logs the reason.
   Result<FileMarks> empty(std::string_view reason);
   // The next prepare() empties it, for this reason.
   void distrust(std::string_view reason);
   // The directory holds a copy's files themselves; they become the store's, with this mark.
   Status adopt(const StateMark& mark);
+  // Replaces everything with the files in restore_directory(), ready for adopt(). The store is not open.
+  Status replace_with_restored();
+  // Deletes restore/ and discarded/.
+  Status remove_leftovers();
 
  private:
+  Status set_aside();
+  Status remove_except(const std::string& kept);
+  std::string discarded() const { return async::join_path(path_, "discarded"); }
   Result<FileMarks> make();
   Result<bool> has_tables();
 

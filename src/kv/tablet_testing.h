@@ -36,6 +36,10 @@ class CountingIds final : public IdSource {
 class CopiedSnapshot final : public SnapshotSource {
  public:
   explicit CopiedSnapshot(async::Disk& disk) : disk_(disk) {}
+  async::Task<Result<std::optional<SnapshotExtent>>> newest(model::TableBucket, Offset log_end) override {
+    if (!mark || mark->applied > log_end) co_return std::nullopt;
+    co_return SnapshotExtent{mark->applied};
+  }
   async::Task<Result<std::optional<StateMark>>> restore(model::PhysicalTablePath, model::TableBucket,
                                                         std::string directory, Offset log_end) override;
   std::string directory;

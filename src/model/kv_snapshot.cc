@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/crc32c.h"
 #include "model/json.h"
 #include "model/remote_paths.h"
 
@@ -83,7 +84,33 @@ Result<TableBucket> bucket_from(const JsonObject& document) {
   return bucket;
 }
 
+// The last member; it covers the text before it.
+constexpr std::string_view kDocumentChecksum = R"(,"document_crc32c":)";
+
+Status check_document_checksum(const JsonObject& document, std::string_view text) {
+  const auto expected = STROM_TRY(document.optional_int64("document_crc32c"));
+  if (!expected) return {};
+  const int64_t found = crc32c(as_bytes(text.substr(0, text.rfind(kDocumentChecksum))));
+  if (found == *expected) return {};
+  return make_error(kCode,
+                    "snapshot: the checksum of the document is {}, expected {}; if it was edited on purpose, "
+                    "remove 'document_crc32c'",
+                    found, *expected);
+}
+
 }  // namespace
+
+std::vector<KvSnapshotFile> KvSnapshot::files() const {
+  std::vector<KvSnapshotFile> all = shared;
+  all.insert(all.end(), exclusive.begin(), exclusive.end());
+  return all;
+}
+
+std::string KvSnapshot::to_checksummed_json() const {
+  std::string text = to_json();
+  text.pop_back();  // the closing brace
+  return fmt::format("{}{}{}}}", text, kDocumentChecksum, crc32c(as_bytes(text)));
+}
 
 uint64_t KvSnapshot::total_bytes() const {
   uint64_t sum = 0;
@@ -114,6 +141,7 @@ std::string KvSnapshot::to_json() const {
 Result<KvSnapshot> KvSnapshot::parse_json(std::string_view text) {
   const Json json = STROM_TRY(parse_json_object(text, kCode));
   const JsonObject document(json, kCode, "snapshot");
+  STROM_TRY(check_document_checksum(document, text));
   const JsonObject handles(*STROM_TRY(document.get("kv_snapshot_handle")), kCode, "snapshot handle");
   KvSnapshot snapshot{.bucket = STROM_TRY(bucket_from(document)),
                       .id = STROM_TRY(document.int64("snapshot_id")),

@@ -21,6 +21,9 @@ struct KvSnapshotFile {
   uint64_t size = 0;
   std::string local_name;                         // as the store calls it: 000012.sst, CURRENT, …
   std::optional<uint32_t> crc32c = std::nullopt;  // not told by Java servers
+
+  // The last part of `path`, a UUID. It identifies the file, also after remote.data.dir has moved.
+  std::string remote_name() const { return path.substr(path.rfind('/') + 1); }
   friend bool operator==(const KvSnapshotFile&, const KvSnapshotFile&) = default;
 };
 
@@ -43,11 +46,14 @@ struct KvSnapshot {
   std::optional<int64_t> row_count;
   std::vector<KvSnapshotIds> ids;
 
-  uint64_t total_bytes() const;  // of all files that it refers to
+  std::vector<KvSnapshotFile> files() const;  // shared and exclusive
+  uint64_t total_bytes() const;               // of all files that it refers to
   // URI of the document.
   std::string document() const;
 
   std::string to_json() const;
+  // For storage: with a checksum of the text, which parse_json() verifies.
+  std::string to_checksummed_json() const;
   static Result<KvSnapshot> parse_json(std::string_view json);  // kCorruptRecord
   friend bool operator==(const KvSnapshot&, const KvSnapshot&) = default;
 };

@@ -18,9 +18,6 @@ namespace remote_paths = model::remote_paths;
 
 namespace {
 
-// Names are UUIDs. The path before them may be written in several ways, and changes when the directory moves.
-std::string name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }
-
 std::string shared_dir(const std::string& bucket_dir) {
   return bucket_dir + "/" + std::string(remote_paths::kSharedDir);
 }
@@ -49,7 +46,7 @@ class Tidying {
                snapshot.error().message);
       co_return;
     }
-    for (const KvSnapshotFile& file : snapshot->shared) referred_.insert(name_of(file.path));
+    for (const KvSnapshotFile& file : snapshot->shared) referred_.insert(file.remote_name());
     if (newest_) co_return;
     newest_ = std::move(*snapshot);
     // Files of an older one may end while the next snapshot is made: only the newest is sure to stay.
@@ -77,7 +74,7 @@ class Tidying {
     }
     if (!newest_) co_return;
     std::erase_if(newest_->shared, [&](KvSnapshotFile& file) {
-      const auto found = there.find(name_of(file.path));
+      const auto found = there.find(file.remote_name());
       if (found == there.end() || found->second != file.size) return true;
       file.path = directory + "/" + found->first;
       return false;

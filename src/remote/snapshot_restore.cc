@@ -22,29 +22,14 @@ kv::StateMark mark_of(const KvSnapshot& snapshot) {
   return mark;
 }
 
-Task<Status> fetch(fs::FileSystem& files, async::EventLoop& loop, KvSnapshotFile file,
-                   std::string directory) {
-  const fs::Content content = STROM_CO_TRY(
-      co_await files.download(loop, {.from = file.path, .to = async::join_path(directory, file.local_name)}));
-  if (content.size != file.size) {
-    co_return make_error(ErrorCode::kCorruptRecord, "{} has {} bytes, expected {}", file.path, content.size,
-                         file.size);
-  }
-  if (file.crc32c && content.crc32c != *file.crc32c) {
-    co_return make_error(ErrorCode::kCorruptRecord, "{} is corrupt: its checksum is {:08x}, expected {:08x}",
-                         file.path, content.crc32c, *file.crc32c);
-  }
-  co_return Status();
-}
-
 Task<Status> fetch_all(fs::FileSystem& files, async::EventLoop& loop, const KvSnapshot& snapshot,
                        const std::string& directory) {
-  std::vector<KvSnapshotFile> left = snapshot.shared;
-  left.insert(left.end(), snapshot.exclusive.begin(), snapshot.exclusive.end());
+  std::vector<KvSnapshotFile> left = snapshot.files();
   while (!left.empty()) {
     std::vector<Task<Status>> some;
     while (!left.empty() && some.size() < kAtOnce) {
-      some.push_back(fetch(files, loop, std::move(left.back()), directory));
+      some.push_back(
+          download_verified(files, loop, left.back(), async::join_path(directory, left.back().local_name)));
       left.pop_back();
     }
     for (Status& done : co_await async::when_all(loop, std::move(some))) STROM_CO_TRY(std::move(done));
@@ -85,10 +70,26 @@ Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& fi
   const auto bytes = static_cast<uint64_t>(snapshot.total_bytes());
   STROM_CO_TRY(co_await prepare_directory(runtime, loop, restore.directory, bytes));
   STROM_CO_TRY(co_await fetch_all(files, loop, snapshot, restore.directory));
+  if (restore.verify)
+    STROM_CO_TRY(co_await async::run_on(runtime.pool(), loop, [&] { return restore.verify(snapshot); }));
   co_return snapshot;
 }
 
 }  // namespace
+
+Task<Status> download_verified(fs::FileSystem& files, async::EventLoop& loop, KvSnapshotFile file,
+                               std::string to) {
+  const fs::Content content = STROM_CO_TRY(co_await files.download(loop, {.from = file.path, .to = to}));
+  if (content.size != file.size) {
+    co_return make_error(ErrorCode::kCorruptRecord, "{} has {} bytes, expected {}", file.path, content.size,
+                         file.size);
+  }
+  if (file.crc32c && content.crc32c != *file.crc32c) {
+    co_return make_error(ErrorCode::kCorruptRecord, "{} is corrupt: its checksum is {:08x}, expected {:08x}",
+                         file.path, content.crc32c, *file.crc32c);
+  }
+  co_return Status();
+}
 
 Task<Result<KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoop& loop, std::string path,
                                           model::TableBucket bucket) {

@@ -3,6 +3,7 @@
 // Upstream counterpart: kv/snapshot/KvSnapshotDataDownloader.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,12 +19,18 @@ namespace strom::remote {
 async::Task<Result<model::KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoop& loop,
                                                         std::string path, model::TableBucket bucket);
 
+// Downloads one file to a local path. kCorruptRecord: its size or checksum is not the snapshot's.
+async::Task<Status> download_verified(fs::FileSystem& files, async::EventLoop& loop,
+                                      model::KvSnapshotFile file, std::string to);
+
 struct SnapshotRestore {
   model::TableBucket bucket;
   std::vector<std::string> descriptions;  // URIs of the committed snapshots' documents, newest first
   std::string directory;                  // to be made; what is there is removed
   // Where the changelog ends. Snapshots that go beyond it are of no use: a power loss took what they hold.
   model::Offset log_end;
+  // Runs on the pool when a snapshot is in `directory`; an error skips the snapshot.
+  std::function<Status(const model::KvSnapshot&)> verify = nullptr;
 };
 
 // What the directory holds; nothing when no snapshot is whole. Each that is skipped is logged with its

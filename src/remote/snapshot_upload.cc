@@ -98,6 +98,7 @@ class Upload {
     const std::string path = directory + "/" + make_uuid(runtime_.random(), runtime_.random());
     if (is_shared) new_shared_.push_back(path);
     const std::string from = async::join_path(what_.checkpoint, file.name);
+    if (is_shared && what_.verify) STROM_CO_TRY(co_await what_.verify(from));
     const fs::Content content = STROM_CO_TRY(co_await files_.upload(loop_, {.from = from, .to = path}));
     snapshot_.incremental_bytes += content.size;
     co_return KvSnapshotFile{path, content.size, std::move(file.name), content.crc32c};

@@ -4,6 +4,7 @@
 // kv/snapshot/{RocksIncrementalSnapshot,KvSnapshotDataUploader}.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -28,6 +29,8 @@ struct SnapshotUpload {
   bool same_store = false;
   // Ends the upload before its next file.
   const async::StopSource* stop = nullptr;
+  // Called with the local path of each SST file before it is uploaded; an error ends the upload.
+  std::function<async::Task<Status>(std::string)> verify = nullptr;
 };
 
 // The description to commit. After an error the new files are removed, as far as that works. kStorage; an

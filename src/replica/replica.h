@@ -73,6 +73,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     const kv::TabletSurroundings* states = nullptr;
     // Of a primary-key table.
     std::string state_directory = {};
+    std::function<void(Error)> on_corrupt_state = [](const Error&) {};
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,

@@ -54,6 +54,7 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
   }
   kv_ = STROM_CO_TRY(co_await kv::KvTablet::open(
       *config_.states, {path_, config_.state_directory, std::move(table)}, *log_, high_watermark_, stop));
+  kv_->on_corruption(config_.on_corrupt_state);
   // The watermark is written down now and then only; the state has nothing that was above it (INV-6).
   high_watermark_ = std::max(high_watermark_, kv_->mark().applied);
   co_return co_await refresh_state();

@@ -152,13 +152,15 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
   }
   const model::Offset watermark = directory.high_watermarks().get(order.bucket).value_or(model::Offset(0));
   auto schemas = schemas_of(*table);
-  const Replica::Config config{.server = server_,
-                               .incarnation = config_.fetch.incarnation,
-                               .in_sync = config_.in_sync,
-                               .isr = &isr_,
-                               .metrics = &config_.metrics,
-                               .states = &states_,
-                               .state_directory = state};
+  const Replica::Config config{
+      .server = server_,
+      .incarnation = config_.fetch.incarnation,
+      .in_sync = config_.in_sync,
+      .isr = &isr_,
+      .metrics = &config_.metrics,
+      .states = &states_,
+      .state_directory = state,
+      .on_corrupt_state = std::bind_front(&ReplicaSet::fail_corrupt_state, this, order.bucket)};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   offline_.erase(order.bucket);

@@ -147,6 +147,7 @@ class ReplicaSet {
   // The same for one that fails by itself.
   async::Task<void> fail(std::shared_ptr<Replica> replica, Error reason);
   async::Task<void> fail_later(std::shared_ptr<Replica> replica, Error reason);
+  void fail_corrupt_state(const model::TableBucket& bucket, Error reason);
   void check_log(const std::shared_ptr<Replica>& replica);
   void report(const Replica& replica, const Error& reason);
 

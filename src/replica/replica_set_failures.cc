@@ -35,6 +35,13 @@ Task<void> ReplicaSet::fail_later(std::shared_ptr<Replica> replica, Error reason
   end(bucket);
 }
 
+// The coordinator elects another leader or retries this one, which rebuilds the store. Unlike a rebuild in
+// place, that shows in the cluster's health for as long as the rows are unavailable.
+void ReplicaSet::fail_corrupt_state(const TableBucket& bucket, Error reason) {
+  const auto found = replicas_.find(bucket);
+  if (found != replicas_.end()) scope_.spawn(fail_later(found->second, std::move(reason)));
+}
+
 void ReplicaSet::report(const Replica& replica, const Error& reason) {
   if (!closed_) config_.failed({replica.bucket(), replica.leader_epoch(), reason.message});
 }

@@ -34,8 +34,9 @@ struct TabletMetrics {
                          "Highest write backpressure of any KV store, 0 to 1; at 1 puts are rejected.")),
         refused_puts(
             server.gauge("kvBackpressureRejectionsTotal", "Number of puts rejected by write backpressure.")),
-        scrubbed(server.rate("scrubBytesPerSecond",
-                             "Bytes of closed segments that the scrubber checked for corruption.")),
+        scrubbed(
+            server.rate("scrubBytesPerSecond",
+                        "Bytes of closed segments and SST files that the scrubber checked for corruption.")),
         orphans(server.gauge("orphanedLogCount", "Number of logs of dropped tables in orphaned.logs.")),
         open_files(server.gauge("openSegmentFileCount", "Number of open log segment and KV store files.")),
         state_buffers(server.gauge("rocksdbMemTableMemoryUsageTotal",

@@ -32,6 +32,18 @@ Task<log::ScrubStep> check_some(TabletShard& shard, TableBucket bucket, log::Scr
   co_return log::ScrubStep{.done = true};
 }
 
+// Only a leader has an open KV store.
+Task<kv::StoreScrubStep> scrub_store_file(TabletShard& shard, TableBucket bucket, kv::StoreScrubStep last) {
+  const auto replica = shard.replicas.find(bucket);
+  if (!replica.ok()) co_return kv::StoreScrubStep{.done = true};
+  const auto tablet = (*replica)->kv();
+  if (!tablet.ok()) co_return kv::StoreScrubStep{.done = true};
+  const auto step = co_await (*tablet)->scrub(last);
+  if (step.ok()) co_return *step;
+  log_warn("server", "KV store scrub failed bucket={} reason={}", bucket, step.error().message);
+  co_return kv::StoreScrubStep{.done = true};
+}
+
 }  // namespace
 
 Task<void> Scrubber::run(async::StopSource& stop) {
@@ -55,6 +67,7 @@ Task<void> Scrubber::round(async::StopSource& stop) {
   for (const auto& [shard, bucket] : all) {
     if (stop.stop_requested()) co_return;
     co_await check(shard, bucket, stop);
+    co_await check_store(shard, bucket, stop);
   }
   if (round_bytes_ > 0) log_info("server", "log scrub completed logs={} bytes={}", all.size(), round_bytes_);
 }
@@ -65,6 +78,19 @@ Task<void> Scrubber::check(size_t shard, TableBucket bucket, async::StopSource& 
     step = co_await services_.tablet(
         shard, [bucket, step](TabletShard& tablet) { return check_some(tablet, bucket, step); },
         log::ScrubStep{.done = true});
+    if (step.done) co_return;
+    bytes_read_.add(static_cast<int64_t>(step.bytes));
+    round_bytes_ += step.bytes;
+    co_await wait_for(step.bytes, stop);
+  }
+}
+
+Task<void> Scrubber::check_store(size_t shard, TableBucket bucket, async::StopSource& stop) {
+  kv::StoreScrubStep step;
+  while (!stop.stop_requested()) {
+    step = co_await services_.tablet(
+        shard, [bucket, step](TabletShard& tablet) { return scrub_store_file(tablet, bucket, step); },
+        kv::StoreScrubStep{.done = true});
     if (step.done) co_return;
     bytes_read_.add(static_cast<int64_t>(step.bytes));
     round_bytes_ += step.bytes;

@@ -104,7 +104,7 @@ void TabletRole::connect(Shard& shard, const MetricScope& server) {
   parts.ids.connect(*shard.services);
   parts.scanners.configure(scanner_limits(options_), scanner_count_);
   parts.shared.requests = RowRequests(server.child("table"));
-  parts.snapshots.connect(*shard.services);
+  parts.snapshots.connect(*shard.services, *stores_);
 }
 
 Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts) {

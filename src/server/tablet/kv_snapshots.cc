@@ -34,7 +34,10 @@ KvSnapshots::KvSnapshots(const Services& services, rpc::Channel& coordinator, co
       finished_(services.loop()),
       scope_(services.loop()) {}
 
-void KvSnapshots::start() { scope_.spawn(run()); }
+void KvSnapshots::start() {
+  scope_.spawn(run());
+  scope_.spawn(scrub_snapshots());
+}
 
 Task<void> KvSnapshots::run() {
   constexpr async::Duration kLongestPause = std::chrono::seconds(10);

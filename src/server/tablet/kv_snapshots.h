@@ -9,6 +9,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "async/scope.h"
@@ -59,6 +60,8 @@ class KvSnapshots {
     std::optional<model::LeaderEpoch> tidy_in;
     std::optional<model::KvSnapshot> base;  // the last one that was committed
     std::weak_ptr<const void> store;        // what `base` was taken of
+    std::set<std::string> corrupt_files;    // remote names of files of `base` that failed the scrub
+    std::optional<async::Instant> scrub_at;
   };
   using BucketRef = std::shared_ptr<Bucket>;
 
@@ -75,6 +78,14 @@ class KvSnapshots {
   async::Task<void> keep_log_from(model::TableBucket id, model::Offset offset);
   async::Task<void> remove_local(std::string directory);
   std::string remote_dir(const Bucket& bucket) const;
+  async::Task<Status> verify_local(model::TableBucket id, std::string path);
+  // kv_snapshots_verify.cc
+  async::Task<Status> check_base(const Bucket& bucket);
+  // Whether the latest snapshot can't be restored; `base` then keeps only the files that can be reused.
+  async::Task<Result<bool>> base_needs_replacing(Bucket& bucket, model::LeaderEpoch epoch);
+  // Downloads each bucket's latest snapshot every strom.scrub.interval and compares its checksums.
+  async::Task<void> scrub_snapshots();
+  async::Task<Status> scrub_base(BucketRef bucket);
 
   const Services& services_;
   rpc::Channel& coordinator_;

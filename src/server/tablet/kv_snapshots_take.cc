@@ -4,6 +4,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "coordinator/load.h"
+#include "coordinator/snapshot_files.h"
 #include "model/assignment.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
@@ -59,6 +60,11 @@ Task<Result<Checkpoint>> make_checkpoint(TabletShard& shard, TableBucket bucket,
   co_return Checkpoint{mark, epoch, state};
 }
 
+Task<Status> verify_checkpoint_file(TabletShard& shard, TableBucket bucket, std::string path) {
+  const auto state = STROM_CO_TRY(STROM_CO_TRY(shard.replicas.find(bucket))->kv());
+  co_return co_await state->verify_checkpoint_file(std::move(path));
+}
+
 // What a snapshot holds must not go with the power while the snapshot stays: rows that come later would get
 // the same offsets.
 Task<Status> sync_log(TabletShard& shard, TableBucket bucket) {
@@ -97,7 +103,9 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket) {
       owner, [id = bucket.id](TabletShard& shard) { return progress_of(shard, id); }, Services::stopping);
   if (!progress.ok()) co_return Status();  // it is not led any more, or not ready yet
   STROM_CO_TRY(co_await tidy(bucket, progress->epoch));
-  if (progress->applied <= (bucket.base ? bucket.base->log_offset : model::Offset(0))) co_return Status();
+  const bool replace = STROM_CO_TRY(co_await base_needs_replacing(bucket, progress->epoch));
+  const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));
+  if (!changed && !replace) co_return Status();
   const std::string directory = async::join_path(progress->state, kCheckpointDir);
   co_await remove_local(directory);  // a crash may have left one
   Status taken = co_await take(bucket, directory);
@@ -119,20 +127,23 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   const int64_t id = STROM_CO_TRY(co_await services_.home([id = bucket.id](Home& home) {
     return reserve_range(home.metastore, node_paths::snapshot_id_counter(id), 1);
   }));
-  KvSnapshot snapshot = STROM_CO_TRY(
-      co_await remote::upload_snapshot(services_.runtime(), *services_.facts().remote, scope_.loop(),
-                                       {.bucket = bucket.id,
-                                        .id = id,
-                                        .bucket_dir = remote_dir(bucket),
-                                        .checkpoint = directory,
-                                        .mark = checkpoint.mark,
-                                        .base = bucket.base,
-                                        .same_store = same(bucket.store, checkpoint.store),
-                                        .stop = &scope_.stop_source()}));
+  KvSnapshot snapshot = STROM_CO_TRY(co_await remote::upload_snapshot(
+      services_.runtime(), *services_.facts().remote, scope_.loop(),
+      {.bucket = bucket.id,
+       .id = id,
+       .bucket_dir = remote_dir(bucket),
+       .checkpoint = directory,
+       .mark = checkpoint.mark,
+       .base = bucket.base,
+       .same_store = same(bucket.store, checkpoint.store),
+       .stop = &scope_.stop_source(),
+       .verify = std::bind_front(&KvSnapshots::verify_local, this, bucket.id)}));
   // From here on, whatever is not known to be committed is for tidy().
   bucket.tidy_in.reset();
   STROM_CO_TRY(co_await services_.tablet(
       owner, [id = bucket.id](TabletShard& shard) { return sync_log(shard, id); }, Services::stopping));
+  STROM_CO_TRY(
+      co_await coordinator::check_snapshot_files(*services_.facts().remote, scope_.loop(), snapshot));
   STROM_CO_TRY(co_await commit(snapshot, checkpoint.epoch, bucket));
   bucket.tidy_in = checkpoint.epoch;
   metrics_.taken.add();
@@ -157,6 +168,11 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
   auto base = co_await remote::tidy_directory(*services_.facts().remote, scope_.loop(), bucket.id,
                                               std::move(there), std::move(committed));
   if (!base || !bucket.base || base->id != bucket.base->id) bucket.store.reset();
+  if (base) {
+    std::erase_if(base->shared, [&](const model::KvSnapshotFile& file) {
+      return bucket.corrupt_files.contains(file.remote_name());
+    });
+  }
   bucket.base = std::move(base);
   bucket.tidy_in = epoch;
   co_return Status();
@@ -187,6 +203,12 @@ Task<Status> KvSnapshots::commit(const KvSnapshot& snapshot, model::LeaderEpoch 
   if (answer.ok()) co_return Services::stopping();
   co_return make_error(answer.code(), "the outcome of committing snapshot {} is unknown: {}", snapshot.id,
                        answer.error().message);
+}
+
+Task<Status> KvSnapshots::verify_local(TableBucket id, std::string path) {
+  co_return co_await services_.tablet(
+      services_.owner(id), [id, path](TabletShard& shard) { return verify_checkpoint_file(shard, id, path); },
+      Services::stopping);
 }
 
 Task<void> KvSnapshots::keep_log_from(TableBucket id, model::Offset offset) {

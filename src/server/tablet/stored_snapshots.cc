@@ -8,6 +8,36 @@ namespace strom::server {
 
 using async::Task;
 
+namespace {
+
+// What the checksums in a snapshot's document don't show: snapshots of earlier versions have no checksum of
+// the document itself, and their SST files may have been corrupt before the upload.
+Status verify_restored(const kv::Stores& stores, const std::vector<model::KvSnapshotNode>& committed,
+                       const std::string& directory, const model::KvSnapshot& snapshot) {
+  const auto node = std::ranges::find(committed, snapshot.id, &model::KvSnapshotNode::id);
+  if (node == committed.end() || node->log_offset != snapshot.log_offset) {
+    return make_error(ErrorCode::kCorruptRecord, "the metadata store has no snapshot {} at offset {}",
+                      snapshot.id, snapshot.log_offset);
+  }
+  for (const model::KvSnapshotFile& file : snapshot.files()) {
+    if (file.local_name.ends_with(".sst"))
+      STROM_TRY(stores.verify_file(async::join_path(directory, file.local_name)));
+  }
+  return {};
+}
+
+}  // namespace
+
+Task<Result<std::optional<kv::SnapshotExtent>>> StoredSnapshots::newest(model::TableBucket bucket,
+                                                                        model::Offset log_end) {
+  const auto committed = STROM_CO_TRY(co_await services_->home(
+      [bucket](Home& home) { return coordinator::read_kv_snapshots(home.metastore, bucket); }));
+  for (const model::KvSnapshotNode& one : committed) {
+    if (one.log_offset <= log_end) co_return kv::SnapshotExtent{one.log_offset, one.bytes};
+  }
+  co_return std::nullopt;
+}
+
 Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::PhysicalTablePath,
                                                                     model::TableBucket bucket,
                                                                     std::string directory,
@@ -17,6 +47,7 @@ Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::Physi
   remote::SnapshotRestore restore{
       .bucket = bucket, .descriptions = {}, .directory = std::move(directory), .log_end = log_end};
   for (const model::KvSnapshotNode& one : committed) restore.descriptions.push_back(one.metadata_path);
+  restore.verify = std::bind_front(verify_restored, std::cref(*stores_), committed, restore.directory);
   co_return co_await remote::restore_newest(services_->runtime(), *services_->facts().remote,
                                             services_->loop(), std::move(restore));
 }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "kv/ports.h"
+#include "kv/store.h"
 
 namespace strom::server {
 
@@ -13,14 +14,20 @@ class Services;
 class StoredSnapshots final : public kv::SnapshotSource {
  public:
   // To be called before the first order of the coordinator.
-  void connect(const Services& services) { services_ = &services; }
+  void connect(const Services& services, const kv::Stores& stores) {
+    services_ = &services;
+    stores_ = &stores;
+  }
 
+  async::Task<Result<std::optional<kv::SnapshotExtent>>> newest(model::TableBucket bucket,
+                                                                model::Offset log_end) override;
   async::Task<Result<std::optional<kv::StateMark>>> restore(model::PhysicalTablePath path,
                                                             model::TableBucket bucket, std::string directory,
                                                             model::Offset log_end) override;
 
  private:
   const Services* services_ = nullptr;
+  const kv::Stores* stores_ = nullptr;
 };
 
 }  // namespace strom::server
