@@ -26,6 +26,12 @@ Result<Buffer> Disk::read_file(const std::string& path, size_t limit) {
   return content;
 }
 
+Result<bool> Disk::rename_if_absent(const std::string& from, const std::string& to) {
+  if (exists(to)) return false;
+  STROM_TRY(rename(from, to));
+  return true;
+}
+
 Status Disk::replace_file(const std::string& path, ByteView content) {
   const std::string temporary = path + ".tmp";
   auto file = STROM_TRY(open(temporary, OpenMode::kCreate));

@@ -68,6 +68,8 @@ class Disk {
 
   virtual Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) = 0;
   virtual Status rename(const std::string& from, const std::string& to) = 0;
+  // Renames a file unless `to` exists; false if it does. The default is atomic only on a single thread.
+  virtual Result<bool> rename_if_absent(const std::string& from, const std::string& to);
   // Removes a file; fine when it is not there.
   virtual Status remove(const std::string& path) = 0;
   // Removes a directory and all below it; fine when it is not there.

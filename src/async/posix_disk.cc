@@ -160,6 +160,16 @@ class PosixDisk final : public Disk {
     return {};
   }
 
+  // NFS supports link(), but not RENAME_NOREPLACE.
+  Result<bool> rename_if_absent(const std::string& from, const std::string& to) override {
+    if (::link(from.c_str(), to.c_str()) != 0) {
+      if (errno == EEXIST) return false;
+      return system_error("failed to link to " + to, from, errno);
+    }
+    STROM_TRY(remove(from));
+    return true;
+  }
+
   Status remove(const std::string& path) override {
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) return system_error("failed to remove", path, errno);
     return {};

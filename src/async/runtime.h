@@ -24,6 +24,8 @@ class Runtime {
   virtual Disk& disk() = 0;
   // For blocking calls whose order does not matter.
   virtual Worker& pool() = 0;
+  // For blocking calls to remote storage, which may hang without holding up the calls of pool().
+  virtual Worker& remote_pool() = 0;
   // A new worker with one thread of its own, which keeps the order. `name` shows in thread lists.
   virtual std::unique_ptr<Worker> make_writer(const std::string& name) = 0;
   virtual const Clock& clock() const = 0;

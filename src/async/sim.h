@@ -135,6 +135,7 @@ class SimRuntime final : public Runtime {
   Network& network() override { return *network_; }
   Disk& disk() override { return *disk_; }
   Worker& pool() override { return *pool_; }
+  Worker& remote_pool() override { return *pool_; }  // a simulated pool has no limit on concurrent calls
   std::unique_ptr<Worker> make_writer(const std::string& name) override;
   const Clock& clock() const override { return world_.clock(); }
   uint64_t random() override { return world_.random(); }

@@ -17,6 +17,7 @@ class SystemRuntime final : public Runtime {
     size_t shards = 1;
     size_t pool_threads = 4;
     const Clock* wall_clock = nullptr;  // for clock(); the loops always run on the machine's monotonic time
+    size_t remote_threads = 4;
   };
   // Processors of the machine, at least 1.
   static size_t processors();
@@ -29,6 +30,7 @@ class SystemRuntime final : public Runtime {
   Network& network() override { return network_; }
   Disk& disk() override { return *disk_; }
   Worker& pool() override { return pool_; }
+  Worker& remote_pool() override;
   std::unique_ptr<Worker> make_writer(const std::string& name) override;
   const Clock& clock() const override { return *wall_clock_; }
   uint64_t random() override;
@@ -41,7 +43,10 @@ class SystemRuntime final : public Runtime {
   std::mutex random_mutex_;
   std::mt19937_64 random_;
   std::vector<std::unique_ptr<AsioLoop>> loops_;
-  ThreadWorker pool_;  // destroyed first: its work may still post to the loops
+  const size_t remote_threads_;
+  std::once_flag remote_pool_started_;
+  std::unique_ptr<ThreadWorker> remote_pool_;  // started at its first use
+  ThreadWorker pool_;                          // destroyed first: its work may still post to the loops
 };
 
 }  // namespace strom::async

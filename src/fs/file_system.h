@@ -1,7 +1,7 @@
 // FileSystem: where cold data and snapshots live: a directory that all servers and clients reach, or an
 // object store. Files are written whole and never changed. Paths are URIs, as Fluss writes them into its
 // documents; one without a scheme is local. Calls wait on a pool, not on the loop that makes them. Any loop.
-// Implementations: LocalFileSystem. Upstream counterpart: fs/FileSystem.
+// Implementations: LocalFileSystem, s3::S3FileSystem. Upstream counterpart: fs/FileSystem.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "async/deadline.h"
 #include "async/runtime.h"
 #include "async/task.h"
 #include "base/bytes.h"
@@ -39,6 +40,14 @@ struct Content {
   friend bool operator==(const Content&, const Content&) = default;
 };
 
+// Temporary credentials for clients, as GET_FILESYSTEM_SECURITY_TOKEN returns them.
+struct AccessToken {
+  std::string scheme = "file";
+  std::string token;  // empty if clients need none
+  std::optional<int64_t> expires_ms;
+  std::vector<std::pair<std::string, std::string>> settings;  // for the client's file system
+};
+
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
@@ -47,34 +56,63 @@ class FileSystem {
   // the end.
   virtual const std::string& root() const = 0;
 
-  // Errors of all calls: kStorage, with the path and the reason. Directories are made when a file needs them.
+  // Another root directory in the form of root(). kInvalidConfig: this file system cannot reach it.
+  virtual Result<std::string> resolve_root(const std::string& uri) const = 0;
+
+  // Errors of all calls name the path and the reason: kRequestTimeOut if the store is unavailable or the
+  // deadline passed (see is_transient), else kStorage, also when the deadline's owner stopped the call. A
+  // change that failed may still take effect, even after the call has returned. Directories are created as
+  // needed.
 
   // Returns when the file is there as a whole and survives a power loss; nobody sees a part of it.
-  virtual async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content) = 0;
-  // The same with a local file's content.
-  virtual async::Task<Result<Content>> upload(async::EventLoop& loop, Copy copy) = 0;
+  virtual async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
+                                    async::Deadline deadline = {}) = 0;
+  // The same unless the file exists. Of concurrent calls for one path, exactly one returns true.
+  virtual async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
+                                           async::Deadline deadline = {}) = 0;
+  // Like write(), with a local file's content.
+  virtual async::Task<Result<Content>> upload(async::EventLoop& loop, Copy copy,
+                                              async::Deadline deadline = {}) = 0;
   // Makes a local file, which survives a power loss.
-  virtual async::Task<Result<Content>> download(async::EventLoop& loop, Copy copy) = 0;
-  // A small file, whole; nothing when it is not there.
-  virtual async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path) = 0;
+  virtual async::Task<Result<Content>> download(async::EventLoop& loop, Copy copy,
+                                                async::Deadline deadline = {}) = 0;
+  // A file of at most 64 MiB, whole; nothing when it is not there.
+  virtual async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
+                                                          async::Deadline deadline = {}) = 0;
   // `length` bytes at `offset`; fewer only at the end of the file, none beyond it. A missing file is an
   // error.
   virtual async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
-                                                 uint64_t length) = 0;
-  // The entries directly below, by name; none when there is no such directory.
-  virtual async::Task<Result<std::vector<FileEntry>>> list(async::EventLoop& loop, std::string directory) = 0;
+                                                 uint64_t length, async::Deadline deadline = {}) = 0;
+  // The entries directly below, by name; none when there is no such directory. An object store has no empty
+  // directories.
+  virtual async::Task<Result<std::vector<FileEntry>>> list(async::EventLoop& loop, std::string directory,
+                                                           async::Deadline deadline = {}) = 0;
   // Fine when it is not there.
-  virtual async::Task<Status> remove(async::EventLoop& loop, std::string path) = 0;
-  virtual async::Task<Status> remove_all(async::EventLoop& loop, std::string directory) = 0;
-  // Room for new files; UINT64_MAX when there is no limit.
+  virtual async::Task<Status> remove(async::EventLoop& loop, std::string path,
+                                     async::Deadline deadline = {}) = 0;
+  virtual async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
+                                         async::Deadline deadline = {}) = 0;
+  // Room for new files under root(); UINT64_MAX when there is no limit.
   virtual async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop) = 0;
+
+  // Checks the configuration against the store. The error names the option to correct.
+  virtual async::Task<Status> verify(async::EventLoop&) { co_return Status(); }
+  // Lets a client read the configured root directories and the given ones.
+  virtual async::Task<Result<AccessToken>> access_token(async::EventLoop&, std::vector<std::string>) {
+    co_return AccessToken();
+  }
+  // Cancels the running and all later requests to an object store. Any thread.
+  virtual void shutdown() {}
 };
+
+// Whether the same call may succeed later without a change of configuration.
+inline bool is_transient(const Error& error) { return error.code == ErrorCode::kRequestTimeOut; }
 
 // Size and checksum of a local file. Blocks. kLogStorage.
 Result<Content> content_of(async::Disk& disk, const std::string& path);
 
-// For `root`, the value of remote.data.dir: a path, or a URI with the scheme `file`. kInvalidConfig: other
-// schemes are not served yet; the message names them. `runtime` outlives the file system.
+// For `root`, the value of remote.data.dir: a path, or a URI with the scheme `file`. kInvalidConfig: another
+// scheme. `runtime` outlives the file system.
 Result<std::unique_ptr<FileSystem>> open_file_system(async::Runtime& runtime, const std::string& root);
 
 }  // namespace strom::fs

@@ -130,9 +130,9 @@ TEST(Uri, LocalAndOthers) {
 
   async::SimWorld world(1);
   auto runtime = world.add_machine("a").boot();
-  auto refused = open_file_system(*runtime, "s3://bucket/a");
+  auto refused = open_file_system(*runtime, "hdfs://host/a");
   EXPECT_EQ(refused.code(), ErrorCode::kInvalidConfig);
-  EXPECT_THAT(refused.error().message, HasSubstr("remote.data.dir: s3:// is not supported"));
+  EXPECT_THAT(refused.error().message, HasSubstr("remote.data.dir: hdfs:// is not supported"));
   EXPECT_EQ(open_file_system(*runtime, "file:///a/").value()->root(), "/a");
 }
 

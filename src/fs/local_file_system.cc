@@ -1,10 +1,12 @@
 #include "fs/local_file_system.h"
 
 #include "base/crc32c.h"
+#include "fs/pending.h"
 #include "fs/uri.h"
 
 namespace strom::fs {
 
+using async::Deadline;
 using async::Disk;
 using async::OpenMode;
 using async::Task;
@@ -19,15 +21,6 @@ template <class T>
 Result<T> as_storage(Result<T> result) {
   if (result.ok()) return result;
   return Error{ErrorCode::kStorage, result.error().message};
-}
-
-// With all above it that are missing, each durable in the one above.
-Status make_directories(Disk& disk, const std::string& path) {
-  if (path.empty() || disk.exists(path)) return {};
-  const std::string above = async::parent_path(path);
-  if (above != path && above != ".") STROM_TRY(make_directories(disk, above));
-  STROM_TRY(disk.create_directories(path));
-  return above == "." ? Status() : disk.sync_directory(above);
 }
 
 // Reads all of a file, and writes it to `to` unless that is null.
@@ -69,6 +62,21 @@ Status write_file(Disk& disk, const std::string& uri, const Buffer& content) {
   return written;
 }
 
+// `id` keeps the temporary files of concurrent writers apart.
+Result<bool> create_file(Disk& disk, const std::string& uri, const Buffer& content, uint64_t id) {
+  const std::string path = STROM_TRY(local_path(uri));
+  const std::string temporary = fmt::format("{}.{:016x}{}", path, id, kTemporary);
+  STROM_TRY(make_directories(disk, async::parent_path(path)));
+  auto file = STROM_TRY(disk.open(temporary, OpenMode::kCreate));
+  Status written = file->write(0, content);
+  if (written.ok()) written = file->sync();
+  Result<bool> created =
+      written.ok() ? disk.rename_if_absent(temporary, path) : Result<bool>(written.error());
+  if (!created.ok() || !*created) (void)disk.remove(temporary);
+  if (created.ok()) STROM_TRY(disk.sync_directory(async::parent_path(path)));
+  return created;
+}
+
 Result<std::optional<Buffer>> read_file(Disk& disk, const std::string& uri) {
   const std::string path = STROM_TRY(local_path(uri));
   if (!disk.exists(path)) return std::optional<Buffer>();
@@ -101,62 +109,116 @@ Result<std::vector<FileEntry>> list_directory(Disk& disk, const std::string& uri
   return entries;
 }
 
-// Runs `work(Disk&)`, which owns all else that it needs, on the pool.
+// A call that has started cannot be interrupted; one that is still queued at its deadline never starts.
+template <class F, class R = std::invoke_result_t<F, Disk&>>
+Task<R> until_deadline(async::Runtime& runtime, async::EventLoop& loop, std::string path, Deadline deadline,
+                       F work) {
+  if (deadline.stopped() || deadline.passed(loop)) co_return interrupted(path, deadline);
+  auto pending = std::make_shared<Pending<R>>(loop);
+  runtime.remote_pool().submit([&disk = runtime.disk(), pending, work = std::move(work)] {
+    if (!pending->abandoned()) pending->set(as_storage(work(disk)));
+  });
+  std::optional<R> result = co_await pending->wait(deadline);
+  if (!result) co_return interrupted(path, deadline);
+  co_return *std::move(result);
+}
+
+// Runs `work(Disk&)`, which owns all else that it needs, on the remote pool.
 template <class F>
-auto on_disk(async::Runtime& runtime, async::EventLoop& loop, F work) {
-  return async::run_on(runtime.pool(), loop,
+auto on_disk(async::Runtime& runtime, async::EventLoop& loop, const std::string& path, Deadline deadline,
+             F work) {
+  if (deadline.at != async::Instant::never() || deadline.stop != nullptr)
+    return until_deadline(runtime, loop, path, deadline, std::move(work));
+  return async::run_on(runtime.remote_pool(), loop,
                        [&disk = runtime.disk(), work = std::move(work)] { return as_storage(work(disk)); });
+}
+
+Result<std::string> absolute_root(Disk& disk, const std::string& root) {
+  const std::string_view scheme = scheme_of(root);
+  if (!scheme.empty() && scheme != "file") {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "remote.data.dir: {}:// is not supported; use s3://, or a directory that all servers and clients "
+        "mount at the same path",
+        scheme);
+  }
+  auto path = local_path(root);
+  if (path.ok()) path = disk.absolute(*path);
+  if (!path.ok()) return make_error(ErrorCode::kInvalidConfig, "remote.data.dir: {}", path.error().message);
+  while (path->size() > 1 && path->ends_with('/')) path->pop_back();
+  return path;
 }
 
 }  // namespace
 
-Task<Status> LocalFileSystem::write(async::EventLoop& loop, std::string path, Buffer content) {
-  return on_disk(runtime_, loop, [path = std::move(path), content = std::move(content)](Disk& disk) {
+Result<std::string> LocalFileSystem::resolve_root(const std::string& uri) const {
+  return absolute_root(runtime_.disk(), uri);
+}
+
+Task<Status> LocalFileSystem::write(async::EventLoop& loop, std::string path, Buffer content,
+                                    Deadline deadline) {
+  return on_disk(runtime_, loop, path, deadline, [path, content = std::move(content)](Disk& disk) {
     return write_file(disk, path, content);
   });
 }
 
-Task<Result<Content>> LocalFileSystem::upload(async::EventLoop& loop, Copy copy) {
-  return on_disk(runtime_, loop, [copy = std::move(copy)](Disk& disk) { return copy_file(disk, copy); });
+Task<Result<bool>> LocalFileSystem::create(async::EventLoop& loop, std::string path, Buffer content,
+                                           Deadline deadline) {
+  return on_disk(runtime_, loop, path, deadline,
+                 [path, content = std::move(content), id = runtime_.random()](Disk& disk) {
+                   return create_file(disk, path, content, id);
+                 });
 }
 
-Task<Result<Content>> LocalFileSystem::download(async::EventLoop& loop, Copy copy) {
-  return upload(loop, std::move(copy));
+Task<Result<Content>> LocalFileSystem::upload(async::EventLoop& loop, Copy copy, Deadline deadline) {
+  return on_disk(runtime_, loop, copy.to, deadline, [copy](Disk& disk) { return copy_file(disk, copy); });
 }
 
-Task<Result<std::optional<Buffer>>> LocalFileSystem::read(async::EventLoop& loop, std::string path) {
-  return on_disk(runtime_, loop, [path = std::move(path)](Disk& disk) { return read_file(disk, path); });
+Task<Result<Content>> LocalFileSystem::download(async::EventLoop& loop, Copy copy, Deadline deadline) {
+  return on_disk(runtime_, loop, copy.from, deadline, [copy](Disk& disk) { return copy_file(disk, copy); });
+}
+
+Task<Result<std::optional<Buffer>>> LocalFileSystem::read(async::EventLoop& loop, std::string path,
+                                                          Deadline deadline) {
+  return on_disk(runtime_, loop, path, deadline, [path](Disk& disk) { return read_file(disk, path); });
 }
 
 Task<Result<Buffer>> LocalFileSystem::read_range(async::EventLoop& loop, std::string path, uint64_t offset,
-                                                 uint64_t length) {
-  return on_disk(runtime_, loop, [path = std::move(path), offset, length](Disk& disk) {
-    return read_file_range(disk, path, offset, length);
-  });
+                                                 uint64_t length, Deadline deadline) {
+  return on_disk(runtime_, loop, path, deadline,
+                 [path, offset, length](Disk& disk) { return read_file_range(disk, path, offset, length); });
 }
 
-Task<Result<std::vector<FileEntry>>> LocalFileSystem::list(async::EventLoop& loop, std::string directory) {
-  return on_disk(runtime_, loop,
-                 [path = std::move(directory)](Disk& disk) { return list_directory(disk, path); });
+Task<Result<std::vector<FileEntry>>> LocalFileSystem::list(async::EventLoop& loop, std::string directory,
+                                                           Deadline deadline) {
+  return on_disk(runtime_, loop, directory, deadline,
+                 [directory](Disk& disk) { return list_directory(disk, directory); });
 }
 
-Task<Status> LocalFileSystem::remove(async::EventLoop& loop, std::string path) {
-  return on_disk(runtime_, loop, [path = std::move(path)](Disk& disk) -> Status {
-    return disk.remove(STROM_TRY(local_path(path)));
-  });
+Task<Status> LocalFileSystem::remove(async::EventLoop& loop, std::string path, Deadline deadline) {
+  return on_disk(runtime_, loop, path, deadline,
+                 [path](Disk& disk) -> Status { return disk.remove(STROM_TRY(local_path(path))); });
 }
 
-Task<Status> LocalFileSystem::remove_all(async::EventLoop& loop, std::string directory) {
-  return on_disk(runtime_, loop, [path = std::move(directory)](Disk& disk) -> Status {
-    return disk.remove_all(STROM_TRY(local_path(path)));
+Task<Status> LocalFileSystem::remove_all(async::EventLoop& loop, std::string directory, Deadline deadline) {
+  return on_disk(runtime_, loop, directory, deadline, [directory](Disk& disk) -> Status {
+    return disk.remove_all(STROM_TRY(local_path(directory)));
   });
 }
 
 Task<Result<uint64_t>> LocalFileSystem::free_bytes(async::EventLoop& loop) {
-  return on_disk(runtime_, loop, [path = root_](Disk& disk) -> Result<uint64_t> {
+  return on_disk(runtime_, loop, root_, {}, [path = root_](Disk& disk) -> Result<uint64_t> {
     STROM_TRY(make_directories(disk, path));
     return STROM_TRY(disk.space(path)).free_bytes;
   });
+}
+
+Status make_directories(Disk& disk, const std::string& path) {
+  if (path.empty() || disk.exists(path)) return {};
+  const std::string above = async::parent_path(path);
+  if (above != path && above != ".") STROM_TRY(make_directories(disk, above));
+  STROM_TRY(disk.create_directories(path));
+  return above == "." ? Status() : disk.sync_directory(above);
 }
 
 Result<Content> content_of(Disk& disk, const std::string& path) {
@@ -164,18 +226,8 @@ Result<Content> content_of(Disk& disk, const std::string& path) {
 }
 
 Result<std::unique_ptr<FileSystem>> open_file_system(async::Runtime& runtime, const std::string& root) {
-  const std::string_view scheme = scheme_of(root);
-  if (!scheme.empty() && scheme != "file") {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "remote.data.dir: {}:// is not supported; use a directory that all servers and clients "
-                      "mount at the same path",
-                      scheme);
-  }
-  auto path = local_path(root);
-  if (path.ok()) path = runtime.disk().absolute(*path);
-  if (!path.ok()) return make_error(ErrorCode::kInvalidConfig, "remote.data.dir: {}", path.error().message);
-  while (path->size() > 1 && path->ends_with('/')) path->pop_back();
-  return std::unique_ptr<FileSystem>(std::make_unique<LocalFileSystem>(runtime, *std::move(path)));
+  std::string path = STROM_TRY(absolute_root(runtime.disk(), root));
+  return std::unique_ptr<FileSystem>(std::make_unique<LocalFileSystem>(runtime, std::move(path)));
 }
 
 }  // namespace strom::fs
