@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/data_dirs.h"
+#include "base/options_dynamic.h"
 #include "base/options_known.h"
 #include "base/remote_dirs.h"
 
@@ -51,7 +52,7 @@ Result<OptionSetting> parse_option_override(std::string_view text) {
   const size_t equals = text.find('=');
   const std::string_view key = trim(text.substr(0, equals));
   if (key.empty() || equals == std::string_view::npos) {
-    return make_error(ErrorCode::kInvalidConfig, "-D: expected key=value, found '{}'", text);
+    return make_error(ErrorCode::kInvalidConfig, "-D: expected key=value, found '{}'", without_secret(text));
   }
   return OptionSetting{std::string(key), std::string(trim(text.substr(equals + 1))), "-D"};
 }

@@ -47,4 +47,9 @@ bool is_secret_option(std::string_view key) {
                              [&](std::string_view part) { return lower.find(part) != std::string::npos; });
 }
 
+std::string without_secret(std::string_view setting) {
+  if (!is_secret_option(setting)) return std::string(setting);
+  return std::string(setting.substr(0, setting.find_first_of(":= \t"))) + " ******";
+}
+
 }  // namespace strom

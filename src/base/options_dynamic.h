@@ -16,4 +16,7 @@ Status check_alterable(std::string_view key);
 // Whether the values of this key are passwords and the like.
 bool is_secret_option(std::string_view key);
 
+// A malformed setting as an error may quote it: without the value, if that may be a secret.
+std::string without_secret(std::string_view setting);
+
 }  // namespace strom

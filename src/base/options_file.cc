@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "base/options.h"
+#include "base/options_dynamic.h"
 
 namespace strom {
 namespace {
@@ -36,7 +37,7 @@ Result<OptionSetting> parse_config_line(std::string_view line, std::string origi
   const std::string_view content = without_comment(line);
   const auto malformed = [&](std::string_view expected) {
     return make_error(ErrorCode::kInvalidConfig, "{}: expected {}, found '{}'", origin, expected,
-                      content.substr(0, kMaxExcerptBytes));
+                      without_secret(content).substr(0, kMaxExcerptBytes));
   };
   const size_t colon = std::min(content.find(": "), content.find(":\t"));
   if (colon == 0 || colon == std::string_view::npos)
