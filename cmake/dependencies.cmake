@@ -37,6 +37,8 @@ add_library(ZooKeeper::client UNKNOWN IMPORTED)
 set_target_properties(ZooKeeper::client PROPERTIES IMPORTED_LOCATION ${ZOOKEEPER_LIBRARY}
                       INTERFACE_COMPILE_DEFINITIONS THREADED)
 
+include(s3)
+
 # The product builds without these, so the quickstart does not install them.
 set(STROM_WITH_TESTS OFF)
 if(STROM_TESTS)

@@ -44,7 +44,8 @@ Status check_cluster_options(const Arguments& arguments, const Options& options)
                    "the ZooKeeper servers (host:port) that store the cluster's metadata");
   }
   if (!options.is_set(option::kRemoteDataDir)) {
-    return missing("remote.data.dir", "a shared directory that has the same path on all servers");
+    return missing("remote.data.dir",
+                   "a shared directory that has the same path on all servers, or s3://bucket/prefix");
   }
   if (arguments.roles.tablet_server && !options.is_set(option::kTabletServerId))
     return missing("tablet-server.id", "a unique ID for each server");
@@ -133,9 +134,11 @@ int run_server(const Arguments& arguments) {
     if (!opened.ok()) return fail(arguments, opened.error());
     clock = std::move(*opened);
   }
-  async::SystemRuntime runtime({.shards = wanted != 0 ? wanted : limits.cpu_cores,
-                                .pool_threads = static_cast<size_t>(options->get(option::kIoPoolSize)),
-                                .wall_clock = clock.get()});
+  async::SystemRuntime runtime(
+      {.shards = wanted != 0 ? wanted : limits.cpu_cores,
+       .pool_threads = static_cast<size_t>(options->get(option::kIoPoolSize)),
+       .wall_clock = clock.get(),
+       .remote_threads = static_cast<size_t>(options->get(option::kRemoteIoThreads))});
   MetricRegistry metrics;
   async::EventLoop& home = runtime.loop(0);
   const kv::RocksConfig rocks = kv::RocksConfig::from(*options, static_cast<int>(limits.cpu_cores));

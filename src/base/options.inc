@@ -26,7 +26,8 @@ STROM_OPTION(kDataDirs, "data.dirs", std::string, "", kTablet, {},
              "Comma-separated list of local data directories, one per disk, across which buckets are "
              "distributed. Takes precedence over data.dir.")
 STROM_OPTION(kRemoteDataDir, "remote.data.dir", std::string, "", kServer, {},
-             "Root directory of remote storage. Defaults to `remote.data` under data.dir.")
+             "Root directory of remote storage: a path or s3://bucket/prefix. Defaults to `remote.data` "
+             "under data.dir.")
 STROM_OPTION(
     kRemoteDataDirs, "remote.data.dirs", std::string, "", kServer, {},
     "Comma-separated list of remote storage roots. Each new table or partition is assigned one of them.")
@@ -43,7 +44,36 @@ STROM_OPTION(
 STROM_OPTION(kDiskCheckInterval, "server.data-disk.check-interval", Duration, "30 s", kTablet, at_least(1),
              "Interval between disk usage checks.")
 STROM_OPTION(kIoPoolSize, "server.io-pool.size", int32_t, "10", kServer, between(1, 1024),
-             "Number of threads for blocking I/O: uncached reads, directory operations and remote files.")
+             "Number of threads for blocking I/O: uncached reads and directory operations.")
+STROM_OPTION(kRemoteIoThreads, "strom.remote.io-threads", int32_t, "4", kServer, between(1, 1024),
+             "Number of threads for the file I/O of remote storage, separate from server.io-pool.size.")
+
+// S3.
+STROM_OPTION(kS3Endpoint, "s3.endpoint", std::string, "", kServer, {},
+             "URL of an S3-compatible store; https is assumed without a scheme. Defaults to "
+             "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon S3 in s3.region.")
+STROM_OPTION(kS3Region, "s3.region", std::string, "", kServer, {},
+             "Region of the bucket. Defaults to AWS_REGION, AWS_DEFAULT_REGION, or us-east-1.")
+STROM_OPTION(kS3AccessKey, "s3.access-key", std::string, "", kServer, {},
+             "Access key ID for S3. If not set, the standard AWS credential chain is used.")
+STROM_OPTION(kS3SecretKey, "s3.secret-key", std::string, "", kServer, {},
+             "Secret access key that belongs to s3.access-key.")
+STROM_OPTION(kS3PathStyle, "s3.path-style-access", bool, "false", kServer, {},
+             "Whether the bucket name is sent in the URL path instead of the host name. Always on for an "
+             "endpoint that is an IP address or a host name without a dot.")
+STROM_OPTION(kS3RoleArn, "s3.assumed.role.arn", std::string, "", kServer, {},
+             "IAM role that the server assumes to issue read-only tokens to clients.")
+STROM_OPTION(kS3StsEndpoint, "s3.assumed.role.sts.endpoint", std::string, "", kServer, {},
+             "URL of the security token service (STS). Defaults to AWS_ENDPOINT_URL_STS, the endpoint of a "
+             "store other than Amazon S3, or AWS STS in s3.region.")
+STROM_OPTION(kS3CaFile, "strom.s3.ca-file", std::string, "", kServer, {},
+             "PEM file with the CA certificates that S3 and STS are verified against. Defaults to "
+             "AWS_CA_BUNDLE, or the system's certificates.")
+STROM_OPTION(kS3MaxConnections, "strom.s3.max-connections", int32_t, "16", kServer, between(2, 1024),
+             "Maximum number of concurrent S3 requests. File transfers use at most half of them, with an 8 "
+             "MiB buffer each.")
+STROM_OPTION(kS3RequestTimeout, "strom.s3.request-timeout", Duration, "30 s", kServer, between(1, 3600000),
+             "Timeout for one attempt of an S3 or STS request.")
 
 // Identity.
 STROM_OPTION(kTabletServerId, "tablet-server.id", int32_t, "0", kTablet, at_least(0),

@@ -18,6 +18,19 @@ constexpr Alias kAliases[] = {
     {"log.fetch.max-bytes-for-bucket", "log.replica.fetch.max-bytes-for-bucket"},
     {"recovery.zookeeper.client.session-timeout", "zookeeper.client.session-timeout"},
     {"recovery.zookeeper.client.connection-timeout", "zookeeper.client.connection-timeout"},
+    // Hadoop's spellings, which Fluss also accepts.
+    {"s3.access.key", "s3.access-key"},
+    {"s3.secret.key", "s3.secret-key"},
+    {"s3.path.style.access", "s3.path-style-access"},
+    {"s3.endpoint.region", "s3.region"},
+    {"fs.s3a.endpoint", "s3.endpoint"},
+    {"fs.s3a.region", "s3.region"},
+    {"fs.s3a.endpoint.region", "s3.region"},
+    {"fs.s3a.access.key", "s3.access-key"},
+    {"fs.s3a.secret.key", "s3.secret-key"},
+    {"fs.s3a.path.style.access", "s3.path-style-access"},
+    {"fs.s3a.assumed.role.arn", "s3.assumed.role.arn"},
+    {"fs.s3a.assumed.role.sts.endpoint", "s3.assumed.role.sts.endpoint"},
 };
 
 // Stops the start, unless the value is `unless`.

@@ -88,11 +88,16 @@ Task<Status> Remote::commit(model::KvSnapshot snapshot, LeaderEpoch leader_epoch
                           .added_bytes = snapshot.incremental_bytes},
                          leader_epoch,
                          coordinator_epoch};
+  // A leader that got no response deletes the files three minutes later, so a slow store must not commit
+  // then.
+  const async::Instant latest = loop_.now() + std::chrono::minutes(1);
   STROM_CO_TRY(coordinator_.check(event));
   STROM_CO_TRY(check_location(snapshot));
   STROM_CO_TRY(co_await check_snapshot_files(files_, loop_, snapshot));
   const std::string document = snapshot.to_checksummed_json();
   STROM_CO_TRY(co_await files_.write(loop_, snapshot.document(), Buffer(document.begin(), document.end())));
+  if (loop_.now() > latest)
+    co_return make_error(ErrorCode::kRequestTimeOut, "timed out writing {}", snapshot.document());
   co_return co_await coordinator_.submit(std::move(event));
 }
 

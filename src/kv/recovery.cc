@@ -17,6 +17,7 @@ constexpr size_t kReplayBytes = 1 << 20;
 // Replaying less is as quick as looking for a snapshot.
 constexpr uint64_t kSnapshotPays = 4 << 20;
 constexpr async::Duration kRetryFullStore = std::chrono::milliseconds(5);
+constexpr async::Duration kRetryRestore = std::chrono::seconds(2);
 constexpr async::Duration kLongestStall = std::chrono::minutes(1);
 
 Error not_rebuilt(const model::TableBucket& bucket, std::string_view reason) {
@@ -193,7 +194,13 @@ Task<Status> Recovery::take_snapshot() {
   const Offset had = state_.applied.applied;
   const bool has_gap = had < log_.start_offset();
   if (!has_gap && !co_await snapshot_pays()) co_return Status();
-  const auto restored = co_await download(has_gap);
+  auto restored = co_await download(has_gap);
+  while (has_gap && restored.code() == ErrorCode::kRequestTimeOut && !stop_.stop_requested()) {
+    log_warn("kv", "snapshot is unavailable, retrying bucket={} reason={}", log_.bucket(),
+             restored.error().message);
+    (void)co_await async::sleep_for(around_.loop, kRetryRestore, &stop_);
+    if (!stop_.stop_requested()) restored = co_await download(has_gap);
+  }
   if (!restored.ok()) {
     // Without one, the changelog is replayed, unless there is no room for the state.
     if (has_gap || (had == Offset(0) && restored.code() == ErrorCode::kDiskWriteLocked))

@@ -115,7 +115,9 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
                (loop.now() - begin).count() / 1'000'000);
       co_return std::optional(mark_of(*snapshot));
     }
-    if (snapshot.code() == ErrorCode::kDiskWriteLocked) co_return snapshot.error();
+    // An outage of the store says nothing about this snapshot.
+    if (snapshot.code() == ErrorCode::kDiskWriteLocked || fs::is_transient(snapshot.error()))
+      co_return snapshot.error();
     log_warn("remote", "failed to restore snapshot bucket={} metadata={} reason={}", restore.bucket,
              description, snapshot.error().message);
   }

@@ -1,2 +1,2 @@
-strom_module(server DEPS base async model format fs rpc metastore log kv remote replica coordinator
-             APART convert/metadata.cc TEST_HEADERS <server/apis_testing.h>)
+strom_module(server DEPS base async model format fs s3 rpc metastore log kv remote replica coordinator
+             APART convert/metadata.cc remote_storage.cc TEST_HEADERS <server/apis_testing.h>)

@@ -95,8 +95,7 @@ bool mark_data_dirs(async::Disk& disk, const std::vector<std::string>& directori
 enum class LostMarker { kFail, kRewrite };
 
 Task<Status> check_or_mark_remote(fs::FileSystem& remote, Metastore& store, async::EventLoop& loop,
-                                  LostMarker lost) {
-  const std::string& root = remote.root();
+                                  LostMarker lost, std::string root) {
   const auto id = STROM_CO_TRY(co_await stored_cluster_id(store));
   if (!id) co_return make_error(ErrorCode::kStorage, "the metadata store has lost its cluster ID");
   // The node is written after the file, so it must be read before the file.
@@ -144,12 +143,14 @@ Task<void> record_cluster_id(const ClusterStorage& storage, Metastore& store, st
   // A remote directory inside a data directory is no mount that could be missing.
   const bool is_local = co_await async::run_on(storage.runtime.pool(), loop, std::move(mark));
   const Status checked = co_await check_or_mark_remote(storage.remote, store, loop,
-                                                       is_local ? LostMarker::kRewrite : LostMarker::kFail);
+                                                       is_local ? LostMarker::kRewrite : LostMarker::kFail,
+                                                       storage.remote.root());
   if (!checked.ok()) log_warn("server", "remote directory is not usable reason={}", checked.error().message);
 }
 
-Task<Status> check_remote_root(fs::FileSystem& remote, Metastore& store, async::EventLoop& loop) {
-  return check_or_mark_remote(remote, store, loop, LostMarker::kFail);
+Task<Status> check_remote_root(fs::FileSystem& remote, Metastore& store, async::EventLoop& loop,
+                               const std::string& root) {
+  return check_or_mark_remote(remote, store, loop, LostMarker::kFail, root.empty() ? remote.root() : root);
 }
 
 }  // namespace strom::server

@@ -27,8 +27,9 @@ async::Task<void> record_cluster_id(const ClusterStorage& storage, metastore::Me
                                     std::string id);
 
 // Succeeds if the remote directory has this cluster's marker, and marks one that never had it. A marker that
-// has disappeared means that the directory is not mounted or was wiped.
+// has disappeared means that the directory is not mounted or was wiped. `root` selects a directory other than
+// remote.root().
 async::Task<Status> check_remote_root(fs::FileSystem& remote, metastore::Metastore& store,
-                                      async::EventLoop& loop);
+                                      async::EventLoop& loop, const std::string& root = {});
 
 }  // namespace strom::server

@@ -10,6 +10,7 @@
 #include "server/cluster_id.h"
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
+#include "server/remote_storage.h"
 
 namespace strom::server {
 
@@ -103,7 +104,9 @@ Task<Status> Server::start(Backends backends) {
 }
 
 Task<Status> Server::open_storage(Backends backends) {
-  remote_ = STROM_CO_TRY(backends.open_remote(runtime_, options_.get(option::kRemoteDataDir)));
+  remote_ =
+      STROM_CO_TRY(uses_s3(options_) ? open_s3(runtime_, options_)
+                                     : backends.open_remote(runtime_, options_.get(option::kRemoteDataDir)));
   facts_.remote = remote_.get();
   facts_.remote_data_dir = remote_->root();
   const Handles handles = share_out(runtime_.disk().max_handles());
@@ -112,6 +115,7 @@ Task<Status> Server::open_storage(Backends backends) {
   ClusterStorage storage{.runtime = runtime_, .remote = *remote_};
   if (roles_.tablet_server) storage.data_dirs = STROM_CO_TRY(data_dirs(options_));
   STROM_CO_TRY(co_await open_metastore(std::move(backends.open_metastore)));
+  if (uses_s3(options_)) STROM_CO_TRY(co_await verify_s3(*remote_, options_, *metastore_, runtime_.loop(0)));
   const std::string cluster = STROM_CO_TRY(co_await check_cluster_id(storage, *metastore_));
   if (!roles_.tablet_server) co_return Status();
   tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);

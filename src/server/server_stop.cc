@@ -86,6 +86,7 @@ Task<Status> Server::stop() {
   auto work = async::start(
       home, stop_work(on_each_shard(stop_connections), tablet_.get(), coordinator_.get(), stopped));
   if (!work.done()) (void)co_await stopped.wait(async::Deadline::after(home, kPatience));
+  if (remote_ != nullptr) remote_->shutdown();
   // Whoever waits for a replica that closes is told so.
   if (!work.done()) co_await on_each_shard(close_replicas);
   co_await work.join();

@@ -6,6 +6,7 @@
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/puts.h"
 #include "tests/fuzz/rows.h"
+#include "tests/fuzz/s3_responses.h"
 
 namespace strom::fuzz {
 
@@ -29,6 +30,7 @@ std::span<const Target> targets() {
       {"log_files", log_files, log_file_seeds},
       {"small_files", small_files, small_file_seeds},
       {"documents", documents, document_seeds},
+      {"s3_responses", s3_responses, s3_response_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };

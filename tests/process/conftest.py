@@ -7,6 +7,7 @@ import pytest
 
 from cluster import Cluster
 from harness import poll
+from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixtures)
 from server import Server
 
 

@@ -51,6 +51,7 @@ class KvSnapshots {
   struct Bucket {
     model::TableBucket id;
     model::PhysicalTablePath path;
+    std::string root = {};        // of remote storage; set by tidy()
     async::Instant last;          // when it was looked at, or first seen
     async::Instant not_before{};  // a commit may still be on its way until then
     bool looked_at = false;

@@ -14,6 +14,7 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/typed.h"
 #include "server/cluster_id.h"
+#include "server/remote_storage.h"
 #include "server/tablet/id_ranges.h"
 #include "server/tablet/kv_snapshots.h"
 
@@ -115,8 +116,8 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket) {
 
 Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   const async::Instant begin = scope_.loop().now();
-  STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote](Home& home) {
-    return check_remote_root(*remote, home.metastore, home.loop);
+  STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
+    return check_remote_root(*remote, home.metastore, home.loop, root);
   }));
   const size_t owner = services_.owner(bucket.id);
   const auto checkpoint = STROM_CO_TRY(co_await services_.tablet(
@@ -158,6 +159,13 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
 
 Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
   if (bucket.tidy_in == epoch) co_return Status();
+  bucket.root = STROM_CO_TRY(co_await remote_root_of(services_, bucket.path));
+  // Startup has checked only remote.data.dir; another directory may belong to another cluster.
+  if (bucket.root != services_.facts().remote_data_dir) {
+    STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
+      return check_remote_root(*remote, home.metastore, home.loop, root);
+    }));
+  }
   auto there = co_await remote::list_bucket(*services_.facts().remote, scope_.loop(), remote_dir(bucket));
   auto committed = STROM_CO_TRY(co_await services_.home(
       [id = bucket.id](Home& home) { return coordinator::read_kv_snapshots(home.metastore, id); }));
@@ -230,7 +238,7 @@ Task<void> KvSnapshots::remove_local(std::string directory) {
 }
 
 std::string KvSnapshots::remote_dir(const Bucket& bucket) const {
-  return services_.facts().remote_data_dir + "/" + model::remote_paths::kv_dir(bucket.path, bucket.id);
+  return bucket.root + "/" + model::remote_paths::kv_dir(bucket.path, bucket.id);
 }
 
 }  // namespace strom::server

@@ -1,0 +1,12 @@
+strom_module(s3 DEPS base async fs APART aws_transport.cc)
+target_link_libraries(strom_s3 PRIVATE nlohmann_json::nlohmann_json)
+if(TARGET AWS::aws-c-auth)
+  target_link_libraries(strom_s3 PRIVATE AWS::aws-c-auth)
+  target_compile_definitions(strom_s3 PRIVATE STROM_WITH_S3)
+endif()
+
+# The contract suite again, against a real MinIO. The sanitizers do not see into the AWS libraries.
+if(STROM_WITH_TESTS AND TARGET AWS::aws-c-auth AND NOT STROM_SANITIZE)
+  add_test(NAME s3.minio COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/process/minio_server.py $<TARGET_FILE:strom_s3_test>
+                                 --gtest_filter=*/minio)
+endif()

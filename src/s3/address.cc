@@ -1,0 +1,130 @@
+#include "s3/address.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/bytes.h"
+#include "base/options_value.h"
+
+namespace strom::s3 {
+namespace {
+
+constexpr size_t kMaxKeyBytes = 1024;
+
+bool is_alphanumeric(char c) {
+  return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+
+bool consists_of(std::string_view text, std::string_view punctuation) {
+  return !text.empty() &&
+         std::ranges::all_of(text, [&](char c) { return is_alphanumeric(c) || punctuation.contains(c); });
+}
+
+std::string encode_except(std::string_view text, std::string_view kept) {
+  std::string encoded;
+  for (const char c : text) {
+    if (is_alphanumeric(c) || kept.contains(c)) {
+      encoded += c;
+    } else {
+      encoded += fmt::format("%{:02X}", static_cast<uint8_t>(c));
+    }
+  }
+  return encoded;
+}
+
+}  // namespace
+
+std::string Endpoint::authority() const {
+  const std::string name = host.contains(':') ? "[" + host + "]" : host;
+  return port == (tls ? 443 : 80) ? name : fmt::format("{}:{}", name, port);
+}
+
+std::string Endpoint::url() const { return (tls ? "https://" : "http://") + authority(); }
+
+bool Endpoint::is_aws() const {
+  return host.ends_with(".amazonaws.com") || host.ends_with(".amazonaws.com.cn") ||
+         host.ends_with(".api.aws");
+}
+
+bool Endpoint::has_subdomains() const {
+  return host.contains('.') && !host.contains(':') &&
+         host.find_first_not_of("0123456789.") != std::string::npos;
+}
+
+Result<Endpoint> parse_endpoint(std::string_view text) {
+  if (text.contains('@')) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "the URL contains credentials; set s3.access-key and s3.secret-key instead");
+  }
+  const Error invalid =
+      make_error(ErrorCode::kInvalidConfig, "invalid URL '{}'; expected http[s]://host[:port]", text);
+  const std::string lower = to_lower(text);
+  std::string_view rest = lower;
+  Endpoint endpoint;
+  if (rest.starts_with("http://")) endpoint = {.tls = false, .port = 80};
+  if (!endpoint.tls || rest.starts_with("https://")) rest.remove_prefix(rest.find("//") + 2);
+  if (rest.ends_with('/')) rest.remove_suffix(1);
+  if (const size_t colon = rest.rfind(':'); colon != std::string_view::npos && !rest.ends_with(']')) {
+    const char* end = rest.data() + rest.size();
+    const auto parsed = std::from_chars(rest.data() + colon + 1, end, endpoint.port);
+    if (parsed.ec != std::errc() || parsed.ptr != end || endpoint.port == 0) return invalid;
+    rest = rest.substr(0, colon);
+  }
+  const bool ipv6 = rest.starts_with('[') && rest.ends_with(']');
+  if (ipv6) rest = rest.substr(1, rest.size() - 2);
+  if (!consists_of(rest, ipv6 ? ":." : "-._")) return invalid;
+  endpoint.host = rest;
+  return endpoint;
+}
+
+std::string Location::uri() const { return scheme + "://" + bucket + (key.empty() ? "" : "/") + key; }
+
+bool is_s3_uri(std::string_view uri) { return uri.starts_with("s3:") || uri.starts_with("s3a:"); }
+
+Result<Location> parse_location(std::string_view uri) {
+  if (!uri.starts_with("s3://") && !uri.starts_with("s3a://"))
+    return make_error(ErrorCode::kStorage, "invalid S3 URI; expected s3://bucket/prefix");
+  Location location{.scheme = std::string(uri.substr(0, uri.find(':')))};
+  const std::string_view rest = uri.substr(location.scheme.size() + 3);
+  location.bucket = rest.substr(0, rest.find('/'));
+  if (location.bucket.contains(':') || location.bucket.contains('@')) {
+    return make_error(
+        ErrorCode::kStorage,
+        "the S3 URI contains a port or credentials; expected s3://bucket/prefix, with the rest in "
+        "s3.endpoint, s3.access-key and s3.secret-key");
+  }
+  if (!consists_of(location.bucket, "-._") || !is_alphanumeric(location.bucket.front()))
+    return make_error(ErrorCode::kStorage, "invalid bucket name in {}; expected s3://bucket/prefix", uri);
+  for (const char c : rest.substr(location.bucket.size())) {
+    if (c != '/' || (!location.key.empty() && !location.key.ends_with('/'))) location.key += c;
+  }
+  if (location.key.ends_with('/')) location.key.pop_back();
+  // Proxies and some stores resolve these segments, and would reach another object.
+  if (const std::string path = "/" + location.key + "/"; path.contains("/../") || path.contains("/./"))
+    return make_error(ErrorCode::kStorage, "invalid S3 URI {}: it has a '.' or '..' segment", uri);
+  if (location.key.size() > kMaxKeyBytes) {
+    return make_error(ErrorCode::kStorage, "the key of {} has {} bytes, expected at most {}", uri,
+                      location.key.size(), kMaxKeyBytes);
+  }
+  return location;
+}
+
+std::string percent_encode(std::string_view text) { return encode_except(text, "-._~"); }
+
+std::string encode_path(std::string_view path) { return encode_except(path, "-._~/"); }
+
+std::string percent_decode(std::string_view text) {
+  std::string decoded;
+  for (size_t i = 0; i < text.size(); ++i) {
+    const Buffer byte = text[i] == '%' ? from_hex(to_lower(text.substr(i + 1, 2))) : Buffer();
+    if (byte.empty()) {
+      decoded += text[i] == '+' ? ' ' : text[i];
+    } else {
+      decoded += static_cast<char>(byte.front());
+      i += 2;
+    }
+  }
+  return decoded;
+}
+
+}  // namespace strom::s3

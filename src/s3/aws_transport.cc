@@ -1,0 +1,410 @@
+#include "s3/aws_transport.h"
+
+#ifdef STROM_WITH_S3
+
+#include <charconv>
+#include <mutex>
+
+#include <aws/auth/credentials.h>
+#include <aws/auth/signable.h>
+#include <aws/auth/signing.h>
+#include <aws/auth/signing_result.h>
+#include <aws/common/thread.h>
+#include <aws/http/connection.h>
+#include <aws/http/connection_manager.h>
+#include <aws/http/request_response.h>
+#include <aws/io/channel_bootstrap.h>
+#include <aws/io/event_loop.h>
+#include <aws/io/host_resolver.h>
+#include <aws/io/socket.h>
+#include <aws/io/stream.h>
+#include <aws/io/tls_channel_handler.h>
+
+namespace strom::s3 {
+namespace {
+
+constexpr size_t kMaxHeaders = 256;
+constexpr size_t kMaxHosts = 16;
+constexpr uint32_t kConnectTimeoutMs = 3000;
+constexpr uint64_t kMaxIdleMs = 15'000;  // S3 closes idle connections after about 20 s
+constexpr uint64_t kJoinTimeoutNs = 4'000'000'000;
+
+template <auto release>
+struct Releaser {
+  void operator()(auto* object) const { release(object); }
+};
+template <class T, auto release>
+using Owned = std::unique_ptr<T, Releaser<release>>;
+
+aws_byte_cursor cursor(std::string_view text) { return aws_byte_cursor_from_array(text.data(), text.size()); }
+std::string text_of(aws_byte_cursor bytes) { return to_string(ByteView(bytes.ptr, bytes.len)); }
+
+Error library_error(int code) {
+  std::string reason = aws_error_str(code);
+  if (reason.ends_with('.')) reason.pop_back();
+  if (std::string_view(aws_error_name(code)).contains("_TLS_"))
+    reason += "; check the scheme of the URL and strom.s3.ca-file";
+  return {ErrorCode::kRequestTimeOut, std::move(reason)};
+}
+
+// One request on its way: sign, acquire a connection, send, receive. It owns itself until it has finished.
+class Exchange {
+ public:
+  Exchange(aws_http_connection_manager* pool, Request request, Transport::Done<Response> done)
+      : pool_(pool), request_(std::move(request)), done_(std::move(done)) {
+    aws_http_connection_manager_acquire(pool);
+  }
+
+  void start(std::shared_ptr<Exchange> self, const std::string& region) {
+    self_ = std::move(self);
+    build_message();
+    if (!request_.credentials) {
+      on_signed(nullptr, 0, this);
+    } else if (sign(*request_.credentials, region) != AWS_OP_SUCCESS) {
+      finish(aws_last_error());
+    }
+  }
+
+  void cancel() {
+    const std::scoped_lock lock(mutex_);
+    cancelled_ = true;
+    if (stream_ != nullptr) aws_http_stream_cancel(stream_, AWS_ERROR_HTTP_CONNECTION_CLOSED);
+  }
+
+  // Fails the request at once if it is still waiting for a connection.
+  void fail_if_unconnected(int error) {
+    Transport::Done<Response> done;
+    {
+      const std::scoped_lock lock(mutex_);
+      if (stream_ != nullptr) return;
+      cancelled_ = true;
+      done = std::exchange(done_, nullptr);
+    }
+    if (done) done(library_error(error));
+  }
+
+ private:
+  void build_message() {
+    message_.reset(aws_http_message_new_request(aws_default_allocator()));
+    aws_http_message_set_request_method(message_.get(), cursor(request_.method));
+    aws_http_message_set_request_path(message_.get(), cursor(request_.target));
+    request_.headers["host"] = request_.endpoint.authority();
+    request_.headers["user-agent"] = "strom";
+    if (request_.method == "PUT" || request_.method == "POST")
+      request_.headers["content-length"] = std::to_string(request_.body.size());
+    for (const auto& [name, value] : request_.headers)
+      aws_http_message_add_header(message_.get(), {.name = cursor(name), .value = cursor(value)});
+    if (request_.body.empty()) return;
+    const aws_byte_cursor body = cursor(as_text(request_.body.view()));
+    const Owned<aws_input_stream, aws_input_stream_release> stream(
+        aws_input_stream_new_from_cursor(aws_default_allocator(), &body));
+    aws_http_message_set_body_stream(message_.get(), stream.get());
+  }
+
+  int sign(const Credentials& keys, const std::string& region) {
+    const Owned<aws_credentials, aws_credentials_release> credentials(
+        aws_credentials_new(aws_default_allocator(), cursor(keys.access_key), cursor(keys.secret_key),
+                            cursor(keys.session_token), UINT64_MAX));
+    if (credentials == nullptr) return AWS_OP_ERR;
+    aws_signing_config_aws config{.config_type = AWS_SIGNING_CONFIG_AWS,
+                                  .algorithm = AWS_SIGNING_ALGORITHM_V4,
+                                  .signature_type = AWS_ST_HTTP_REQUEST_HEADERS,
+                                  .region = cursor(region),
+                                  .service = cursor(request_.service),
+                                  .credentials = credentials.get()};
+    aws_date_time_init_now(&config.date);
+    if (request_.service ==
+        "s3") {  // the signed CRC32C header covers the body, at a fraction of the cost of SHA-256
+      config.signed_body_value = g_aws_signed_body_value_unsigned_payload;
+      config.signed_body_header = AWS_SBHT_X_AMZ_CONTENT_SHA256;
+    }
+    signable_.reset(aws_signable_new_http_request(aws_default_allocator(), message_.get()));
+    return aws_sign_request_aws(aws_default_allocator(), signable_.get(),
+                                reinterpret_cast<const aws_signing_config_base*>(&config), on_signed, this);
+  }
+
+  static void on_signed(aws_signing_result* result, int error, void* context) {
+    auto& self = *static_cast<Exchange*>(context);
+    if (error == 0 && result != nullptr &&
+        aws_apply_signing_result_to_http_request(self.message_.get(), aws_default_allocator(), result) !=
+            AWS_OP_SUCCESS) {
+      error = aws_last_error();
+    }
+    if (error != 0) {
+      self.finish(error);
+    } else {
+      aws_http_connection_manager_acquire_connection(self.pool_.get(), on_connection, context);
+    }
+  }
+
+  static void on_connection(aws_http_connection* connection, int error, void* context) {
+    auto& self = *static_cast<Exchange*>(context);
+    const auto keep = self.self_;  // the stream may complete on another thread at once
+    self.connection_ = connection;
+    if (error == 0) error = self.activate();
+    if (error != 0) self.finish(error);
+  }
+
+  int activate() {
+    const std::scoped_lock lock(mutex_);
+    if (cancelled_) return AWS_ERROR_HTTP_CONNECTION_CLOSED;
+    const aws_http_make_request_options options{.self_size = sizeof(options),
+                                                .request = message_.get(),
+                                                .user_data = this,
+                                                .on_response_headers = on_headers,
+                                                .on_response_body = on_body,
+                                                .on_complete = on_complete};
+    stream_ = aws_http_connection_make_request(connection_, &options);
+    return stream_ != nullptr && aws_http_stream_activate(stream_) == AWS_OP_SUCCESS ? 0 : aws_last_error();
+  }
+
+  static int on_headers(aws_http_stream* stream, aws_http_header_block block, const aws_http_header* headers,
+                        size_t count, void* context) {
+    if (block != AWS_HTTP_HEADER_BLOCK_MAIN) return AWS_OP_SUCCESS;
+    Response& response = static_cast<Exchange*>(context)->response_;
+    for (const aws_http_header& header : std::span(headers, count))
+      response.headers[to_lower(text_of(header.name))] = text_of(header.value);
+    if (response.headers.size() > kMaxHeaders) return aws_raise_error(AWS_ERROR_HTTP_PROTOCOL_ERROR);
+    return aws_http_stream_get_incoming_response_status(stream, &response.status);
+  }
+
+  static int on_body(aws_http_stream* /*stream*/, const aws_byte_cursor* data, void* context) {
+    Response& response = static_cast<Exchange*>(context)->response_;
+    if (response.body.size() + data->len > kMaxResponseBytes)
+      return aws_raise_error(AWS_ERROR_OVERFLOW_DETECTED);
+    if (response.body.empty()) {
+      const std::string length = response.header("content-length");
+      size_t expected = 0;
+      std::from_chars(length.data(), length.data() + length.size(), expected);
+      response.body.reserve(std::min(expected, kMaxResponseBytes));
+    }
+    append(response.body, ByteView(data->ptr, data->len));
+    return AWS_OP_SUCCESS;
+  }
+
+  static void on_complete(aws_http_stream* stream, int error, void* context) {
+    auto& self = *static_cast<Exchange*>(context);
+    // A store may reject a request and close the connection before it has read the body.
+    const bool rejected = self.response_.status >= 400 && as_text(self.response_.body).contains("</Error>");
+    if (error == 0) aws_http_stream_get_incoming_response_status(stream, &self.response_.status);
+    self.finish(rejected ? 0 : error);
+  }
+
+  void finish(int error) {
+    const auto keep = std::move(self_);
+    aws_http_stream* stream = nullptr;
+    Transport::Done<Response> done;
+    {
+      const std::scoped_lock lock(mutex_);
+      stream = std::exchange(stream_, nullptr);
+      done = std::exchange(done_, nullptr);
+    }
+    if (stream != nullptr) aws_http_stream_release(stream);
+    if (connection_ != nullptr) aws_http_connection_manager_release_connection(pool_.get(), connection_);
+    if (done) done(error == 0 ? Result<Response>(std::move(response_)) : library_error(error));
+  }
+
+  Owned<aws_http_connection_manager, aws_http_connection_manager_release> pool_;
+  Request request_;
+  Transport::Done<Response> done_;
+  std::shared_ptr<Exchange> self_;
+  Owned<aws_http_message, aws_http_message_release> message_;
+  Owned<aws_signable, aws_signable_destroy> signable_;
+  aws_http_connection* connection_ = nullptr;
+  Response response_;
+
+  std::mutex mutex_;
+  bool cancelled_ = false;
+  aws_http_stream* stream_ = nullptr;
+};
+
+// s2n reports a failed handshake to the connection pool only after a blinding delay of up to 30 s, which
+// would make an untrusted certificate look like a timeout. This tells the waiting requests of one pool at
+// once.
+class HandshakeWatch {
+ public:
+  void add(const std::shared_ptr<Exchange>& exchange) {
+    const std::scoped_lock lock(mutex_);
+    std::erase_if(exchanges_, [](const auto& one) { return one.expired(); });
+    exchanges_.push_back(exchange);
+  }
+
+  static void on_result(aws_channel_handler* /*handler*/, aws_channel_slot* /*slot*/, int error,
+                        void* context) {
+    if (error == 0) return;
+    for (const auto& one : static_cast<HandshakeWatch*>(context)->all()) {
+      if (const auto exchange = one.lock()) exchange->fail_if_unconnected(error);
+    }
+  }
+  static void on_pool_closed(void* context) { delete static_cast<HandshakeWatch*>(context); }
+
+ private:
+  std::vector<std::weak_ptr<Exchange>> all() {
+    const std::scoped_lock lock(mutex_);
+    return exchanges_;
+  }
+
+  std::mutex mutex_;
+  std::vector<std::weak_ptr<Exchange>> exchanges_;
+};
+
+struct Pool {
+  Owned<aws_http_connection_manager, aws_http_connection_manager_release> connections;
+  HandshakeWatch* handshakes = nullptr;  // owned by `connections`, which closes asynchronously
+};
+
+void on_credentials(aws_credentials* found, int /*error*/, void* context) {
+  const std::unique_ptr<Transport::Done<Credentials>> done(
+      static_cast<Transport::Done<Credentials>*>(context));
+  if (found == nullptr) {
+    // Transient, because a container or instance metadata service may be down.
+    (*done)(make_error(ErrorCode::kRequestTimeOut,
+                       "the AWS credential chain found no credentials; set s3.access-key and s3.secret-key"));
+    return;
+  }
+  Credentials credentials{text_of(aws_credentials_get_access_key_id(found)),
+                          text_of(aws_credentials_get_secret_access_key(found)),
+                          text_of(aws_credentials_get_session_token(found))};
+  if (const uint64_t seconds = aws_credentials_get_expiration_timepoint_seconds(found);
+      seconds < INT64_MAX / 1000)
+    credentials.expires_ms = static_cast<int64_t>(seconds) * 1000;
+  (*done)(std::move(credentials));
+}
+
+// The libraries' threads must have ended before the process runs libcrypto's exit handlers.
+struct JoinThreads {
+  JoinThreads() = default;
+  JoinThreads(const JoinThreads&) = delete;
+  JoinThreads& operator=(const JoinThreads&) = delete;
+  ~JoinThreads() {
+    aws_thread_set_managed_join_timeout_ns(kJoinTimeoutNs);
+    aws_thread_join_all_managed();
+  }
+};
+
+class AwsTransport final : public Transport {
+ public:
+  explicit AwsTransport(Config config) : config_(std::move(config)) {}
+
+  Status open() {
+    aws_allocator* allocator = aws_default_allocator();
+    loops_.reset(aws_event_loop_group_new_default(allocator, 1, nullptr));
+    if (loops_ == nullptr) return library_error(aws_last_error());
+    const aws_host_resolver_default_options resolver{.max_entries = kMaxHosts, .el_group = loops_.get()};
+    resolver_.reset(aws_host_resolver_new_default(allocator, &resolver));
+    const aws_client_bootstrap_options bootstrap{.event_loop_group = loops_.get(),
+                                                 .host_resolver = resolver_.get()};
+    if (resolver_ != nullptr) bootstrap_.reset(aws_client_bootstrap_new(allocator, &bootstrap));
+    if (bootstrap_ == nullptr) return library_error(aws_last_error());
+    return config_.endpoint.tls || config_.sts_endpoint.tls ? open_tls() : Status();
+  }
+
+  Cancel send(Request request, Done<Response> done) override {
+    const Pool* pool = pool_for(request.endpoint);
+    if (pool == nullptr) {
+      done(library_error(aws_last_error()));
+      return [] {};
+    }
+    auto exchange = std::make_shared<Exchange>(pool->connections.get(), std::move(request), std::move(done));
+    pool->handshakes->add(exchange);
+    exchange->start(exchange, config_.region);
+    return [exchange] { exchange->cancel(); };
+  }
+
+  void find_credentials(Done<Credentials> done) override {
+    std::call_once(chain_created_, [this] {
+      // Pinned: once a source has supplied credentials, its failure must not switch to another identity.
+      const aws_credentials_provider_chain_default_options options{
+          .bootstrap = bootstrap_.get(), .tls_ctx = tls_.get(), .pin_credential_provider = true};
+      chain_.reset(aws_credentials_provider_new_chain_default(aws_default_allocator(), &options));
+    });
+    auto* context = new Done<Credentials>(std::move(done));
+    if (chain_ == nullptr ||
+        aws_credentials_provider_get_credentials(chain_.get(), on_credentials, context) != AWS_OP_SUCCESS)
+      on_credentials(nullptr, aws_last_error(), context);
+  }
+
+ private:
+  Status open_tls() {
+    aws_tls_ctx_options options{};
+    aws_tls_ctx_options_init_default_client(&options, aws_default_allocator());
+    aws_tls_ctx_options_set_minimum_tls_version(&options, AWS_IO_TLSv1_2);
+    if (config_.ca_file.empty() || aws_tls_ctx_options_override_default_trust_store_from_path(
+                                       &options, nullptr, config_.ca_file.c_str()) == AWS_OP_SUCCESS)
+      tls_.reset(aws_tls_client_ctx_new(aws_default_allocator(), &options));
+    const int error = aws_last_error();
+    aws_tls_ctx_options_clean_up(&options);
+    if (tls_ != nullptr) return {};
+    return make_error(ErrorCode::kInvalidConfig,
+                      "strom.s3.ca-file: failed to load CA certificates from {}: {}",
+                      config_.ca_file.empty() ? "the system" : config_.ca_file, aws_error_str(error));
+  }
+
+  const Pool* pool_for(const Endpoint& endpoint) {
+    const std::scoped_lock lock(mutex_);
+    Pool& pool = pools_[endpoint.url()];
+    if (pool.connections != nullptr) return &pool;
+    pool.handshakes = new HandshakeWatch();
+    const aws_socket_options socket{
+        .type = AWS_SOCKET_STREAM, .domain = AWS_SOCKET_IPV4, .connect_timeout_ms = kConnectTimeoutMs};
+    const aws_byte_cursor host = cursor(endpoint.host);
+    aws_tls_connection_options tls{};
+    if (endpoint.tls) {
+      aws_tls_connection_options_init_from_ctx(&tls, tls_.get());
+      aws_tls_connection_options_set_server_name(&tls, aws_default_allocator(), &host);
+      aws_tls_connection_options_set_callbacks(&tls, HandshakeWatch::on_result, nullptr, nullptr,
+                                               pool.handshakes);
+    }
+    const aws_http_connection_manager_options options{
+        .bootstrap = bootstrap_.get(),
+        .initial_window_size = SIZE_MAX,
+        .socket_options = &socket,
+        .tls_connection_options = endpoint.tls ? &tls : nullptr,
+        .host = host,
+        .port = endpoint.port,
+        .max_connections = config_.max_connections,
+        .shutdown_complete_user_data = pool.handshakes,
+        .shutdown_complete_callback = HandshakeWatch::on_pool_closed,
+        .max_connection_idle_in_milliseconds = kMaxIdleMs};
+    pool.connections.reset(aws_http_connection_manager_new(aws_default_allocator(), &options));
+    if (endpoint.tls) aws_tls_connection_options_clean_up(&tls);
+    return pool.connections != nullptr ? &pool : nullptr;
+  }
+
+  JoinThreads join_threads_;  // destroyed last
+  const Config config_;
+  Owned<aws_event_loop_group, aws_event_loop_group_release> loops_;
+  Owned<aws_host_resolver, aws_host_resolver_release> resolver_;
+  Owned<aws_client_bootstrap, aws_client_bootstrap_release> bootstrap_;
+  Owned<aws_tls_ctx, aws_tls_ctx_release> tls_;
+  std::once_flag chain_created_;
+  Owned<aws_credentials_provider, aws_credentials_provider_release> chain_;
+  std::mutex mutex_;
+  std::map<std::string, Pool> pools_;
+};
+
+}  // namespace
+
+Result<std::shared_ptr<Transport>> make_aws_transport(const Config& config) {
+  static std::once_flag initialized;
+  std::call_once(initialized, [] { aws_auth_library_init(aws_default_allocator()); });
+  auto transport = std::make_shared<AwsTransport>(config);
+  STROM_TRY(transport->open());
+  return std::shared_ptr<Transport>(std::move(transport));
+}
+
+}  // namespace strom::s3
+
+#else
+
+namespace strom::s3 {
+
+Result<std::shared_ptr<Transport>> make_aws_transport(const Config& /*config*/) {
+  return make_error(ErrorCode::kInvalidConfig,
+                    "remote.data.dir: this build has no S3 support; build it with ./dev setup and ./dev "
+                    "build, or install aws-c-auth");
+}
+
+}  // namespace strom::s3
+
+#endif

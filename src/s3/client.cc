@@ -1,0 +1,121 @@
+#include "s3/client.h"
+
+#include "async/backoff.h"
+#include "s3/responses.h"
+
+namespace strom::s3 {
+
+using async::Deadline;
+using async::EventLoop;
+using async::Task;
+
+namespace {
+
+constexpr int kMaxAttempts = 8;
+constexpr int kMaxTimeouts = 2;
+constexpr async::Duration kFailFastTime = std::chrono::seconds(1);
+
+Error shutting_down() { return make_error(ErrorCode::kStorage, "the server is shutting down"); }
+
+// CompleteMultipartUpload sends its status before it knows the outcome.
+bool failed_after_status(const Request& request, const Response& response) {
+  return request.method == "POST" && response.succeeded() && as_text(response.body).contains("<Error>");
+}
+
+}  // namespace
+
+template <class T>
+Task<std::optional<Result<T>>> Client::wait(PendingResult<T> pending, Deadline deadline) {
+  decltype(interrupts_)::iterator interrupt;
+  {
+    const std::scoped_lock lock(mutex_);
+    interrupt = interrupts_.insert(interrupts_.end(), [pending] { pending->set(shutting_down()); });
+    if (shut_down_) (*interrupt)();
+  }
+  auto result = co_await pending->wait(deadline);
+  const std::scoped_lock lock(mutex_);
+  interrupts_.erase(interrupt);
+  co_return result;
+}
+
+void Client::shutdown() {
+  const std::scoped_lock lock(mutex_);
+  shut_down_ = true;
+  for (const auto& interrupt : interrupts_) interrupt();
+}
+
+Status Client::admit(const Request& request, async::Instant now) {
+  const std::scoped_lock lock(mutex_);
+  if (shut_down_) return shutting_down();
+  if (request.service == "s3" && now < fail_fast_until_) return outage_;
+  return {};
+}
+
+Error Client::give_up(const Request& request, std::string_view reason, bool responded, async::Instant now) {
+  Error error =
+      make_error(ErrorCode::kRequestTimeOut, "{} is unavailable: {}", request.endpoint.url(), reason);
+  if (!responded && request.service == "s3") fail_fast(error, now + kFailFastTime);
+  return error;
+}
+
+void Client::fail_fast(Error outage, async::Instant until) {
+  const std::scoped_lock lock(mutex_);
+  outage_ = std::move(outage);
+  fail_fast_until_ = until;
+}
+
+Task<std::optional<Result<Response>>> Client::attempt(EventLoop& loop, const Request& request,
+                                                      Deadline deadline) {
+  auto pending = std::make_shared<fs::Pending<Result<Response>>>(loop);
+  const Transport::Cancel cancel =
+      transport_->send(request, [pending](Result<Response> response) { pending->set(std::move(response)); });
+  auto result = co_await wait<Response>(pending, deadline.earlier(loop.now() + config_.request_timeout));
+  if (!result || !result->ok()) {
+    cancel();
+  } else if (failed_after_status(request, **result)) {
+    (*result)->status = 400;
+  }
+  co_return result;
+}
+
+Task<Result<Response>> Client::send(EventLoop& loop, Request request, Deadline deadline) {
+  // The permit is kept during backoff, which lowers the request rate when the store throttles.
+  const Semaphore::Permit permit = co_await requests_.acquire(loop, deadline);
+  if (permit == nullptr) co_return fs::interrupted(request.endpoint.url(), deadline);
+  async::Backoff backoff({});
+  std::string reason = "timed out";
+  int timeouts = 0;
+  for (int attempts = 1;; ++attempts) {
+    STROM_CO_TRY(admit(request, loop.now()));
+    auto result = co_await attempt(loop, request, deadline);
+    const bool responded = result && result->ok();
+    if (responded && !should_retry(**result)) co_return *std::move(result);
+    if (result) {
+      reason = responded ? describe_failure(**result) : result->error().message;
+    } else if (!deadline.passed(loop)) {
+      reason =
+          fmt::format("no response within {} ms (strom.s3.request-timeout)", config_.request_timeout.count());
+      ++timeouts;
+    }
+    if (deadline.stopped()) co_return fs::interrupted(request.endpoint.url(), deadline);
+    if (attempts == kMaxAttempts || timeouts == kMaxTimeouts)
+      co_return give_up(request, reason, responded, loop.now());
+    (void)co_await async::sleep_until(loop, deadline.earlier(loop.now() + backoff.next(runtime_.random())));
+    if (deadline.stopped()) co_return fs::interrupted(request.endpoint.url(), deadline);
+    // The caller's deadline may be short, and says nothing about an outage.
+    if (deadline.passed(loop)) co_return give_up(request, reason, true, loop.now());
+  }
+}
+
+Task<Result<Credentials>> Client::find_credentials(EventLoop& loop, Deadline deadline) {
+  auto pending = std::make_shared<fs::Pending<Result<Credentials>>>(loop);
+  runtime_.remote_pool().submit([transport = transport_, pending] {
+    if (!pending->abandoned())
+      transport->find_credentials([pending](Result<Credentials> found) { pending->set(std::move(found)); });
+  });
+  auto result = co_await wait<Credentials>(pending, deadline.earlier(loop.now() + config_.request_timeout));
+  if (!result) co_return fs::interrupted("the AWS credential chain (s3.access-key is not set)", deadline);
+  co_return *std::move(result);
+}
+
+}  // namespace strom::s3

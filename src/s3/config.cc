@@ -1,0 +1,99 @@
+#include "s3/config.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/remote_dirs.h"
+
+namespace strom::s3 {
+namespace {
+
+std::string first_set(std::initializer_list<std::string> values) {
+  const auto* found = std::ranges::find_if(values, [](const std::string& value) { return !value.empty(); });
+  return found == values.end() ? std::string() : *found;
+}
+
+// With the option that names each.
+std::vector<std::pair<std::string_view, std::string>> root_uris(const Options& options) {
+  std::vector<std::pair<std::string_view, std::string>> uris = {
+      {"remote.data.dir", options.get(option::kRemoteDataDir)}};
+  for (RemoteDir& dir : remote_dirs(options).value())
+    uris.emplace_back("remote.data.dirs", std::move(dir.path));
+  std::erase_if(uris, [](const auto& uri) { return !is_s3_uri(uri.second); });
+  return uris;
+}
+
+template <class T>
+Result<T> of_option(std::string_view key, Result<T> result) {
+  if (result.ok()) return result;
+  return make_error(ErrorCode::kInvalidConfig, "{}: {}", key, result.error().message);
+}
+
+Status set_endpoints(Config& config, const Options& options, const Environment& environment) {
+  config.region = first_set({options.get(option::kS3Region), environment("AWS_REGION"),
+                             environment("AWS_DEFAULT_REGION"), "us-east-1"});
+  if (percent_encode(config.region) != config.region || config.region.contains('.')) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "s3.region: invalid region '{}'; expected a name such as eu-west-1", config.region);
+  }
+  const std::string domain =
+      config.region + (config.region.starts_with("cn-") ? ".amazonaws.com.cn" : ".amazonaws.com");
+  const std::string s3 = first_set({options.get(option::kS3Endpoint), environment("AWS_ENDPOINT_URL_S3"),
+                                    environment("AWS_ENDPOINT_URL"), "s3." + domain});
+  config.endpoint = STROM_TRY(of_option("s3.endpoint", parse_endpoint(s3)));
+  // The keys of another store must not be presented to AWS.
+  const std::string sts = first_set({options.get(option::kS3StsEndpoint), environment("AWS_ENDPOINT_URL_STS"),
+                                     config.endpoint.is_aws() ? "sts." + domain : s3});
+  config.sts_endpoint = STROM_TRY(of_option("s3.assumed.role.sts.endpoint", parse_endpoint(sts)));
+  config.path_style = options.get(option::kS3PathStyle) || !config.endpoint.has_subdomains();
+  return {};
+}
+
+Status set_identity(Config& config, const Options& options, const Environment& environment) {
+  const std::string& access_key = options.get(option::kS3AccessKey);
+  const std::string& secret_key = options.get(option::kS3SecretKey);
+  if (access_key.empty() != secret_key.empty()) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} is not set; set both keys, or neither to use the AWS credential chain",
+                      access_key.empty() ? "s3.access-key" : "s3.secret-key");
+  }
+  if (!access_key.empty()) {
+    config.credentials = Credentials{.access_key = access_key, .secret_key = secret_key};
+    return {};
+  }
+  // As in the AWS SDKs, keys in the environment take precedence over a web identity.
+  std::string token_file = environment("AWS_WEB_IDENTITY_TOKEN_FILE");
+  if (token_file.empty() || !environment("AWS_ACCESS_KEY_ID").empty()) return {};
+  config.web_identity = WebIdentity{std::move(token_file), environment("AWS_ROLE_ARN"),
+                                    first_set({environment("AWS_ROLE_SESSION_NAME"), "strom"})};
+  return {};
+}
+
+}  // namespace
+
+std::string process_environment(const char* name) {
+  const char* value = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): read at startup
+  return value == nullptr ? "" : value;
+}
+
+bool Config::is_enabled(const Options& options) {
+  return !root_uris(options).empty() || options.is_set(option::kS3Endpoint) ||
+         options.is_set(option::kS3Region) || options.is_set(option::kS3AccessKey);
+}
+
+Result<Config> Config::from(const Options& options, const Environment& environment) {
+  Config config;
+  for (const auto& [key, uri] : root_uris(options)) {
+    Location root = STROM_TRY(of_option(key, parse_location(uri)));
+    if (std::ranges::find(config.roots, root) == config.roots.end()) config.roots.push_back(std::move(root));
+  }
+  STROM_TRY(set_endpoints(config, options, environment));
+  STROM_TRY(set_identity(config, options, environment));
+  config.role_arn = options.get(option::kS3RoleArn);
+  config.ca_file = first_set({options.get(option::kS3CaFile), environment("AWS_CA_BUNDLE")});
+  config.max_connections = static_cast<size_t>(options.get(option::kS3MaxConnections));
+  config.request_timeout = options.get(option::kS3RequestTimeout);
+  return config;
+}
+
+}  // namespace strom::s3

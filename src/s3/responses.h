@@ -1,0 +1,53 @@
+// Reads the responses of S3 and STS: listings, credentials and errors. Pure. Their XML has a fixed, flat
+// shape, so elements are found by name; errors never quote a body, which may hold a secret.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "s3/transport.h"
+
+namespace strom::s3 {
+
+// The unescaped text of the first element of that name; empty if there is none.
+std::string xml_text(std::string_view xml, std::string_view name);
+std::string xml_escape(std::string_view text);
+
+// `2024-03-01T12:00:00[.123]Z`, as milliseconds since the epoch.
+std::optional<int64_t> parse_timestamp(std::string_view text);
+
+struct ListedObject {
+  std::string key;
+  uint64_t size = 0;
+  int64_t modified_ms = 0;
+};
+
+// One page of ListObjectsV2.
+struct Listing {
+  std::vector<ListedObject> objects;
+  std::vector<std::string> prefixes;
+  std::string next_token;  // empty on the last page
+};
+Result<Listing> parse_listing(std::string_view xml);
+
+// Of AssumeRole, AssumeRoleWithWebIdentity or GetSessionToken.
+Result<Credentials> parse_credentials(std::string_view xml);
+
+// `bytes FIRST-LAST/SIZE`
+struct ContentRange {
+  uint64_t first = 0;
+  uint64_t last = 0;
+  uint64_t size = 0;
+};
+std::optional<ContentRange> parse_content_range(std::string_view text);
+
+// Such as "NoSuchKey"; empty if the body has none.
+std::string error_code_of(const Response& response);
+// Throttling, and errors of the store itself.
+bool should_retry(const Response& response);
+// The status and error code, and the option to check.
+std::string describe_failure(const Response& response);
+
+}  // namespace strom::s3

@@ -1,0 +1,198 @@
+#include "s3/s3_file_system.h"
+
+#include "async/join.h"
+#include "base/crc32c.h"
+#include "base/logging.h"
+
+namespace strom::s3 {
+
+using async::Deadline;
+using async::EventLoop;
+using async::Task;
+
+namespace {
+
+constexpr uint64_t kMaxWholeReadBytes = uint64_t{64} << 20;
+constexpr size_t kConcurrentDeletes = 4;
+constexpr async::Duration kVerifyTime = std::chrono::seconds(10);
+constexpr async::Duration kTokenTime = std::chrono::seconds(20);
+
+Result<std::string> normalize_root(const fs::FileSystem& local, const std::string& uri) {
+  if (!is_s3_uri(uri)) return local.resolve_root(uri);
+  const auto location = parse_location(uri);
+  if (!location.ok())
+    return make_error(ErrorCode::kInvalidConfig, "remote.data.dir: {}", location.error().message);
+  return location->uri();
+}
+
+// Extends `first`, the part at `offset`, to `length` bytes or to the end of the same version of the object.
+Task<Result<Buffer>> read_rest(Objects& objects, Location object, ObjectPart first, uint64_t offset,
+                               uint64_t length, uint64_t part_bytes) {
+  length = std::min(length, first.object_size - std::min(offset, first.object_size));
+  Buffer bytes = std::move(first.bytes);
+  bytes.resize(std::min<uint64_t>(bytes.size(), length));
+  while (bytes.size() < length) {
+    const auto part = STROM_CO_TRY(co_await objects.get(
+        object, offset + bytes.size(), std::min(part_bytes, length - bytes.size()), first.etag));
+    if (!part || part->bytes.empty())
+      co_return make_error(ErrorCode::kStorage, "failed to read {}: it was deleted meanwhile", object.uri());
+    append(bytes, part->bytes);
+  }
+  co_return bytes;
+}
+
+}  // namespace
+
+S3FileSystem::S3FileSystem(async::Runtime& runtime, std::string root, Config config,
+                           std::shared_ptr<Transport> transport)
+    : runtime_(runtime),
+      root_(std::move(root)),
+      config_(std::move(config)),
+      local_(runtime, root_),
+      client_(runtime, config_, std::move(transport)),
+      identity_(runtime, config_, client_),
+      transfers_(config_.max_connections / 2) {}
+
+Result<std::unique_ptr<fs::FileSystem>> S3FileSystem::open(async::Runtime& runtime, const std::string& root,
+                                                           Config config,
+                                                           std::shared_ptr<Transport> transport) {
+  std::string normalized = STROM_TRY(normalize_root(fs::LocalFileSystem(runtime, "/"), root));
+  return std::unique_ptr<fs::FileSystem>(
+      new S3FileSystem(runtime, std::move(normalized), std::move(config), std::move(transport)));
+}
+
+Result<std::string> S3FileSystem::resolve_root(const std::string& uri) const {
+  return normalize_root(local_, uri);
+}
+
+Task<Status> S3FileSystem::write(EventLoop& loop, std::string path, Buffer content, Deadline deadline) {
+  if (!is_s3_uri(path)) co_return co_await local_.write(loop, std::move(path), std::move(content), deadline);
+  Location object = STROM_CO_TRY(parse_location(path));
+  const uint32_t checksum = crc32c(content);
+  co_return co_await objects(loop, deadline).put(std::move(object), Slice::own(std::move(content)), checksum);
+}
+
+Task<Result<bool>> S3FileSystem::create(EventLoop& loop, std::string path, Buffer content,
+                                        Deadline deadline) {
+  if (!is_s3_uri(path)) co_return co_await local_.create(loop, std::move(path), std::move(content), deadline);
+  Location object = STROM_CO_TRY(parse_location(path));
+  const uint32_t checksum = crc32c(content);
+  co_return co_await objects(loop, deadline)
+      .put_if_absent(std::move(object), Slice::own(std::move(content)), checksum);
+}
+
+Task<Result<std::optional<Buffer>>> S3FileSystem::read(EventLoop& loop, std::string path, Deadline deadline) {
+  if (!is_s3_uri(path)) co_return co_await local_.read(loop, std::move(path), deadline);
+  const Location object = STROM_CO_TRY(parse_location(path));
+  Objects store = objects(loop, deadline);
+  auto first = STROM_CO_TRY(co_await store.get(object, 0, config_.part_bytes, ""));
+  if (!first) co_return std::optional<Buffer>();
+  if (first->object_size > kMaxWholeReadBytes) {
+    co_return make_error(ErrorCode::kStorage, "{} has {} bytes, expected at most {}", path,
+                         first->object_size, kMaxWholeReadBytes);
+  }
+  Buffer bytes =
+      STROM_CO_TRY(co_await read_rest(store, object, *std::move(first), 0, UINT64_MAX, config_.part_bytes));
+  co_return std::optional(std::move(bytes));
+}
+
+Task<Result<Buffer>> S3FileSystem::read_range(EventLoop& loop, std::string path, uint64_t offset,
+                                              uint64_t length, Deadline deadline) {
+  if (!is_s3_uri(path)) co_return co_await local_.read_range(loop, std::move(path), offset, length, deadline);
+  const Location object = STROM_CO_TRY(parse_location(path));
+  Objects store = objects(loop, deadline);
+  auto first = STROM_CO_TRY(
+      co_await store.get(object, offset, std::clamp<uint64_t>(length, 1, config_.part_bytes), ""));
+  if (!first) co_return make_error(ErrorCode::kStorage, "failed to read {}: not found", path);
+  co_return co_await read_rest(store, object, *std::move(first), offset, length, config_.part_bytes);
+}
+
+Task<Result<std::vector<fs::FileEntry>>> S3FileSystem::list(EventLoop& loop, std::string directory,
+                                                            Deadline deadline) {
+  if (!is_s3_uri(directory)) co_return co_await local_.list(loop, std::move(directory), deadline);
+  const Location parent = STROM_CO_TRY(parse_location(directory));
+  const size_t skipped = parent.prefix().size();
+  Objects store = objects(loop, deadline);
+  std::vector<fs::FileEntry> entries;
+  Listing page;
+  do {
+    page = STROM_CO_TRY(co_await store.list(parent, false, page.next_token));
+    for (const ListedObject& object : page.objects)
+      entries.push_back(
+          {.name = object.key.substr(skipped), .size = object.size, .modified_ms = object.modified_ms});
+    for (const std::string& prefix : page.prefixes)
+      entries.push_back(
+          {.name = prefix.substr(skipped, prefix.find('/', skipped) - skipped), .is_directory = true});
+  } while (!page.next_token.empty());
+  // Hadoop marks a directory with an object that is named like its prefix.
+  std::erase_if(entries, [](const fs::FileEntry& entry) { return entry.name.empty(); });
+  std::ranges::sort(entries, {}, &fs::FileEntry::name);
+  co_return entries;
+}
+
+Task<Status> S3FileSystem::remove(EventLoop& loop, std::string path, Deadline deadline) {
+  if (!is_s3_uri(path)) co_return co_await local_.remove(loop, std::move(path), deadline);
+  Location object = STROM_CO_TRY(parse_location(path));
+  co_return co_await objects(loop, deadline).remove(std::move(object));
+}
+
+Task<Status> S3FileSystem::remove_all(EventLoop& loop, std::string directory, Deadline deadline) {
+  if (!is_s3_uri(directory)) co_return co_await local_.remove_all(loop, std::move(directory), deadline);
+  const Location parent = STROM_CO_TRY(parse_location(directory));
+  if (parent.key.empty())
+    co_return make_error(ErrorCode::kStorage, "refusing to delete all objects of {}", parent.uri());
+  Objects store = objects(loop, deadline);
+  Listing page;
+  do {
+    page = STROM_CO_TRY(co_await store.list(parent, true, page.next_token));
+    for (size_t next = 0; next < page.objects.size();) {
+      std::vector<Task<Status>> deletes;
+      while (next < page.objects.size() && deletes.size() < kConcurrentDeletes)
+        deletes.push_back(store.remove(parent.with_key(page.objects[next++].key)));
+      std::vector<Status> results = co_await async::when_all(loop, std::move(deletes));
+      for (Status& result : results) STROM_CO_TRY(std::move(result));
+    }
+  } while (!page.next_token.empty());
+  co_return Status();
+}
+
+Task<Result<uint64_t>> S3FileSystem::free_bytes(EventLoop& loop) {
+  if (!is_s3_uri(root_)) co_return co_await local_.free_bytes(loop);
+  co_return uint64_t{UINT64_MAX};
+}
+
+Task<Status> S3FileSystem::verify(EventLoop& loop) {
+  if (config_.roots.empty()) co_return Status();
+  for (const Location& root : config_.roots) {
+    Objects store = objects(loop, Deadline::after(loop, kVerifyTime));
+    const Location probe =
+        root.with_key(fmt::format("{}.strom-probe-{:016x}", root.prefix(), runtime_.random()));
+    const auto listed = co_await store.list(probe, false, "");
+    // The rest of the startup would wait for the same store again.
+    if (!listed.ok() && fs::is_transient(listed.error()))
+      client_.fail_fast(listed.error(), loop.now() + kVerifyTime / 2);
+    if (!listed.ok()) co_return listed.error();
+    STROM_CO_TRY(co_await store.put(probe, Slice(), crc32c(ByteView())));
+    STROM_CO_TRY(co_await store.get(probe, 0, 1, ""));
+    STROM_CO_TRY(co_await store.remove(probe));
+  }
+  const auto token = co_await identity_.client_token(loop, config_.roots, Deadline::after(loop, kVerifyTime));
+  if (token.ok()) co_return Status();
+  // A store without STS is still of use to the server itself.
+  if (!config_.role_arn.empty()) co_return token.error();
+  log_warn("s3", "clients cannot download from S3 reason={}", token.error().message);
+  co_return Status();
+}
+
+Task<Result<fs::AccessToken>> S3FileSystem::access_token(EventLoop& loop,
+                                                         std::vector<std::string> more_roots) {
+  std::vector<Location> roots = config_.roots;
+  for (const std::string& uri : more_roots) {
+    auto root = parse_location(uri);
+    if (root.ok() && std::ranges::find(roots, *root) == roots.end()) roots.push_back(*std::move(root));
+  }
+  if (roots.empty()) co_return fs::AccessToken();
+  co_return co_await identity_.client_token(loop, std::move(roots), Deadline::after(loop, kTokenTime));
+}
+
+}  // namespace strom::s3

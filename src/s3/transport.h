@@ -1,0 +1,64 @@
+// Transport: signs and sends one HTTP request, without retries or timeouts. Implementations: the AWS Common
+// Runtime (aws_transport.h) and SimulatedStore. Any thread; callbacks run on any thread, perhaps at once.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/bytes.h"
+#include "s3/address.h"
+
+namespace strom::s3 {
+
+struct Credentials {
+  std::string access_key;
+  std::string secret_key;
+  std::string session_token;
+  std::optional<int64_t> expires_ms;  // since the epoch
+};
+
+// Names are in lower case.
+using Headers = std::map<std::string, std::string>;
+
+struct Request {
+  std::string service = "s3";  // or "sts"
+  Endpoint endpoint;
+  std::string method;
+  std::string target;  // path and query, percent-encoded
+  Headers headers;
+  Slice body;
+  std::optional<Credentials> credentials;  // without them the request is not signed
+};
+
+struct Response {
+  int status = 0;
+  Headers headers;
+  Buffer body;
+
+  bool succeeded() const { return status / 100 == 2; }
+  // Empty if there is none.
+  std::string header(const std::string& name) const {
+    const auto found = headers.find(name);
+    return found == headers.end() ? std::string() : found->second;
+  }
+};
+
+// A larger response body is an error.
+inline constexpr size_t kMaxResponseBytes = size_t{16} << 20;
+
+class Transport {
+ public:
+  template <class T>
+  using Done = std::function<void(Result<T>)>;
+  using Cancel = std::function<void()>;
+
+  virtual ~Transport() = default;
+  // Calls `done` at most once; an error means that no complete response arrived.
+  virtual Cancel send(Request request, Done<Response> done) = 0;
+  // Asks the standard AWS credential chain. May block.
+  virtual void find_credentials(Done<Credentials> done) = 0;
+};
+
+}  // namespace strom::s3

@@ -1,0 +1,27 @@
+// How a server opens and checks its remote storage, and which root directory a table uses.
+// Written down in docs/remote-storage.md.
+#pragma once
+
+#include "base/options.h"
+#include "server/context.h"
+
+namespace strom::server {
+
+// Whether the configuration asks for S3. Without that, no S3 client is created.
+bool uses_s3(const Options& options);
+// Contacts nothing. kInvalidConfig.
+Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options);
+
+// Fails if the store rejects the configuration. A wrong endpoint looks like an outage, so an unreachable one
+// fails only if no server of this cluster has ever reached it.
+async::Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,
+                              async::EventLoop& loop);
+
+// The entries of remote.data.dirs, which may change at run time.
+async::Task<Result<std::vector<std::string>>> listed_remote_roots(const Services& services);
+
+// Where new files of a table or partition go: its recorded directory while that is one of remote.data.dirs,
+// else remote.data.dir.
+async::Task<Result<std::string>> remote_root_of(const Services& services, model::PhysicalTablePath path);
+
+}  // namespace strom::server
