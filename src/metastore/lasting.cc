@@ -45,6 +45,8 @@ class LastingMetastore final : public Metastore {
     co_return co_await session->commit(std::move(operations));
   }
 
+  bool connected() const override { return session_->connected(); }
+
   std::unique_ptr<Watch> watch(std::string path, std::function<void()> changed) override {
     auto lasting = keep_watch(watches_, path, std::move(changed));
     auto session = session_->watch(path, [watches = watches_, path] { watches->call(path); });

@@ -76,6 +76,9 @@ class Metastore {
   // All or nothing; durable when it is answered. An Error means that it is not known whether it took place.
   virtual async::Task<Result<CommitOutcome>> commit(std::vector<Operation> operations) = 0;
 
+  // False while calls would wait for a connection to the store, or fail.
+  virtual bool connected() const { return true; }
+
   // Calls `changed` once, at the next change of the node's data, its existence, or the set of its children.
   // What is read after this call was there before it. After a lost connection it may be called without a
   // change.

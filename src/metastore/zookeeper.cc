@@ -48,6 +48,8 @@ class ZooKeeperMetastore final : public Metastore {
                          kMostLooks);
   }
 
+  bool connected() const override { return session_->is_connected(); }
+
   std::unique_ptr<Watch> watch(std::string path, std::function<void()> changed) override {
     session_->watch(path);
     return keep_watch(watches_, path, std::move(changed));

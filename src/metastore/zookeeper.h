@@ -13,7 +13,7 @@
 namespace strom::metastore {
 
 struct ZooKeeperConfig {
-  std::string servers;  // host:port of each, separated by commas
+  std::string servers;  // host:port of each, separated by commas; a /path at the end precedes `root`
   std::string root = "/fluss";
   // When they have not heard of this process for so long, the session ends. They may have a limit of their
   // own.
@@ -25,7 +25,7 @@ struct ZooKeeperConfig {
 };
 
 // Begins a session, and makes the root when it is missing. kInvalidConfig when `servers` can't be used,
-// kNetwork when none of them answers in time.
+// kNetwork when none of them resolves or answers in time.
 async::Task<Result<std::unique_ptr<Metastore>>> open_zookeeper(async::Runtime& runtime,
                                                                async::EventLoop& loop,
                                                                ZooKeeperConfig config);

@@ -149,8 +149,10 @@ Task<Result<std::optional<std::vector<std::string>>>> ZooKeeperSession::children
   co_return std::move(answer->names);
 }
 
-Task<Result<bool>> ZooKeeperSession::exists(std::string path) {
-  auto answer = STROM_CO_TRY(co_await read([path = absolute(path)](_zhandle* handle, Call* call) {
+Task<Result<bool>> ZooKeeperSession::exists(std::string path) { return exists_absolute(absolute(path)); }
+
+Task<Result<bool>> ZooKeeperSession::exists_absolute(std::string path) {
+  auto answer = STROM_CO_TRY(co_await read([&path](_zhandle* handle, Call* call) {
     const auto on_stat = [](int code, const Stat*, const void* context) { Call::of(context).code.set(code); };
     return zoo_aexists(handle, path.c_str(), 0, on_stat, call);
   }));
@@ -179,8 +181,14 @@ Task<Result<std::optional<ZooKeeperSession::Refusal>>> ZooKeeperSession::commit(
   co_return failure(code);
 }
 
+// Creates only the missing nodes: ZooKeeper checks the parent's ACL before it checks whether a node exists.
 Task<Status> ZooKeeperSession::make_root() {
-  for (size_t end = 0; end < config_.root.size();) {
+  size_t end = config_.root.size();
+  while (end > 0) {
+    if (STROM_CO_TRY(co_await exists_absolute(config_.root.substr(0, end)))) break;
+    end = config_.root.rfind('/', end - 1);
+  }
+  while (end < config_.root.size()) {
     end = std::min(config_.root.find('/', end + 1), config_.root.size());
     Call made(loop_);
     const std::string path = config_.root.substr(0, end);
@@ -190,6 +198,13 @@ Task<Status> ZooKeeperSession::make_root() {
       };
       return zoo_acreate(handle, path.c_str(), "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, on_string, call);
     });
+    if (code == ZNOAUTH) {
+      co_return make_error(
+          ErrorCode::kInvalidConfig,
+          "failed to create znode {} at {}: the ACL of its parent denies it; create the znode "
+          "with write access for this server, or change zookeeper.path.root",
+          path, config_.servers);
+    }
     if (code != ZOK && code != ZNODEEXISTS) co_return failure(code);
   }
   co_return Status();

@@ -1,6 +1,6 @@
 #include "metastore/zookeeper_session.h"
 
-#include <cstring>
+#include <algorithm>
 
 #include <zookeeper/zookeeper.h>
 
@@ -12,6 +12,8 @@ using async::Task;
 
 namespace {
 
+constexpr async::Duration kResolveRetryPause = std::chrono::milliseconds(500);
+
 // "/a/b" for "a/b/"; "" for "/".
 std::string root_path(std::string_view text) {
   while (text.ends_with('/')) text.remove_suffix(1);
@@ -19,9 +21,27 @@ std::string root_path(std::string_view text) {
   return text.empty() ? "" : fmt::format("/{}", text);
 }
 
+// The library would apply a chroot suffix of the address itself, but could then not create that node.
 ZooKeeperConfig with_clean_root(ZooKeeperConfig config) {
-  config.root = root_path(config.root);
+  const size_t chroot = std::min(config.servers.find('/'), config.servers.size());
+  config.root = root_path(std::string_view(config.servers).substr(chroot)) + root_path(config.root);
+  config.servers.resize(chroot);
   return config;
+}
+
+// Whether each entry of the list ends in a port. The library reports a syntax error and a temporary DNS
+// failure with the same errno.
+bool has_ports(std::string_view servers) {
+  bool any = false;
+  while (!servers.empty()) {
+    const std::string_view server = servers.substr(0, servers.find(','));
+    servers.remove_prefix(std::min(server.size() + 1, servers.size()));
+    if (server.empty()) continue;
+    const size_t colon = server.find_last_not_of("0123456789");
+    if (colon == std::string_view::npos || server[colon] != ':' || colon + 1 == server.size()) return false;
+    any = true;
+  }
+  return any;
 }
 
 }  // namespace
@@ -48,23 +68,40 @@ Task<Result<std::unique_ptr<ZooKeeperSession>>> ZooKeeperSession::open(
   co_return started.error();
 }
 
-Task<Status> ZooKeeperSession::start() {
-  int problem = 0;
-  // It asks for the addresses of the servers, which may take long.
-  handle_ = co_await async::run_on(runtime_.pool(), loop_, [this, &problem] {
-    const auto milliseconds = std::chrono::duration_cast<std::chrono::milliseconds>(config_.session_timeout);
-    zoo_set_debug_level(ZOO_LOG_LEVEL_WARN);
-    _zhandle* handle =
-        zookeeper_init2(config_.servers.c_str(), on_event, static_cast<int>(milliseconds.count()), nullptr,
-                        this, 0, [](const char* text) { log_debug("metastore", "{}", text); });
-    problem = errno;
-    return handle;
-  });
-  if (handle_ == nullptr) {
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "invalid zookeeper.address '{}' ({}); expected a comma-separated list of host:port",
-                         config_.servers, std::strerror(problem));
+// The library resolves the host names when it creates the handle.
+Task<Status> ZooKeeperSession::create_handle(async::Deadline deadline) {
+  for (bool first = true;; first = false) {
+    handle_ = co_await async::run_on(runtime_.pool(), loop_, [this] {
+      const auto milliseconds =
+          std::chrono::duration_cast<std::chrono::milliseconds>(config_.session_timeout);
+      zoo_set_debug_level(ZOO_LOG_LEVEL_WARN);
+      _zhandle* handle =
+          zookeeper_init2(config_.servers.c_str(), on_event, static_cast<int>(milliseconds.count()), nullptr,
+                          this, 0, [](const char* text) { log_debug("metastore", "{}", text); });
+      // Resolve again only to reconnect. By default the library does so on every turn of its I/O loop, and
+      // sends no heartbeat when that fails.
+      if (handle != nullptr) zoo_set_servers_resolution_delay(handle, -1);
+      return handle;
+    });
+    if (handle_ != nullptr) co_return Status();
+    if (!has_ports(config_.servers)) {
+      co_return make_error(ErrorCode::kInvalidConfig,
+                           "invalid zookeeper.address '{}'; expected a comma-separated list of host:port",
+                           config_.servers);
+    }
+    if (deadline.passed(loop_)) {
+      co_return make_error(
+          ErrorCode::kNetwork,
+          "failed to resolve any host of zookeeper.address '{}'; check the host names and DNS",
+          config_.servers);
+    }
+    if (first) log_warn("metastore", "failed to resolve ZooKeeper, retrying servers={}", config_.servers);
+    co_await async::sleep_for(loop_, kResolveRetryPause, nullptr);
   }
+}
+
+Task<Status> ZooKeeperSession::start() {
+  STROM_CO_TRY(co_await create_handle(patience()));
   state_changed(zoo_state(handle_));  // what was told before there was a handle
   STROM_CO_TRY(co_await connected(patience()));
   co_return co_await make_root();

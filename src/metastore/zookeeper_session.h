@@ -35,6 +35,8 @@ class ZooKeeperSession {
   async::Task<Result<std::optional<std::vector<std::string>>>> children(std::string path);
   async::Task<Result<bool>> exists(std::string path);
 
+  bool is_connected() const { return connected_; }
+
   // All steps or none. An Error leaves open which.
   struct Refusal {
     size_t step;
@@ -59,7 +61,9 @@ class ZooKeeperSession {
   ZooKeeperSession(async::Runtime& runtime, async::EventLoop& loop, ZooKeeperConfig config,
                    std::function<void(const std::string&)> changed);
   async::Task<Status> start();
+  async::Task<Status> create_handle(async::Deadline deadline);
   async::Task<Status> make_root();
+  async::Task<Result<bool>> exists_absolute(std::string path);
 
   async::Task<Status> connected(async::Deadline deadline);
   async::Deadline patience() const { return async::Deadline::after(loop_, config_.connection_timeout); }
