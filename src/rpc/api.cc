@@ -9,8 +9,15 @@ namespace strom::rpc {
 namespace {
 
 constexpr auto kRows = std::to_array<ApiRow>({
-#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, message) \
-  {ApiKey::enumerator, name, min_version, max_version, ServedBy::served_by, ApiKind::kind},
+#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, operation, resource, \
+                  message)                                                                               \
+  {ApiKey::enumerator,                                                                                   \
+   name,                                                                                                 \
+   min_version,                                                                                          \
+   max_version,                                                                                          \
+   ServedBy::served_by,                                                                                  \
+   ApiKind::kind,                                                                                        \
+   {Operation::operation, Resource::resource}},
 #include "rpc/api.inc"
 #undef STROM_API
 });
@@ -25,6 +32,15 @@ constexpr bool rows_are_in_order() {
   return std::ranges::is_sorted(kRows, {}, &ApiRow::key);
 }
 static_assert(rows_are_in_order());
+
+// Only the handshake needs no permission, and only control requests are reserved for servers.
+constexpr bool has_valid_permission(const ApiRow& row) {
+  const auto [operation, resource] = row.permission;
+  const bool handshake = row.kind == ApiKind::kHandshake;
+  return handshake == (operation == Operation::kNone) && handshake == (resource == Resource::kNone) &&
+         (operation != Operation::kInternal || row.kind == ApiKind::kControl);
+}
+static_assert(std::ranges::all_of(kRows, has_valid_permission));
 
 }  // namespace
 

@@ -1,6 +1,6 @@
-// The API table: key, name, versions, server role and kind of every request of the protocol, from api.inc.
-// Which keys a server advertises is decided by its Dispatcher's registrations, not here. Any thread. Format:
-// docs/formats/rpc.md. Upstream counterpart: rpc/protocol/ApiKeys.
+// The API table: key, name, versions, server role, kind and permission of every request of the protocol, from
+// api.inc. Which keys a server advertises is decided by its Dispatcher's registrations, not here. Any thread.
+// Format: docs/formats/rpc.md. Upstream counterpart: rpc/protocol/ApiKeys.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +30,33 @@ enum class ApiKind {
   kControl,    // between servers, or from the tiering job
 };
 
+// Fluss's ACL operations, and two rules that no ACL expresses.
+enum class Operation {
+  kNone,      // the handshake
+  kInternal,  // only servers of the cluster, on the internal listener
+  kDescribe,
+  kRead,
+  kWrite,
+  kCreate,
+  kDrop,
+  kAlter,
+  kAll,
+};
+
+// The type of the objects that a request names or lists.
+enum class Resource {
+  kNone,
+  kCluster,
+  kDatabase,
+  kTable,
+  kAclTarget,  // the resource of each ACL in the request
+};
+
+struct Permission {
+  Operation operation;
+  Resource resource;
+};
+
 struct ApiRow {
   ApiKey key;
   std::string_view name;  // as in Fluss, e.g. "PRODUCE_LOG"
@@ -37,6 +64,7 @@ struct ApiRow {
   ApiVersion max_version;
   ServedBy served_by;
   ApiKind kind;
+  Permission permission;
 };
 
 // All rows, by ascending key.

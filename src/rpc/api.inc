@@ -1,92 +1,111 @@
-// STROM_API(enumerator, key, name in Fluss, min version, max version, served by, kind, message name without
-// Request). Included by api.h and api_messages.h. Versions are those that Strom implements, not all that a
-// client may know.
-STROM_API(kApiVersions, 1000, "API_VERSIONS", 0, 0, kBoth, kHandshake, ApiVersions)
-STROM_API(kCreateDatabase, 1001, "CREATE_DATABASE", 0, 0, kCoordinator, kAdmin, CreateDatabase)
-STROM_API(kDropDatabase, 1002, "DROP_DATABASE", 0, 0, kCoordinator, kAdmin, DropDatabase)
-STROM_API(kListDatabases, 1003, "LIST_DATABASES", 0, 0, kBoth, kAdmin, ListDatabases)
-STROM_API(kDatabaseExists, 1004, "DATABASE_EXISTS", 0, 0, kBoth, kAdmin, DatabaseExists)
-STROM_API(kCreateTable, 1005, "CREATE_TABLE", 0, 0, kCoordinator, kAdmin, CreateTable)
-STROM_API(kDropTable, 1006, "DROP_TABLE", 0, 0, kCoordinator, kAdmin, DropTable)
-STROM_API(kGetTableInfo, 1007, "GET_TABLE_INFO", 0, 0, kBoth, kAdmin, GetTableInfo)
-STROM_API(kListTables, 1008, "LIST_TABLES", 0, 0, kBoth, kAdmin, ListTables)
-STROM_API(kListPartitionInfos, 1009, "LIST_PARTITION_INFOS", 0, 0, kBoth, kAdmin, ListPartitionInfos)
-STROM_API(kTableExists, 1010, "TABLE_EXISTS", 0, 0, kBoth, kAdmin, TableExists)
-STROM_API(kGetTableSchema, 1011, "GET_TABLE_SCHEMA", 0, 0, kBoth, kAdmin, GetTableSchema)
-STROM_API(kGetMetadata, 1012, "GET_METADATA", 0, 0, kBoth, kAdmin, Metadata)
-STROM_API(kUpdateMetadata, 1013, "UPDATE_METADATA", 0, 0, kTablet, kControl, UpdateMetadata)
-STROM_API(kProduceLog, 1014, "PRODUCE_LOG", 0, 0, kTablet, kWrite, ProduceLog)
-STROM_API(kFetchLog, 1015, "FETCH_LOG", 0, 0, kTablet, kRead, FetchLog)
-STROM_API(kPutKv, 1016, "PUT_KV", 0, 2, kTablet, kWrite, PutKv)
-STROM_API(kLookup, 1017, "LOOKUP", 0, 1, kTablet, kRead, Lookup)
-STROM_API(kNotifyLeaderAndIsr, 1018, "NOTIFY_LEADER_AND_ISR", 0, 0, kTablet, kControl, NotifyLeaderAndIsr)
-STROM_API(kStopReplica, 1019, "STOP_REPLICA", 0, 0, kTablet, kControl, StopReplica)
-STROM_API(kAdjustIsr, 1020, "ADJUST_ISR", 0, 0, kCoordinator, kControl, AdjustIsr)
-STROM_API(kListOffsets, 1021, "LIST_OFFSETS", 0, 0, kTablet, kRead, ListOffsets)
-STROM_API(kCommitKvSnapshot, 1022, "COMMIT_KV_SNAPSHOT", 0, 0, kCoordinator, kControl, CommitKvSnapshot)
-STROM_API(kGetLatestKvSnapshots, 1023, "GET_LATEST_KV_SNAPSHOTS", 0, 0, kBoth, kAdmin, GetLatestKvSnapshots)
-STROM_API(kGetKvSnapshotMetadata, 1024, "GET_KV_SNAPSHOT_METADATA", 0, 0, kBoth, kAdmin,
+// STROM_API(enumerator, key, name in Fluss, min version, max version, served by, kind, required operation, on
+// which resource, message name without Request). Included by api.h and api_messages.h. Versions are those
+// that Strom implements, not all that a client may know. permission.h applies the operation and resource.
+STROM_API(kApiVersions, 1000, "API_VERSIONS", 0, 0, kBoth, kHandshake, kNone, kNone, ApiVersions)
+STROM_API(kCreateDatabase, 1001, "CREATE_DATABASE", 0, 0, kCoordinator, kAdmin, kCreate, kCluster,
+          CreateDatabase)
+STROM_API(kDropDatabase, 1002, "DROP_DATABASE", 0, 0, kCoordinator, kAdmin, kDrop, kDatabase, DropDatabase)
+STROM_API(kListDatabases, 1003, "LIST_DATABASES", 0, 0, kBoth, kAdmin, kDescribe, kDatabase, ListDatabases)
+STROM_API(kDatabaseExists, 1004, "DATABASE_EXISTS", 0, 0, kBoth, kAdmin, kDescribe, kDatabase, DatabaseExists)
+STROM_API(kCreateTable, 1005, "CREATE_TABLE", 0, 0, kCoordinator, kAdmin, kCreate, kDatabase, CreateTable)
+STROM_API(kDropTable, 1006, "DROP_TABLE", 0, 0, kCoordinator, kAdmin, kDrop, kTable, DropTable)
+STROM_API(kGetTableInfo, 1007, "GET_TABLE_INFO", 0, 0, kBoth, kAdmin, kDescribe, kTable, GetTableInfo)
+STROM_API(kListTables, 1008, "LIST_TABLES", 0, 0, kBoth, kAdmin, kDescribe, kTable, ListTables)
+STROM_API(kListPartitionInfos, 1009, "LIST_PARTITION_INFOS", 0, 0, kBoth, kAdmin, kDescribe, kTable,
+          ListPartitionInfos)
+STROM_API(kTableExists, 1010, "TABLE_EXISTS", 0, 0, kBoth, kAdmin, kDescribe, kTable, TableExists)
+STROM_API(kGetTableSchema, 1011, "GET_TABLE_SCHEMA", 0, 0, kBoth, kAdmin, kDescribe, kTable, GetTableSchema)
+STROM_API(kGetMetadata, 1012, "GET_METADATA", 0, 0, kBoth, kAdmin, kDescribe, kTable, Metadata)
+STROM_API(kUpdateMetadata, 1013, "UPDATE_METADATA", 0, 0, kTablet, kControl, kInternal, kCluster,
+          UpdateMetadata)
+STROM_API(kProduceLog, 1014, "PRODUCE_LOG", 0, 0, kTablet, kWrite, kWrite, kTable, ProduceLog)
+STROM_API(kFetchLog, 1015, "FETCH_LOG", 0, 0, kTablet, kRead, kRead, kTable, FetchLog)
+STROM_API(kPutKv, 1016, "PUT_KV", 0, 2, kTablet, kWrite, kWrite, kTable, PutKv)
+STROM_API(kLookup, 1017, "LOOKUP", 0, 1, kTablet, kRead, kRead, kTable, Lookup)
+STROM_API(kNotifyLeaderAndIsr, 1018, "NOTIFY_LEADER_AND_ISR", 0, 0, kTablet, kControl, kInternal, kCluster,
+          NotifyLeaderAndIsr)
+STROM_API(kStopReplica, 1019, "STOP_REPLICA", 0, 0, kTablet, kControl, kInternal, kCluster, StopReplica)
+STROM_API(kAdjustIsr, 1020, "ADJUST_ISR", 0, 0, kCoordinator, kControl, kInternal, kCluster, AdjustIsr)
+STROM_API(kListOffsets, 1021, "LIST_OFFSETS", 0, 0, kTablet, kRead, kDescribe, kTable, ListOffsets)
+STROM_API(kCommitKvSnapshot, 1022, "COMMIT_KV_SNAPSHOT", 0, 0, kCoordinator, kControl, kInternal, kCluster,
+          CommitKvSnapshot)
+STROM_API(kGetLatestKvSnapshots, 1023, "GET_LATEST_KV_SNAPSHOTS", 0, 0, kBoth, kAdmin, kDescribe, kTable,
+          GetLatestKvSnapshots)
+STROM_API(kGetKvSnapshotMetadata, 1024, "GET_KV_SNAPSHOT_METADATA", 0, 0, kBoth, kAdmin, kDescribe, kTable,
           GetKvSnapshotMetadata)
-STROM_API(kGetFileSystemSecurityToken, 1025, "GET_FILESYSTEM_SECURITY_TOKEN", 0, 0, kBoth, kAdmin,
-          GetFileSystemSecurityToken)
-STROM_API(kInitWriter, 1026, "INIT_WRITER", 0, 0, kTablet, kAdmin, InitWriter)
+STROM_API(kGetFileSystemSecurityToken, 1025, "GET_FILESYSTEM_SECURITY_TOKEN", 0, 0, kBoth, kAdmin, kRead,
+          kTable, GetFileSystemSecurityToken)
+STROM_API(kInitWriter, 1026, "INIT_WRITER", 0, 0, kTablet, kAdmin, kWrite, kTable, InitWriter)
 STROM_API(kCommitRemoteLogManifest, 1027, "COMMIT_REMOTE_LOG_MANIFEST", 0, 0, kCoordinator, kControl,
-          CommitRemoteLogManifest)
-STROM_API(kNotifyRemoteLogOffsets, 1028, "NOTIFY_REMOTE_LOG_OFFSETS", 0, 0, kTablet, kControl,
-          NotifyRemoteLogOffsets)
-STROM_API(kNotifyKvSnapshotOffset, 1029, "NOTIFY_KV_SNAPSHOT_OFFSET", 0, 0, kTablet, kControl,
-          NotifyKvSnapshotOffset)
-STROM_API(kCommitLakeTableSnapshot, 1030, "COMMIT_LAKE_TABLE_SNAPSHOT", 0, 0, kCoordinator, kControl,
-          CommitLakeTableSnapshot)
-STROM_API(kNotifyLakeTableOffset, 1031, "NOTIFY_LAKE_TABLE_OFFSET", 0, 0, kTablet, kControl,
-          NotifyLakeTableOffset)
-STROM_API(kGetLakeSnapshot, 1032, "GET_LAKE_SNAPSHOT", 0, 0, kBoth, kAdmin, GetLakeSnapshot)
-STROM_API(kLimitScan, 1033, "LIMIT_SCAN", 0, 0, kTablet, kRead, LimitScan)
-STROM_API(kPrefixLookup, 1034, "PREFIX_LOOKUP", 0, 1, kTablet, kRead, PrefixLookup)
-STROM_API(kGetDatabaseInfo, 1035, "GET_DATABASE_INFO", 0, 0, kBoth, kAdmin, GetDatabaseInfo)
-STROM_API(kCreatePartition, 1036, "CREATE_PARTITION", 0, 0, kCoordinator, kAdmin, CreatePartition)
-STROM_API(kDropPartition, 1037, "DROP_PARTITION", 0, 0, kCoordinator, kAdmin, DropPartition)
-STROM_API(kAuthenticate, 1038, "AUTHENTICATE", 0, 0, kBoth, kHandshake, Authenticate)
-STROM_API(kCreateAcls, 1039, "CREATE_ACLS", 0, 0, kCoordinator, kAdmin, CreateAcls)
-STROM_API(kListAcls, 1040, "LIST_ACLS", 0, 0, kBoth, kAdmin, ListAcls)
-STROM_API(kDropAcls, 1041, "DROP_ACLS", 0, 0, kCoordinator, kAdmin, DropAcls)
-STROM_API(kLakeTieringHeartbeat, 1042, "LAKE_TIERING_HEARTBEAT", 0, 0, kCoordinator, kControl,
-          LakeTieringHeartbeat)
-STROM_API(kControlledShutdown, 1043, "CONTROLLED_SHUTDOWN", 0, 0, kCoordinator, kControl, ControlledShutdown)
-STROM_API(kAlterTable, 1044, "ALTER_TABLE", 0, 0, kCoordinator, kAdmin, AlterTable)
-STROM_API(kDescribeClusterConfigs, 1045, "DESCRIBE_CLUSTER_CONFIGS", 0, 0, kBoth, kAdmin,
+          kInternal, kCluster, CommitRemoteLogManifest)
+STROM_API(kNotifyRemoteLogOffsets, 1028, "NOTIFY_REMOTE_LOG_OFFSETS", 0, 0, kTablet, kControl, kInternal,
+          kCluster, NotifyRemoteLogOffsets)
+STROM_API(kNotifyKvSnapshotOffset, 1029, "NOTIFY_KV_SNAPSHOT_OFFSET", 0, 0, kTablet, kControl, kInternal,
+          kCluster, NotifyKvSnapshotOffset)
+STROM_API(kCommitLakeTableSnapshot, 1030, "COMMIT_LAKE_TABLE_SNAPSHOT", 0, 0, kCoordinator, kControl, kWrite,
+          kTable, CommitLakeTableSnapshot)
+STROM_API(kNotifyLakeTableOffset, 1031, "NOTIFY_LAKE_TABLE_OFFSET", 0, 0, kTablet, kControl, kInternal,
+          kCluster, NotifyLakeTableOffset)
+STROM_API(kGetLakeSnapshot, 1032, "GET_LAKE_SNAPSHOT", 0, 0, kBoth, kAdmin, kDescribe, kTable,
+          GetLakeSnapshot)
+STROM_API(kLimitScan, 1033, "LIMIT_SCAN", 0, 0, kTablet, kRead, kRead, kTable, LimitScan)
+STROM_API(kPrefixLookup, 1034, "PREFIX_LOOKUP", 0, 1, kTablet, kRead, kRead, kTable, PrefixLookup)
+STROM_API(kGetDatabaseInfo, 1035, "GET_DATABASE_INFO", 0, 0, kBoth, kAdmin, kDescribe, kDatabase,
+          GetDatabaseInfo)
+STROM_API(kCreatePartition, 1036, "CREATE_PARTITION", 0, 0, kCoordinator, kAdmin, kWrite, kTable,
+          CreatePartition)
+STROM_API(kDropPartition, 1037, "DROP_PARTITION", 0, 0, kCoordinator, kAdmin, kWrite, kTable, DropPartition)
+STROM_API(kAuthenticate, 1038, "AUTHENTICATE", 0, 0, kBoth, kHandshake, kNone, kNone, Authenticate)
+STROM_API(kCreateAcls, 1039, "CREATE_ACLS", 0, 0, kCoordinator, kAdmin, kAll, kAclTarget, CreateAcls)
+STROM_API(kListAcls, 1040, "LIST_ACLS", 0, 0, kBoth, kAdmin, kDescribe, kAclTarget, ListAcls)
+STROM_API(kDropAcls, 1041, "DROP_ACLS", 0, 0, kCoordinator, kAdmin, kAll, kAclTarget, DropAcls)
+STROM_API(kLakeTieringHeartbeat, 1042, "LAKE_TIERING_HEARTBEAT", 0, 0, kCoordinator, kControl, kWrite,
+          kCluster, LakeTieringHeartbeat)
+STROM_API(kControlledShutdown, 1043, "CONTROLLED_SHUTDOWN", 0, 0, kCoordinator, kControl, kInternal, kCluster,
+          ControlledShutdown)
+STROM_API(kAlterTable, 1044, "ALTER_TABLE", 0, 0, kCoordinator, kAdmin, kAlter, kTable, AlterTable)
+STROM_API(kDescribeClusterConfigs, 1045, "DESCRIBE_CLUSTER_CONFIGS", 0, 0, kBoth, kAdmin, kDescribe, kCluster,
           DescribeClusterConfigs)
-STROM_API(kAlterClusterConfigs, 1046, "ALTER_CLUSTER_CONFIGS", 0, 0, kCoordinator, kAdmin,
+STROM_API(kAlterClusterConfigs, 1046, "ALTER_CLUSTER_CONFIGS", 0, 0, kCoordinator, kAdmin, kAlter, kCluster,
           AlterClusterConfigs)
-STROM_API(kAddServerTag, 1047, "ADD_SERVER_TAG", 0, 0, kCoordinator, kAdmin, AddServerTag)
-STROM_API(kRemoveServerTag, 1048, "REMOVE_SERVER_TAG", 0, 0, kCoordinator, kAdmin, RemoveServerTag)
-STROM_API(kRebalance, 1049, "REBALANCE", 0, 0, kCoordinator, kAdmin, Rebalance)
-STROM_API(kListRebalanceProgress, 1050, "LIST_REBALANCE_PROGRESS", 0, 0, kCoordinator, kAdmin,
-          ListRebalanceProgress)
-STROM_API(kCancelRebalance, 1051, "CANCEL_REBALANCE", 0, 0, kCoordinator, kAdmin, CancelRebalance)
+STROM_API(kAddServerTag, 1047, "ADD_SERVER_TAG", 0, 0, kCoordinator, kAdmin, kAlter, kCluster, AddServerTag)
+STROM_API(kRemoveServerTag, 1048, "REMOVE_SERVER_TAG", 0, 0, kCoordinator, kAdmin, kAlter, kCluster,
+          RemoveServerTag)
+STROM_API(kRebalance, 1049, "REBALANCE", 0, 0, kCoordinator, kAdmin, kWrite, kCluster, Rebalance)
+STROM_API(kListRebalanceProgress, 1050, "LIST_REBALANCE_PROGRESS", 0, 0, kCoordinator, kAdmin, kDescribe,
+          kCluster, ListRebalanceProgress)
+STROM_API(kCancelRebalance, 1051, "CANCEL_REBALANCE", 0, 0, kCoordinator, kAdmin, kWrite, kCluster,
+          CancelRebalance)
 STROM_API(kPrepareLakeTableSnapshot, 1052, "PREPARE_LAKE_TABLE_SNAPSHOT", 0, 0, kCoordinator, kControl,
-          PrepareLakeTableSnapshot)
-STROM_API(kRegisterProducerOffsets, 1053, "REGISTER_PRODUCER_OFFSETS", 0, 0, kCoordinator, kAdmin,
-          RegisterProducerOffsets)
-STROM_API(kGetProducerOffsets, 1054, "GET_PRODUCER_OFFSETS", 0, 0, kCoordinator, kAdmin, GetProducerOffsets)
-STROM_API(kDeleteProducerOffsets, 1055, "DELETE_PRODUCER_OFFSETS", 0, 0, kCoordinator, kAdmin,
+          kWrite, kTable, PrepareLakeTableSnapshot)
+STROM_API(kRegisterProducerOffsets, 1053, "REGISTER_PRODUCER_OFFSETS", 0, 0, kCoordinator, kAdmin, kWrite,
+          kTable, RegisterProducerOffsets)
+STROM_API(kGetProducerOffsets, 1054, "GET_PRODUCER_OFFSETS", 0, 0, kCoordinator, kAdmin, kRead, kTable,
+          GetProducerOffsets)
+STROM_API(kDeleteProducerOffsets, 1055, "DELETE_PRODUCER_OFFSETS", 0, 0, kCoordinator, kAdmin, kWrite, kTable,
           DeleteProducerOffsets)
-STROM_API(kAcquireKvSnapshotLease, 1056, "ACQUIRE_KV_SNAPSHOT_LEASE", 0, 0, kCoordinator, kAdmin,
-          AcquireKvSnapshotLease)
-STROM_API(kReleaseKvSnapshotLease, 1057, "RELEASE_KV_SNAPSHOT_LEASE", 0, 0, kCoordinator, kAdmin,
-          ReleaseKvSnapshotLease)
-STROM_API(kDropKvSnapshotLease, 1058, "DROP_KV_SNAPSHOT_LEASE", 0, 0, kCoordinator, kAdmin,
+STROM_API(kAcquireKvSnapshotLease, 1056, "ACQUIRE_KV_SNAPSHOT_LEASE", 0, 0, kCoordinator, kAdmin, kRead,
+          kTable, AcquireKvSnapshotLease)
+STROM_API(kReleaseKvSnapshotLease, 1057, "RELEASE_KV_SNAPSHOT_LEASE", 0, 0, kCoordinator, kAdmin, kRead,
+          kTable, ReleaseKvSnapshotLease)
+STROM_API(kDropKvSnapshotLease, 1058, "DROP_KV_SNAPSHOT_LEASE", 0, 0, kCoordinator, kAdmin, kRead, kTable,
           DropKvSnapshotLease)
-STROM_API(kGetTableStats, 1059, "GET_TABLE_STATS", 0, 0, kTablet, kRead, GetTableStats)
-STROM_API(kAlterDatabase, 1060, "ALTER_DATABASE", 0, 0, kCoordinator, kAdmin, AlterDatabase)
-STROM_API(kScanKv, 1061, "SCAN_KV", 0, 0, kTablet, kRead, ScanKv)
-STROM_API(kGetClusterHealth, 1062, "GET_CLUSTER_HEALTH", 0, 0, kBoth, kAdmin, GetClusterHealth)
-STROM_API(kListRemoteLogManifests, 1063, "LIST_REMOTE_LOG_MANIFESTS", 0, 0, kCoordinator, kAdmin,
-          ListRemoteLogManifests)
-STROM_API(kListKvSnapshots, 1064, "LIST_KV_SNAPSHOTS", 0, 0, kCoordinator, kAdmin, ListKvSnapshots)
-STROM_API(kAddServerTagByRack, 1065, "ADD_SERVER_TAG_BY_RACK", 0, 0, kCoordinator, kAdmin, AddServerTagByRack)
-STROM_API(kRemoveServerTagByRack, 1066, "REMOVE_SERVER_TAG_BY_RACK", 0, 0, kCoordinator, kAdmin,
-          RemoveServerTagByRack)
+STROM_API(kGetTableStats, 1059, "GET_TABLE_STATS", 0, 0, kTablet, kRead, kRead, kTable, GetTableStats)
+STROM_API(kAlterDatabase, 1060, "ALTER_DATABASE", 0, 0, kCoordinator, kAdmin, kAlter, kDatabase,
+          AlterDatabase)
+STROM_API(kScanKv, 1061, "SCAN_KV", 0, 0, kTablet, kRead, kRead, kTable, ScanKv)
+STROM_API(kGetClusterHealth, 1062, "GET_CLUSTER_HEALTH", 0, 0, kBoth, kAdmin, kDescribe, kCluster,
+          GetClusterHealth)
+STROM_API(kListRemoteLogManifests, 1063, "LIST_REMOTE_LOG_MANIFESTS", 0, 0, kCoordinator, kAdmin, kDescribe,
+          kTable, ListRemoteLogManifests)
+STROM_API(kListKvSnapshots, 1064, "LIST_KV_SNAPSHOTS", 0, 0, kCoordinator, kAdmin, kDescribe, kTable,
+          ListKvSnapshots)
+STROM_API(kAddServerTagByRack, 1065, "ADD_SERVER_TAG_BY_RACK", 0, 0, kCoordinator, kAdmin, kAlter, kCluster,
+          AddServerTagByRack)
+STROM_API(kRemoveServerTagByRack, 1066, "REMOVE_SERVER_TAG_BY_RACK", 0, 0, kCoordinator, kAdmin, kAlter,
+          kCluster, RemoveServerTagByRack)
 // Strom's own, between its servers and from its command line; numbered far above those of Fluss.
-STROM_API(kReplicasFailed, 20001, "STROM_REPLICAS_FAILED", 0, 0, kCoordinator, kControl, ReplicasFailed)
-STROM_API(kElectLeader, 20002, "STROM_ELECT_LEADER", 0, 0, kCoordinator, kAdmin, ElectLeader)
+STROM_API(kReplicasFailed, 20001, "STROM_REPLICAS_FAILED", 0, 0, kCoordinator, kControl, kInternal, kCluster,
+          ReplicasFailed)
+STROM_API(kElectLeader, 20002, "STROM_ELECT_LEADER", 0, 0, kCoordinator, kAdmin, kAlter, kCluster,
+          ElectLeader)

@@ -6,8 +6,9 @@
 #include "rpc/api.h"
 
 namespace strom::proto {
-#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, message) \
-  class message##Request;                                                                    \
+#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, operation, resource, \
+                  message)                                                                               \
+  class message##Request;                                                                                \
   class message##Response;
 #include "rpc/api.inc"
 #undef STROM_API
@@ -18,11 +19,12 @@ namespace strom::rpc {
 template <ApiKey>
 struct ApiMessages;
 
-#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, message) \
-  template <>                                                                                \
-  struct ApiMessages<ApiKey::enumerator> {                                                   \
-    using Request = proto::message##Request;                                                 \
-    using Response = proto::message##Response;                                               \
+#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, operation, resource, \
+                  message)                                                                               \
+  template <>                                                                                            \
+  struct ApiMessages<ApiKey::enumerator> {                                                               \
+    using Request = proto::message##Request;                                                             \
+    using Response = proto::message##Response;                                                           \
   };
 #include "rpc/api.inc"
 #undef STROM_API

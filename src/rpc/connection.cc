@@ -1,6 +1,7 @@
 #include "rpc/connection.h"
 
 #include "base/logging.h"
+#include "rpc/messages/fetch_log.h"
 #include "rpc/yield.h"
 
 namespace strom::rpc {
@@ -267,6 +268,11 @@ Task<Result<Slice>> ServerConnection::read_body(size_t size, async::Account& mem
 
 Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice body,
                                           std::shared_ptr<AnswerMemory> memory) {
+  if (ApiKey(header.api_key) == ApiKey::kApiVersions) {
+    auto identified = std::make_shared<ConnectionInfo>(*info_);
+    identified->client_software = client_software_of(body);
+    info_ = std::move(identified);
+  }
   RequestContext context{.connection = info_,
                          .api = ApiKey(header.api_key),
                          .version = header.version,
@@ -278,6 +284,7 @@ Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice bod
 
 Task<void> ServerConnection::run_request(Arrival arrival, Slice body, async::Reservation slot) {
   const bool fetches = arrival.header.api_key == static_cast<int16_t>(ApiKey::kFetchLog);
+  arrival.from_follower = fetches && FetchLogRequest::names_follower(body);
   ++in_progress_;
   if (fetches) ++fetches_;
   shared_.metrics.requests_in_progress.add(1);
@@ -294,7 +301,7 @@ Task<void> ServerConnection::run_request(Arrival arrival, Slice body, async::Res
 
 void ServerConnection::answer(const Arrival& arrival, int64_t started_ns, const Response& response,
                               AnswerMemory& memory) {
-  const RequestMetrics& metrics = shared_.metrics.of(arrival.header.api_key, info_->session.internal);
+  const RequestMetrics& metrics = shared_.metrics.of(arrival.header.api_key, arrival.from_follower);
   int64_t now_ns = shared_.loop.now().ns;
   metrics.requests.add();
   metrics.bytes.observe(static_cast<double>(arrival.body_size));

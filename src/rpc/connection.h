@@ -101,6 +101,7 @@ class ServerConnection {
     RequestHeader header;
     size_t body_size = 0;
     int64_t at_ns = 0;
+    bool from_follower = false;  // for metrics
   };
 
   async::Task<End> read_requests();

@@ -20,16 +20,17 @@ using ConnectionId = StrongId<struct ConnectionIdTag, int64_t>;  // of one proce
 struct Session {
   std::string principal_name = "ANONYMOUS";
   std::string principal_type = "User";
-  bool internal = false;  // came from another server of the cluster: no access checks
+  bool internal = false;  // arrived on the internal listener, or from this process
 };
 
-// Where requests come from. Never changes while the connection lives.
+// Where requests come from. Immutable; the connection replaces it at the handshake.
 struct ConnectionInfo {
   ConnectionId id;
   std::string peer;  // address of the other side, for messages
   std::string
       listener;  // name of the listener that accepted it: metadata answers have the addresses of that name
   Session session;
+  std::string client_software = {};  // from API_VERSIONS: "fluss" (Java), "fluss-rust", "strom"
 };
 
 struct RequestContext {

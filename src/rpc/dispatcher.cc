@@ -1,6 +1,7 @@
 #include "rpc/dispatcher.h"
 
 #include "rpc/codec.h"
+#include "rpc/permission.h"
 #include "rpc/proto/connection.pb.h"
 
 namespace strom::rpc {
@@ -22,6 +23,12 @@ Response authenticate_plaintext(const Slice& body) {
 }
 
 }  // namespace
+
+std::string client_software_of(const Slice& body) {
+  constexpr size_t kMaxNameBytes = 64;
+  const auto request = parse_message<proto::ApiVersionsRequest>(body);
+  return request.ok() ? request->client_software_name().substr(0, kMaxNameBytes) : std::string();
+}
 
 Dispatcher::Dispatcher(std::optional<ServerType> server_type)
     : server_type_(server_type), handlers_(api_table().size()) {
@@ -51,6 +58,9 @@ async::Task<Response> Dispatcher::dispatch(RequestContext context, Slice body) c
     return async::ready<Response>(
         make_error(ErrorCode::kUnsupportedVersion, "{} version {} is not supported; valid versions: {} to {}",
                    context.api, context.version, row->min_version, row->max_version));
+  }
+  if (Status allowed = authorize(*row, *context.connection); !allowed.ok()) {
+    return async::ready<Response>(std::move(allowed).error());
   }
   return handlers_[row_index(*row)](std::move(context), std::move(body));
 }

@@ -19,6 +19,9 @@ using Handler = std::function<async::Task<Response>(RequestContext context, Slic
 // As it stands in ApiVersions. A server that is both says nothing, and clients skip their check.
 enum class ServerType : int32_t { kCoordinator = 1, kTablet = 2 };
 
+// The client's name in the body of an API_VERSIONS request, cut to 64 bytes; empty if the body is malformed.
+std::string client_software_of(const Slice& body);
+
 class Dispatcher {
  public:
   explicit Dispatcher(std::optional<ServerType> server_type = std::nullopt);
@@ -29,7 +32,8 @@ class Dispatcher {
   void on(ApiKey key, Handler handler);
   bool serves(ApiKey key) const;
 
-  // A key that is not served, or a version outside of the table's: error kUnsupportedVersion.
+  // A key that is not served, or a version outside of the table's: error kUnsupportedVersion. A request that
+  // the connection has no permission for (permission.h): kAuthorization.
   async::Task<Response> dispatch(RequestContext context, Slice body) const;
 
  private:

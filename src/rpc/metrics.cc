@@ -9,7 +9,7 @@ namespace {
 constexpr std::array kGroupNames = {"produceLog",       "putKv",        "lookup",   "fetchLogClient",
                                     "fetchLogFollower", "prefixLookup", "metadata", "other"};
 
-size_t group_of(int16_t api_key, bool internal) {
+size_t group_of(int16_t api_key, bool from_follower) {
   switch (static_cast<ApiKey>(api_key)) {
     case ApiKey::kProduceLog:
       return 0;
@@ -18,7 +18,7 @@ size_t group_of(int16_t api_key, bool internal) {
     case ApiKey::kLookup:
       return 2;
     case ApiKey::kFetchLog:
-      return internal ? 4 : 3;
+      return from_follower ? 4 : 3;
     case ApiKey::kPrefixLookup:
       return 5;
     case ApiKey::kGetMetadata:
@@ -55,8 +55,8 @@ RpcMetrics::RpcMetrics(const MetricScope& server) {
   for (const char* name : kGroupNames) groups_.emplace_back(server.child("request", {{"request", name}}));
 }
 
-const RequestMetrics& RpcMetrics::of(int16_t api_key, bool internal) const {
-  return groups_[group_of(api_key, internal)];
+const RequestMetrics& RpcMetrics::of(int16_t api_key, bool from_follower) const {
+  return groups_[group_of(api_key, from_follower)];
 }
 
 }  // namespace strom::rpc

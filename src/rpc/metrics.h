@@ -25,7 +25,7 @@ struct RpcMetrics {
   // `server`: the scope of a tablet server, e.g. fluss_tabletserver.
   explicit RpcMetrics(const MetricScope& server);
 
-  const RequestMetrics& of(int16_t api_key, bool internal) const;
+  const RequestMetrics& of(int16_t api_key, bool from_follower) const;
 
   Gauge connections;
   Counter moves;  // of connections, to the shards of their data

@@ -10,6 +10,7 @@
 #include "rpc/channel.h"
 #include "rpc/codec.h"
 #include "rpc/dispatcher.h"
+#include "rpc/permission.h"
 
 namespace strom::rpc {
 
@@ -44,6 +45,10 @@ template <class Request, class ResponseMessage, class F>
 async::Task<Response> handle(const F& handler, RequestContext context, Slice body) {
   Result<Request> request = decode_body<Request>(body);
   if (!request.ok()) return async::ready<Response>(std::move(request).error());
+  if (is_follower_request(*request)) {
+    Status allowed = authorize_follower(context);
+    if (!allowed.ok()) return async::ready<Response>(std::move(allowed).error());
+  }
   body = Slice();  // freed as soon as the request lets go of its parts
   return encoded<ResponseMessage>(handler(std::move(context), std::move(request).value()));
 }

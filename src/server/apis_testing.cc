@@ -11,7 +11,7 @@ ApisTest::ApisTest(std::vector<std::pair<std::string, std::string>> options)
     : more_options_(std::move(options)) {}
 
 void ApisTest::SetUp() {
-  std::vector<OptionSetting> settings{{"bind.listeners", "FLUSS://host:0, CLIENT://host:0", "test"},
+  std::vector<OptionSetting> settings{{"bind.listeners", "CLIENT://host:0, FLUSS://host:0", "test"},
                                       {"internal.listener.name", "FLUSS", "test"},
                                       {"data.dir", test_->directory() + "/strom", "test"}};
   for (const auto& [key, value] : more_options_) settings.push_back({key, value, "test"});
@@ -43,7 +43,8 @@ Task<void> ApisTest::start() {
   EXPECT_TRUE(server.ok()) << server.error().message;
   if (!server.ok()) co_return;
   server_ = std::move(*server);
-  // The second listener: its addresses are what answers must have.
+  // The second listener: its addresses are what answers must have. It is the internal one, so that tests can
+  // send control requests.
   const model::Endpoint& endpoint = server_->endpoints()[1];
   auto channel = co_await rpc::TcpChannel::connect(test_->runtime().network(), loop(),
                                                    {endpoint.host, endpoint.port}, {}, async::Deadline{});

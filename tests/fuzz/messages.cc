@@ -75,7 +75,8 @@ std::unique_ptr<MessageLite> make_message() {
 }
 
 constexpr std::unique_ptr<MessageLite> (*kGenerated[])() = {
-#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, message) \
+#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, operation, resource, \
+                  message)                                                                               \
   make_message<proto::message##Request>, make_message<proto::message##Response>,
 #include "rpc/api.inc"
 #undef STROM_API

@@ -47,6 +47,8 @@ struct FetchLogRequest {
 
   // Malformed, or a required field missing: kUnknownServerError.
   static Result<FetchLogRequest> decode(const Slice& body);
+  // Whether the body starts with a follower's ID, as encoders write it. For metrics, not for authorization.
+  static bool names_follower(const Slice& body);
   Payload encode() const;
 };
 

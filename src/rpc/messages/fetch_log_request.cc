@@ -155,6 +155,16 @@ static void write_fields(Sink& sink, const FetchLogRequest& request) {
 Result<FetchLogRequest> FetchLogRequest::decode(const Slice& body) {
   return wire::guarded<FetchLogRequest>("FETCH_LOG request", body, read_request);
 }
+bool FetchLogRequest::names_follower(const Slice& body) {
+  try {
+    protozero::pbf_reader reader(as_text(body.view()).data(), body.size());
+    return reader.next() && reader.tag() == 1 && reader.wire_type() == protozero::pbf_wire_type::varint &&
+           reader.get_int32() >= 0;
+  } catch (const protozero::exception&) {
+    return false;
+  }
+}
+
 Payload FetchLogRequest::encode() const { return wire::encode(*this); }
 
 }  // namespace strom::rpc
