@@ -166,8 +166,10 @@ Task<Status> Coordinator::outcome_of(std::shared_ptr<Pending> pending) {
 }
 
 Task<Result<Answer>> Coordinator::answer_of(std::shared_ptr<Pending> pending) {
+  const bool adjusts_isr = std::holds_alternative<AdjustIsr>(pending->event);
   STROM_CO_TRY(co_await outcome_of(pending));
-  co_await pending->told->wait(scope_.deadline_after(kToldWithin));
+  // A leader's writes wait for an ISR shrink, so it must not wait for the cache of the lagging server.
+  if (!adjusts_isr) co_await pending->told->wait(scope_.deadline_after(kToldWithin));
   co_return std::move(pending->answer);
 }
 

@@ -174,5 +174,33 @@ TEST(PlanServers, WhoRegistersHearsAll) {
   EXPECT_EQ(join(1), (std::map<ServerId, bool>{{ServerId(0), false}, {ServerId(1), true}}));
 }
 
+// A silent server delays no AdjustIsr response, and gets the changes that queued up for it in one request.
+TEST_F(CoordinatorTest, IsrChangesForASilentServerAreMerged) {
+  constexpr int32_t kChanges = 20;
+  Instance one = start();
+  server_up(0);
+  ASSERT_TRUE(run(one.coordinator->submit(table("t"))).ok());
+  server_up(1);
+  control_.forget();
+  control_.silent.insert(ServerId(1));
+  const async::Instant begin = loop().now();
+  for (int32_t epoch = 0; epoch < kChanges; ++epoch) {
+    const model::IsrChange change{.bucket = bucket(0),
+                                  .leader_epoch = LeaderEpoch(0),
+                                  .bucket_epoch = model::BucketEpoch(epoch),
+                                  .coordinator_epoch = CoordinatorEpoch(0),
+                                  .isr = {{ServerId(0)}}};
+    ASSERT_TRUE(run(one.coordinator->submit(AdjustIsr{ServerId(0), {change}})).ok());
+    settle();
+  }
+  EXPECT_LT(loop().now() - begin, std::chrono::seconds(5));  // simulated time
+  EXPECT_EQ(control_.arrived(0).size(), size_t{kChanges});
+  control_.forget();
+  control_.silent.clear();
+  world_.run_for(std::chrono::minutes(1));
+  EXPECT_EQ(control_.arrived(1).size(), 2u);  // the retry of the first change, and all others
+  stop(one);
+}
+
 }  // namespace
 }  // namespace strom::coordinator

@@ -35,6 +35,7 @@ struct NotifyLeaders {
 struct UpdateMetadata {
   std::vector<ServerId> servers;
   MetadataUpdate update;
+  bool only_isr = false;  // may be merged with others of its kind that are queued for a server
 };
 struct StopReplicas {
   ServerId server;

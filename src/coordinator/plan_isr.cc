@@ -88,6 +88,7 @@ Plan plan_adjust_isr(const State& state, const Settings& settings, const AdjustI
   const size_t minimum = min_in_sync(state, settings);
   std::map<TableBucket, BucketState> buckets;  // as they are after the changes before
   AdjustIsr::Answer answers;
+  UpdateMetadata caches{.servers = {}, .update = {}, .only_isr = true};
   for (const IsrChange& change : event.changes) {
     model::IsrAnswer& answer = answers.emplace_back(model::IsrAnswer{change.bucket});
     const auto place = state.find_bucket(change.bucket);
@@ -100,12 +101,18 @@ Plan plan_adjust_isr(const State& state, const Settings& settings, const AdjustI
     if (next.ok()) {
       bucket.leadership = with_standby(*place->table, bucket.replicas, std::move(*next));
       put_leadership(*place, change.bucket, bucket.leadership, plan);
+      caches.update.buckets.push_back(
+          {{place->table->path, place->partition_name()}, change.bucket, bucket.replicas, bucket.leadership});
     } else {
       answer.error = std::move(next).error();
     }
     answer.state = bucket.leadership;
   }
   plan.answer = std::move(answers);
+  if (!caches.update.buckets.empty()) {
+    for (const auto& [server, registration] : state.servers) caches.servers.push_back(server);
+    plan.sends.emplace_back(std::move(caches));
+  }
   return plan;
 }
 

@@ -15,6 +15,7 @@ constexpr async::Duration kRequestTimeout = 30s;
 constexpr async::Duration kRetryPause = 500ms;
 constexpr async::Duration kNoticePatience = 2s;  // then others follow a notice that is not answered
 constexpr size_t kStopsAtOnce = 100;
+constexpr size_t kMaxMergedIsrChanges = 10'000;
 
 struct ReceiverOf {
   ServerId operator()(const UpdateMetadata&) const { return model::kNoServer; }  // goes to many
@@ -27,6 +28,18 @@ struct ReceiverOf {
 // The server knows of a newer order.
 bool is_outdated(ErrorCode code) {
   return code == ErrorCode::kFencedLeaderEpoch || code == ErrorCode::kInvalidUpdateVersion;
+}
+
+// Appends the ISR changes of `next` to `queued`, if both are nothing else. The receiver applies them in
+// order.
+bool merge_isr_changes(Send& queued, const Send& next) {
+  auto* into = std::get_if<UpdateMetadata>(&queued);
+  const auto* from = std::get_if<UpdateMetadata>(&next);
+  if (into == nullptr || from == nullptr || !into->only_isr || !from->only_isr) return false;
+  std::vector<BucketLeadership>& buckets = into->update.buckets;
+  if (buckets.size() + from->update.buckets.size() > kMaxMergedIsrChanges) return false;
+  buckets.insert(buckets.end(), from->update.buckets.begin(), from->update.buckets.end());
+  return true;
 }
 
 }  // namespace
@@ -64,6 +77,11 @@ void Sender::enqueue(Receiver to, Order order) {
   if (queue == nullptr) {
     queue = std::make_shared<Queue>(loop_, to);
     if (!scope_.spawn(run(queue))) return;
+  }
+  // The first in the queue may be in flight.
+  if (queue->orders.size() > 1 && merge_isr_changes(queue->orders.back().send, order.send)) {
+    queue->orders.back().live_servers = std::move(order.live_servers);
+    return;
   }
   order.delivery->add();
   const bool stops = std::holds_alternative<StopReplicas>(order.send);

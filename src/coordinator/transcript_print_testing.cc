@@ -211,6 +211,7 @@ struct PrintSend {
     for (const auto& bucket : send.update.buckets) {
       text += fmt::format("\n  bucket {} leader={} epoch={}", bucket.bucket, bucket.leadership.leader,
                           bucket.leadership.leader_epoch);
+      if (send.only_isr) text += fmt::format(" isr=[{}]", print_servers(bucket.leadership.isr));
     }
     for (const auto& [path, id] : send.update.dropped_tables)
       text += fmt::format("\n  dropped table {} id={}", path, id);
