@@ -197,7 +197,7 @@ Command add_table_command(CLI::App& app) {
   CLI::App* info_app = add(*group, "info", "Show a table's columns, keys and properties.", *arguments);
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
   info_app->add_flag("--buckets", arguments->show_buckets,
-                     "List the table's buckets and their offset ranges instead.");
+                     "List the table's buckets instead: offset range, leader, replicas and ISR.");
   CLI::App* create_app = add(*group, "create", "Create a table.", *arguments);
   add_create_options(*create_app, *arguments);
   CLI::App* alter_app = add(*group, "alter", "Add columns to a table, or change its properties.", *arguments);

@@ -7,9 +7,6 @@
 
 namespace strom::app {
 
-using async::Deadline;
-using client::Admin;
-
 namespace {
 
 Json column_json(const model::Column& column) {
@@ -37,37 +34,6 @@ Json table_json(const model::TableInfo& table) {
           {"custom_properties", json_of(table.custom_properties)},
           {"created", time_text(table.created)},
           {"modified", time_text(table.modified)}};
-}
-
-struct BucketLine {
-  std::string partition;
-  size_t bucket;
-  model::Offset begin;
-  model::Offset end;
-};
-
-Result<std::vector<model::PhysicalTablePath>> parts_of(const model::TableInfo& table, Session& session) {
-  if (!table.is_partitioned()) return std::vector<model::PhysicalTablePath>{{table.path, std::nullopt}};
-  const auto partitions = STROM_TRY(session.ask(
-      [&](Admin& admin, Deadline until) { return admin.list_partitions(table.path, {}, until); }));
-  std::vector<model::PhysicalTablePath> parts;
-  for (const auto& info : partitions) parts.push_back({table.path, info.partition.name()});
-  return parts;
-}
-
-Result<std::vector<BucketLine>> buckets_of(const model::TableInfo& table, Session& session) {
-  std::vector<BucketLine> lines;
-  for (const model::PhysicalTablePath& part : STROM_TRY(parts_of(table, session))) {
-    const auto offsets = [&](client::Position position) {
-      return session.ask([&](Admin& admin, Deadline until) { return admin.offsets(part, position, until); });
-    };
-    const auto begins = STROM_TRY(offsets(client::Position::earliest()));
-    const auto ends = STROM_TRY(offsets(client::Position::latest()));
-    for (size_t i = 0; i < begins.size() && i < ends.size(); ++i) {
-      lines.push_back({part.partition.value_or(""), i, begins[i], ends[i]});
-    }
-  }
-  return lines;
 }
 
 }  // namespace
@@ -103,25 +69,6 @@ Status print_table(Output output, const model::TableInfo& table) {
     columns.add({column.name, column.type.to_string(), column.comment.value_or("")});
   }
   return write_out(stdout, text + '\n' + columns.take());
-}
-
-Status print_buckets(Output output, const model::TableInfo& table, Session& session) {
-  const auto lines = STROM_TRY(buckets_of(table, session));
-  if (output == Output::kJson) {
-    Json json = Json::array();
-    for (const BucketLine& line : lines) {
-      Json bucket{{"bucket", line.bucket}, {"begin", line.begin.value}, {"end", line.end.value}};
-      if (table.is_partitioned()) bucket["partition"] = line.partition;
-      json.push_back(std::move(bucket));
-    }
-    return print_json(json);
-  }
-  TextTable buckets({"partition", "bucket", "begin", "end", "records"});
-  for (const BucketLine& line : lines) {
-    buckets.add({line.partition, std::to_string(line.bucket), std::to_string(line.begin.value),
-                 std::to_string(line.end.value), std::to_string(line.end - line.begin)});
-  }
-  return write_out(stdout, buckets.take({false, true, true, true, true}));
 }
 
 }  // namespace strom::app

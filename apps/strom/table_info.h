@@ -9,7 +9,8 @@ namespace strom::app {
 
 Status print_table(Output output, const model::TableInfo& table);
 
-// Each bucket with its offsets, of each partition.
+// Each bucket of each partition, with its offsets, leader, replicas and ISR. If offsets are unavailable,
+// prints the rest and returns the error.
 Status print_buckets(Output output, const model::TableInfo& table, Session& session);
 
 }  // namespace strom::app

@@ -132,6 +132,10 @@ class Admin {
   // acknowledged record will be. kOffset positions are returned as they are.
   async::Task<Result<std::vector<model::Offset>>> offsets(model::PhysicalTablePath path, Position position,
                                                           async::Deadline deadline);
+  // The current leader, replicas and ISR of each bucket of a table or partition.
+  async::Task<Result<std::shared_ptr<const Placement>>> placement(model::PhysicalTablePath path,
+                                                                  model::TableId table,
+                                                                  async::Deadline deadline);
   // Rows in each bucket of a table or partition, by bucket. kUnsupportedVersion from servers that don't
   // count.
   async::Task<Result<std::vector<int64_t>>> row_counts(model::PhysicalTablePath path,

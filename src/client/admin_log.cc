@@ -80,6 +80,12 @@ Task<Result<std::vector<model::Offset>>> Admin::offsets(model::PhysicalTablePath
   co_return offsets;
 }
 
+Task<Result<std::shared_ptr<const Placement>>> Admin::placement(model::PhysicalTablePath path,
+                                                                model::TableId table, Deadline deadline) {
+  connection_.metadata().forget(path);
+  co_return co_await connection_.placement(std::move(path), table, deadline);
+}
+
 Task<Result<std::vector<int64_t>>> Admin::row_counts(model::PhysicalTablePath path, Deadline deadline) {
   co_return co_await ask_leaders(connection_, path, ask_row_counts, deadline);
 }

@@ -23,6 +23,18 @@ std::vector<std::optional<model::ServerId>> leaders_of(const Buckets& buckets) {
   return leaders;
 }
 
+template <class Buckets>
+std::vector<Placement::Replicas> replicas_of(const Buckets& buckets) {
+  std::vector<Placement::Replicas> all(static_cast<size_t>(buckets.size()));
+  for (const proto::PbBucketMetadata& bucket : buckets) {
+    if (bucket.bucket_id() < 0 || bucket.bucket_id() >= buckets.size()) continue;
+    Placement::Replicas& replicas = all[static_cast<size_t>(bucket.bucket_id())];
+    for (const int32_t server : bucket.replica_id()) replicas.assigned.emplace_back(server);
+    for (const int32_t server : bucket.isr()) replicas.isr.emplace_back(server);
+  }
+  return all;
+}
+
 proto::MetadataRequest request_for(const std::optional<model::PhysicalTablePath>& path) {
   proto::MetadataRequest request;
   if (!path) return request;
@@ -45,7 +57,7 @@ Result<Placement> placement_in(const proto::MetadataResponse& response,
   for (const auto& partition : response.partition_metadata()) {
     if (path.partition != partition.partition_name()) continue;
     return Placement{model::TableId(partition.table_id()), model::PartitionId(partition.partition_id()),
-                     leaders_of(partition.bucket_metadata())};
+                     leaders_of(partition.bucket_metadata()), replicas_of(partition.bucket_metadata())};
   }
   for (const auto& table : response.table_metadata()) {
     if (path.partition || table.table_path().table_name() != path.path.table) continue;
@@ -53,7 +65,8 @@ Result<Placement> placement_in(const proto::MetadataResponse& response,
       return make_error(ErrorCode::kPartitionSpecInvalid, "table {} is partitioned: specify a partition",
                         path.path);
     }
-    return Placement{model::TableId(table.table_id()), std::nullopt, leaders_of(table.bucket_metadata())};
+    return Placement{model::TableId(table.table_id()), std::nullopt, leaders_of(table.bucket_metadata()),
+                     replicas_of(table.bucket_metadata())};
   }
   return make_error(ErrorCode::kUnknownTableOrBucket, "the metadata response is missing {}", path);
 }

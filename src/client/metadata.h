@@ -20,9 +20,15 @@ using Channel = rpc::SharedChannel;
 
 // The buckets of a table without partitions, or of one partition.
 struct Placement {
+  struct Replicas {
+    std::vector<model::ServerId> assigned;
+    std::vector<model::ServerId> isr;  // empty if the server does not report it
+  };
+
   model::TableId table;
   std::optional<model::PartitionId> partition;
   std::vector<std::optional<model::ServerId>> leaders;  // by bucket; nothing: there is none at the moment
+  std::vector<Replicas> replicas = {};                  // by bucket
 
   int32_t bucket_count() const { return static_cast<int32_t>(leaders.size()); }
   model::TableBucket bucket(model::BucketId id) const { return {table, partition, id}; }

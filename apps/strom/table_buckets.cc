@@ -1,0 +1,114 @@
+// `strom table info --buckets`: the offsets, leader, replicas and ISR of each bucket.
+#include <fmt/format.h>
+
+#include "row_sink.h"
+#include "table_info.h"
+#include "text_table.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using client::Admin;
+
+namespace {
+
+struct OffsetRange {
+  model::Offset begin;
+  model::Offset end;
+};
+
+struct BucketLine {
+  std::string partition;
+  size_t bucket = 0;
+  std::optional<model::ServerId> leader;
+  client::Placement::Replicas replicas;
+  std::optional<OffsetRange> offsets;
+};
+
+Result<std::vector<model::PhysicalTablePath>> parts_of(const model::TableInfo& table, Session& session) {
+  if (!table.is_partitioned()) return std::vector<model::PhysicalTablePath>{{table.path, std::nullopt}};
+  const auto partitions = STROM_TRY(session.ask(
+      [&](Admin& admin, Deadline until) { return admin.list_partitions(table.path, {}, until); }));
+  std::vector<model::PhysicalTablePath> parts;
+  parts.reserve(partitions.size());
+  for (const auto& info : partitions) parts.push_back({table.path, info.partition.name()});
+  return parts;
+}
+
+Status list_ranges(const model::PhysicalTablePath& part, Session& session, std::vector<OffsetRange>& ranges) {
+  const auto offsets = [&](client::Position position) {
+    return session.ask([&](Admin& admin, Deadline until) { return admin.offsets(part, position, until); });
+  };
+  const auto begins = STROM_TRY(offsets(client::Position::earliest()));
+  const auto ends = STROM_TRY(offsets(client::Position::latest()));
+  for (size_t i = 0; i < begins.size() && i < ends.size(); ++i) ranges.push_back({begins[i], ends[i]});
+  return {};
+}
+
+// Replicas and ISR matter most when a leader is missing, so the first failure to list offsets goes to
+// `failure`, and the remaining lines have no offsets.
+Result<std::vector<BucketLine>> bucket_lines(const model::TableInfo& table, Session& session,
+                                             Status& failure) {
+  std::vector<BucketLine> all;
+  for (const model::PhysicalTablePath& part : STROM_TRY(parts_of(table, session))) {
+    std::vector<OffsetRange> ranges;
+    if (failure.ok()) failure = list_ranges(part, session, ranges);
+    const auto placement = STROM_TRY(session.ask(
+        [&](Admin& admin, Deadline until) { return admin.placement(part, table.table_id, until); }));
+    for (size_t i = 0; i < placement->leaders.size(); ++i) {
+      all.push_back({part.partition.value_or(""), i, placement->leaders[i], placement->replicas[i],
+                     i < ranges.size() ? std::optional(ranges[i]) : std::nullopt});
+    }
+  }
+  return all;
+}
+
+Json server_ids_json(const std::vector<model::ServerId>& servers) {
+  Json json = Json::array();
+  for (const model::ServerId server : servers) json.push_back(server.value);
+  return json;
+}
+
+Status print_bucket_json(const std::vector<BucketLine>& lines, bool partitioned) {
+  Json json = Json::array();
+  for (const BucketLine& line : lines) {
+    Json bucket{{"bucket", line.bucket},
+                {"begin", line.offsets ? Json(line.offsets->begin.value) : Json()},
+                {"end", line.offsets ? Json(line.offsets->end.value) : Json()}};
+    if (partitioned) bucket["partition"] = line.partition;
+    bucket["leader"] = line.leader ? Json(line.leader->value) : Json();
+    bucket["replicas"] = server_ids_json(line.replicas.assigned);
+    bucket["isr"] = server_ids_json(line.replicas.isr);
+    json.push_back(std::move(bucket));
+  }
+  return print_json(json);
+}
+
+Status print_bucket_table(const std::vector<BucketLine>& lines) {
+  const auto list = [](const std::vector<model::ServerId>& servers) {
+    return servers.empty() ? std::string("-") : fmt::format("{}", fmt::join(servers, ","));
+  };
+  TextTable buckets({"partition", "bucket", "begin", "end", "records", "leader", "replicas", "isr"});
+  for (const BucketLine& line : lines) {
+    const auto& offsets = line.offsets;
+    buckets.add({line.partition, std::to_string(line.bucket),
+                 offsets ? std::to_string(offsets->begin.value) : "-",
+                 offsets ? std::to_string(offsets->end.value) : "-",
+                 offsets ? std::to_string(offsets->end - offsets->begin) : "-",
+                 line.leader ? std::to_string(line.leader->value) : "none", list(line.replicas.assigned),
+                 list(line.replicas.isr)});
+  }
+  return write_out(stdout, buckets.take({false, true, true, true, true, true, false, false}));
+}
+
+}  // namespace
+
+Status print_buckets(Output output, const model::TableInfo& table, Session& session) {
+  Status failure;
+  const auto lines = STROM_TRY(bucket_lines(table, session, failure));
+  STROM_TRY(output == Output::kJson ? print_bucket_json(lines, table.is_partitioned())
+                                    : print_bucket_table(lines));
+  return failure;
+}
+
+}  // namespace strom::app
