@@ -24,6 +24,7 @@
 #include "server/disk_guard.h"
 #include "server/metadata_cache.h"
 #include "server/metrics.h"
+#include "server/tablet/stale_writes.h"
 
 namespace strom::server {
 
@@ -53,6 +54,7 @@ struct TabletShard {
   RowRequests requests = {};  // of clients whose connections are here
   // The way from this shard to the one that leads; null where this process is a coordinator, too.
   rpc::Channel* coordinator = nullptr;
+  StaleWrites stale_writes = {};
 };
 
 // Facts about this process that don't change while it runs.

@@ -1,6 +1,7 @@
 #include "server/maintenance.h"
 
 #include "base/logging.h"
+#include "server/cached_reads.h"
 #include "server/tablet/scanners.h"
 
 namespace strom::server {
@@ -10,6 +11,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kMetricSampleInterval = std::chrono::seconds(5);
+constexpr async::Duration kSchemaLoadInterval = std::chrono::seconds(5);
 constexpr async::Duration kStateIsIdle = std::chrono::seconds(5);
 
 Task<bool> flush(TabletShard& shard) {
@@ -63,7 +65,10 @@ void Maintenance::start() {
   scope_.spawn(scrubber_.run(scope_.stop_source()));
   scope_.spawn(repeat(kStateIsIdle, &Maintenance::flush_idle_states));
   scope_.spawn(repeat(kMetricSampleInterval, &Maintenance::sample_metrics));
+  scope_.spawn(repeat(kSchemaLoadInterval, &Maintenance::load_schemas));
 }
+
+Task<void> Maintenance::load_schemas() { return load_missing_schemas(services_, scope_); }
 
 Task<void> Maintenance::repeat(async::Duration interval, Round round) {
   while (co_await async::sleep_for(scope_.loop(), interval, &scope_.stop_source()) ==

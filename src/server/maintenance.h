@@ -39,6 +39,7 @@ class Maintenance {
   async::Task<void> remove_orphans();
   async::Task<void> flush_idle_states();
   async::Task<void> sample_metrics();
+  async::Task<void> load_schemas();
 
   const Services& services_;
   log::DataDirectories& directories_;

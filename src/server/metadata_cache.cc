@@ -1,12 +1,15 @@
 #include "server/metadata_cache.h"
 
+#include <algorithm>
+
 namespace strom::server {
 
 void MetadataCache::apply(const MetadataNews& news) {
   if (news.coordinator) coordinator_ = news.coordinator;
   servers_ = news.servers;
+  std::unordered_map<model::TableId, Table> previous;
   if (news.is_complete) {
-    tables_.clear();
+    previous.swap(tables_);
     paths_.clear();
     partitions_.clear();
   }
@@ -21,7 +24,11 @@ void MetadataCache::apply(const MetadataNews& news) {
     if (known != paths_.end() && known->second != info->table_id)
       drop(known->second);  // dropped and made again
     paths_[info->path] = info->table_id;
-    tables_[info->table_id].info = info;
+    Table& table = tables_[info->table_id];
+    table.info = info;
+    const auto kept = previous.find(info->table_id);
+    if (kept != previous.end()) table.schemas.merge(kept->second.schemas);
+    table.schemas.try_emplace(info->schema_id, info, &info->schema);
   }
   for (const auto& partition : news.partitions) {
     auto table = tables_.find(partition.table);
@@ -40,6 +47,45 @@ void MetadataCache::apply(const MetadataNews& news) {
     }
     (*buckets)[bucket.key.bucket] = bucket.metadata;
   }
+  for (const auto& [id, table] : previous) {
+    for (const auto& [name, partition] : table.partitions) {
+      if (!partitions_.contains(partition.id)) remember_dropped(partition.id, name);
+    }
+  }
+}
+
+void MetadataCache::remember_dropped(model::PartitionId id, const std::string& name) {
+  constexpr size_t kMaxDroppedNames = 10'000;
+  dropped_names_[id] = name;
+  if (dropped_names_.size() > kMaxDroppedNames) dropped_names_.erase(dropped_names_.begin());
+}
+
+bool MetadataCache::is_superseded(model::TableId table, model::PartitionId partition) const {
+  const Table* known = find(table);
+  if (known == nullptr || partitions_.contains(partition)) return false;
+  return std::ranges::any_of(known->partitions,
+                             [&](const auto& other) { return other.second.id > partition; });
+}
+
+bool MetadataCache::was_recreated(model::TableId table, model::PartitionId partition) const {
+  const Table* known = find(table);
+  const auto name = dropped_names_.find(partition);
+  return known != nullptr && name != dropped_names_.end() && known->partitions.contains(name->second);
+}
+
+void MetadataCache::add_schemas(model::TableId table, const Schemas& schemas) {
+  const auto found = tables_.find(table);
+  if (found == tables_.end()) return;
+  Table& known = found->second;
+  known.schemas.insert(schemas.begin(), schemas.upper_bound(known.info->schema_id));
+}
+
+std::vector<std::shared_ptr<const model::TableInfo>> MetadataCache::tables_missing_schemas() const {
+  std::vector<std::shared_ptr<const model::TableInfo>> tables;
+  for (const auto& [id, table] : tables_) {
+    if (!table.has_all_schemas()) tables.push_back(table.info);
+  }
+  return tables;
 }
 
 void MetadataCache::drop(model::TableId id) {
@@ -59,6 +105,7 @@ void MetadataCache::drop(const MetadataNews::Partition& partition) {
   if (auto named = partitions_.find(partition.id); named != partitions_.end())
     found = partitions.find(named->second.second);
   if (found == partitions.end()) return;
+  remember_dropped(found->second.id, found->first);
   partitions_.erase(found->second.id);
   partitions.erase(found);
 }

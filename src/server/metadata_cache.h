@@ -56,6 +56,7 @@ struct MetadataNews {
 class MetadataCache {
  public:
   using Buckets = std::map<model::BucketId, BucketMetadata>;
+  using Schemas = std::map<model::SchemaId, std::shared_ptr<const model::Schema>>;
   struct Partition {
     model::PartitionId id;
     Buckets buckets;
@@ -64,9 +65,14 @@ class MetadataCache {
     std::shared_ptr<const model::TableInfo> info;
     Buckets buckets;  // of a table without partitions
     std::map<std::string, Partition> partitions;
+    Schemas schemas;  // the current one, and the older ones that were seen or loaded
+
+    bool has_all_schemas() const { return schemas.size() >= static_cast<size_t>(info->schema_id.value); }
   };
 
   void apply(const MetadataNews& news);
+  // Does nothing if the table is gone.
+  void add_schemas(model::TableId table, const Schemas& schemas);
   void set_coordinator(ServerAddress address) { coordinator_ = std::move(address); }
 
   const std::optional<ServerAddress>& coordinator() const { return coordinator_; }
@@ -75,17 +81,25 @@ class MetadataCache {
   const Table* find(model::TableId id) const;
   // The table and the name of a partition; nothing when it is not known.
   std::optional<std::pair<model::TableId, std::string>> find_partition(model::PartitionId id) const;
+  std::vector<std::shared_ptr<const model::TableInfo>> tables_missing_schemas() const;
+  // Whether the partition is certainly gone: it is unknown, and its table has one with a higher ID. IDs only
+  // grow, and the coordinator announces partitions in order.
+  bool is_superseded(model::TableId table, model::PartitionId partition) const;
+  // Whether this cache saw the partition dropped, and its table has another of the same name.
+  bool was_recreated(model::TableId table, model::PartitionId partition) const;
   bool knows(const model::TableBucket& bucket) const;
 
  private:
   void drop(model::TableId id);
   void drop(const MetadataNews::Partition& partition);
+  void remember_dropped(model::PartitionId id, const std::string& name);
 
   std::optional<ServerAddress> coordinator_;
   std::map<model::ServerId, ServerAddress> servers_;
   std::unordered_map<model::TableId, Table> tables_;
   std::map<model::TablePath, model::TableId> paths_;
   std::unordered_map<model::PartitionId, std::pair<model::TableId, std::string>> partitions_;
+  std::map<model::PartitionId, std::string> dropped_names_;  // of the newest dropped partitions
 };
 
 }  // namespace strom::server

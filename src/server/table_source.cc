@@ -23,9 +23,7 @@ Task<Result<std::shared_ptr<const model::TableInfo>>> StoredTables::table(model:
 Task<Result<std::shared_ptr<const model::Schema>>> StoredTables::schema(model::TablePath path,
                                                                         model::SchemaId id) {
   const auto* known = cache_.find(path);
-  if (known != nullptr && known->info->schema_id == id) {
-    co_return std::shared_ptr<const model::Schema>(known->info, &known->info->schema);
-  }
+  if (known != nullptr && known->schemas.contains(id)) co_return known->schemas.at(id);
   auto found = STROM_CO_TRY(
       co_await services_->home([path, id](Home& home) { return read_schema(home.metastore, path, id); }));
   co_return std::make_shared<const model::Schema>(std::move(found.schema));

@@ -2,6 +2,7 @@
 // of their buckets. From this shard's cache, and from the metadata store what the cache doesn't have.
 #include <set>
 
+#include "async/wait_list.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/typed.h"
 #include "server/admin/locations.h"
@@ -18,6 +19,22 @@ using model::PhysicalTablePath;
 using model::TablePath;
 
 namespace {
+
+constexpr async::Duration kStartupHold = std::chrono::seconds(10);
+constexpr async::Duration kStartupPollInterval = std::chrono::milliseconds(50);
+
+// Java clients fail on metadata without a coordinator or a tablet server, and do not ask again. While the
+// cluster starts, the request waits until there is a coordinator and this tablet server has registered.
+Task<void> wait_for_cluster(Services& services, async::Deadline deadline) {
+  while (!deadline.passed(services.loop()) && !deadline.stopped()) {
+    if (services.metadata().coordinator() && !services.metadata().servers().empty()) co_return;
+    const auto registered = co_await services.home([](Home& home) { return read_servers(home.metastore); });
+    if (!registered.ok()) co_return;
+    if (registered->coordinator && (services.tablet_shards() == 0 || !registered->tablet_servers.empty()))
+      co_return;
+    co_await async::sleep_for(services.loop(), kStartupPollInterval, deadline.stop);
+  }
+}
 
 // Until the coordinator has told of the cluster, and on a coordinator itself, the metadata store knows who is
 // there.
@@ -102,7 +119,9 @@ Task<Result<PhysicalTablePath>> resolve(Services& services, std::vector<TablePat
 }
 
 Task<Result<proto::MetadataResponse>> get_metadata(Services& services, rpc::RequestContext context,
-                                                   proto::MetadataRequest request) {
+                                                   proto::MetadataRequest request,
+                                                   async::Instant hold_until) {
+  co_await wait_for_cluster(services, context.deadline.earlier(hold_until));
   proto::MetadataResponse response;
   std::vector<TablePath> tables;
   for (const auto& message : request.table_path()) tables.push_back(table_path(message));
@@ -122,9 +141,10 @@ Task<Result<proto::MetadataResponse>> get_metadata(Services& services, rpc::Requ
 }  // namespace
 
 void serve_get_metadata(rpc::Dispatcher& dispatcher, Services& services) {
+  const async::Instant hold_until = services.runtime().loop(0).now() + kStartupHold;
   rpc::serve<rpc::ApiKey::kGetMetadata>(
-      dispatcher, [&services](rpc::RequestContext context, proto::MetadataRequest request) {
-        return get_metadata(services, std::move(context), std::move(request));
+      dispatcher, [&services, hold_until](rpc::RequestContext context, proto::MetadataRequest request) {
+        return get_metadata(services, std::move(context), std::move(request), hold_until);
       });
 }
 

@@ -2,6 +2,7 @@
 // soon as it is created, before the caches have heard of it.
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
+#include "server/cached_reads.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
@@ -11,8 +12,11 @@ namespace strom::server {
 namespace {
 
 async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::GetTableInfoRequest request) {
-  auto table = STROM_CO_TRY(co_await services.home(
-      [path = table_path(request.table_path())](Home& home) { return read_table(home.metastore, path); }));
+  const model::TablePath path = table_path(request.table_path());
+  std::optional<std::shared_ptr<const model::TableInfo>> cached;
+  if (const auto* known = services.metadata().find(path)) cached = known->info;
+  const auto read = [path](Home& home) { return read_table(home.metastore, path); };
+  auto table = STROM_CO_TRY(co_await read_or_cached(services, read, std::move(cached)));
   proto::GetTableInfoResponse response;
   response.set_table_id(table->table_id.value);
   response.set_schema_id(table->schema_id.value);

@@ -2,6 +2,7 @@
 #include "model/partition.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/typed.h"
+#include "server/cached_reads.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
@@ -13,7 +14,16 @@ namespace {
 struct Listing {
   std::shared_ptr<const model::TableInfo> table;
   std::map<std::string, model::PartitionRegistration> partitions;
+  bool from_cache = false;  // which lacks the partitions' remote directories
 };
+
+std::optional<Listing> cached_listing(const MetadataCache::Table* table) {
+  if (table == nullptr || !table->info->is_partitioned()) return std::nullopt;
+  Listing listing{.table = table->info, .partitions = {}, .from_cache = true};
+  for (const auto& [name, partition] : table->partitions)
+    listing.partitions[name].partition_id = partition.id;
+  return listing;
+}
 
 async::Task<Result<Listing>> read_listing(Home& home, model::TablePath path) {
   Listing listing;
@@ -27,8 +37,10 @@ async::Task<Result<Listing>> read_listing(Home& home, model::TablePath path) {
 
 async::Task<Result<proto::ListPartitionInfosResponse>> list(Services& services,
                                                             proto::ListPartitionInfosRequest request) {
-  auto listing = STROM_CO_TRY(co_await services.home(
-      [path = table_path(request.table_path())](Home& home) { return read_listing(home, path); }));
+  const model::TablePath path = table_path(request.table_path());
+  const auto read = [path](Home& home) { return read_listing(home, path); };
+  auto listing =
+      STROM_CO_TRY(co_await read_or_cached(services, read, cached_listing(services.metadata().find(path))));
   const model::TableInfo& table = *listing.table;
   const model::PartitionSpec filter = partition_spec(request.partial_partition_spec());
   Status valid = model::validate_partition_filter(table.path, table.partition_keys, filter);
@@ -44,7 +56,9 @@ async::Task<Result<proto::ListPartitionInfosResponse>> list(Services& services,
     proto::PbPartitionInfo& message = *response.add_partitions_info();
     message.set_partition_id(registration.partition_id.value);
     write(partition.spec(), *message.mutable_partition_spec());
-    message.set_remote_data_dir(registration.remote_data_dir.value_or(services.facts().remote_data_dir));
+    if (!listing.from_cache) {
+      message.set_remote_data_dir(registration.remote_data_dir.value_or(services.facts().remote_data_dir));
+    }
     message.set_bucket_count(table.bucket_count);
   }
   co_return response;

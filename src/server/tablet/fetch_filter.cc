@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "rpc/codec.h"
+#include "server/cached_reads.h"
 #include "server/convert/predicate.h"
 #include "server/metadata_reader.h"
 
@@ -45,8 +46,12 @@ Task<FetchFilters::Filter> FetchFilters::get(const FetchLogRequest::Table& table
 Task<Result<FetchFilters::Filter>> FetchFilters::make(model::TablePath path, model::SchemaId schema,
                                                       Slice bytes) {
   auto message = STROM_CO_TRY(rpc::parse_message<proto::PbPredicate>(bytes));
-  auto schemas = STROM_CO_TRY(
-      co_await services_.home([path](Home& home) { return read_schemas(home.metastore, path); }));
+  std::optional<MetadataCache::Schemas> cached;
+  const auto* known = services_.metadata().find(path);
+  if (known != nullptr && known->has_all_schemas() && known->schemas.contains(schema))
+    cached = known->schemas;
+  const auto read = [path](Home& home) { return read_schemas(home.metastore, path); };
+  auto schemas = STROM_CO_TRY(co_await read_or_cached(services_, read, std::move(cached)));
   auto own = schemas.find(schema);
   if (own == schemas.end()) {
     co_return make_error(ErrorCode::kUnknownServerError, "table {} has no schema {}", path, schema);

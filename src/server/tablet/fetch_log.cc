@@ -9,6 +9,7 @@
 #include "async/join.h"
 #include "rpc/typed.h"
 #include "server/handlers.h"
+#include "server/tablet/client_errors.h"
 #include "server/tablet/fetch_reader.h"
 #include "server/tablet/fetch_turns.h"
 
@@ -164,7 +165,16 @@ class FetchLogHandler {
     }
     for (FetchPartAnswer& part : answers)
       response.tables[part.part.table].buckets[part.part.bucket] = std::move(part.answer);
+    if (request.follower == model::kNoServer) adapt_errors(response);
     return response;
+  }
+
+  static void adapt_errors(FetchLogResponse& response) {
+    for (auto& table : response.tables) {
+      for (auto& bucket : table.buckets) {
+        if (bucket.error) bucket.error = error_for_scanner(*std::move(bucket.error));
+      }
+    }
   }
 
   Services& services_;

@@ -4,6 +4,7 @@
 #include "rpc/typed.h"
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
+#include "server/tablet/client_errors.h"
 #include "server/tablet/keyed.h"
 #include "server/tablet/writes.h"
 
@@ -62,7 +63,8 @@ Task<Result<LookupResponse>> lookup(Services& services, rpc::RequestContext cont
     if (found[i].ok()) {
       response.buckets[i].values = std::move(*found[i]);
     } else {
-      response.buckets[i].error = std::move(found[i]).error();
+      response.buckets[i].error =
+          error_for_lookup(std::move(found[i]).error(), client_kind(context, request.buckets));
     }
   }
   co_return response;

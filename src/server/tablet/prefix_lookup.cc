@@ -4,6 +4,7 @@
 #include "rpc/typed.h"
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
+#include "server/tablet/client_errors.h"
 #include "server/tablet/keyed.h"
 
 namespace strom::server {
@@ -42,7 +43,8 @@ Task<Result<PrefixLookupResponse>> prefix_lookup(Services& services, rpc::Reques
     if (found[i].ok()) {
       response.buckets[i].value_lists = std::move(*found[i]);
     } else {
-      response.buckets[i].error = std::move(found[i]).error();
+      response.buckets[i].error =
+          error_for_lookup(std::move(found[i]).error(), client_kind(context, request.buckets));
     }
   }
   co_return response;

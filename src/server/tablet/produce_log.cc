@@ -1,9 +1,11 @@
 // PRODUCE_LOG: appends batches to the buckets of one table. Each bucket succeeds or fails on its own.
 #include "rpc/messages/produce_log.h"
 
+#include "format/log_batch.h"
 #include "rpc/typed.h"
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
+#include "server/tablet/client_errors.h"
 #include "server/tablet/writes.h"
 
 namespace strom::server {
@@ -18,12 +20,24 @@ struct AppendPart {
   model::TableBucket bucket;
   Slice records;
   WriteTerms terms;
+  ClientKind client;
 };
+
+Error not_appended(Error error, TabletShard& shard, const AppendPart& part) {
+  StaleWrites::Write write{.bucket = part.bucket, .client = part.client};
+  if (const auto batch = format::LogBatchHeader::parse(part.records.view()); batch.ok()) {
+    write.writer = batch->writer;
+    write.sequence = batch->sequence;
+  }
+  return shard.stale_writes.error_for(write, std::move(error), shard.metadata);
+}
 
 // Not a coroutine: each append in flight would have one frame more.
 Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) {
   auto replica = shard.replicas.find_existing(part.bucket);
-  if (!replica.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(replica).error());
+  if (!replica.ok()) {
+    return async::ready<Result<replica::AppendAnswer>>(not_appended(std::move(replica).error(), shard, part));
+  }
   Status room = take_room(shard, **replica, part.records.size());
   if (!room.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(room).error());
   return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline);
@@ -35,16 +49,18 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
   const WriteTerms terms = STROM_CO_TRY(accept_write(services, context, request.acks, request.timeout));
   ProduceLogResponse response;
   std::vector<AppendPart> parts;
+  const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
     response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
-    parts.push_back({{request.table, bucket.partition, bucket.bucket}, bucket.records.flatten(), terms});
+    parts.push_back(
+        {{request.table, bucket.partition, bucket.bucket}, bucket.records.flatten(), terms, client});
   }
   auto answers = co_await on_owners(services, context, std::move(parts), append);
   for (size_t i = 0; i < answers.size(); ++i) {
     if (answers[i].ok()) {
       response.buckets[i].base_offset = answers[i]->base_offset;
     } else {
-      response.buckets[i].error = std::move(answers[i]).error();
+      response.buckets[i].error = error_for_writer(std::move(answers[i]).error(), client);
     }
   }
   co_return response;

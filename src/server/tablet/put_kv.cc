@@ -4,9 +4,11 @@
 
 #include <algorithm>
 
+#include "format/kv_batch.h"
 #include "rpc/typed.h"
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
+#include "server/tablet/client_errors.h"
 #include "server/tablet/keyed.h"
 #include "server/tablet/writes.h"
 
@@ -27,10 +29,22 @@ struct PutPart {
   kv::PutRequest rows;
   WriteTerms terms;
   rpc::ApiVersion version;
+  ClientKind client;
 };
 
+Error not_put(Error error, TabletShard& shard, const PutPart& part) {
+  StaleWrites::Write write{.bucket = part.bucket, .client = part.client};
+  if (const auto batch = format::KvBatchView::parse(part.rows.records.view()); batch.ok()) {
+    write.writer = batch->writer();
+    write.sequence = batch->sequence();
+  }
+  return shard.stale_writes.error_for(write, std::move(error), shard.metadata);
+}
+
 Task<Result<kv::PutResult>> put_rows(TabletShard& shard, PutPart part) {
-  auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version));
+  auto found = find_keyed(shard, part.bucket, part.version);
+  if (!found.ok()) co_return not_put(std::move(found).error(), shard, part);
+  const auto replica = std::move(found).value();
   STROM_CO_TRY(take_room(shard, *replica, part.rows.records.size()));
   co_return co_await replica->put(std::move(part.rows), part.terms.acks, part.terms.deadline);
 }
@@ -42,13 +56,14 @@ Result<bool> overwrites(std::optional<int32_t> mode) {
                     *mode);
 }
 
-void write_outcome(Result<kv::PutResult> outcome, rpc::ApiVersion version, PutKvResponse::Bucket& answer) {
+void write_outcome(Result<kv::PutResult> outcome, rpc::ApiVersion version, ClientKind client,
+                   PutKvResponse::Bucket& answer) {
   if (outcome.ok()) {
     answer.log_end_offset = outcome->end;
     if (outcome->pressure > 0) answer.pressure = std::min(outcome->pressure, kMostPressure);
     return;
   }
-  answer.error = std::move(outcome).error();
+  answer.error = error_for_writer(std::move(outcome).error(), client);
   if (answer.error->code == ErrorCode::kStorageBackpressure && version < kKnowsBackpressure) {
     answer.error->code = ErrorCode::kKvStorage;  // retriable, too
   }
@@ -60,17 +75,19 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
   const WriteTerms terms = STROM_CO_TRY(accept_write(services, context, request.acks, request.timeout));
   PutKvResponse response;
   std::vector<PutPart> parts;
+  const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
     response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
     parts.push_back({{request.table, bucket.partition, bucket.bucket},
                      {std::move(bucket.records), request.target_columns, overwrite},
                      terms,
-                     context.version});
+                     context.version,
+                     client});
   }
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows);
   services.tablet().requests.put_kv.count(outcomes);
   for (size_t i = 0; i < outcomes.size(); ++i) {
-    write_outcome(std::move(outcomes[i]), context.version, response.buckets[i]);
+    write_outcome(std::move(outcomes[i]), context.version, client, response.buckets[i]);
   }
   co_return response;
 }

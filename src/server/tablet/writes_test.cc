@@ -1,9 +1,11 @@
-// Who may write to a disk that is nearly full, and who hears of it.
+// Who may write to a disk that is nearly full, who hears of it, and with which error codes.
 #include "server/tablet/writes.h"
 
 #include <gtest/gtest.h>
 
+#include "base/contains.h"
 #include "replica/replica_testing.h"
+#include "server/tablet/client_errors.h"
 #include "server/tablet/scanners.h"
 
 namespace strom::server {
@@ -27,6 +29,30 @@ TEST(Writes, OnlyLeadersMindTheDisk) {
   EXPECT_EQ(take_room(shard, *leader, 10).code(), ErrorCode::kDiskWriteLocked);
   EXPECT_TRUE(take_room(shard, *follower, 10).ok());
   EXPECT_EQ(site.append(*follower, 1).code(), ErrorCode::kNotLeaderOrFollower);
+}
+
+// The bucket errors after which the scanners of Java 0.9.1 and 1.0.0, Python and Rust keep polling.
+const std::vector kToleratedByScanners{ErrorCode::kUnknownServerError,
+                                       ErrorCode::kLogStorage,
+                                       ErrorCode::kKvStorage,
+                                       ErrorCode::kNotLeaderOrFollower,
+                                       ErrorCode::kUnknownTableOrBucket,
+                                       ErrorCode::kFencedLeaderEpoch,
+                                       ErrorCode::kStorage};
+
+TEST(ClientErrors, ScannersTolerateEveryTemporaryError) {
+  for (int32_t number = -1; number < 100; ++number) {
+    const auto code = static_cast<ErrorCode>(number);
+    const Error sent = error_for_scanner({code, "why"});
+    const bool corrupt = code == ErrorCode::kCorruptMessage || code == ErrorCode::kCorruptRecord;
+    const bool dropped = code == ErrorCode::kTableNotExist || code == ErrorCode::kPartitionNotExists;
+    EXPECT_EQ(sent.message, "why");
+    if ((is_retriable(code) && !corrupt) || dropped) {
+      EXPECT_TRUE(contains(kToleratedByScanners, sent.code)) << error_name(code);
+    } else {
+      EXPECT_EQ(sent.code, code) << error_name(code);
+    }
+  }
 }
 
 }  // namespace
