@@ -4,6 +4,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <random>
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
@@ -217,6 +218,36 @@ TEST(RocksStore, KeepsItsStateWhenAKillLeavesMergedFiles) {
     const auto copy = site.open("copy");
     EXPECT_EQ(copy->opened_at(), at(kFiles));
     EXPECT_EQ(testing::rows_of(*copy).value().size(), removed ? 0 : 2);
+  }
+}
+
+// Flushes that overlap are compacted, which deletes the file that `last_file` names. Whichever bit of the
+// MANIFEST flips, the store opens with all its rows or is discarded.
+TEST(RocksStore, DetectsAnyFlippedManifestBitAfterACompaction) {
+  StoreSite site{std::string(kStorage)};
+  const Changelog log;
+  constexpr int64_t kEnd = 7 * 400;
+  {
+    const auto store = site.open();
+    HeldMerges merges;
+    for (int64_t from = 0; from < kEnd; from += 400) {
+      ASSERT_TRUE(log.apply(*store, from, from + 400).ok());
+      ASSERT_TRUE(store->flush().ok());
+    }
+    merges.release();
+  }
+  const std::string name(trim(as_text(site.disk().read_file(site.path("kv-0/db/CURRENT")).value())));
+  const Buffer intact = site.disk().read_file(site.path("kv-0/db/" + name)).value();
+  std::mt19937 random(1);
+  for (size_t position = 0; position < intact.size(); position += position < 80 ? 1 : 1 + random() % 40) {
+    ASSERT_TRUE(site.disk().remove_all(site.path("copy")).ok());
+    site.copy(site.path(), site.path("copy"));
+    Buffer content = intact;
+    content[position] ^= static_cast<uint8_t>(1 << random() % 8);
+    ASSERT_TRUE(site.disk().replace_file(site.path("copy/db/" + name), content).ok());
+    const auto copy = site.open("copy");
+    EXPECT_EQ(testing::rows_of(*copy).value(), log.rows(copy->opened_at().applied.value))
+        << "byte " << position;
   }
 }
 

@@ -218,6 +218,33 @@ TEST_P(StoreContract, NeverGivesDamagedRows) {
   if (GetParam() == "rocksdb") EXPECT_GT(emptied, 0);
 }
 
+// A scrub passes intact files. It reports a corrupt one once, and the next open keeps the files aside.
+TEST_P(StoreContract, ScrubFindsCorruptFiles) {
+  make_store(2000);
+  const auto scrub = [](Store& store) -> Status {
+    for (StoreScrubStep step; !step.done;) step = STROM_TRY(store.scrub(step));
+    return {};
+  };
+  {
+    const auto store = site_.open();
+    int reports = 0;
+    store->on_corruption([&reports](const Error&) { ++reports; });
+    EXPECT_TRUE(scrub(*store).ok());
+    const std::string path = site_.path("kv-0/db/" + site_.disk().list(site_.path("kv-0/db"))->front().name);
+    EXPECT_TRUE(site_.stores().verify_file(path).ok());
+    Buffer content = site_.disk().read_file(path).value();
+    content[10] ^= 4;
+    ASSERT_TRUE(site_.disk().replace_file(path, content).ok());
+    EXPECT_EQ(site_.stores().verify_file(path).code(), ErrorCode::kCorruptRecord);
+    EXPECT_EQ(scrub(*store).code(), ErrorCode::kKvStorage);
+    EXPECT_EQ(scrub(*store).code(), ErrorCode::kKvStorage);
+    EXPECT_EQ(reports, 1);
+    EXPECT_EQ(store->checkpoint(site_.path("copy")).code(), ErrorCode::kKvStorage);
+  }
+  EXPECT_EQ(site_.open()->opened_at(), StateMark());
+  EXPECT_TRUE(site_.disk().exists(site_.path("kv-0/discarded/db/CURRENT")));
+}
+
 // Copies that are made while another thread writes hold exactly what their mark says.
 TEST_P(StoreContract, CopiesHoldWhatTheirMarkSays) {
   const Changelog log(500);
