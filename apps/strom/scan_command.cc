@@ -79,6 +79,9 @@ Status scan_state(const Arguments& arguments, const model::TableInfo& table, Ses
                       table.path);
   }
   auto options = STROM_TRY(options_of<client::KvScanOptions>(arguments, table));
+  // An offline bucket fails the scan with its reason, before the timeout does without one.
+  const async::Duration timeout = STROM_TRY(parse_timeout(arguments.server));
+  options.patience = std::min(options.patience, timeout / 10 * 9);
   // The servers can count rows, but not those that match.
   if (arguments.print.limit != 0 && !options.filter) {
     options.limit = static_cast<int32_t>(std::min<uint64_t>(arguments.print.limit, INT32_MAX));
