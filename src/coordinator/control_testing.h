@@ -74,7 +74,7 @@ class RecordingControl final : public ControlClient {
   std::set<ServerId> silent, slow;                    // no answers in time; slow: of who leads only
   std::vector<TableBucket> keeps;                     // replicas that can't be deleted
   std::set<Replica> damaged;                          // can't lead or follow
-  std::map<ServerId, model::Offset> ends;             // of all logs of a server
+  std::map<ServerId, LogEnd> ends;                    // of all logs of a server
 
  private:
   async::Task<Status> arrive(ServerId server, CoordinatorEpoch epoch, std::string text,

@@ -41,6 +41,10 @@ std::vector<ServerId> candidates(const BucketState& bucket, const LeaderAndIsr& 
     move_to_front(in_sync, state.standby_replicas.front());
     move_to_front(in_sync, state.leader);
   }
+  // A restarted server cannot detect a rollback of the rows since its last inventory record.
+  const auto kept_running =
+      std::ranges::find_if(in_sync, [&](ServerId one) { return !contains(replicas.restarted, one); });
+  if (kept_running != in_sync.end()) move_to_front(in_sync, *kept_running);
   return in_sync;
 }
 
@@ -115,7 +119,16 @@ LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas) {
   } else {
     next.leader = able.front();
     std::vector<ServerId> in_sync = among(next.isr, replicas.usable);
-    set_in_sync(next, in_sync.empty() ? std::vector{next.leader} : std::move(in_sync), replicas.min_in_sync);
+    if (in_sync.empty()) in_sync = {next.leader};
+    // INV-13: those that remain may yet find their logs incomplete.
+    const bool unproven =
+        among(in_sync, replicas.restarted) == in_sync || !among(before.isr, replicas.incomplete).empty();
+    set_in_sync(next, std::move(in_sync), unproven ? SIZE_MAX : replicas.min_in_sync);
+    // The leader has not failed by the time of their retry: they may replace their logs with its own.
+    if (next.leader == before.leader && !contains(replicas.incomplete, next.leader)) {
+      for (ServerId retried : among(replicas.incomplete, replicas.restarted))
+        std::erase(next.eligible, retried);
+    }
   }
   const bool new_leader = next.leader != before.leader || contains(replicas.restarted, next.leader);
   if (!new_leader && next == before) return before;

@@ -31,10 +31,11 @@ LeaderAndIsr lead(const BucketState& bucket, ServerId leader, size_t min_in_sync
 
 // What an election knows of a bucket's replicas.
 struct Electorate {
-  std::vector<ServerId> usable;     // may lead and be in sync
-  std::vector<ServerId> unfit;      // alive, but better not: it leads on only while nobody else can
-  std::vector<ServerId> restarted;  // may not lead on in the epoch in which they led. INV-4
-  std::vector<ServerId> unclean;    // came back without all that they had. INV-12
+  std::vector<ServerId> usable;      // may lead and be in sync
+  std::vector<ServerId> unfit;       // alive, but better not: it leads on only while nobody else can
+  std::vector<ServerId> restarted;   // may not lead on in the epoch in which they led. INV-4
+  std::vector<ServerId> unclean;     // came back without all that they had. INV-12
+  std::vector<ServerId> incomplete;  // reported a log that lacks committed rows. INV-13
   size_t min_in_sync = 1;
   CoordinatorEpoch epoch;
 };
@@ -42,10 +43,11 @@ struct Electorate {
 // The bucket as it is to be from now on; the same as before when nothing has to change.
 //   in sync      without those that are unclean; then the usable ones, if there are any, else all
 //   leader       the one before, or the first in the order of preference that is usable and in sync
-//                (where there is a standby, a leader that restarted comes before it, and the others
-//                behind it), else one
+//                (a standby first; those that just restarted last), else one
 //                that is usable and eligible. Without any there is no leader until one comes back, but for
 //                one that is unfit: its server tells clients what is wrong.
+//   eligible     those that leave the ISR while no remaining member has proven its log: the leader clears
+//                them once it serves
 // A bucket with a single replica is led by it, whatever it has: nobody has more. That begins a loss epoch.
 LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas);
 

@@ -85,6 +85,7 @@ struct AdjustIsr {
 struct ElectLeaders {
   std::map<TableBucket, ServerId> leaders;
   bool accept_loss = false;  // of acknowledged rows, where nobody who is alive has them all
+  bool automatic = false;    // not by the operator: covers rows that were not fsynced, not an incomplete log
 };
 // A tablet server leads a bucket of a primary-key table and has a snapshot of it. The files are there
 // already, the document among them.
@@ -152,6 +153,11 @@ struct ReplicasFailed {
   ServerId server;
   model::Incarnation incarnation = model::kNoIncarnation;
   std::map<TableBucket, LeaderEpoch> replicas;
+  // Of those: logs that lack committed rows; followers with committed rows that their leader lacks; leaders
+  // whose log ends at this offset after an accepted loss.
+  std::set<TableBucket> incomplete = {};
+  std::set<TableBucket> ahead_of_leader = {};
+  std::map<TableBucket, model::Offset> discard_snapshots_after = {};
 };
 // Time has passed since replicas failed.
 struct RetryReplicas {};

@@ -11,7 +11,8 @@ namespace {
 ServerId first_usable(const State& state, const TableBucket& name, const BucketState& bucket,
                       const std::vector<ServerId>& from) {
   for (ServerId replica : bucket.replicas) {
-    if (contains(from, replica) && state.is_usable(replica, name)) return replica;
+    if (contains(from, replica) && state.is_usable(replica, name) && !state.is_incomplete(replica, name))
+      return replica;
   }
   return model::kNoServer;
 }
@@ -24,17 +25,20 @@ Result<ServerId> choose(const State& state, const TableBucket& name, const Bucke
   const std::vector<ServerId>& whole = any_in_sync ? now.isr : now.eligible;
   const ServerId best = first_usable(state, name, bucket, whole);
   if (named == model::kNoServer) {
-    if (best != model::kNoServer) return contains(whole, now.leader) ? now.leader : best;
+    if (best != model::kNoServer)
+      return contains(whole, now.leader) && !state.is_incomplete(now.leader, name) ? now.leader : best;
     return make_error(
         ErrorCode::kIneligibleReplica,
-        "bucket {}: no live replica has all acknowledged rows; restart one that does, or accept data loss",
+        "bucket {}: no live replica has all acknowledged rows; restart one that does, or accept data loss "
+        "with --accept-loss",
         name);
   }
-  if (!contains(bucket.replicas, named) || !state.is_usable(named, name)) {
+  const bool incomplete = state.is_incomplete(named, name);
+  if (!contains(bucket.replicas, named) || !(incomplete || state.is_usable(named, name))) {
     return make_error(ErrorCode::kIneligibleReplica, "bucket {}: server {} has no online replica", name,
                       named);
   }
-  if (contains(whole, named)) return named;
+  if (contains(whole, named) && !incomplete) return named;
   if (best != model::kNoServer) {
     return make_error(ErrorCode::kIneligibleReplica,
                       "bucket {}: server {} lags behind server {}; wait until it joins the ISR", name, named,
@@ -45,6 +49,17 @@ Result<ServerId> choose(const State& state, const TableBucket& name, const Bucke
       ErrorCode::kIneligibleReplica,
       "bucket {}: electing server {} may lose acknowledged rows, and the request does not accept data loss",
       name, named);
+}
+
+// The bucket without the claim that any replica has all rows. The failures of incomplete replicas are
+// forgotten: the new epoch asks them again.
+BucketState after_loss(const State& state, const TableBucket& name, BucketState bucket, Plan& plan) {
+  bucket.leadership.isr.clear();
+  bucket.leadership.eligible.clear();
+  for (ServerId replica : bucket.replicas) {
+    if (state.is_incomplete(replica, name)) plan.changes.push_back(EraseFailure{{replica, name}});
+  }
+  return bucket;
 }
 
 }  // namespace
@@ -62,11 +77,15 @@ Plan plan_elect_leaders(const State& state, const Settings& settings, const Elec
       refused.reply = std::move(leader).error();
       return refused;
     }
-    if (*leader == place->bucket->leadership.leader) continue;
-    LeaderAndIsr next =
-        with_standby(*place->table, place->bucket->replicas,
-                     lead(*place->bucket, *leader, min_in_sync(state, settings), state.epoch));
+    const LeaderAndIsr& before = place->bucket->leadership;
+    const bool loses = state.is_incomplete(*leader, bucket) ||
+                       !(contains(before.isr, *leader) || contains(before.eligible, *leader));
+    if (*leader == before.leader && !loses) continue;
+    const BucketState from = loses ? after_loss(state, bucket, *place->bucket, plan) : *place->bucket;
+    LeaderAndIsr next = with_standby(*place->table, place->bucket->replicas,
+                                     lead(from, *leader, min_in_sync(state, settings), state.epoch));
     news.push_back({place->path(), bucket, place->bucket->replicas, next});
+    news.back().accept_loss = loses && !event.automatic;
     put_leadership(*place, bucket, std::move(next), plan);
   }
   plan.in_parts = true;

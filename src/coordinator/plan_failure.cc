@@ -8,10 +8,20 @@ namespace strom::coordinator {
 
 namespace {
 
-// A second, then twice as long each time, up to five minutes.
-Timestamp retry_at(Timestamp now, int32_t times) {
-  constexpr int64_t kFirst = 1000, kLongest = 300'000;
-  return now + std::min(kFirst << std::clamp(times - 1, 0, 20), kLongest);
+// A second, then twice as long each time, up to five minutes. An incomplete replica waits for a leader, not
+// for a repair, and cannot join the ISR before its retry.
+Timestamp retry_at(Timestamp now, const Failure& failure) {
+  constexpr int64_t kFirst = 1000;
+  const int64_t longest = failure.incomplete ? 16'000 : 300'000;
+  return now + std::min(kFirst << std::clamp(failure.times - 1, 0, 20), longest);
+}
+
+// Whether the report shows that the leader is the one with the incomplete log. INV-13.
+bool refutes_leader(const State& state, const ReplicasFailed& event, const TableBucket& bucket,
+                    const LeaderAndIsr& now) {
+  return event.ahead_of_leader.contains(bucket) && !event.incomplete.contains(bucket) &&
+         state.servers.contains(now.leader) &&
+         (contains(now.isr, event.server) || contains(now.eligible, event.server));
 }
 
 // Whether a complaint is about the replica as it is now.
@@ -34,14 +44,20 @@ Plan plan_replicas_failed(const State& state, const Settings& settings, const Re
     if (!place || !contains(place->bucket->replicas, event.server) ||
         epoch < place->bucket->leadership.leader_epoch)
       continue;
-    const Replica replica{event.server, bucket};
+    const LeaderAndIsr& leadership = place->bucket->leadership;
+    const auto discard = event.discard_snapshots_after.find(bucket);
+    if (discard != event.discard_snapshots_after.end() && leadership.leader == event.server)
+      discard_snapshots_after(state, *place, bucket, discard->second, plan);
+    const bool refuted = refutes_leader(state, event, bucket, leadership);
+    const Replica replica{refuted ? leadership.leader : event.server, bucket};
     const auto before = state.failures.find(replica);
     // Told again, as happens when an answer was lost: the server was not asked since.
     if (before != state.failures.end() && !before->second.asked) continue;
     Failure failure{.times = before == state.failures.end() ? 1 : before->second.times + 1};
-    failure.until = retry_at(now, failure.times);
+    failure.incomplete = refuted || event.incomplete.contains(bucket);
+    failure.until = retry_at(now, failure);
     plan.changes.push_back(PutFailure{replica, failure});
-    settlement.fail(replica);
+    settlement.fail(replica, failure.incomplete);
     settlement.decide(*place, bucket);
   }
   settlement.tell_servers();
@@ -58,7 +74,8 @@ Plan plan_retry_replicas(const State& state, const Settings& settings, Timestamp
       plan.changes.push_back(EraseFailure{replica});
       continue;
     }
-    plan.changes.push_back(PutFailure{replica, {failure.times, true, retry_at(now, failure.times)}});
+    plan.changes.push_back(
+        PutFailure{replica, {failure.times, true, retry_at(now, failure), failure.incomplete}});
     settlement.retry(replica);
     buckets.insert(replica.second);
   }

@@ -39,8 +39,10 @@ Status check_epochs(const State& state, ServerId leader, const IsrChange& change
 // What a leader says of a replica holds for one start of its server. The leader itself may be about to stop.
 Status check_alive(const State& state, ServerId leader, const TableBucket& bucket,
                    const IsrChange::Member& member) {
-  const bool able =
-      member.server == leader ? state.serves(member.server, bucket) : state.is_usable(member.server, bucket);
+  // A leader with a corrupt segment still needs followers in sync, so that one of them can take over.
+  const bool able = member.server == leader
+                        ? state.serves(leader, bucket) || state.is_incomplete(leader, bucket)
+                        : state.is_usable(member.server, bucket);
   if (!able) {
     return make_error(ErrorCode::kIneligibleReplica,
                       "bucket {}: server {} is down or shutting down, or its replica is offline", bucket,

@@ -45,7 +45,7 @@ void keep_snapshots(const State& state, const BucketPlace& place, const TableBuc
     std::erase(all, ended);
   }
   for (ServerId replica : place.bucket->replicas) {
-    if (state.servers.contains(replica))
+    if (state.servers.contains(replica) && !all.empty())
       plan.sends.push_back(NotifySnapshot{replica, bucket, all.front().log_offset});
   }
   plan.changes.push_back(
@@ -118,6 +118,13 @@ Plan plan_end_kv_snapshots(const State& state, const Settings& settings, const E
     if (!ended.empty()) keep_snapshots(state, *place, bucket, place->bucket->snapshots, ended, plan);
   }
   return plan;
+}
+
+void discard_snapshots_after(const State& state, const BucketPlace& place, const TableBucket& bucket,
+                             model::Offset end, Plan& plan) {
+  std::vector<KvSnapshotNode> abandoned = place.bucket->snapshots;
+  std::erase_if(abandoned, [end](const KvSnapshotNode& snapshot) { return snapshot.log_offset <= end; });
+  if (!abandoned.empty()) keep_snapshots(state, place, bucket, place.bucket->snapshots, abandoned, plan);
 }
 
 std::vector<TableBucket> surplus_snapshots(const State& state, size_t retained, size_t limit) {

@@ -17,6 +17,8 @@ struct BucketLeadership {
   TableBucket bucket;
   std::vector<ServerId> replicas;
   LeaderAndIsr leadership;
+  model::Offset snapshot_offset{0};  // of the newest KV snapshot; set by the Sender
+  bool accept_loss = false;          // the operator elected this leader, whatever its log lacks
   friend bool operator==(const BucketLeadership&, const BucketLeadership&) = default;
 };
 
@@ -50,7 +52,11 @@ struct Receiver {
   model::Incarnation incarnation = model::kNoIncarnation;
 };
 
-using LogEnds = std::map<TableBucket, model::Offset>;
+struct LogEnd {
+  model::Offset offset;
+  bool incomplete = false;  // the replica is offline because its log lacks committed rows
+};
+using LogEnds = std::map<TableBucket, LogEnd>;
 
 class ControlClient {
  public:

@@ -36,6 +36,15 @@ size_t count_alive(const State& state, const TableBucket& bucket) {
       place->bucket->replicas, [&](ServerId replica) { return state.is_usable(replica, bucket); }));
 }
 
+// Without the replica that left the ISR last, more may be lost than the rows that were not fsynced.
+bool has_last_isr_member(const State& state, const TableBucket& bucket,
+                         const std::map<ServerId, LogEnd>& ends) {
+  const auto place = state.find_bucket(bucket);
+  if (!place || ends.empty()) return false;
+  const std::vector<ServerId>& unclean = place->bucket->leadership.unclean;
+  return unclean.empty() || ends.contains(unclean.back());
+}
+
 }  // namespace
 
 Task<void> Salvage::run() {
@@ -53,19 +62,25 @@ Task<void> Salvage::run() {
   }
 }
 
-Task<void> Salvage::elect_longest(std::vector<TableBucket> buckets, bool patient) {
-  const Ends ends = co_await ask_ends(std::move(buckets));
-  ElectLeaders event{.accept_loss = true};
-  for (const auto& [bucket, of_servers] : ends) {
+Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automatic) {
+  Ends ends = co_await ask_ends(std::move(buckets));
+  ElectLeaders event{.accept_loss = true, .automatic = automatic};
+  for (auto& [bucket, of_servers] : ends) {
+    if (automatic) {
+      std::erase_if(of_servers, [](const auto& entry) { return entry.second.incomplete; });
+      if (!has_last_isr_member(coordinator_.state(), bucket, of_servers)) continue;
+    }
     const bool all_told = of_servers.size() >= count_alive(coordinator_.state(), bucket);
-    if (patient && !all_told && ++rounds_[bucket] < kMaxRounds) continue;
-    event.leaders[bucket] =
-        std::ranges::max_element(of_servers, {}, [](const auto& entry) { return entry.second; })->first;
+    if (automatic && !all_told && ++rounds_[bucket] < kMaxRounds) continue;
+    event.leaders[bucket] = std::ranges::max_element(of_servers, {}, [](const auto& entry) {
+                              return entry.second.offset;
+                            })->first;
   }
-  if (event.leaders.empty()) co_return;
+  if (event.leaders.empty()) co_return false;
   const Status elected = co_await coordinator_.submit(std::move(event));
   if (!elected.ok() && coordinator_.leads())
     log_warn("coordinator", "unclean leader election postponed reason={}", elected.error().message);
+  co_return elected.ok();
 }
 
 Task<Salvage::Ends> Salvage::ask_ends(std::vector<TableBucket> buckets) {
@@ -75,7 +90,9 @@ Task<Salvage::Ends> Salvage::ask_ends(std::vector<TableBucket> buckets) {
     const auto place = coordinator_.state().find_bucket(bucket);
     if (!place) continue;
     for (ServerId replica : place->bucket->replicas) {
-      if (coordinator_.state().is_usable(replica, bucket)) questions[replica].push_back(bucket);
+      if (coordinator_.state().is_usable(replica, bucket) ||
+          coordinator_.state().is_incomplete(replica, bucket))
+        questions[replica].push_back(bucket);
     }
   }
   std::vector<Task<Result<LogEnds>>> tasks;
@@ -97,8 +114,9 @@ Task<Salvage::Ends> Salvage::ask_ends(std::vector<TableBucket> buckets) {
 Task<Result<ServerId>> Salvage::elect(TableBucket bucket, ServerId leader, bool accept_loss) {
   Status done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
   if (done.code() == ErrorCode::kIneligibleReplica && leader == model::kNoServer && accept_loss) {
-    co_await elect_longest({bucket}, false);
-    done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
+    const bool elected = co_await elect_longest({bucket}, false);
+    done = Status();
+    if (!elected) done = co_await coordinator_.submit(ElectLeaders{{{bucket, leader}}, accept_loss});
   }
   if (!done.ok()) co_return done.error();
   const auto place = coordinator_.state().find_bucket(bucket);

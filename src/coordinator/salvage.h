@@ -21,11 +21,12 @@ class Salvage {
 
  private:
   // Ends of logs, by bucket and server.
-  using Ends = std::map<TableBucket, std::map<ServerId, model::Offset>>;
+  using Ends = std::map<TableBucket, std::map<ServerId, LogEnd>>;
 
   async::Task<void> run();
-  // `patient`: not before all replicas that are alive have told their ends, as long as that may be.
-  async::Task<void> elect_longest(std::vector<TableBucket> buckets, bool patient);
+  // `automatic`: not before all replicas that are alive have told their ends, as long as that may be, and
+  // never an incomplete log. False: nobody was elected.
+  async::Task<bool> elect_longest(std::vector<TableBucket> buckets, bool automatic);
   async::Task<Ends> ask_ends(std::vector<TableBucket> buckets);
 
   async::EventLoop& loop_;

@@ -24,8 +24,9 @@ class SalvageTest : public CoordinatorTest {
     for (int32_t id = 0; id < 3; ++id) server_up(id, started(1));
     run(one_.coordinator->submit(table("a", 3))).value();
     servers_down({0, 1, 2});
-    control_.ends = {
-        {ServerId(0), model::Offset(7)}, {ServerId(1), model::Offset(9)}, {ServerId(2), model::Offset(8)}};
+    control_.ends = {{ServerId(0), {model::Offset(7)}},
+                     {ServerId(1), {model::Offset(9)}},
+                     {ServerId(2), {model::Offset(8)}}};
   }
   void TearDown() override {
     std::optional<bool> ended;
@@ -68,6 +69,16 @@ TEST_F(SalvageTest, ASilentReplicaIsNotWaitedForForEver) {
   EXPECT_EQ(leadership().leader, model::kNoServer);
   world_.run_for(2min);
   EXPECT_EQ(leadership().leader, ServerId(2));
+}
+
+// More than the rows that were not fsynced is gone when the last ISR member has lost its log.
+TEST_F(SalvageTest, AnIncompleteLogNeedsTheOperator) {
+  lose_power("1");
+  control_.ends[ServerId(2)].incomplete = true;
+  for (int32_t id : {0, 1, 2}) server_up(id, started(2));
+  world_.run_for(2min);
+  EXPECT_EQ(leadership().leader, model::kNoServer);
+  EXPECT_EQ(run(salvage_->elect(bucket(0), model::kNoServer, true)).value(), ServerId(1));
 }
 
 // With a higher minimum the operator decides; rows are not lost by mistake.

@@ -42,6 +42,14 @@ bool merge_isr_changes(Send& queued, const Send& next) {
   return true;
 }
 
+void add_snapshot_offsets(const State& state, NotifyLeaders& notice) {
+  for (BucketLeadership& told : notice.buckets) {
+    const auto place = state.find_bucket(told.bucket);
+    if (place && !place->bucket->snapshots.empty())
+      told.snapshot_offset = place->bucket->snapshots.back().log_offset;
+  }
+}
+
 }  // namespace
 
 async::Task<void> Delivery::wait(async::Deadline deadline) {
@@ -66,6 +74,7 @@ std::shared_ptr<Delivery> Sender::send(const State& state, std::vector<Send> sen
         enqueue(receiver(server), {*news, state.epoch, state.servers, delivery});
       continue;
     }
+    if (auto* notice = std::get_if<NotifyLeaders>(&send)) add_snapshot_offsets(state, *notice);
     const Receiver to = receiver(std::visit(ReceiverOf(), send));
     enqueue(to, {std::move(send), state.epoch, {}, delivery});
   }
@@ -190,6 +199,7 @@ async::Task<Status> Sender::deliver_notice(Receiver to, const NotifyLeaders& not
     log_warn("coordinator", "NotifyLeaderAndIsr failed server={} bucket={} error={} reason={}", notice.server,
              told.bucket, error_name(error->second.code), error->second.message);
     if (!is_outdated(error->second.code)) failed.replicas[told.bucket] = told.leadership.leader_epoch;
+    if (error->second.code == ErrorCode::kIneligibleReplica) failed.incomplete.insert(told.bucket);
   }
   if (!failed.replicas.empty()) report_(std::move(failed));
   co_return Status();

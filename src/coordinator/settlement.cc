@@ -60,6 +60,8 @@ Electorate Settlement::electorate(const BucketPlace& place, const TableBucket& b
     }
     if (restarted_.contains(server) || retried_.contains(replica)) replicas.restarted.push_back(server);
     if (unclean_.contains(server)) replicas.unclean.push_back(server);
+    if (incomplete_.contains(replica) || (!joined_.contains(server) && state_.is_incomplete(server, bucket)))
+      replicas.incomplete.push_back(server);
   }
   return replicas;
 }

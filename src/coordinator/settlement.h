@@ -23,7 +23,10 @@ class Settlement {
   // A server is about to stop: it leads on only what nobody else can lead.
   void stop(ServerId server) { stopping_.insert(server); }
   // A server can't serve its replica of a bucket; or it may try again, as leader in a new epoch only.
-  void fail(const Replica& replica) { failed_.insert(replica); }
+  void fail(const Replica& replica, bool incomplete) {
+    failed_.insert(replica);
+    if (incomplete) incomplete_.insert(replica);
+  }
   void retry(const Replica& replica) { retried_.insert(replica); }
 
   // Who leads the bucket from now on.
@@ -45,6 +48,7 @@ class Settlement {
   std::set<ServerId> unclean_;
   std::set<ServerId> stopping_;
   std::set<Replica> failed_;
+  std::set<Replica> incomplete_;  // of those
   std::set<Replica> retried_;
   std::map<ServerId, std::vector<BucketLeadership>> notices_;
   std::vector<BucketLeadership> all_;       // for those that joined

@@ -45,6 +45,11 @@ bool State::is_usable(ServerId server, const TableBucket& bucket) const {
   return serves(server, bucket) && !stopping.contains(server);
 }
 
+bool State::is_incomplete(ServerId server, const TableBucket& bucket) const {
+  const auto failure = failures.find({server, bucket});
+  return failure != failures.end() && failure->second.incomplete;
+}
+
 namespace {
 
 struct Apply {

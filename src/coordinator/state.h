@@ -84,7 +84,8 @@ struct LeaseState {
 struct Failure {
   int32_t times = 1;  // in a row
   bool asked = false;
-  Timestamp until;  // then the server is asked again, or, if it was and did not complain, all is well
+  Timestamp until;          // then the server is asked again, or, if it was and did not complain, all is well
+  bool incomplete = false;  // its log lacks committed rows (INV-13)
   friend bool operator==(const Failure&, const Failure&) = default;
 };
 using Replica = std::pair<ServerId, TableBucket>;
@@ -145,6 +146,8 @@ struct State {
   // Whether the server can serve its replica of the bucket now, and may be relied on.
   bool serves(ServerId server, const TableBucket& bucket) const;
   bool is_usable(ServerId server, const TableBucket& bucket) const;
+  // Whether its last failure was an incomplete log.
+  bool is_incomplete(ServerId server, const TableBucket& bucket) const;
   // Calls `visit(const BucketPlace&, const TableBucket&)` for each bucket there is.
   template <class Visit>
   void each_bucket(Visit visit) const;

@@ -256,6 +256,12 @@ std::optional<Event> parse_server_event(const Command& command) {
     for (size_t i = 1; i < command.words().size(); ++i)
       event.replicas[parse_bucket(command.word(i))] =
           LeaderEpoch(static_cast<int32_t>(command.number("epoch", 0)));
+    for (const auto& [bucket, epoch] : event.replicas) {
+      if (command.option("log") == "incomplete") event.incomplete.insert(bucket);
+      if (command.option("log") == "ahead") event.ahead_of_leader.insert(bucket);
+      if (command.option("end"))
+        event.discard_snapshots_after[bucket] = model::Offset(command.number("end", 0));
+    }
     return event;
   }
   if (command.name() == "stop-server")

@@ -88,7 +88,7 @@ Result<LogDirectory*> DataDirectories::place(const WantedLog& log) {
   if (place == nullptr && !missing_.empty() && !log.is_new) {
     return make_error(ErrorCode::kLogStorage,
                       "the log of bucket {} may be stored in {}, which is offline ({}). Repair the directory "
-                      "and restart, or remove it from data.dirs to recreate the log empty",
+                      "and restart, or remove it from data.dirs to give up its logs",
                       log.bucket, missing_.front().path, missing_.front().reason.message);
   }
   if (place == nullptr) {

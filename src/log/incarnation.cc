@@ -17,7 +17,8 @@ std::string DirectoryLife::to_json() const {
                        {"intact_since", life.intact_since.value},
                        {"boot_id", boot_id},
                        {"synced", synced},
-                       {"checked", checked}};
+                       {"checked", checked},
+                       {"stamp", stamp.value}};
   if (!companions.empty()) document["companions"] = model::json_of(companions);
   return model::dump_json(document);
 }
@@ -33,6 +34,7 @@ Result<DirectoryLife> DirectoryLife::parse_json(std::string_view json) {
   last.synced = STROM_TRY(object.boolean_or("synced", false));
   last.checked = STROM_TRY(object.boolean_or("checked", false));
   last.companions = STROM_TRY(object.texts_or_none("companions"));
+  last.stamp = Incarnation(STROM_TRY(object.optional_int64("stamp")).value_or(last.life.incarnation.value));
   return last;
 }
 
@@ -60,6 +62,7 @@ DirectoryLife begin_life(const std::optional<DirectoryLife>& last, const Directo
   if (last) next.life.incarnation = std::max(next.life.incarnation, last->life.incarnation.next());
   next.life.intact_since = intact ? last->life.intact_since : next.life.incarnation;
   if (last) next.companions = last->companions;
+  if (last) next.stamp = last->stamp;
   return next;
 }
 

@@ -26,6 +26,8 @@ struct DirectoryLife {
   bool checked = false;
   // disk.ids of the server's other data directories, which were there, too.
   std::vector<std::string> companions = {};
+  // Grows with each startup that reaches the metadata store, which records it too: a copy has an older one.
+  model::Incarnation stamp = model::kNoIncarnation;
 
   std::string to_json() const;
   // kLogStorage.

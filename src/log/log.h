@@ -37,6 +37,7 @@ struct LogSpec {
   model::TableBucket bucket;
   std::string path;  // LogDirectory::bucket_path()
   LogConfig config;
+  std::function<void()> on_damage = nullptr;  // a read or the scrub has found a corrupt segment
 };
 
 struct AppendOptions {

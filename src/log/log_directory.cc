@@ -116,6 +116,12 @@ Status LogDirectory::join(const model::ServerLife& life, std::vector<std::string
   return runtime_.disk().replace_file(join_path(path(), paths::kIncarnation), as_bytes(life_.to_json()));
 }
 
+Status LogDirectory::set_stamp(model::Incarnation stamp) {
+  life_.stamp = stamp;
+  life_.checked = checked_;
+  return runtime_.disk().replace_file(join_path(path(), paths::kIncarnation), as_bytes(life_.to_json()));
+}
+
 // Half of a small file that a crash kept from taking its place.
 Status LogDirectory::remove_temporary_files() {
   for (std::string_view name : {paths::kDiskProperties, paths::kIncarnation, paths::kRecoveryPointCheckpoint,

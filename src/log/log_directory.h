@@ -66,6 +66,9 @@ class LogDirectory {
   model::Incarnation last_start() const { return last_start_; }
   // Blocks: notes the life of the server, and the disk.ids of its other directories, when it has several.
   Status join(const model::ServerLife& life, std::vector<std::string> companions);
+  // See DirectoryLife::stamp. set_stamp() blocks, and is called before any log is opened.
+  model::Incarnation stamp() const { return life_.stamp; }
+  Status set_stamp(model::Incarnation stamp);
   // Log directories on disk at the start. The owner opens those it still has, and removes the others.
   const std::vector<FoundBucket>& found_buckets() const { return found_; }
   // Where the log of a bucket is, open or not; nothing when it is not here.
@@ -102,6 +105,9 @@ class LogDirectory {
   async::Task<Status> remove_bucket(async::EventLoop& loop, model::TableBucket bucket, std::string path);
   // Blocks: moves a log that belongs to no table to orphaned.logs/DAY, where it can still be taken back from.
   Status set_aside(const FoundBucket& orphan, model::Timestamp now);
+  // Blocks: an unused path below orphaned.logs/DAY for the files of a log.
+  std::string aside_path(const model::PhysicalTablePath& table, const model::TableBucket& bucket,
+                         model::Timestamp now) const;
   // Blocks: deletes what was set aside on a day before `before`. Returns how many logs are left there.
   Result<size_t> remove_set_aside(model::Timestamp before);
   // Loop: to be called at the end, when all logs are closed: writes the checkpoints and, if every log here is

@@ -179,10 +179,18 @@ Status LogDirectory::remove_log_directory(const model::TableBucket& bucket, cons
   return remove_empty_parents(log_path);
 }
 
+std::string LogDirectory::aside_path(const model::PhysicalTablePath& table, const model::TableBucket& bucket,
+                                     model::Timestamp now) const {
+  const std::string day = join_path(join_path(path(), paths::kOrphanedLogs), day_of(now));
+  std::string target = join_path(day, paths::log_dir(table, bucket));
+  for (int copy = 2; runtime_.disk().exists(target); ++copy)
+    target = join_path(join_path(day, fmt::format("copy.{}", copy)), paths::log_dir(table, bucket));
+  return target;
+}
+
 Status LogDirectory::set_aside(const FoundBucket& orphan, model::Timestamp now) {
   async::Disk& disk = runtime_.disk();
-  const std::string target = join_path(join_path(join_path(path(), paths::kOrphanedLogs), day_of(now)),
-                                       paths::log_dir(orphan.table, orphan.bucket));
+  const std::string target = aside_path(orphan.table, orphan.bucket, now);
   STROM_TRY(disk.create_directories(async::parent_path(target)));
   const std::string state = paths::kv_dir_beside(orphan.path);
   if (disk.exists(state)) STROM_TRY(disk.rename(state, paths::kv_dir_beside(target)));

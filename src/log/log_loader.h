@@ -47,6 +47,9 @@ struct LoadedLog {
 // kLogStorage when data before the recovery point is damaged or missing; then nothing was changed.
 Result<LoadedLog> load_log(FileCache& files, const LoadRequest& request);
 
+// Whether load_log() failed for that reason, and not because of an I/O error.
+bool is_corrupt_log(const Error& error);
+
 // Makes the files of an empty segment. Their names are there for good once the directory is synced.
 Status create_files(FileCache& files, const SegmentPaths& paths);
 // Both.

@@ -147,6 +147,7 @@ void Log::note_damage(Offset segment_base, const Error& error) {
   log_error("log", "corrupt log segment bucket={} reason={}", spec_.bucket, error.message);
   if (Segment* segment = segment_at(segment_base)) segment->set_damage(error);
   if (!damage_) damage_ = error;
+  if (spec_.on_damage) spec_.on_damage();
 }
 
 }  // namespace strom::log

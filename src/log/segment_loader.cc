@@ -10,6 +10,8 @@ namespace {
 namespace paths = model::local_paths;
 using model::Offset;
 
+constexpr std::string_view kCorruptLogAdvice = "Its files are unchanged; restore them if you have a copy";
+
 class SegmentLoader {
  public:
   SegmentLoader(async::Disk& disk, const LoadRequest& request) : disk_(disk), request_(request) {}
@@ -50,10 +52,8 @@ class SegmentLoader {
 
   template <class... Args>
   Error damaged(fmt::format_string<Args...> format, Args&&... args) const {
-    return make_error(ErrorCode::kLogStorage,
-                      "the log of bucket {} in {} is corrupt: {}. Its files are unchanged; restore them, or "
-                      "remove the directory to discard this replica",
-                      request_.name, request_.path, fmt::format(format, std::forward<Args>(args)...));
+    return make_error(ErrorCode::kLogStorage, "the log of bucket {} in {} is corrupt: {}. {}", request_.name,
+                      request_.path, fmt::format(format, std::forward<Args>(args)...), kCorruptLogAdvice);
   }
   // A tear is what a crash leaves behind what was synced; anywhere else it is damage.
   Status judge(const ScanEnd& scan, bool last) const {
@@ -226,6 +226,8 @@ class SegmentLoader {
 };
 
 }  // namespace
+
+bool is_corrupt_log(const Error& error) { return error.message.ends_with(kCorruptLogAdvice); }
 
 Result<LoadedSegments> load_segments(async::Disk& disk, const LoadRequest& request,
                                      const std::vector<model::Offset>& bases) {

@@ -55,12 +55,15 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   if (next.bucket_epoch < state_.bucket_epoch) leadership.state = state_;
   const bool new_epoch = next.leader_epoch > state_.leader_epoch;
   const bool new_leader = new_epoch || next.leader != state_.leader;
+  // Snapshots from before an unclean election may have been discarded.
+  if (next.loss_epoch > state_.loss_epoch) min_retain_ = Offset(0);
   state_ = next;
   replicas_ = std::move(leadership.replicas);
   leads_ = leads;
   if (leads) {
     lead(new_epoch);
     advance_high_watermark();
+    if (!state_.eligible.empty()) review_in_sync();
   }
   wake();
   if (!leads) STROM_CO_TRY(co_await stop_leading());

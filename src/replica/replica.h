@@ -18,6 +18,7 @@
 #include "model/table_info.h"
 #include "replica/copy.h"
 #include "replica/followers.h"
+#include "replica/leadership.h"
 #include "replica/metrics.h"
 #include "replica/ports.h"
 #include "replica/table_schemas.h"
@@ -27,13 +28,6 @@ namespace strom::replica {
 
 // How many replicas must have a batch before its writer hears of it. The numbers are those of the wire.
 enum class Acks : int32_t { kAll = -1, kNone = 0, kLeader = 1 };
-
-struct Leadership {
-  model::PhysicalTablePath path;
-  model::TableBucket bucket;
-  std::vector<model::ServerId> replicas;
-  model::LeaderAndIsr state;
-};
 
 struct AppendAnswer {
   model::Offset base_offset;
@@ -86,6 +80,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool is_leader() const { return leads_ && !closed_; }
   model::LeaderEpoch leader_epoch() const { return state_.leader_epoch; }
   model::Offset high_watermark() const { return high_watermark_; }
+  // False from an unclean election until the new leader has confirmed the watermark.
+  bool trusts_watermark() const;
+  // follow() failed because the leader's log ends below this replica's high watermark.
+  bool is_ahead_of_leader() const { return ahead_of_leader_; }
   // The log's end when this server began to lead (ListOffsets type 3).
   model::Offset leader_start() const { return leader_start_; }
   // INV-11: rows that were confirmed before this server led may lie above its watermark at first. Who reads
@@ -208,7 +206,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void take_in_sync(const model::LeaderAndIsr& state);
   // replica_follower.cc
   void begin_to_follow();
-  bool trusts_watermark() const;
   OwnLog own_log() const { return {log_->start_offset(), log_->end_offset()}; }
   async::Task<Status> take(CopyAnswer answer);
   async::Task<Result<bool>> match(CopyAnswer& answer);
@@ -235,6 +232,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool copying_ = false;                // follow() runs
   bool changes_role_ = false;           // lead_or_follow() runs
   async::WaitList copied_;              // copying_ has ended
+  bool ahead_of_leader_ = false;
   bool closed_ = false;
   model::Offset leader_start_;
   model::Offset high_watermark_;

@@ -37,8 +37,11 @@ Task<Status> Replica::follow(model::LeaderEpoch epoch, CopyAnswer answer) {
 }
 
 Task<Status> Replica::take(CopyAnswer answer) {
+  STROM_CHECK(!leads_, "INV-4: bucket {} replicates while it leads", bucket());
+  ahead_of_leader_ = trusts_watermark() && answer.leader.end < high_watermark_;
   if (answer.refused && !match_) match_.emplace(own_log(), high_watermark_, trusts_watermark());
   if (match_ && !STROM_CO_TRY(co_await match(answer))) co_return Status();
+  STROM_CHECK(!match_, "INV-3: bucket {} appends before its log matches the leader's", bucket());
   if (!answer.records.empty()) {
     config_.metrics->bytes_in.add(static_cast<int64_t>(answer.records.size()));
     const auto appended = co_await log_->append_as_follower(std::move(answer.records));
@@ -71,7 +74,8 @@ Task<Result<bool>> Replica::match(CopyAnswer& answer) {
     if (step.kind == Kind::kReadOn) {
       ours = STROM_CO_TRY(co_await log_->read({.from = match_->next(),
                                                .upper_bound = log_->end_offset(),
-                                               .max_bytes = answer.records.size()}))
+                                               .max_bytes = answer.records.size(),
+                                               .check_crc = true}))
                  .records;
     } else {
       STROM_CO_TRY(co_await cut(step, std::move(answer.writers)));
@@ -82,6 +86,9 @@ Task<Result<bool>> Replica::match(CopyAnswer& answer) {
 
 Task<Status> Replica::cut(MatchStep step, std::string writers) {
   const bool all = step.kind == Kind::kStartAnew;
+  STROM_CHECK(!trusts_watermark() || step.at >= high_watermark_,
+              "INV-3: bucket {} would truncate at offset {}, below its high watermark {}", bucket(), step.at,
+              high_watermark_);
   log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
            bucket(), path_, state_.leader, all ? "starts_anew_at" : "from", step.at, log_->end_offset());
   // After a loss the state may hold rows that are gone.

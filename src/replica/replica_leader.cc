@@ -17,6 +17,9 @@ void Replica::lead(bool new_epoch) {
   match_.reset();
   watermark_epoch_ = state_.leader_epoch;
   leader_start_ = log_->end_offset();
+  STROM_CHECK(high_watermark_ <= leader_start_,
+              "INV-1: bucket {} leads with high watermark {} past its end {}", bucket(), high_watermark_,
+              leader_start_);
   followers_.emplace(Followers::Term{.leader = {config_.server, config_.incarnation},
                                      .epoch = state_.leader_epoch,
                                      .start = leader_start_,
@@ -37,6 +40,9 @@ void Replica::advance_high_watermark() {
   if (!common || *common <= high_watermark_) return;
   const Offset end = apply_until(*common);
   if (end <= high_watermark_) return;
+  STROM_CHECK(end <= *common && end <= log_->end_offset(),
+              "INV-2: bucket {} would commit offset {}, but its ISR has only {} and its log ends at {}",
+              bucket(), end, *common, log_->end_offset());
   high_watermark_ = end;
   wake();
 }
@@ -69,7 +75,7 @@ Status Replica::hear(const Follower& follower, Offset position) {
   STROM_TRY(followers_->hear({follower.server, follower.incarnation, *follower.epoch, position},
                              log_->end_offset(), loop_.now()));
   advance_high_watermark();
-  if (!contains(state_.isr, follower.server)) review_in_sync();
+  if (!contains(state_.isr, follower.server) || !state_.eligible.empty()) review_in_sync();
   return {};
 }
 

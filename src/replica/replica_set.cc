@@ -6,6 +6,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "kv/store_directory.h"
+#include "replica/log_opener.h"
 
 namespace strom::replica {
 
@@ -113,6 +114,7 @@ Task<Status> ReplicaSet::carry_out(Leadership order) {
     co_return make_error(ErrorCode::kUnknownTableOrBucket, "server {} has no replica of bucket {}", server_,
                          order.bucket);
   }
+  co_await close_for_repair(order);
   auto found = replicas_.find(order.bucket);
   if (found == replicas_.end()) {
     auto opened = co_await open(order);
@@ -123,10 +125,14 @@ Task<Status> ReplicaSet::carry_out(Leadership order) {
     found = replicas_.find(order.bucket);
   }
   auto replica = found->second;
-  Status done = co_await replica->lead_or_follow(order, stop_);
+  Status done = co_await prepare_role(*replica, order);
+  if (done.ok()) done = co_await replica->lead_or_follow(order, stop_);
   if (done.ok()) {
     fetcher_.add(replica);
     check_log(replica);
+    // It leads, but the bucket is not healthy.
+    if (replica->is_leader() && replica->log().damaged_segments() > 0)
+      done = incomplete_log(order, replica->table(), replica->log().error()->message);
   } else if (!is_old_order(done.code())) {
     co_await give_up(replica, order.state.leader, done.error());
   }
@@ -135,13 +141,8 @@ Task<Status> ReplicaSet::carry_out(Leadership order) {
 
 Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order) {
   auto table = STROM_CO_TRY(co_await tables_.table(order.path.path, order.bucket.table));
-  log::LogDirectory& directory =
-      *STROM_CO_TRY(directories_.place({.table = order.path,
-                                        .bucket = order.bucket,
-                                        .has_state = table->has_primary_key(),
-                                        .is_new = order.state.bucket_epoch == model::BucketEpoch(0)}));
-  auto log = STROM_CO_TRY(co_await log::Log::open(
-      directory, loop_, {order.bucket, directory.bucket_path(order.path, order.bucket), config_.log}));
+  auto log = STROM_CO_TRY(co_await open_log(order, table));
+  log::LogDirectory& directory = log->directory();
   const std::string state = directory.state_path(order.path, order.bucket);
   if (table->has_primary_key()) {
     const Status checked = co_await forget_lost_rows(states_, state, log->end_offset());
@@ -164,6 +165,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   offline_.erase(order.bucket);
+  STROM_CHECK(!replicas_.contains(order.bucket), "the log of bucket {} is open twice", order.bucket);
   replicas_[order.bucket] = replica;
   co_return replica;
 }
@@ -205,8 +207,10 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
   auto found = replicas_.find(stop.bucket);
   if (found == replicas_.end()) {
     offline_.erase(stop.bucket);
-    if (stop.delete_data) co_return co_await remove_left_over(stop.bucket);
-    co_return Status();
+    if (!stop.delete_data) co_return Status();
+    incomplete_.erase(stop.bucket);
+    config_.inventory->erase(stop.bucket);
+    co_return co_await remove_left_over(stop.bucket);
   }
   auto replica = found->second;
   if (stop.leader_epoch < replica->leader_epoch()) {
@@ -217,6 +221,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
   replicas_.erase(found);
   log::LogDirectory& directory = replica->log().directory();
   if (stop.delete_data) directory.high_watermarks().erase(stop.bucket);
+  if (stop.delete_data) config_.inventory->erase(stop.bucket);
   log_info("replica", "stopping replica bucket={} table={} delete={}", stop.bucket, replica->path(),
            stop.delete_data);
   const std::string path = replica->log().path();
@@ -306,8 +311,10 @@ ReplicaCounts ReplicaSet::counts() const {
 }
 
 void ReplicaSet::checkpoint_high_watermarks() {
-  for (const auto& [bucket, replica] : replicas_)
+  for (const auto& [bucket, replica] : replicas_) {
     replica->log().directory().high_watermarks().set(bucket, replica->high_watermark());
+    if (!busy_.contains(bucket)) record(*replica, false);
+  }
 }
 
 Task<void> ReplicaSet::flush() {
@@ -357,7 +364,9 @@ Task<void> ReplicaSet::close() {
   std::vector<Closing> all;
   for (auto& [bucket, replica] : std::exchange(replicas_, {})) all.push_back({bucket, std::move(replica)});
   // Failures are logged by the replicas; recovery mends them at the next start.
-  co_await carry_out_all(loop_, std::move(all), close_one);
+  const BucketErrors errors = co_await carry_out_all(loop_, all, close_one);
+  const std::map<TableBucket, Error> failed(errors.begin(), errors.end());
+  for (const Closing& closed : all) record(*closed.replica, !failed.contains(closed.bucket));
 }
 
 }  // namespace strom::replica

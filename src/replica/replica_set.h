@@ -12,6 +12,7 @@
 
 #include "log/data_directories.h"
 #include "replica/fetcher.h"
+#include "replica/inventory.h"
 
 namespace strom::replica {
 
@@ -30,6 +31,10 @@ struct ReplicaFailure {
   model::TableBucket bucket;
   model::LeaderEpoch leader_epoch;
   std::string reason;
+  bool incomplete = false;       // its log lacks committed rows
+  bool ahead_of_leader = false;  // it has committed rows that the leader lacks
+  // It leads after an accepted loss, and its log ends here.
+  std::optional<model::Offset> discard_snapshots_after = std::nullopt;
 };
 
 // Replicas by role, for the operator.
@@ -62,6 +67,9 @@ class ReplicaSet {
     ReplicationMetrics metrics = {};
     // Hears of replicas that fail while no order is about them: the coordinator does not know.
     std::function<void(ReplicaFailure)> failed = [](const ReplicaFailure&) {};
+    // What the logs of this server must hold, and a call that returns when changes to that are durable.
+    std::shared_ptr<Inventory> inventory = std::make_shared<Inventory>();
+    std::function<async::Task<Status>()> persist_inventory = [] { return async::ready(Status()); };
   };
   // All outlive the set.
   struct Surroundings {
@@ -96,12 +104,15 @@ class ReplicaSet {
   // The same for writes and lookups, which clients repeat for ever while a bucket is only unknown:
   // kTableNotExist or kPartitionNotExists when this server had the bucket until it was dropped.
   Result<std::shared_ptr<Replica>> find_existing(const model::TableBucket& bucket) const;
+  // Where the log ends, if the replica is offline because its log is incomplete.
+  std::optional<model::Offset> incomplete_end(const model::TableBucket& bucket) const;
   ReplicaCounts counts() const;
   const std::unordered_map<model::TableBucket, std::shared_ptr<Replica>>& replicas() const {
     return replicas_;
   }
 
-  // Puts the watermarks of all replicas into the checkpoints of their data directories (in memory).
+  // Puts the watermarks of all replicas into the checkpoints of their data directories, and into the
+  // inventory (in memory).
   void checkpoint_high_watermarks();
   // Syncs all logs, which moves their recovery points.
   async::Task<void> flush();
@@ -144,12 +155,27 @@ class ReplicaSet {
                     model::ServerId leader, const Error& reason);
   // Closes a replica that can't do its work, and takes the bucket offline.
   async::Task<void> give_up(std::shared_ptr<Replica> replica, model::ServerId leader, Error reason);
-  // The same for one that fails by itself.
+  // Closes it, and keeps its watermark and known damage for the next open.
+  async::Task<void> close_replica(std::shared_ptr<Replica> replica);
+  // The same as give_up() for one that fails by itself.
   async::Task<void> fail(std::shared_ptr<Replica> replica, Error reason);
   async::Task<void> fail_later(std::shared_ptr<Replica> replica, Error reason);
   void fail_corrupt_state(const model::TableBucket& bucket, Error reason);
   void check_log(const std::shared_ptr<Replica>& replica);
   void report(const Replica& replica, const Error& reason);
+  // replica_set_inventory.cc
+  struct IncompleteLog {
+    model::Offset end;
+    std::optional<std::string> damage = std::nullopt;  // which opening the log does not find
+  };
+  async::Task<Result<std::unique_ptr<log::Log>>> open_log(const Leadership& order,
+                                                          std::shared_ptr<const model::TableInfo> table);
+  // Closes an open replica whose log must be checked or repaired for its next role.
+  async::Task<void> close_for_repair(const Leadership& order);
+  // Brings the metadata in line with the log before the replica takes the role.
+  async::Task<Status> prepare_role(Replica& replica, const Leadership& order);
+  async::Task<void> report_damage(model::TableBucket bucket);
+  void record(const Replica& replica, bool closed_cleanly);
 
   async::EventLoop& loop_;
   log::DataDirectories& directories_;
@@ -160,7 +186,9 @@ class ReplicaSet {
   Config config_;
   const model::ServerId server_;
   std::unordered_map<model::TableBucket, std::shared_ptr<Replica>> replicas_;
-  std::map<model::TableBucket, Error> offline_;       // could not be opened, and why
+  std::map<model::TableBucket, Error> offline_;  // could not be opened, and why
+  std::map<model::TableBucket, IncompleteLog> incomplete_;
+  std::set<model::TableBucket> unrecorded_;           // their inventory record is not durable yet
   std::map<model::TableBucket, LeftOver> left_over_;  // logs whose deletion failed
   std::set<std::pair<model::TableId, std::optional<model::PartitionId>>> dropped_;  // the newest kMaxDropped
   std::map<model::TableId, std::weak_ptr<TableSchemas>> schemas_;

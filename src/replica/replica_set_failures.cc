@@ -17,8 +17,16 @@ void ReplicaSet::take_offline(const TableBucket& bucket, const model::PhysicalTa
 }
 
 Task<void> ReplicaSet::give_up(std::shared_ptr<Replica> replica, model::ServerId leader, Error reason) {
-  replicas_.erase(replica->bucket());
   take_offline(replica->bucket(), replica->path(), leader, reason);
+  co_await close_replica(std::move(replica));
+}
+
+Task<void> ReplicaSet::close_replica(std::shared_ptr<Replica> replica) {
+  const log::Log& log = replica->log();
+  replicas_.erase(replica->bucket());
+  // INV-3: reopened with an older watermark, it would truncate committed rows.
+  log.directory().high_watermarks().set(replica->bucket(), replica->high_watermark());
+  if (log.damaged_segments() > 0) incomplete_[replica->bucket()] = {log.end_offset(), log.error()->message};
   (void)co_await replica->close(false);  // it logs what goes wrong
 }
 
@@ -43,7 +51,12 @@ void ReplicaSet::fail_corrupt_state(const TableBucket& bucket, Error reason) {
 }
 
 void ReplicaSet::report(const Replica& replica, const Error& reason) {
-  if (!closed_) config_.failed({replica.bucket(), replica.leader_epoch(), reason.message});
+  if (closed_) return;
+  config_.failed({.bucket = replica.bucket(),
+                  .leader_epoch = replica.leader_epoch(),
+                  .reason = reason.message,
+                  .incomplete = replica.log().damaged_segments() > 0,
+                  .ahead_of_leader = replica.is_ahead_of_leader()});
 }
 
 void ReplicaSet::check_logs() {

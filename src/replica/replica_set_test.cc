@@ -226,7 +226,7 @@ TEST(ReplicaSet, ADamagedBucketIsOffline) {
   site.site.disk().flip_bit(site.site.path_of(kFirstSegment, 0), 60, 0);
   const auto before = files_of(site, 0);
 
-  EXPECT_EQ(site.lead(ReplicaSite::order(bucket(0), 1)), ErrorCode::kLogStorage);
+  EXPECT_EQ(site.lead(ReplicaSite::order(bucket(0), 1)), ErrorCode::kIneligibleReplica);
   EXPECT_EQ(site.lead(ReplicaSite::order(bucket(1), 1)), ErrorCode::kNone);
   EXPECT_EQ(counts(site), "online=1 leaders=1 offline=1");
   auto found = site.set->find(bucket(0));

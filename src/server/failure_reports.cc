@@ -56,6 +56,10 @@ Task<Status> FailureReports::send(const Failures& failures) {
     write(bucket, *replica.mutable_table_bucket());
     replica.set_leader_epoch(failure.leader_epoch.value);
     replica.set_reason(failure.reason);
+    if (failure.incomplete) replica.set_incomplete(true);
+    if (failure.ahead_of_leader) replica.set_ahead_of_leader(true);
+    if (failure.discard_snapshots_after)
+      replica.set_discard_snapshots_after(failure.discard_snapshots_after->value);
   }
   const auto answer = co_await rpc::call<rpc::ApiKey::kReplicasFailed>(coordinator_, std::move(request),
                                                                        scope_.deadline_after(kAnswerTime));

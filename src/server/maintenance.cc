@@ -49,7 +49,8 @@ Maintenance::Maintenance(const Services& services, log::DataDirectories& directo
       scrubber_(services, options, tablet_metrics_.scrubbed),
       scope_(services.loop()) {}
 
-void Maintenance::start() {
+void Maintenance::start(std::function<void()> checkpointed) {
+  checkpointed_ = std::move(checkpointed);
   scope_.spawn(
       repeat(options_.get(option::kHighWatermarkCheckpointInterval), &Maintenance::write_watermarks));
   scope_.spawn(
@@ -87,6 +88,7 @@ Task<void> Maintenance::write_watermarks() {
         },
         false);
   }
+  checkpointed_();
   for (const auto& directory : directories_.all())
     warn("high watermark checkpoint", co_await directory->checkpoint_high_watermarks(scope_.loop()));
 }

@@ -18,7 +18,8 @@ class Maintenance {
   // All outlive it. `options` may change: what is altered counts from the next round on.
   Maintenance(const Services& services, log::DataDirectories& directories, kv::Stores& stores,
               const Options& options, MetricRegistry& metrics);
-  void start();
+  // `checkpointed` is called each time that all shards have noted their high watermarks.
+  void start(std::function<void()> checkpointed);
   // To be called when a data directory has gone offline: others shall lead its buckets.
   void directory_failed() {
     scope_.spawn(check_logs());
@@ -49,6 +50,7 @@ class Maintenance {
   TabletMetrics tablet_metrics_;
   DiskWatch disks_;
   Scrubber scrubber_;
+  std::function<void()> checkpointed_;
   async::TaskScope scope_;
 };
 

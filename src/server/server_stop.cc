@@ -98,6 +98,7 @@ Task<Status> Server::stop() {
     Status store_closed = co_await metastore_->close();
     if (closed.ok()) closed = store_closed;
   }
+  if (tablet_ != nullptr) co_await tablet_->close_inventory();
   log_info("server", "stopped clean={}", closed.ok());
   co_return closed;
 }

@@ -13,6 +13,8 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kHandOverTimeout = std::chrono::seconds(10);
+constexpr async::Duration kInventoryTimeout = std::chrono::seconds(5);
+constexpr async::Duration kLastInventoryTimeout = std::chrono::seconds(2);
 
 log::LogConfig log_config(const Options& options) {
   return {.segment_bytes = static_cast<uint64_t>(options.get(option::kLogSegmentFileSize).bytes),
@@ -74,6 +76,9 @@ void TabletRole::directory_failed() {
 Task<Status> TabletRole::open_stores(metastore::Metastore& metastore, MakeStores make_stores) {
   for (const auto& directory : directories_->all())
     STROM_CO_TRY(co_await set_orphans_aside(*directory, metastore, runtime_.loop(0)));
+  inventory_ = std::make_unique<InventoryStore>(runtime_, metastore,
+                                                model::ServerId(options_.get(option::kTabletServerId)));
+  STROM_CO_TRY(co_await inventory_->open(*directories_));
   stores_ = make_stores(runtime_, *files_);
   co_return Status();
 }
@@ -88,6 +93,10 @@ void TabletRole::add_parts(Shard& shard, size_t index, model::ServerId server) {
   config.metrics = replica::ReplicationMetrics(
       metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", server)}}));
   config.failed = [this](replica::ReplicaFailure failure) { failures_->add(std::move(failure)); };
+  config.inventory = inventory_->inventory();
+  config.persist_inventory = [this, &shard] {
+    return shard.services->home([this](Home&) { return inventory_->persist(kInventoryTimeout); });
+  };
   shard.tablet = std::make_unique<TabletParts>(
       runtime_, index, shard,
       TabletParts::Storage{.directories = *directories_,
@@ -120,7 +129,7 @@ Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const Se
 void TabletRole::start_work(const Services& home, rpc::Channel& coordinator, const Options& options) {
   coordinator_ = &coordinator;
   maintenance_ = std::make_unique<Maintenance>(home, *directories_, *stores_, options, metrics_);
-  maintenance_->start();
+  maintenance_->start([this] { inventory_->persist_in_background(); });
   kv_snapshots_ = std::make_unique<KvSnapshots>(
       home, coordinator, options,
       metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", home.facts().server)}}));
@@ -154,7 +163,13 @@ Task<void> TabletRole::stop_work() {
 
 Task<Status> TabletRole::close_directories() {
   if (directories_ == nullptr) co_return Status();
+  // Without this write the records are lower bounds, as after a crash.
+  if (inventory_ != nullptr) (void)co_await inventory_->persist(kLastInventoryTimeout);
   co_return co_await directories_->shut_down(runtime_.loop(0));
+}
+
+Task<void> TabletRole::close_inventory() {
+  if (inventory_ != nullptr) co_await inventory_->stop();
 }
 
 Status TabletRole::health() const {

@@ -10,6 +10,7 @@
 #include "base/options.h"
 #include "rpc/channel.h"
 #include "server/failure_reports.h"
+#include "server/inventory_store.h"
 #include "server/maintenance.h"
 #include "server/membership.h"
 #include "server/shard.h"
@@ -29,7 +30,7 @@ class TabletRole {
   // Takes the data directories and looks at what is there. `open_files`: how many may be kept open.
   async::Task<Status> open_directories(model::ServerId server, size_t open_files);
   const model::ServerLife& life() const { return directories_->life(); }
-  // Puts logs of tables that are gone aside, and makes the stores of states.
+  // Puts logs of tables that are gone aside, loads the log inventory, and makes the stores of states.
   async::Task<Status> open_stores(metastore::Metastore& metastore, MakeStores make_stores);
   // To be called for each shard before the first request.
   void add_parts(Shard& shard, size_t index, model::ServerId server);
@@ -51,6 +52,8 @@ class TabletRole {
   KvSnapshots& kv_snapshots() { return *kv_snapshots_; }
   // After the replicas were closed.
   async::Task<Status> close_directories();
+  // After the metadata store was closed.
+  async::Task<void> close_inventory();
 
   // An error, with its reason, when no data directory takes writes any more. Any thread.
   Status health() const;
@@ -63,6 +66,7 @@ class TabletRole {
   MetricRegistry& metrics_;
   std::unique_ptr<log::FileCache> files_;
   std::unique_ptr<log::DataDirectories> directories_;
+  std::unique_ptr<InventoryStore> inventory_;
   std::unique_ptr<kv::Stores> stores_;
   std::unique_ptr<FailureReports> failures_;  // since the first add_parts()
   std::shared_ptr<ScannerCount> scanner_count_;

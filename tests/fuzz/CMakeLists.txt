@@ -13,8 +13,8 @@ function(fuzz_sources group)
   set_source_files_properties(${ARGN} PROPERTIES UNITY_GROUP ${group})
 endfunction()
 fuzz_sources(targets main.cc targets.cc tables.cc batches.cc filters.cc rows.cc logs.cc)
-fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc)
 fuzz_sources(s3 s3_responses.cc src/s3/address.cc src/s3/responses.cc)
+fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
 fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/payload.cc src/rpc/messages/fetch_log_request.cc
              src/server/convert/metadata.cc src/server/convert/names.cc src/server/convert/predicate.cc

@@ -17,6 +17,7 @@
 #include "model/server_registration.h"
 #include "model/table_options.h"
 #include "model/type_text.h"
+#include "replica/log_record.h"
 #include "tests/golden/fixtures.h"
 
 namespace strom::fuzz {
@@ -95,6 +96,7 @@ const std::vector<Kind>& kinds() {
                                  {{{TableId(1), PartitionId(2), BucketId(0)},
                                    {ServerId(0), ServerId(1), {ServerId(0)}, {ServerId(1)}}}}}
                            .to_json()}),
+      kind<replica::InventoryPage>({R"({"version":1,"logs":[[7,-1,0,20,15,0,1000,10,8192,5,1,0]]})"}),
       kind<DynamicConfig>({DynamicConfig{{{"a", "1"}, {"b", std::nullopt}}}.to_json()}),
       golden_kind<KvSnapshot>("node_kv_snapshot"),
       kind<KvSnapshotNode>({KvSnapshotNode{3, Offset(70), "file:/r/snap-3/_METADATA", 9, 4}.to_json()}),

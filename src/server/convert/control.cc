@@ -24,6 +24,8 @@ Result<std::vector<replica::Leadership>> leaderships(const proto::NotifyLeaderAn
     one.state.standby_replicas = server_ids(message.standby_replicas());
     one.state.eligible = server_ids(message.eligible());
     if (message.has_loss_epoch()) one.state.loss_epoch = model::LeaderEpoch(message.loss_epoch());
+    one.snapshot_offset = model::Offset(message.snapshot_offset());
+    one.accept_loss = message.accept_loss();
     all.push_back(std::move(one));
   }
   return all;

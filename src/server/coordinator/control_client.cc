@@ -107,8 +107,9 @@ Task<Result<coordinator::LogEnds>> RpcControlClient::log_ends(coordinator::Recei
     const auto response =
         STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kListOffsets>(*server, std::move(request), deadline));
     for (const auto& answer : response.buckets_resp()) {
-      if (!answer.has_error_code())
-        ends[{table, partition, model::BucketId(answer.bucket_id())}] = model::Offset(answer.offset());
+      if (!answer.has_offset()) continue;
+      ends[{table, partition, model::BucketId(answer.bucket_id())}] = {model::Offset(answer.offset()),
+                                                                       answer.has_error_code()};
     }
   }
   co_return ends;

@@ -97,6 +97,8 @@ proto::NotifyLeaderAndIsrRequest notify_leaders_request(model::CoordinatorEpoch 
     write(bucket.leadership.standby_replicas, *message.mutable_standby_replicas());
     write(bucket.leadership.eligible, *message.mutable_eligible());
     if (bucket.leadership.loss_epoch.value >= 0) message.set_loss_epoch(bucket.leadership.loss_epoch.value);
+    if (bucket.snapshot_offset.value > 0) message.set_snapshot_offset(bucket.snapshot_offset.value);
+    if (bucket.accept_loss) message.set_accept_loss(true);
   }
   return request;
 }

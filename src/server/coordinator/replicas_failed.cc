@@ -20,6 +20,10 @@ async::Task<Result<proto::ReplicasFailedResponse>> take_note(Services& services,
     log_warn("coordinator", "server reported an offline replica server={} bucket={} reason={}", event.server,
              bucket, replica.reason());
     event.replicas[bucket] = model::LeaderEpoch(replica.leader_epoch());
+    if (replica.incomplete()) event.incomplete.insert(bucket);
+    if (replica.ahead_of_leader()) event.ahead_of_leader.insert(bucket);
+    if (replica.has_discard_snapshots_after())
+      event.discard_snapshots_after[bucket] = model::Offset(replica.discard_snapshots_after());
   }
   STROM_CO_TRY(co_await submit(services, std::move(event)));
   co_return proto::ReplicasFailedResponse();

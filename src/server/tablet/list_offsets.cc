@@ -58,6 +58,13 @@ Task<Result<Offset>> ask(Services& services, Question question) {
       [question](TabletShard& shard) { return find_offset(shard, question); }, Services::stopping);
 }
 
+// For the coordinator, beside the error: the operator may have to elect the longest incomplete log.
+Task<std::optional<Offset>> incomplete_end(Services& services, model::TableBucket bucket) {
+  co_return co_await services.tablet(
+      services.owner(bucket), [bucket](TabletShard& shard) { return shard.replicas.incomplete_end(bucket); },
+      std::optional<Offset>());
+}
+
 Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto::ListOffsetsRequest request) {
   std::vector<Task<Result<Offset>>> tasks;
   for (int32_t bucket : request.bucket_id()) {
@@ -81,6 +88,10 @@ Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto:
     } else {
       answer->set_error_code(static_cast<int32_t>(offset.code()));
       answer->set_error_message(offset.error().message);
+      if (request.follower_server_id() < 0 || request.offset_type() != kLatest) continue;
+      const model::TableBucket bucket{model::TableId(request.table_id()), partition_id(request),
+                                      model::BucketId(request.bucket_id(i))};
+      if (const auto end = co_await incomplete_end(services, bucket)) answer->set_offset(end->value);
     }
   }
   co_return response;

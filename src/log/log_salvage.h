@@ -1,0 +1,26 @@
+// Salvage: cuts a corrupt or incomplete log down to a contiguous run of valid batches, after the operator has
+// accepted the loss. Blocks; runs on a worker, on a log that is not open. Fluss has no counterpart.
+//     [0 ..][100 ..X..][200 ..][300 ..]      keeps 0 to X, or 200 to the end: whichever has more bytes
+#pragma once
+
+#include <string>
+
+#include "log/file_cache.h"
+#include "model/ids.h"
+
+namespace strom::log {
+
+struct SalvageRequest {
+  std::string path;         // of the log
+  std::string aside;        // receives every segment that loses data; created if there is one
+  model::Offset max_start;  // the log must not start after this offset as a result
+};
+
+// The log must then be opened with Trust::kSynced and without a recovery point, which truncates its last
+// segment at the first invalid batch.
+Status salvage_log(FileCache& files, const SalvageRequest& request);
+
+// Where the batch headers of the last segment end; 0 without a segment.
+Result<model::Offset> last_segment_end(async::Disk& disk, const std::string& path);
+
+}  // namespace strom::log

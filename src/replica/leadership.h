@@ -1,0 +1,21 @@
+// Leadership: one bucket's part of a NotifyLeaderAndIsr request. Values, any thread.
+#pragma once
+
+#include <vector>
+
+#include "model/assignment.h"
+#include "model/table_bucket.h"
+#include "model/table_path.h"
+
+namespace strom::replica {
+
+struct Leadership {
+  model::PhysicalTablePath path;
+  model::TableBucket bucket;
+  std::vector<model::ServerId> replicas;
+  model::LeaderAndIsr state;
+  model::Offset snapshot_offset{0};  // of the newest committed KV snapshot
+  bool accept_loss = false;          // the operator lets the leader of this epoch lead with what it has
+};
+
+}  // namespace strom::replica

@@ -1,0 +1,234 @@
+#include "replica/log_opener.h"
+
+#include <algorithm>
+
+#include "base/contains.h"
+#include "base/logging.h"
+#include "log/log_salvage.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::Offset;
+
+namespace {
+
+// Below a data directory. No database can have this name.
+constexpr std::string_view kRestoreDirectory = "restore.tmp";
+
+std::string elect_command(const Leadership& order, const model::TableInfo& table) {
+  std::string command = fmt::format("strom cluster elect {} {}", order.path.path, order.bucket.bucket);
+  std::string values = order.path.partition.value_or("");
+  for (const std::string& key : table.partition_keys) {
+    const size_t end = std::min(values.find('$'), values.size());
+    command += fmt::format(" --partition {}={}", key, values.substr(0, end));
+    values.erase(0, end + 1);
+  }
+  return command + " --accept-loss";
+}
+
+// The shorter of the two TTLs decides when a segment may leave the disk.
+model::Timestamp expired_before(const model::TableInfo& table, model::Timestamp now) {
+  int64_t ttl = table.options.log_ttl.count();
+  const int64_t local = table.options.log_local_ttl.value_or(Millis(0)).count();
+  if (local > 0 && (ttl <= 0 || local < ttl)) ttl = local;
+  return ttl > 0 ? now - ttl : model::kNoTimestamp;
+}
+
+}  // namespace
+
+Error incomplete_log(const Leadership& order, const model::TableInfo& table, std::string_view reason) {
+  return make_error(ErrorCode::kIneligibleReplica,
+                    "the log is incomplete: {}. Start a server with an intact replica, restore the log's "
+                    "files, or accept the loss with `{}`",
+                    reason, elect_command(order, table));
+}
+
+LogOpener::LogOpener(log::DataDirectories& directories, const kv::TabletSurroundings& states, Request request)
+    : directories_(directories), states_(states), request_(std::move(request)), order_(request_.order) {}
+
+Task<Result<std::unique_ptr<log::Log>>> LogOpener::open() {
+  Status done = co_await verify();
+  if (done.ok() && loss_) done = co_await repair();
+  if (done.ok() && log_ == nullptr) done = co_await open_log();
+  if (done.ok()) co_return std::move(log_);
+  co_await close_log();
+  co_return done.error();
+}
+
+Result<log::LogDirectory*> LogOpener::place() {
+  return directories_.place(
+      {.table = order_.path,
+       .bucket = order_.bucket,
+       .has_state = request_.table->has_primary_key(),
+       .is_new = !request_.record && order_.state.bucket_epoch == model::BucketEpoch(0)});
+}
+
+Task<Status> LogOpener::open_log() {
+  log::LogDirectory& directory = *STROM_CO_TRY(place());
+  log::LogSpec spec = request_.spec;
+  spec.path = directory.bucket_path(order_.path, order_.bucket);
+  log_ = STROM_CO_TRY(co_await log::Log::open(directory, states_.loop, std::move(spec)));
+  co_return Status();
+}
+
+Task<void> LogOpener::close_log() {
+  if (log_ != nullptr) (void)co_await log_->close();  // a log that fails to close is recovered when it opens
+  log_.reset();
+}
+
+Task<Status> LogOpener::verify() {
+  if (directories_.find(order_.bucket) == nullptr) {
+    // It may be in a directory that is offline; that is no loss yet.
+    if (!directories_.missing().empty()) STROM_CO_TRY(place());
+    verify_missing();
+  } else if (const Status opened = co_await open_log(); opened.ok()) {
+    end_ = log_->end_offset();
+    loss_ = request_.damage ? request_.damage : shortfall();
+  } else {
+    if (!log::is_corrupt_log(opened.error())) co_return opened;
+    loss_ = opened.error().message;
+    const std::string path = directories_.find(order_.bucket)->bucket_path(order_.path, order_.bucket);
+    auto find_end = [&] { return log::last_segment_end(states_.runtime.disk(), path); };
+    const auto end = co_await async::run_on(states_.runtime.pool(), states_.loop, find_end);
+    if (end.ok()) end_ = *end;
+  }
+  if (!loss_ && is_behind_snapshot()) {
+    loss_ = fmt::format("it has no committed rows up to offset {}, where the newest KV snapshot ends",
+                        order_.snapshot_offset);
+    only_behind_snapshot_ = true;
+  }
+  co_return Status();
+}
+
+void LogOpener::verify_missing() {
+  Offset expected = request_.record ? request_.record->committed : Offset(0);
+  if (!request_.record) {
+    // Data directories that predate the inventory have only their checkpoints.
+    for (const auto& directory : directories_.all())
+      expected = std::max(expected, directory->high_watermarks().get(order_.bucket).value_or(Offset(0)));
+    if (expected == Offset(0)) return;
+  }
+  loss_ = fmt::format("its directory is missing, expected rows up to offset {} or later", expected);
+}
+
+std::optional<std::string> LogOpener::shortfall() const {
+  if (!request_.record) return std::nullopt;
+  const LogRecord& record = *request_.record;
+  if (auto lack = find_shortfall(record, log_->segments(), expired_before(*request_.table, now())))
+    return lack;
+  // Without a sealed record, rows may have been acknowledged past the recorded end. With other replicas, the
+  // copy may hold rows that a later leader replaced.
+  if (!record.stale || (record.sealed && order_.replicas.size() == 1)) return std::nullopt;
+  return fmt::format("the data directory {} is an older copy of the one that this server last used",
+                     log_->directory().path());
+}
+
+// A replica that was not in sync may have other rows than the snapshot above its own high watermark.
+bool LogOpener::is_behind_snapshot() const {
+  if (!leads()) return false;
+  Offset known = log_ == nullptr ? Offset(0) : log_->end_offset();
+  if (log_ != nullptr && order_.accept_loss && order_.replicas.size() > 1) {
+    const Offset checkpoint = log_->directory().high_watermarks().get(order_.bucket).value_or(Offset(0));
+    known = std::min(known, std::max(checkpoint, request_.record.value_or(LogRecord()).committed));
+  }
+  return known < order_.snapshot_offset;
+}
+
+Task<Status> LogOpener::repair() {
+  const model::LeaderAndIsr& state = order_.state;
+  const Error refusal = incomplete_log(order_, *request_.table, *loss_);
+  if (!leads()) {
+    // While the coordinator counts on this copy, or nobody leads, it may be the best one left.
+    const bool counted = contains(state.isr, request_.server) || contains(state.eligible, request_.server);
+    if (counted || state.leader == model::kNoServer) co_return refusal;
+    log_warn("replica", "replicating an incomplete log again bucket={} table={} leader={} reason={}",
+             order_.bucket, order_.path, state.leader, *loss_);
+    co_return co_await replace_with_empty_log();
+  }
+  if (order_.accept_loss) co_return co_await accept_loss();
+  // An unclean election has given up the rows after the snapshot already.
+  const bool unclean = only_behind_snapshot_ && state.loss_epoch == state.leader_epoch;
+  const bool exact = request_.record && request_.record->sealed && order_.replicas.size() == 1;
+  if (!unclean && !exact) co_return refusal;
+  const Offset needed = std::max(order_.snapshot_offset, exact ? request_.record->committed : Offset(0));
+  if (needed == Offset(0)) co_return co_await replace_with_empty_log();  // it never had a row
+  if (needed > order_.snapshot_offset || !STROM_CO_TRY(co_await continue_at_snapshot(needed)))
+    co_return refusal;
+  co_return Status();
+}
+
+Task<Status> LogOpener::accept_loss() {
+  log_warn("replica", "accepting the loss of an incomplete log bucket={} table={} reason={}", order_.bucket,
+           order_.path, *loss_);
+  co_await close_log();
+  if (log::LogDirectory* directory = directories_.find(order_.bucket)) {
+    const log::SalvageRequest salvage{
+        .path = directory->bucket_path(order_.path, order_.bucket),
+        .aside = directory->aside_path(order_.path, order_.bucket, now()),
+        .max_start = request_.table->has_primary_key() ? order_.snapshot_offset : Offset(INT64_MAX)};
+    auto work = [&]() -> Status {
+      directory->begin_open(order_.bucket, salvage.path);  // the next open verifies every batch
+      STROM_TRY(directory->recovery_points().erase_durably(order_.bucket));
+      return log::salvage_log(directory->files(), salvage);
+    };
+    STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), states_.loop, work));
+  }
+  STROM_CO_TRY(co_await open_log());
+  if (is_behind_snapshot())
+    STROM_CO_TRY(co_await continue_at_snapshot(std::min(log_->end_offset().next(), order_.snapshot_offset)));
+  co_return Status();
+}
+
+// The snapshot is downloaded and verified before the log is touched.
+Task<Result<bool>> LogOpener::continue_at_snapshot(Offset least) {
+  async::Disk& disk = states_.runtime.disk();
+  const log::LogDirectory* found = directories_.find(order_.bucket);
+  const std::string root = (found != nullptr ? found : directories_.all().front().get())->path();
+  const std::string download = async::join_path(
+      async::join_path(root, kRestoreDirectory),
+      fmt::format("{}-{}-{}", order_.bucket.table, order_.bucket.partition.value_or(model::PartitionId(-1)),
+                  order_.bucket.bucket));
+  const auto mark =
+      co_await states_.snapshots.restore(order_.path, order_.bucket, download, Offset(INT64_MAX));
+  const bool usable = mark.ok() && *mark && (*mark)->applied >= least;
+  Status done = mark.ok() ? Status() : Status(mark.error());
+  if (usable) done = co_await replace_with_empty_log();
+  if (usable && done.ok()) done = co_await log_->truncate_fully_and_start_at((*mark)->applied);
+  auto adopt = [&]() -> Status {
+    // On another disk, KV recovery downloads the snapshot again.
+    if (usable && done.ok() && log_->directory().path() == root) {
+      const std::string state = log_->directory().state_path(order_.path, order_.bucket);
+      STROM_TRY(disk.remove_all(state));
+      STROM_TRY(disk.rename(download, state));
+      STROM_TRY(states_.stores.adopt(state, **mark));
+    }
+    return disk.remove_all(download);
+  };
+  STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), states_.loop, adopt));
+  STROM_CO_TRY(std::move(done));
+  if (usable) {
+    log_warn("replica",
+             "continuing an incomplete log at a KV snapshot bucket={} table={} offset={} reason={}",
+             order_.bucket, order_.path, log_->end_offset(), *loss_);
+  }
+  co_return usable;
+}
+
+Task<Status> LogOpener::replace_with_empty_log() {
+  const bool is_empty = log_ != nullptr && log_->end_offset() == Offset(0);
+  co_await close_log();
+  if (log::LogDirectory* directory = directories_.find(order_.bucket)) {
+    const log::FoundBucket old{order_.path, order_.bucket,
+                               directory->bucket_path(order_.path, order_.bucket)};
+    auto work = [&] {
+      return is_empty ? directory->remove_log_directory(old.bucket, old.path)
+                      : directory->set_aside(old, now());
+    };
+    STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), states_.loop, work));
+  }
+  for (const auto& directory : directories_.all()) directory->high_watermarks().erase(order_.bucket);
+  co_return co_await open_log();
+}
+
+}  // namespace strom::replica

@@ -1,0 +1,104 @@
+// How a ReplicaSet keeps the inventory of its logs, and handles logs that lack what it expects (INV-13).
+#include "base/contains.h"
+#include "replica/log_opener.h"
+#include "replica/replica_set.h"
+#include "rpc/yield.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::TableBucket;
+
+Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& order,
+                                                             std::shared_ptr<const model::TableInfo> table) {
+  const TableBucket bucket = order.bucket;
+  LogOpener::Request request{.order = order,
+                             .table = std::move(table),
+                             .server = server_,
+                             .spec = {.bucket = bucket,
+                                      .config = config_.log,
+                                      .on_damage = [this, bucket] { scope_.spawn(report_damage(bucket)); }},
+                             .record = config_.inventory->find(bucket)};
+  if (const auto known = incomplete_.find(bucket); known != incomplete_.end())
+    request.damage = known->second.damage;
+  LogOpener opener(directories_, states_, std::move(request));
+  auto log = co_await opener.open();
+  if (log.code() == ErrorCode::kIneligibleReplica) incomplete_[bucket].end = opener.found_end();
+  if (!log.ok()) co_return log;
+  incomplete_.erase(bucket);
+  if (opener.was_incomplete()) config_.inventory->reset(bucket);
+  if (config_.inventory->confirm(bucket) || opener.was_incomplete()) unrecorded_.insert(bucket);
+  co_return log;
+}
+
+Task<void> ReplicaSet::close_for_repair(const Leadership& order) {
+  const auto found = replicas_.find(order.bucket);
+  if (found == replicas_.end() || order.state.leader_epoch <= found->second->leader_epoch()) co_return;
+  const bool leads = order.state.leader == server_;
+  const log::Log& log = found->second->log();
+  const bool wanted =
+      leads ? order.accept_loss || log.end_offset() < order.snapshot_offset : log.damaged_segments() > 0;
+  if (wanted) co_await close_replica(found->second);
+}
+
+Task<Status> ReplicaSet::prepare_role(Replica& replica, const Leadership& order) {
+  const model::LeaderAndIsr& next = order.state;
+  if (next.leader_epoch < replica.leader_epoch()) co_return Status();  // the replica rejects it
+  // After an unclean election, a follower may truncate rows that it recorded as committed.
+  const bool counted = contains(next.isr, server_) || contains(next.eligible, server_);
+  if (!counted && next.loss_epoch > replica.state().loss_epoch) {
+    config_.inventory->reset(order.bucket);
+    unrecorded_.insert(order.bucket);
+  }
+  if (unrecorded_.contains(order.bucket)) {
+    STROM_CO_TRY(co_await config_.persist_inventory());
+    unrecorded_.erase(order.bucket);
+  }
+  const model::Offset end = replica.log().end_offset();
+  if (next.leader != server_ || end >= order.snapshot_offset) co_return Status();
+  // New rows get the offsets of those in the snapshots, so these must go first. The coordinator then retries.
+  STROM_CHECK(order.accept_loss || next.leader_epoch == replica.leader_epoch(),
+              "INV-13: bucket {} would lead from offset {}, before its snapshot at {}", order.bucket, end,
+              order.snapshot_offset);
+  const Error waiting =
+      make_error(ErrorCode::kStorage,
+                 "waiting for the coordinator to discard the unreadable KV snapshots after offset {}", end);
+  if (order.accept_loss) {
+    config_.failed({.bucket = order.bucket,
+                    .leader_epoch = next.leader_epoch,
+                    .reason = waiting.message,
+                    .discard_snapshots_after = end});
+  }
+  co_return waiting;
+}
+
+// A leader goes on serving its other segments until another replica leads.
+Task<void> ReplicaSet::report_damage(TableBucket bucket) {
+  co_await rpc::Yield{loop_};  // the log is in the middle of a read
+  const auto found = replicas_.find(bucket);
+  if (found == replicas_.end() || found->second->log().damaged_segments() == 0) co_return;
+  const Error reason = *found->second->log().error();
+  if (found->second->is_leader()) {
+    report(*found->second, reason);
+  } else {
+    co_await fail_later(found->second, reason);
+  }
+}
+
+void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {
+  if (replica.leader_epoch() < model::LeaderEpoch(0) || !replica.trusts_watermark()) return;
+  const log::Log& log = replica.log();
+  // A truncation that is under way has not lowered the watermark yet.
+  const model::Offset committed = std::min(replica.high_watermark(), log.end_offset());
+  const bool synced = closed_cleanly || log.directory().sync_before_ack();
+  LogRecord now = describe_log(log.segments(), committed, synced ? committed : log.durable_offset());
+  now.sealed = closed_cleanly && committed == log.end_offset();
+  config_.inventory->advance(replica.bucket(), now);
+}
+
+std::optional<model::Offset> ReplicaSet::incomplete_end(const TableBucket& bucket) const {
+  const auto found = incomplete_.find(bucket);
+  return found == incomplete_.end() ? std::nullopt : std::optional(found->second.end);
+}
+
+}  // namespace strom::replica
