@@ -93,8 +93,8 @@ Task<Result<Auditor::Rows>> Auditor::rows_of(TabletShard& shard, TableBucket buc
   Rows rows{.start = replica->log().start_offset(), .watermark = replica->high_watermark()};
   Buffer records;
   for (Offset next = rows.start; next < rows.watermark;) {
-    const auto read = STROM_CO_TRY(
-        co_await replica->log().read({.from = next, .upper_bound = rows.watermark, .max_bytes = 1 << 20}));
+    const auto read = STROM_CO_TRY(co_await replica->log().read(
+        {.from = next, .upper_bound = rows.watermark, .max_bytes = 1 << 20, .check_crc = true}));
     if (read.records.empty()) break;
     append(records, read.records.view());
     next = read.next_offset;
@@ -132,11 +132,16 @@ std::string Auditor::out_of_sync() {
     if (!cluster_.tablet_server(server).responds()) return fmt::format("server {} does not run", server);
     if (!cluster_.is_known(server)) return fmt::format("the coordinator does not know server {}", server);
   }
+  const std::vector<ServerReport> all = ask_all();
   for (const TableBucket& bucket : buckets_) {
     const auto state = cluster_.leadership(bucket);
     if (!state || state->leader == model::kNoServer || state->isr.size() < kReplicas ||
         !state->eligible.empty())
       return fmt::format("bucket {} is not in sync: {}", bucket, state ? state->to_json() : "it is gone");
+    // The coordinator may not have heard yet that a log is incomplete.
+    const auto is_open = [&](const ServerReport& server) { return server.replicas.contains(bucket); };
+    if (static_cast<size_t>(std::ranges::count_if(all, is_open)) < kReplicas)
+      return fmt::format("bucket {} has an offline replica", bucket);
   }
   return "";
 }

@@ -58,6 +58,12 @@ void ClusterFaults::begin(ClusterFault fault) {
       return slow_disk(any_tablet_server().server->machine());
     case ClusterFault::kBrokenDisk:
       return break_disk(any_tablet_server());
+    case ClusterFault::kRemovedFiles:
+      return remove_files(any_tablet_server());
+    case ClusterFault::kRollback:
+      return roll_back(any_tablet_server());
+    case ClusterFault::kFlippedBit:
+      return flip_bit(any_tablet_server());
   }
 }
 
@@ -161,8 +167,10 @@ void ClusterFaults::break_disk(Process& process) {
 void ClusterFaults::tend() {
   for (Process& process : processes_) {
     SimServer& server = *process.server;
-    const bool stops = std::exchange(process.stops, false) && server.running();
+    const bool stops =
+        (std::exchange(process.stops, false) || !process.while_down.empty()) && server.running();
     if (stops || server.killed()) (void)server.stop();
+    tend_files(process);
     if (!server.running() && world_.now() >= process.back_at) start(process);
   }
   if (lost_ && broken_disks_ == 0 && auditor_.out_of_sync().empty()) lost_ = false;
@@ -186,6 +194,10 @@ void ClusterFaults::finish() {
   while (pending_ > 0 || (history_.ok() && !all_run())) {
     world_.run_for(50ms);
     tend();
+  }
+  for (const async::Instant end = world_.now() + 30s; history_.ok() && broken_disks_ > 0; tend()) {
+    if (world_.now() > end) history_.violated("a corrupt segment is not repaired");
+    world_.run_for(50ms);
   }
 }
 

@@ -10,19 +10,23 @@
 #include <vector>
 
 #include "tests/sim/auditor.h"
+#include "tests/sim/file_faults.h"
 
 namespace strom::sim {
 
 enum class ClusterFault {
-  kKill,        // kill -9 of any server; it comes back
-  kPowerLoss,   // of a tablet server
-  kRestart,     // in order
-  kPause,       // perhaps for longer than a session lasts
-  kCutLink,     // from a server to anybody, the metadata store among them
-  kLateLink,    // what is sent over it in one direction comes late, or not at all
-  kIsolation,   // a server is cut off from many, but perhaps not from its clients
-  kSlowDisk,    // of a tablet server
-  kBrokenDisk,  // a write or sync fails; the server is killed later, and starts with a disk that works
+  kKill,          // kill -9 of any server; it comes back
+  kPowerLoss,     // of a tablet server
+  kRestart,       // in order
+  kPause,         // perhaps for longer than a session lasts
+  kCutLink,       // from a server to anybody, the metadata store among them
+  kLateLink,      // what is sent over it in one direction comes late, or not at all
+  kIsolation,     // a server is cut off from many, but perhaps not from its clients
+  kSlowDisk,      // of a tablet server
+  kBrokenDisk,    // a write or sync fails; the server is killed later, and starts with a disk that works
+  kRemovedFiles,  // a bucket, table, database or data directory, while its server is down
+  kRollback,      // the same is replaced with an older copy
+  kFlippedBit,    // in a closed segment
 };
 
 class ClusterFaults {
@@ -40,13 +44,20 @@ class ClusterFaults {
   // Returns when the last fault has ended, and all servers run.
   void finish();
 
+  // --- mistakes that must prevent a startup, and are then undone. After finish().
+  void swap_directories();
+  void wipe_metadata();
+
   size_t restarts() const { return restarts_; }
+  size_t file_faults() const { return file_faults_; }
 
  private:
   struct Process {
     SimServer* server;
     async::Instant back_at = {};
     bool stops = false;  // in order
+    std::vector<std::function<void()>> while_down = {};
+    std::optional<FlippedBit> flipped = std::nullopt;
   };
 
   void after(async::Duration least, async::Duration most, std::function<void()> what);
@@ -59,6 +70,14 @@ class ClusterFaults {
   void slow_disk(async::SimMachine& machine);
   void break_disk(Process& process);
   void start(Process& process);
+  // cluster_file_faults.cc
+  bool begin_file_loss();
+  void stop_and_change(Process& process, std::function<void()> change);
+  void remove_files(Process& process);
+  void roll_back(Process& process);
+  void flip_bit(Process& process);
+  void tend_files(Process& process);
+  void expect_refusal(SimServer& server, std::string_view mistake);
 
   // Whether a server may lose now what is not synced; then it counts as if it did.
   bool take_loss();
@@ -75,9 +94,10 @@ class ClusterFaults {
   std::vector<Process> processes_;  // the coordinators first
   std::vector<std::string> clients_;
   bool lost_ = false;        // a server has lost something since all replicas were in sync
-  size_t broken_disks_ = 0;  // of servers that still run
+  size_t broken_disks_ = 0;  // of servers that still run, and file faults that are under way
   size_t pending_ = 0;       // what is to begin or to end
   size_t restarts_ = 0;
+  size_t file_faults_ = 0;
 };
 
 }  // namespace strom::sim

@@ -18,8 +18,9 @@ constexpr Duration kFilesGoneWithin = 60s;
 int32_t servers(const ClusterSettings& settings) { return 3 + static_cast<int32_t>(settings.seed % 3); }
 
 ServerSettings server_settings(const ClusterSettings& settings) {
+  const char* usual_segment_bytes = settings.seed % 4 == 0 ? "8kb" : "1024m";
   return {.shards = 1 + settings.seed % 2,
-          .segment_bytes = settings.seed % 4 == 0 ? "8kb" : "1024m",
+          .segment_bytes = settings.file_faults ? "1kb" : usual_segment_bytes,
           .sync_before_ack = settings.sync_before_ack,
           .min_in_sync = 2,
           .replication_factor = 3,
@@ -43,11 +44,15 @@ Outcome ClusterScenario::run() {
   set_up();
   for (int i = 0; i < settings_.storms && history_.ok(); ++i) {
     storm();
-    if (history_.ok() && world_.chance(0.5)) recover();
+    if (!history_.ok() || !world_.chance(0.5)) continue;
+    recover();
+    if (history_.ok() && settings_.file_faults && world_.chance(0.5)) faults_.swap_directories();
+    if (history_.ok() && settings_.file_faults && world_.chance(0.3)) faults_.wipe_metadata();
   }
   if (history_.ok()) bring_to_end();
   Outcome outcome{
       .batches = history_.batches(), .restarts = faults_.restarts(), .elections = auditor_.elections()};
+  outcome.failures = faults_.file_faults();
   clients_.count(outcome);
   tear_down();
   history_.trace(fmt::format("{}", world_.random()));

@@ -16,6 +16,8 @@ struct ClusterSettings {
   int storms = 3;                    // how often some of them come together
   bool sync_before_ack = false;      // then all servers may lose their power, else one at a time
   bool schema_changes = false;
+  // Small segments; after some storms, directories are swapped or the metadata is wiped.
+  bool file_faults = false;
 };
 
 class ClusterScenario {

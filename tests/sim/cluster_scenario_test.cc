@@ -60,6 +60,22 @@ TEST_F(ClusterSimulation, NobodyLeadsBesideAnother) {
                        ClusterFault::kIsolation}});
 }
 
+// While one replica is intact, all rows return without an operator (INV-13).
+TEST_F(ClusterSimulation, LostFilesAreReplicatedAgain) {
+  const Outcome sum =
+      run_some({.faults = {ClusterFault::kRemovedFiles, ClusterFault::kRollback, ClusterFault::kFlippedBit},
+                .file_faults = true});
+  if (many_seeds() && !HasFailure()) EXPECT_GT(sum.failures, 0u);
+}
+
+TEST_F(ClusterSimulation, LostFilesAmongOtherFaults) {
+  run_some(
+      {.faults = {ClusterFault::kRemovedFiles, ClusterFault::kRollback, ClusterFault::kFlippedBit,
+                  ClusterFault::kKill, ClusterFault::kPowerLoss, ClusterFault::kRestart, ClusterFault::kPause,
+                  ClusterFault::kCutLink, ClusterFault::kLateLink, ClusterFault::kIsolation},
+       .file_faults = true});
+}
+
 // All of it at once, seed after seed.
 TEST_F(ClusterSimulation, ManySeeds) {
   const ClusterSettings settings{

@@ -71,6 +71,10 @@ class History {
   // A bucket's epoch after a start of the server: higher than before it (INV-4).
   void leads(const model::TableBucket& bucket, int32_t epoch);
 
+  // A bit was flipped: until the server notices, readers may get a batch that fails its checksum.
+  void expect_corrupt_reads() { corrupt_reads_ = true; }
+  bool expects_corrupt_reads() const { return corrupt_reads_; }
+
   // While calls to the disk take long, nothing is said about times.
   void set_slow_until(async::Instant time) { slow_until_ = std::max(slow_until_, time); }
   bool slow() const { return world_.now() < slow_until_; }
@@ -117,6 +121,7 @@ class History {
   std::map<model::TableBucket, BucketLog> logs_;
   std::set<model::WriterId> writers_;
   size_t batches_ = 0;
+  bool corrupt_reads_ = false;
   async::Instant slow_until_;
 };
 

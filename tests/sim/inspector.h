@@ -24,6 +24,9 @@ class Inspector {
   std::vector<model::TableBucket> create_keyed(const model::TablePath& path, int32_t buckets);
   // The server was started again: epochs have grown, the logs hold what they must.
   void after_restart(Loss loss);
+  const std::vector<model::TableBucket>& keyed() const { return keyed_; }
+  // One attempt to read a whole log.
+  async::Task<Status> read_log(model::TableBucket bucket, Loss loss);
   // Reads all logs once more.
   void read_all(Loss loss);
   // Runs `task` again as long as it fails for a passing reason, for at most half a minute.
@@ -34,7 +37,6 @@ class Inspector {
  private:
   std::vector<BucketState> led_buckets(const model::PhysicalTablePath& path);
   std::vector<model::TableBucket> watch(const std::vector<model::PhysicalTablePath>& tables);
-  async::Task<Status> read_log(model::TableBucket bucket, Loss loss);
   async::Task<Status> check_state(model::TableBucket bucket, KeyedTable::Rows expected);
 
   async::SimWorld& world_;

@@ -117,6 +117,10 @@ void Reader::take(const TableBucket& bucket, const rpc::FetchLogResponse::Bucket
   }
   if (!answer.records || answer.records->empty()) return;
   const Slice records = answer.records->flatten();
+  format::LogBatchIterator batches(records.view(), format::PartialTail::kAllowed);
+  while (history_.expects_corrupt_reads() && batches.next().value()) {
+    if (!batches.batch().check_crc().ok()) return;  // an error for a real client
+  }
   check_wake(bucket, position.next, asked);
   const model::Offset next = history_.read(bucket, position.next, records.view());
   if (next == position.next)

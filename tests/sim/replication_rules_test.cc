@@ -70,10 +70,9 @@ TEST_F(ReplicationRules, DamagedLeadersWipeNothing) {
         EXPECT_EQ(log.end_on(damaged), model::Offset(0));
         for (int32_t server : good) log.start(server);
         log.next_batch();
-        EXPECT_FALSE(log.send());
-        log.crash(damaged, Crash::kProcess);
         log.deliver();
         log.check();
+        log.expect_same();
       },
       {.flush_interval = "1 h"});
 }

@@ -8,7 +8,7 @@ using namespace std::chrono_literals;
 namespace {
 
 Options options_of(const ServerSettings& settings) {
-  const std::vector<OptionSetting> lines = {
+  std::vector<OptionSetting> lines = {
       {"bind.listeners", fmt::format("FLUSS://{}:9123", settings.machine), "test"},
       {"tablet-server.id", fmt::format("{}", settings.id), "test"},
       {"default.replication.factor", fmt::format("{}", settings.replication_factor), "test"},
@@ -26,6 +26,10 @@ Options options_of(const ServerSettings& settings) {
       {"server.data-disk.write-recover-ratio", "0.4", "test"},
       {"strom.scrub.interval", "700 ms", "test"},
       {"strom.log.sync-before-ack", settings.sync_before_ack ? "true" : "false", "test"}};
+  if (!settings.snapshot_interval.empty()) {
+    lines.push_back({"kv.snapshot.interval", settings.snapshot_interval, "test"});
+    lines.push_back({"remote.data.dir", "remote", "test"});
+  }
   return Options::from_settings(lines).value();
 }
 

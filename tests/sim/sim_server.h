@@ -25,6 +25,7 @@ struct ServerSettings {
   std::string max_lag = "30 s";     // of a replica that is in sync
   std::string fetch_bytes = "1mb";  // that a follower gets at once, of one bucket
   std::string flush_interval = "500 ms";
+  std::string snapshot_interval = "";  // if set, KV snapshots go to the directory "remote"
 };
 
 // How often the server syncs its logs and writes the recovery points down, unless told otherwise.
@@ -60,6 +61,8 @@ class SimServer {
   bool failed() const { return !server_->health().ok(); }
   async::Instant started_at() const { return started_at_; }
   async::SimMachine& machine() { return machine_; }
+  int32_t id() const { return options_.get(option::kTabletServerId); }
+  metastore::SimMetastoreService& metadata() { return store_; }
 
  private:
   using Started = Result<std::unique_ptr<server::Server>>;

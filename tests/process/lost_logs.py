@@ -1,0 +1,87 @@
+"""Helpers for tests that remove, roll back or corrupt the files of a log."""
+
+import json
+import pathlib
+import re
+import shlex
+import shutil
+
+from cli import run, scan, strom, write
+from harness import poll
+
+SMALL_SEGMENTS = {"log.segment.file-size": "2kb"}
+KEYED = ("--primary-key", "k")
+
+
+def create(target, table, *arguments):
+    strom(target, "table", "create", table, "--column", "k INT", "--column", "v STRING", *arguments)
+
+
+def fill(target, table, first, end, command="append", batches=1):
+    """Writes the keys from `first` up to `end`. With SMALL_SEGMENTS, a batch of 20 rows fills a segment."""
+    step = (end - first) // batches
+    for at in range(first, end, step):
+        rows = [{"k": k, "v": "".join(f"{(k + 1) ** 7 * i % 99991:05}" for i in range(1, 30))} for k in range(at, at + step)]
+        write(target, command, table, rows)
+
+
+def keys(target, table):
+    return sorted(row["k"] for row in scan(target, table))
+
+
+def health(target):
+    done = run(target, "cluster", "health", "--output", "json")
+    return json.loads(done.stdout)["status"] if done.returncode == 0 else None
+
+
+def wait_for_health(target, status):
+    poll(lambda: health(target) == status, f"health is not {status}", 60)
+
+
+def data_of(server):
+    return pathlib.Path(server.options["data.dir"])
+
+
+def log_of(data, table="t", bucket=0):
+    (path,) = data.glob(f"fluss/{table}-*/**/log-{bucket}")
+    return path
+
+
+def segments(log):
+    return sorted(log.glob("*.log"))
+
+
+def remove_segment(segment):
+    for file in segment.parent.glob(f"{segment.stem}.*"):
+        file.unlink()
+
+
+def flip_bit(file):
+    content = bytearray(file.read_bytes())
+    content[len(content) // 2] ^= 4
+    file.write_bytes(content)
+
+
+def replace(path, copy):
+    shutil.rmtree(path)
+    shutil.copytree(copy, path)
+
+
+def refusal(target, table="t"):
+    """Waits until the table is unavailable because of an incomplete log, and returns the reader's error."""
+    errors = []
+
+    def is_refused():
+        done = run(target, "scan", table, "--timeout", "1s")
+        assert done.returncode == 1, f"the scan succeeded: {done.stdout[-300:]}"
+        errors.append(done.stderr)
+        return "the log is incomplete" in done.stderr
+
+    poll(is_refused, "readers are not told that the log is incomplete", 30)
+    assert health(target) == "red"
+    return errors[-1]
+
+
+def run_remedy(target, message):
+    """Runs the command that an error message recommends."""
+    strom(target, *shlex.split(re.search(r"`strom (cluster elect [^`]*)`", message).group(1)))
