@@ -127,6 +127,7 @@ TEST_F(Following, KeepsWhatWasConfirmed) {
   a_.append(replica(a_), 1).value();
   ASSERT_TRUE(copy(a_, b_).ok());
   a_.site.run(replica(a_).log().truncate_to(Offset(2))).value();
+  a_.restart();
   elect(a_, b_, 1);
   const Status copied = copy(a_, b_);
   EXPECT_EQ(copied.code(), ErrorCode::kLogStorage);
