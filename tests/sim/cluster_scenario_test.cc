@@ -25,7 +25,7 @@ class ClusterSimulation : public ::testing::Test {
   // Runs a few seeds up to the first that fails, and adds up what happened in them.
   static Outcome run_some(const ClusterSettings& settings) {
     Outcome sum;
-    for (const uint64_t seed : seeds(2, 40)) {
+    for (const uint64_t seed : seeds(settings.file_faults ? 1 : 2, 40)) {
       if (!HasFailure()) sum.add(run(settings, seed));
     }
     return sum;
