@@ -77,12 +77,12 @@ Task<void> ReplicaSet::report_damage(TableBucket bucket) {
   co_await rpc::Yield{loop_};  // the log is in the middle of a read
   const auto found = replicas_.find(bucket);
   if (found == replicas_.end() || found->second->log().damaged_segments() == 0) co_return;
-  const Error reason = *found->second->log().error();
-  if (found->second->is_leader()) {
-    report(*found->second, reason);
-  } else {
-    co_await fail_later(found->second, reason);
-  }
+  const auto replica = found->second;
+  const Error reason = *replica->log().error();
+  if (!replica->is_leader()) co_return co_await fail_later(replica, reason);
+  report(*replica, reason);
+  // New rows must not go into a segment that is not served. A failure takes the directory offline.
+  (void)co_await replica->log().roll();
 }
 
 void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {

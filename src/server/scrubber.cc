@@ -32,6 +32,24 @@ Task<log::ScrubStep> check_some(TabletShard& shard, TableBucket bucket, log::Scr
   co_return log::ScrubStep{.done = true};
 }
 
+struct ActiveScrubStep {
+  model::Offset next{0};
+  std::optional<model::Offset> end = std::nullopt;  // of the log at the first step
+  uint64_t bytes = 0;                               // 0: done
+};
+
+// The log itself takes a corrupt segment out of service.
+Task<ActiveScrubStep> scrub_active_part(TabletShard& shard, TableBucket bucket, ActiveScrubStep last) {
+  const auto replica = shard.replicas.find(bucket);
+  if (!replica.ok()) co_return ActiveScrubStep();
+  log::Log& log = (*replica)->log();
+  if (!last.end) last = {log.segments().back().base_offset, log.end_offset()};
+  const auto read = co_await log.read(
+      {.from = last.next, .upper_bound = *last.end, .max_bytes = kBytesPerStep, .check_crc = true});
+  if (!read.ok()) co_return ActiveScrubStep();
+  co_return ActiveScrubStep{read->next_offset, last.end, read->records.size()};
+}
+
 // Only a leader has an open KV store.
 Task<kv::StoreScrubStep> scrub_store_file(TabletShard& shard, TableBucket bucket, kv::StoreScrubStep last) {
   const auto replica = shard.replicas.find(bucket);
@@ -67,6 +85,7 @@ Task<void> Scrubber::round(async::StopSource& stop) {
   for (const auto& [shard, bucket] : all) {
     if (stop.stop_requested()) co_return;
     co_await check(shard, bucket, stop);
+    co_await check_active_segment(shard, bucket, stop);
     co_await check_store(shard, bucket, stop);
   }
   if (round_bytes_ > 0) log_info("server", "log scrub completed logs={} bytes={}", all.size(), round_bytes_);
@@ -79,6 +98,19 @@ Task<void> Scrubber::check(size_t shard, TableBucket bucket, async::StopSource& 
         shard, [bucket, step](TabletShard& tablet) { return check_some(tablet, bucket, step); },
         log::ScrubStep{.done = true});
     if (step.done) co_return;
+    bytes_read_.add(static_cast<int64_t>(step.bytes));
+    round_bytes_ += step.bytes;
+    co_await wait_for(step.bytes, stop);
+  }
+}
+
+Task<void> Scrubber::check_active_segment(size_t shard, TableBucket bucket, async::StopSource& stop) {
+  ActiveScrubStep step;
+  while (!stop.stop_requested()) {
+    step = co_await services_.tablet(
+        shard, [bucket, step](TabletShard& tablet) { return scrub_active_part(tablet, bucket, step); },
+        ActiveScrubStep());
+    if (step.bytes == 0) co_return;
     bytes_read_.add(static_cast<int64_t>(step.bytes));
     round_bytes_ += step.bytes;
     co_await wait_for(step.bytes, stop);

@@ -1,4 +1,4 @@
-// Scrubber: reads every closed log segment and SST file once in a while and checks it, so that damage is
+// Scrubber: reads every log segment and SST file once in a while and checks it, so that damage is
 // known, and not served, before somebody needs the data (INV-8). Slow on purpose: at most strom.scrub.rate,
 // in an order of chance, so that servers that restart often get everywhere, too. Lives on: the home shard;
 // the logs' shards do the reading. Upstream has no counterpart.
@@ -25,6 +25,7 @@ class Scrubber {
  private:
   async::Task<void> round(async::StopSource& stop);
   async::Task<void> check(size_t shard, model::TableBucket bucket, async::StopSource& stop);
+  async::Task<void> check_active_segment(size_t shard, model::TableBucket bucket, async::StopSource& stop);
   async::Task<void> check_store(size_t shard, model::TableBucket bucket, async::StopSource& stop);
   async::Task<void> wait_for(uint64_t bytes, async::StopSource& stop);
 

@@ -65,24 +65,10 @@ ONLY_AFTER_KILL = {"metadata_wal"}
 # On a standalone server these can hold the only copy, so an error is a valid result.
 NO_OTHER_COPY = {"segment", "changelog_segment", "remote_sst", *METADATA_FILES}
 
-# The server does not yet meet the invariants for these; they are left out unless STROM_KNOWN_FAILURES is set.
-KNOWN_FAILURES = [
-    # A log that lost a segment, or part of one, is served short or does not rejoin the ISR.
-    ("segment", "remove"),
-    ("segment", "truncate"),
-    ("changelog_segment", "remove"),
-    ("changelog_segment", "truncate"),
-    # A leader with a corrupt batch keeps leading, and health stays green.
-    ("segment", "flip"),
-    ("changelog_segment", "flip"),
-]
-
 
 def cases(kinds, quick):
     for kind, fault in itertools.product(kinds, FAULTS):
         if kind == "clean_shutdown" and fault != "remove":  # the file is empty
-            continue
-        if (kind, fault) in KNOWN_FAILURES and not os.environ.get("STROM_KNOWN_FAILURES"):
             continue
         yield pytest.param(kind, fault, marks=() if (kind, fault) in quick else pytest.mark.full)
 
@@ -198,7 +184,9 @@ def test_standalone(make_server, kind, fault):
         server.wait_for(lambda: f" offset={tables.keyed.end} bytes=" in server.text(), "did not commit the snapshot")
         admin.alter_configs(kv_snapshot_interval="0 s")
     tables.keyed.put(range(690, 710), "after the last snapshot")
-    server.stop() if shuts_down(kind, rng) else server.kill()
+    # After a crash, a server without peers cannot detect the loss of rows that are newer than its log inventory.
+    cuts_log = kind.endswith("segment") and fault != "flip"
+    server.stop() if shuts_down(kind, rng) or cuts_log else server.kill()
 
     if kind in REMOTE_FILES:
         apply_fault(tables.remote_files(kind), fault, rng)
