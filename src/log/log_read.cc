@@ -70,6 +70,8 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
     if (segment.damage()) co_return *segment.damage();
     std::optional<BatchPosition> start = known_position(request.from);
     if (request.from == segment.base()) start = BatchPosition{segment.base(), 0};
+    // The file ends before its offsets do: a segment is missing, which the search then reports.
+    if (start && start->position >= segment.bytes()) start.reset();
     SegmentView view = segment.view(end_of(index), !start.has_value());
     const Offset base = view.base;
     const uint64_t generation = generation_;
