@@ -121,8 +121,9 @@ LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas) {
     std::vector<ServerId> in_sync = among(next.isr, replicas.usable);
     if (in_sync.empty()) in_sync = {next.leader};
     // INV-13: those that remain may yet find their logs incomplete.
-    const bool unproven =
-        among(in_sync, replicas.restarted) == in_sync || !among(before.isr, replicas.incomplete).empty();
+    // Once there are eligible replicas, only the leader's AdjustIsr shows that they are not needed.
+    const bool unproven = !next.eligible.empty() || among(in_sync, replicas.restarted) == in_sync ||
+                          !among(before.isr, replicas.incomplete).empty();
     set_in_sync(next, std::move(in_sync), unproven ? SIZE_MAX : replicas.min_in_sync);
     // The leader has not failed by the time of their retry: they may replace their logs with its own.
     if (next.leader == before.leader && !contains(replicas.incomplete, next.leader)) {

@@ -38,12 +38,19 @@ struct ActiveScrubStep {
   uint64_t bytes = 0;                               // 0: done
 };
 
-// The log itself takes a corrupt segment out of service.
+// Covers what Log::scrub() leaves out: the active segment, and closed ones that are not fsynced yet. The log
+// itself takes a corrupt segment out of service.
 Task<ActiveScrubStep> scrub_active_part(TabletShard& shard, TableBucket bucket, ActiveScrubStep last) {
   const auto replica = shard.replicas.find(bucket);
   if (!replica.ok()) co_return ActiveScrubStep();
   log::Log& log = (*replica)->log();
-  if (!last.end) last = {log.segments().back().base_offset, log.end_offset()};
+  if (!last.end) {
+    const std::vector<log::SegmentInfo> segments = log.segments();
+    const auto is_open = [&log](const log::SegmentInfo& segment) {
+      return segment.active || segment.end_offset > log.durable_offset();
+    };
+    last = {std::ranges::find_if(segments, is_open)->base_offset, log.end_offset()};
+  }
   const auto read = co_await log.read(
       {.from = last.next, .upper_bound = *last.end, .max_bytes = kBytesPerStep, .check_crc = true});
   if (!read.ok()) co_return ActiveScrubStep();
