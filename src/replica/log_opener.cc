@@ -104,6 +104,8 @@ Task<Status> LogOpener::verify() {
 void LogOpener::verify_missing() {
   Offset expected = request_.record ? request_.record->committed : Offset(0);
   if (!request_.record) {
+    // A checkpoint entry for a bucket that was just created is of a discarded table with the same ID.
+    if (leads() && order_.state.bucket_epoch == model::BucketEpoch(0)) return;
     // Data directories that predate the inventory have only their checkpoints.
     for (const auto& directory : directories_.all())
       expected = std::max(expected, directory->high_watermarks().get(order_.bucket).value_or(Offset(0)));
