@@ -111,4 +111,23 @@ Status print_buckets(Output output, const model::TableInfo& table, Session& sess
   return failure;
 }
 
+Status print_sizes(Output output, const model::TableInfo& table, Session& session) {
+  Json json = Json::array();
+  TextTable text({"partition", "bucket", "local bytes", "remote bytes"});
+  for (const model::PhysicalTablePath& part : STROM_TRY(parts_of(table, session))) {
+    const auto bytes = [&](client::LogTier tier) {
+      return session.ask([&](Admin& admin, Deadline until) { return admin.log_bytes(part, tier, until); });
+    };
+    const auto local = STROM_TRY(bytes(client::LogTier::kLocal));
+    const auto remote = STROM_TRY(bytes(client::LogTier::kRemote));
+    for (size_t i = 0; i < local.size() && i < remote.size(); ++i) {
+      json.push_back({{"bucket", i}, {"local_bytes", local[i]}, {"remote_bytes", remote[i]}});
+      if (part.partition) json.back()["partition"] = *part.partition;
+      text.add({part.partition.value_or(""), std::to_string(i), std::to_string(local[i]),
+                std::to_string(remote[i])});
+    }
+  }
+  return output == Output::kJson ? print_json(json) : write_out(stdout, text.take({false, true, true, true}));
+}
+
 }  // namespace strom::app

@@ -32,6 +32,7 @@ struct Arguments {
   std::vector<std::string> unset;
   bool ignore = false;  // --if-exists, --if-not-exists
   bool show_buckets = false;
+  bool show_sizes = false;
 };
 
 Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>& texts) {
@@ -55,6 +56,7 @@ Status info(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   const auto table =
       STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.table(path, until); }));
+  if (arguments.show_sizes) return print_sizes(arguments.output, table, session);
   return arguments.show_buckets ? print_buckets(arguments.output, table, session)
                                 : print_table(arguments.output, table);
 }
@@ -198,6 +200,10 @@ Command add_table_command(CLI::App& app) {
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
   info_app->add_flag("--buckets", arguments->show_buckets,
                      "List the table's buckets instead: offset range, leader, replicas and ISR.");
+  info_app
+      ->add_flag("--sizes", arguments->show_sizes,
+                 "List the local and remote log size of each bucket instead.")
+      ->excludes("--buckets");
   CLI::App* create_app = add(*group, "create", "Create a table.", *arguments);
   add_create_options(*create_app, *arguments);
   CLI::App* alter_app = add(*group, "alter", "Add columns to a table, or change its properties.", *arguments);

@@ -13,4 +13,7 @@ Status print_table(Output output, const model::TableInfo& table);
 // prints the rest and returns the error.
 Status print_buckets(Output output, const model::TableInfo& table, Session& session);
 
+// The local and remote size of each bucket's log.
+Status print_sizes(Output output, const model::TableInfo& table, Session& session);
+
 }  // namespace strom::app

@@ -147,6 +147,18 @@ STROM_OPTION(kLogRetentionCheckInterval, "log.retention.check-interval", Duratio
              at_least(1), "Interval between checks for log segments that have exceeded their table's TTL.")
 STROM_OPTION(kLogRetentionRollActiveSegment, "log.retention.roll-active-segment.enabled", bool, "false",
              kTablet, {}, "Whether an expired active segment is rolled so that retention can delete it.")
+STROM_OPTION(
+    kRemoteLogTaskInterval, "remote.log.task-interval-duration", Duration, "1 min", kTablet, at_least(0),
+    "Interval between uploads of closed log segments to remote.data.dir; 0 disables uploads. Nothing "
+    "is uploaded unless remote.data.dir is set.")
+STROM_OPTION(kRemoteLogMaxUploadSegments, "remote.log.task-max-upload-segments", int32_t, "5", kTablet,
+             at_least(1), "Maximum number of segments that a bucket uploads per manifest commit.")
+STROM_OPTION(
+    kRemoteReadThrough, "strom.remote.read-through", std::string, "auto", kTablet, one_of("auto|true|false"),
+    "Whether the server reads remote log segments for clients, which otherwise download them. `auto` "
+    "is true if remote.data.dir is a file path.")
+STROM_OPTION(kRemoteCacheSize, "strom.remote.cache-size", MemorySize, "64mb", kTablet, at_least(0),
+             "Memory for cached blocks and indexes of remote log segments, divided among the shards.")
 STROM_OPTION(kHighWatermarkCheckpointInterval, "log.replica.high-watermark.checkpoint-interval", Duration,
              "5 s", kTablet, at_least(1), "Interval between high watermark checkpoints.")
 STROM_OPTION(kMinInSyncReplicas, "log.replica.min-in-sync-replicas-number", int32_t, "1", kServer,

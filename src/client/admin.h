@@ -92,6 +92,8 @@ struct ElectLeader {
   bool accept_loss = false;               // also of acknowledged rows, when nobody alive has them all
 };
 
+enum class LogTier : uint8_t { kLocal, kRemote };
+
 class Admin {
  public:
   explicit Admin(Connection& connection) : connection_(connection) {}
@@ -140,6 +142,10 @@ class Admin {
   // count.
   async::Task<Result<std::vector<int64_t>>> row_counts(model::PhysicalTablePath path,
                                                        async::Deadline deadline);
+  // Bytes of log segments on each bucket's leader or in remote storage, by bucket. kUnsupportedVersion from
+  // Fluss servers.
+  async::Task<Result<std::vector<int64_t>>> log_bytes(model::PhysicalTablePath path, LogTier tier,
+                                                      async::Deadline deadline);
 
   // The cluster. Who asks for its health or options asks the coordinator.
   async::Task<Result<ClusterServers>> servers(async::Deadline deadline);

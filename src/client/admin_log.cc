@@ -44,9 +44,12 @@ Task<Numbers> ask_offsets(Channel channel, std::shared_ptr<const Placement> plac
   co_return offsets;
 }
 
-Task<Numbers> ask_row_counts(Channel channel, std::shared_ptr<const Placement> placement,
-                             std::vector<model::BucketId> buckets, Deadline deadline) {
+// The bytes in `tier`, or without one the row counts.
+Task<Numbers> ask_stats(Channel channel, std::shared_ptr<const Placement> placement,
+                        std::vector<model::BucketId> buckets, std::optional<LogTier> tier,
+                        Deadline deadline) {
   proto::GetTableStatsRequest request;
+  if (tier) request.set_log_sizes(true);
   request.set_table_id(placement->table.value);
   for (model::BucketId bucket : buckets) {
     auto* asked = request.add_buckets_req();
@@ -57,9 +60,20 @@ Task<Numbers> ask_row_counts(Channel channel, std::shared_ptr<const Placement> p
       STROM_CO_TRY(co_await rpc::call<ApiKey::kGetTableStats>(*channel, std::move(request), deadline));
   std::vector<BucketNumber> counts;
   for (const auto& answer : response.buckets_resp()) {
-    counts.push_back({model::BucketId(answer.bucket_id()), error_of(answer), answer.row_count()});
+    if (tier && answer.has_row_count())
+      co_return make_error(ErrorCode::kUnsupportedVersion, "this server does not report log sizes");
+    const int64_t bytes = tier == LogTier::kLocal ? answer.local_log_bytes() : answer.remote_log_bytes();
+    counts.push_back(
+        {model::BucketId(answer.bucket_id()), error_of(answer), tier ? bytes : answer.row_count()});
   }
   co_return counts;
+}
+
+AskBuckets stats_of(std::optional<LogTier> tier) {
+  return [tier](Channel channel, std::shared_ptr<const Placement> placement,
+                std::vector<model::BucketId> buckets, Deadline until) {
+    return ask_stats(std::move(channel), std::move(placement), std::move(buckets), tier, until);
+  };
 }
 
 }  // namespace
@@ -87,7 +101,12 @@ Task<Result<std::shared_ptr<const Placement>>> Admin::placement(model::PhysicalT
 }
 
 Task<Result<std::vector<int64_t>>> Admin::row_counts(model::PhysicalTablePath path, Deadline deadline) {
-  co_return co_await ask_leaders(connection_, path, ask_row_counts, deadline);
+  co_return co_await ask_leaders(connection_, path, stats_of(std::nullopt), deadline);
+}
+
+Task<Result<std::vector<int64_t>>> Admin::log_bytes(model::PhysicalTablePath path, LogTier tier,
+                                                    Deadline deadline) {
+  co_return co_await ask_leaders(connection_, path, stats_of(tier), deadline);
 }
 
 }  // namespace strom::client

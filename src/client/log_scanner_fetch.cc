@@ -100,7 +100,8 @@ rpc::FetchLogRequest LogScanner::request_for(const Fetch& fetch) const {
   return {.max_bytes = options_.request_bytes,
           .tables = {std::move(table)},
           .max_wait = std::chrono::duration_cast<Millis>(options_.max_wait),
-          .min_bytes = 1};
+          .min_bytes = 1,
+          .read_through = true};
 }
 
 Task<Result<rpc::FetchLogResponse>> LogScanner::ask(model::ServerId leader, rpc::FetchLogRequest request) {
@@ -136,7 +137,7 @@ Task<Status> LogScanner::receive(Bucket* bucket, rpc::FetchLogResponse::Bucket a
   if (answer.error) co_return *answer.error;
   if (answer.remote) {
     co_return make_error(ErrorCode::kUnsupportedVersion,
-                         "the records are in remote storage, which this client does not support yet");
+                         "the records are in remote storage, and this server does not read them for clients");
   }
   bucket->failing_since = Instant::never();
   bucket->backoff.reset();

@@ -98,7 +98,7 @@ Task<Status> Cleaner::remove(model::Garbage garbage) {
     co_return co_await remove_numbers(std::move(*numbers));
   for (const std::string& directory : std::get<model::TableGarbage>(garbage).directories) {
     STROM_CO_TRY(co_await files_.remove_all(loop_, directory));
-    log_info("coordinator", "deleted snapshots of a dropped table or partition directory={}", directory);
+    log_info("coordinator", "deleted remote files of a dropped table or partition directory={}", directory);
   }
   co_return Status();
 }

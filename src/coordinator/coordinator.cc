@@ -36,7 +36,9 @@ bool is_one_of(const Event& event) {
 }
 
 // Snapshots come all the time, and in-sync replicas come and go; whoever asks for it logs it.
-bool is_routine(const Event& event) { return is_one_of<CommitKvSnapshot, AdjustIsr, GarbageDeleted>(event); }
+bool is_routine(const Event& event) {
+  return is_one_of<CommitKvSnapshot, CommitRemoteLog, AdjustIsr, GarbageDeleted>(event);
+}
 
 // Whoever asks relies on what there is, also when nothing has to be done, or can be.
 bool asks_for_metadata(const Event& event) {

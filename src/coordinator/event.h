@@ -95,6 +95,13 @@ struct CommitKvSnapshot {
   LeaderEpoch leader_epoch;
   CoordinatorEpoch coordinator_epoch;
 };
+// A leader replaces the manifest of its bucket's remote log. The files are already there.
+struct CommitRemoteLog {
+  TableBucket bucket;
+  model::RemoteLogNode node;
+  std::string previous_path;  // of the committed manifest; empty if there is none
+  LeaderEpoch leader_epoch;
+};
 // Some buckets have snapshots that nobody needs any more: surplus_snapshots() says which buckets.
 struct EndKvSnapshots {
   std::vector<TableBucket> buckets;
@@ -170,9 +177,9 @@ struct ReplicasStopped {
 using Event =
     std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
                  CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
-                 CommitKvSnapshot, EndKvSnapshots, SaveLease, DropLease, RegisterProducer, DropProducer,
-                 GarbageDeleted, ServersChanged, StartRebalance, CancelRebalance, ContinueRebalance,
-                 TagServers, StopServer, ReplicasFailed, RetryReplicas, ReplicasStopped>;
+                 CommitKvSnapshot, CommitRemoteLog, EndKvSnapshots, SaveLease, DropLease, RegisterProducer,
+                 DropProducer, GarbageDeleted, ServersChanged, StartRebalance, CancelRebalance,
+                 ContinueRebalance, TagServers, StopServer, ReplicasFailed, RetryReplicas, ReplicasStopped>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer = std::variant<std::monostate, AdjustIsr::Answer, StopServer::Answer, StartRebalance::Answer>;

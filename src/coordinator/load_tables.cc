@@ -41,6 +41,8 @@ Task<Status> load_bucket(Metastore& store, BucketToLoad load) {
   } else {
     load.bucket->leadership.isr = load.bucket->replicas;  // never led: whoever is there first may
   }
+  text = STROM_CO_TRY(co_await read_node(store, node_paths::remote_logs(load.name)));
+  if (!text.empty()) load.bucket->remote_log = STROM_CO_TRY(model::RemoteLogNode::parse_json(text));
   if (!load.has_snapshots) co_return Status();
   load.bucket->snapshots = STROM_CO_TRY(co_await read_kv_snapshots(store, load.name));
   std::ranges::reverse(load.bucket->snapshots);

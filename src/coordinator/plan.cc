@@ -33,6 +33,7 @@ struct Planner {
   Plan operator()(const CommitKvSnapshot& event) const {
     return plan_commit_kv_snapshot(state, settings, event);
   }
+  Plan operator()(const CommitRemoteLog& event) const { return plan_commit_remote_log(state, event); }
   Plan operator()(const EndKvSnapshots& event) const { return plan_end_kv_snapshots(state, settings, event); }
   Plan operator()(const SaveLease& event) const { return plan_save_lease(state, event); }
   Plan operator()(const DropLease& event) const { return plan_drop_lease(state, event, input.now); }
@@ -71,6 +72,7 @@ struct Name {
   std::string_view operator()(const AdjustIsr&) const { return "adjust in-sync replicas"; }
   std::string_view operator()(const ElectLeaders&) const { return "elect leaders"; }
   std::string_view operator()(const CommitKvSnapshot&) const { return "commit snapshot"; }
+  std::string_view operator()(const CommitRemoteLog&) const { return "commit remote log manifest"; }
   std::string_view operator()(const EndKvSnapshots&) const { return "expire snapshots"; }
   std::string_view operator()(const SaveLease&) const { return "save lease"; }
   std::string_view operator()(const DropLease&) const { return "drop lease"; }

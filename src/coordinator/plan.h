@@ -77,6 +77,7 @@ Plan plan_alter_cluster_configs(const State& state, const Settings& settings,
 Plan plan_adjust_isr(const State& state, const Settings& settings, const AdjustIsr& event);
 Plan plan_elect_leaders(const State& state, const Settings& settings, const ElectLeaders& event);
 Plan plan_commit_kv_snapshot(const State& state, const Settings& settings, const CommitKvSnapshot& event);
+Plan plan_commit_remote_log(const State& state, const CommitRemoteLog& event);
 Plan plan_end_kv_snapshots(const State& state, const Settings& settings, const EndKvSnapshots& event);
 Plan plan_save_lease(const State& state, const SaveLease& event);
 Plan plan_drop_lease(const State& state, const DropLease& event, Timestamp now);
@@ -125,9 +126,12 @@ void discard_snapshots_after(const State& state, const BucketPlace& place, const
                              model::Offset end, Plan& plan);
 // Adds to `plan` that remote files are to be deleted.
 void add_garbage(model::Garbage garbage, Plan& plan);
-// The same for all snapshots of a dropped table, or of one of its partitions.
+// The same for all snapshots and remote logs of a dropped table, or of one of its partitions.
 void add_snapshots_to_garbage(const Settings& settings, const TableState& table,
                               const PartitionState* partition, Plan& plan);
+// The URIs of the remote logs of a table, or of one of its partitions; none if nothing was uploaded.
+std::vector<std::string> remote_log_directories(const Settings& settings, const TableState& table,
+                                                const PartitionState* partition);
 Buffer to_buffer(std::string_view text);
 
 }  // namespace strom::coordinator

@@ -152,7 +152,8 @@ void add_garbage(model::Garbage garbage, Plan& plan) {
 
 void add_snapshots_to_garbage(const Settings& settings, const TableState& table,
                               const PartitionState* partition, Plan& plan) {
-  if (!table.schema.has_primary_key()) return;
+  std::vector<std::string> logs = remote_log_directories(settings, table, partition);
+  if (!table.schema.has_primary_key() && logs.empty()) return;
   std::set<std::string> roots = {settings.remote_data_dir};
   auto add_root = [&](const std::optional<std::string>& root) {
     if (root) roots.insert(*root);
@@ -167,7 +168,8 @@ void add_snapshots_to_garbage(const Settings& settings, const TableState& table,
     add_root(table.registration.remote_data_dir);
     for (const auto& [name, one] : table.partitions) add_root(one.registration.remote_data_dir);
   }
-  model::TableGarbage garbage{table.id(), id, {}};
+  model::TableGarbage garbage{table.id(), id, std::move(logs)};
+  if (!table.schema.has_primary_key()) roots.clear();
   for (const std::string& root : roots) garbage.directories.push_back(root + "/" + directory);
   add_garbage(std::move(garbage), plan);
 }

@@ -30,6 +30,9 @@ class Remote {
   // is not known; the same request may be sent again.
   async::Task<Status> commit(model::KvSnapshot snapshot, LeaderEpoch leader_epoch,
                              CoordinatorEpoch coordinator_epoch);
+  // Commits a remote log manifest after reading it. A value is the reason for a definite rejection; after an
+  // error the outcome is unknown.
+  async::Task<Result<std::optional<Error>>> commit_manifest(CommitRemoteLog event);
   // The buckets of a table, or of one of its partitions, as they are now. kTableNotExist,
   // kPartitionNotExists.
   Result<const Buckets*> buckets(TableId table, std::optional<PartitionId> partition) const;
@@ -41,6 +44,7 @@ class Remote {
 
  private:
   Status check_location(const model::KvSnapshot& snapshot) const;
+  async::Task<Status> check_manifest(const CommitRemoteLog& event);
   async::Task<void> drop_expired_leases();
   async::Task<void> remove_expired_producers();
 

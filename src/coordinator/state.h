@@ -14,6 +14,7 @@
 #include "model/kv_snapshot_node.h"
 #include "model/rebalance.h"
 #include "model/registration.h"
+#include "model/remote_log.h"
 #include "model/server_registration.h"
 #include "model/table_bucket.h"
 #include "model/table_info.h"
@@ -38,6 +39,7 @@ struct BucketState {
   std::vector<ServerId> replicas;  // preferred leader first
   LeaderAndIsr leadership;
   std::vector<model::KvSnapshotNode> snapshots = {};  // of a primary-key table, oldest first
+  std::optional<model::RemoteLogNode> remote_log = std::nullopt;
   friend bool operator==(const BucketState&, const BucketState&) = default;
 };
 using Buckets = std::map<BucketId, BucketState>;
@@ -206,6 +208,12 @@ struct PutSnapshots {
   BucketId bucket;
   std::vector<model::KvSnapshotNode> snapshots;
 };
+struct PutRemoteLog {
+  TablePath path;
+  std::string partition_name;  // as above
+  BucketId bucket;
+  model::RemoteLogNode node;
+};
 struct PutLease {
   std::string id;
   LeaseState lease;
@@ -277,10 +285,10 @@ struct SetNextIds {
 };
 using Change =
     std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
-                 PutLeadership, PutReplicas, PutSnapshots, PutLease, EraseLease, PutProducer, EraseProducer,
-                 PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance, PutProgress, PutServerTags,
-                 PutStopping, PutFailure, EraseFailure, PutKnownServers, PutDeletion, EraseDeletion,
-                 PutConfig, PutRemoteDirCredits, SetNextIds>;
+                 PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLease, EraseLease, PutProducer,
+                 EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance, PutProgress,
+                 PutServerTags, PutStopping, PutFailure, EraseFailure, PutKnownServers, PutDeletion,
+                 EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds>;
 
 void apply(State& state, const Change& change);
 

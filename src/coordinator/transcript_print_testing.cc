@@ -149,6 +149,11 @@ struct PrintChange {
                        change.partition_name.empty() ? "" : " ", change.partition_name, change.bucket,
                        print_snapshots(change.snapshots));
   }
+  std::string operator()(const PutRemoteLog& change) const {
+    return fmt::format("put remote log {}{}{} bucket {} end={}", change.path,
+                       change.partition_name.empty() ? "" : " ", change.partition_name, change.bucket,
+                       change.node.end);
+  }
   std::string operator()(const PutLease& change) const { return print_lease(change.id, change.lease); }
   std::string operator()(const EraseLease& change) const { return "erase lease " + change.id; }
   std::string operator()(const PutProducer& change) const {

@@ -160,6 +160,12 @@ LeaseState parse_lease(const Command& command) {
 std::optional<Event> parse_remote_event(const Command& command) {
   const std::string id = command.word(0);
   const Timestamp expires(command.number("expires", 0));
+  if (command.name() == "commit-manifest") {
+    return CommitRemoteLog{parse_bucket(id),
+                           {command.option("path").value_or(""), model::Offset(command.number("end", 0))},
+                           command.option("previous").value_or(""),
+                           LeaderEpoch(static_cast<int32_t>(command.number("epoch", 0)))};
+  }
   if (command.name() == "commit-snapshot") {
     const int64_t snapshot = command.number("id", 0);
     return CommitKvSnapshot{parse_bucket(id),

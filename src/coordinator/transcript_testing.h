@@ -42,6 +42,7 @@ class Command {
 //   add-column D.T NAME:TYPE.. [ignore]        TYPE: int, bigint, string, date, decimal, int-not-null
 //   create-partition D.T [KEY=VALUE].. [ignore]              drop-partition D.T [KEY=VALUE].. [ignore]
 //   commit-snapshot BUCKET id=N offset=N [epoch=N] [coordinator=N]     BUCKET: TABLE/bN or TABLE/pN/bN
+//   commit-manifest BUCKET path=P end=N [previous=P] [epoch=N]
 //   end-snapshots BUCKET..        garbage-deleted NAME..
 //   save-lease ID expires=MS [BUCKET=SNAPSHOT].. [file=N]              drop-lease ID [expired]
 //   register-producer ID expires=MS                                    drop-producer ID [expired]

@@ -67,6 +67,7 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
     model::PhysicalTablePath path;
     std::string directory;  // model::local_paths::kv_dir() below the data directory
     std::shared_ptr<Table> table;
+    Changelog* changelog = nullptr;  // for recovery; null: the local log is all there is
   };
   // Opens the state, from the newest snapshot when it is not here, and reads what follows of the changelog
   // into the store, and above `watermark` into the buffer. Nobody appends to `log` meanwhile; it outlives the

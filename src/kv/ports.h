@@ -8,6 +8,7 @@
 #include "async/task.h"
 #include "base/result.h"
 #include "kv/state_mark.h"
+#include "log/log_reader.h"
 #include "model/table_bucket.h"
 #include "model/table_path.h"
 
@@ -42,6 +43,14 @@ class SnapshotSource {
                                                                 model::TableBucket bucket,
                                                                 std::string directory,
                                                                 model::Offset log_end) = 0;
+};
+
+// A bucket's changelog including the part that is only in remote storage.
+class Changelog {
+ public:
+  virtual ~Changelog() = default;
+  virtual async::Task<Result<model::Offset>> start() = 0;
+  virtual async::Task<Result<log::ReadResult>> read(log::ReadRequest request) = 0;
 };
 
 }  // namespace strom::kv

@@ -139,6 +139,7 @@ class Recovery {
   Task<void> close();
   Task<Status> take_snapshot();
   Task<bool> snapshot_pays();
+  Task<Offset> changelog_start();
   Task<Result<std::optional<StateMark>>> download(bool has_gap);
   Task<Status> install(StateMark mark);
   Task<Status> on_directory(Status (StoreDirectory::*work)());
@@ -189,11 +190,23 @@ Task<bool> Recovery::snapshot_pays() {
   co_return saved > 0 && (from == Offset(0) || saved > (*newest)->bytes);
 }
 
+// With the remote log, unless that is unavailable: a snapshot may still do.
+Task<Offset> Recovery::changelog_start() {
+  if (spec_.changelog == nullptr) co_return log_.start_offset();
+  const auto start = co_await spec_.changelog->start();
+  if (start.ok()) co_return *start;
+  log_warn("kv", "recovering without the remote log bucket={} reason={}", log_.bucket(),
+           start.error().message);
+  co_return log_.start_offset();
+}
+
 // The local store stays until a snapshot that is ahead of it is downloaded and verified.
 Task<Status> Recovery::take_snapshot() {
   const Offset had = state_.applied.applied;
-  const bool has_gap = had < log_.start_offset();
-  if (!has_gap && !co_await snapshot_pays()) co_return Status();
+  Offset start = log_.start_offset();
+  if (had >= start && !co_await snapshot_pays()) co_return Status();
+  if (had < start) start = co_await changelog_start();
+  const bool has_gap = had < start;
   auto restored = co_await download(has_gap);
   while (has_gap && restored.code() == ErrorCode::kRequestTimeOut && !stop_.stop_requested()) {
     log_warn("kv", "snapshot is unavailable, retrying bucket={} reason={}", log_.bucket(),
@@ -210,14 +223,13 @@ Task<Status> Recovery::take_snapshot() {
     co_return Status();
   }
   const std::optional<StateMark>& mark = *restored;
-  if (mark && mark->applied > had && mark->applied >= log_.start_offset())
-    STROM_CO_TRY(co_await install(*mark));
-  if (state_.applied.applied >= log_.start_offset()) co_return Status();
+  if (mark && mark->applied > had && mark->applied >= start) STROM_CO_TRY(co_await install(*mark));
+  if (state_.applied.applied >= start) co_return Status();
   co_return not_rebuilt(
-      log_.bucket(), fmt::format("its changelog starts at offset {}, the KV store in {} ended at {}, and {}",
-                                 log_.start_offset(), spec_.directory, had,
-                                 mark ? "the latest snapshot also ends before the changelog starts"
-                                      : "there is no snapshot"));
+      log_.bucket(),
+      fmt::format(
+          "its changelog starts at offset {}, the KV store in {} ended at {}, and {}", start, spec_.directory,
+          had, mark ? "the latest snapshot also ends before the changelog starts" : "there is no snapshot"));
 }
 
 Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {
@@ -268,8 +280,10 @@ Task<Status> Recovery::replay() {
 // Nothing at the end of the log.
 Task<Result<std::vector<Replayed>>> Recovery::read(const Decoder& decoder, Offset from) {
   if (from >= log_.end_offset()) co_return std::vector<Replayed>();
-  const auto read = STROM_CO_TRY(co_await log_.read(
-      {.from = from, .upper_bound = log_.end_offset(), .max_bytes = kReplayBytes, .check_crc = true}));
+  const log::ReadRequest request{
+      .from = from, .upper_bound = log_.end_offset(), .max_bytes = kReplayBytes, .check_crc = true};
+  auto reading = spec_.changelog != nullptr ? spec_.changelog->read(request) : log_.read(request);
+  const auto read = STROM_CO_TRY(co_await std::move(reading));
   auto work = [&] { return decoder.decode(read.records.view()); };
   auto replayed = co_await async::run_on(around_.runtime.pool(), around_.loop, work);
   if (!replayed.ok()) co_return not_rebuilt(log_.bucket(), replayed.error().message);

@@ -14,7 +14,9 @@ namespace strom::log {
 class SegmentIo {
  public:
   enum class Mode { kCached, kBlocking };
-  SegmentIo(FileCache& files, Mode mode) : files_(files), mode_(mode) {}
+  SegmentIo(FileCache& files, Mode mode) : files_(&files), mode_(mode) {}
+  // Reads `content`, whatever the path: for parts of remote segments.
+  explicit SegmentIo(ByteView content) : content_(content) {}
 
   // Fills `into`. An error when the file ends before, and when it can't be read without waiting (see
   // missed()).
@@ -32,8 +34,9 @@ class SegmentIo {
   }
 
  private:
-  FileCache& files_;
-  const Mode mode_;
+  FileCache* files_ = nullptr;
+  const Mode mode_ = Mode::kBlocking;
+  ByteView content_;
   bool missed_ = false;
   bool damaged_ = false;
   std::string last_path_;

@@ -84,7 +84,8 @@ Task<Status> LogOpener::verify() {
     verify_missing();
   } else if (const Status opened = co_await open_log(); opened.ok()) {
     end_ = log_->end_offset();
-    loss_ = request_.damage ? request_.damage : shortfall();
+    loss_ = request_.damage;
+    if (!loss_) loss_ = STROM_CO_TRY(co_await shortfall());
   } else {
     if (!log::is_corrupt_log(opened.error())) co_return opened;
     loss_ = opened.error().message;
@@ -114,16 +115,32 @@ void LogOpener::verify_missing() {
   loss_ = fmt::format("its directory is missing, expected rows up to offset {} or later", expected);
 }
 
-std::optional<std::string> LogOpener::shortfall() const {
-  if (!request_.record) return std::nullopt;
-  const LogRecord& record = *request_.record;
-  if (auto lack = find_shortfall(record, log_->segments(), expired_before(*request_.table, now())))
-    return lack;
+Task<Result<std::optional<Offset>>> LogOpener::remote_end() const {
+  if (request_.remote_logs == nullptr) co_return std::optional<Offset>();
+  const auto node = STROM_CO_TRY(co_await request_.remote_logs->read_node(order_.bucket));
+  co_return node && node->end > Offset(0) ? std::optional(node->end) : std::nullopt;
+}
+
+Task<Result<std::optional<std::string>>> LogOpener::shortfall() const {
+  using Loss = std::optional<std::string>;
+  if (!request_.record) co_return Loss();
+  LogRecord record = *request_.record;
+  const Offset start = log_->start_offset();
+  if (start > record.start) {
+    // Segments that are in the remote log may have been deleted since the record was written.
+    const std::optional<Offset> tiered = STROM_CO_TRY(co_await remote_end());
+    if (tiered >= start) {
+      record.start = start;
+      record.closed_bytes = 0;
+    }
+  }
+  if (Loss lack = find_shortfall(record, log_->segments(), expired_before(*request_.table, now())))
+    co_return lack;
   // Without a sealed record, rows may have been acknowledged past the recorded end. With other replicas, the
   // copy may hold rows that a later leader replaced.
-  if (!record.stale || (record.sealed && order_.replicas.size() == 1)) return std::nullopt;
-  return fmt::format("the data directory {} is an older copy of the one that this server last used",
-                     log_->directory().path());
+  if (!record.stale || (record.sealed && order_.replicas.size() == 1)) co_return Loss();
+  co_return Loss(fmt::format("the data directory {} is an older copy of the one that this server last used",
+                             log_->directory().path()));
 }
 
 // A replica that was not in sync may have other rows than the snapshot above its own high watermark.
@@ -165,10 +182,12 @@ Task<Status> LogOpener::accept_loss() {
            order_.path, *loss_);
   co_await close_log();
   if (log::LogDirectory* directory = directories_.find(order_.bucket)) {
-    const log::SalvageRequest salvage{
-        .path = directory->bucket_path(order_.path, order_.bucket),
-        .aside = directory->aside_path(order_.path, order_.bucket, now()),
-        .max_start = request_.table->has_primary_key() ? order_.snapshot_offset : Offset(INT64_MAX)};
+    // A gap after the remote log or the newest snapshot would make that unusable.
+    Offset max_start = STROM_CO_TRY(co_await remote_end()).value_or(Offset(INT64_MAX));
+    if (request_.table->has_primary_key()) max_start = std::min(max_start, order_.snapshot_offset);
+    const log::SalvageRequest salvage{.path = directory->bucket_path(order_.path, order_.bucket),
+                                      .aside = directory->aside_path(order_.path, order_.bucket, now()),
+                                      .max_start = max_start};
     auto work = [&]() -> Status {
       directory->begin_open(order_.bucket, salvage.path);  // the next open verifies every batch
       STROM_TRY(directory->recovery_points().erase_durably(order_.bucket));

@@ -14,6 +14,7 @@
 #include "log/data_directories.h"
 #include "log/log.h"
 #include "model/table_info.h"
+#include "remote/log_store.h"
 #include "replica/leadership.h"
 #include "replica/log_record.h"
 
@@ -31,6 +32,7 @@ class LogOpener {
     log::LogSpec spec;                  // without its path
     std::optional<LogRecord> record;    // nothing: a new log, or one that predates the inventory
     std::optional<std::string> damage;  // found while the log was last open
+    remote::LogStore* remote_logs = nullptr;
   };
   // Both outlive it.
   LogOpener(log::DataDirectories& directories, const kv::TabletSurroundings& states, Request request);
@@ -45,7 +47,9 @@ class LogOpener {
  private:
   async::Task<Status> verify();
   void verify_missing();
-  std::optional<std::string> shortfall() const;
+  // The end of the committed remote log, if it has segments.
+  async::Task<Result<std::optional<model::Offset>>> remote_end() const;
+  async::Task<Result<std::optional<std::string>>> shortfall() const;
   bool is_behind_snapshot() const;
   async::Task<Status> repair();
   async::Task<Status> accept_loss();

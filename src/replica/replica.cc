@@ -16,6 +16,7 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
       config_(config),
       path_(std::move(path)),
       log_(std::move(log)),
+      tiers_(loop, config_.remote_logs, path_, *log_),
       table_(std::move(table)),
       schemas_(std::move(schemas)),
       copied_(loop),
@@ -50,6 +51,10 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   changes_role_ = true;
   while (copying_) co_await copied_.wait(async::Deadline{});
   const bool leads = next.leader == config_.server;
+  if (next.leader_epoch > state_.leader_epoch) {
+    tiers_.invalidate();
+    if (leads) STROM_CO_TRY(co_await recover_from_remote_log(next));
+  }
   if (leads) STROM_CO_TRY(co_await open_state(next, stop));
   // A leader that opened its state again may have heard meanwhile who is in sync now.
   if (next.bucket_epoch < state_.bucket_epoch) leadership.state = state_;
@@ -136,28 +141,6 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
     if (!replicated.ok()) co_return replicated.error();
   }
   co_return AppendAnswer{appended->base_offset};
-}
-
-Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
-  auto self = shared_from_this();
-  // A segment without a remote copy outlives table.log.local-ttl. Zero in either option disables expiry.
-  const Millis keep = table_->options.log_ttl;
-  if (closed_ || keep.count() <= 0 || table_->options.log_local_ttl == Millis(0)) co_return Status();
-  const model::Timestamp oldest = now - keep.count();
-  auto is_old = [oldest](const log::SegmentInfo& segment) {
-    return segment.max_timestamp != model::kNoTimestamp && segment.max_timestamp < oldest;
-  };
-  const log::SegmentInfo active = log_->segments().back();
-  if (roll_active && is_old(active) && active.end_offset <= high_watermark_)
-    STROM_CO_TRY(co_await log_->roll());
-  // INV-7: a state is rebuilt from its newest snapshot and what follows it in the changelog.
-  const Offset bound = table_->has_primary_key() ? std::min(high_watermark_, min_retain_) : high_watermark_;
-  const size_t deleted = STROM_CO_TRY(co_await log_->delete_segments_before(bound, is_old));
-  if (deleted > 0) {
-    log_info("replica", "deleted expired segments bucket={} table={} count={} start={}", bucket(), path_,
-             deleted, log_->start_offset());
-  }
-  co_return Status();
 }
 
 Replica::Subscription::Subscription(std::shared_ptr<Replica> replica, async::WaitList& list, Reader reader)

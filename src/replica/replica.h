@@ -16,6 +16,7 @@
 #include "log/log.h"
 #include "model/assignment.h"
 #include "model/table_info.h"
+#include "remote/tiered_log.h"
 #include "replica/copy.h"
 #include "replica/followers.h"
 #include "replica/leadership.h"
@@ -68,6 +69,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     // Of a primary-key table.
     std::string state_directory = {};
     std::function<void(Error)> on_corrupt_state = [](const Error&) {};
+    remote::LogStore* remote_logs = nullptr;  // null: the log is only local
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,
@@ -93,6 +95,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> catch_up();
   const log::Log& log() const { return *log_; }
   log::Log& log() { return *log_; }
+  // The local and the remote log as one.
+  remote::TieredLog& tiers() { return tiers_; }
+  remote::Retention retention(model::Timestamp now) const;
   const model::LeaderAndIsr& state() const { return state_; }
   const std::vector<model::ServerId>& replicas() const { return replicas_; }
   const model::TableInfo& table() const { return *table_; }
@@ -210,6 +215,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> take(CopyAnswer answer);
   async::Task<Result<bool>> match(CopyAnswer& answer);
   async::Task<Status> cut(MatchStep step, std::string writers);
+  // replica_tiers.cc
+  async::Task<Status> recover_from_remote_log(const model::LeaderAndIsr& role);
   // replica_kv.cc
   Result<std::shared_ptr<kv::KvTablet>> open_kv() const;
   async::Task<Status> open_state(const model::LeaderAndIsr& role, async::StopSource& stop);
@@ -220,6 +227,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Config config_;
   const model::PhysicalTablePath path_;
   std::unique_ptr<log::Log> log_;
+  remote::TieredLog tiers_;
   std::shared_ptr<const model::TableInfo> table_;
   std::shared_ptr<TableSchemas> schemas_;
   std::vector<model::ServerId> replicas_;

@@ -91,6 +91,7 @@ Task<Status> Replica::cut(MatchStep step, std::string writers) {
               high_watermark_);
   log_warn("replica", "truncating log to match the leader bucket={} table={} leader={} {}={} end={}",
            bucket(), path_, state_.leader, all ? "starts_anew_at" : "from", step.at, log_->end_offset());
+  tiers_.invalidate();
   // After a loss the state may hold rows that are gone.
   if (!trusts_watermark()) STROM_CO_TRY(co_await close_state(true));
   STROM_CO_TRY(co_await (all ? log_->truncate_fully_and_start_at(step.at, std::move(writers))

@@ -52,8 +52,9 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
   } else if (decides_alone(role)) {
     high_watermark_ = log_->end_offset();
   }
-  kv_ = STROM_CO_TRY(co_await kv::KvTablet::open(
-      *config_.states, {path_, config_.state_directory, std::move(table)}, *log_, high_watermark_, stop));
+  kv_ = STROM_CO_TRY(co_await kv::KvTablet::open(*config_.states,
+                                                 {path_, config_.state_directory, std::move(table), &tiers_},
+                                                 *log_, high_watermark_, stop));
   kv_->on_corruption(config_.on_corrupt_state);
   // The watermark is written down now and then only; the state has nothing that was above it (INV-6).
   high_watermark_ = std::max(high_watermark_, kv_->mark().applied);

@@ -52,10 +52,12 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                          bucket());
   }
   const Offset watermark = high_watermark_;
-  if (spec.from < log_->start_offset() || spec.from > log_->end_offset()) {
+  Offset start = log_->start_offset();
+  if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
+  if (spec.from < start || spec.from > log_->end_offset()) {
     co_return refusal(make_error(ErrorCode::kLogOffsetOutOfRange,
-                                 "bucket {} has offsets {} to {}; {} is out of range", bucket(),
-                                 log_->start_offset(), log_->end_offset(), spec.from));
+                                 "bucket {} has offsets {} to {}; {} is out of range", bucket(), start,
+                                 log_->end_offset(), spec.from));
   }
   FetchAnswer answer{.high_watermark = watermark, .records = {}, .next = spec.from, .first = spec.from};
   if (spec.from >= watermark || (spec.max_bytes == 0 && !spec.at_least_one_batch)) co_return answer;
@@ -66,7 +68,7 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                            .largest_batch = spec.largest_batch,
                            .filter = arrow ? spec.filter : nullptr};
   auto read = spec.project ? co_await read_projected(std::move(request), std::move(spec.projection))
-                           : co_await log_->read(std::move(request));
+                           : co_await tiers_.read(std::move(request));
   if (!read.ok()) co_return std::move(read).error();
   answer.next = read->next_offset;
   answer.first = std::max(spec.from, read->base_offset);
@@ -88,7 +90,7 @@ Task<Result<log::ReadResult>> Replica::read_projected(log::ReadRequest request,
   while (true) {
     plans[schema] = STROM_CO_TRY(co_await schemas_->projection(schema, positions));
     request.projection = std::make_shared<const log::Projection>(plans);
-    auto read = co_await log_->read(request);
+    auto read = co_await tiers_.read(request);
     if (!read.ok() || !read->records.empty() || !read->unknown_schema) co_return read;
     schema = *read->unknown_schema;
   }
@@ -103,7 +105,7 @@ Task<Result<Offset>> Replica::offset_at(model::Timestamp timestamp, model::Times
     co_return make_error(ErrorCode::kInvalidTimestamp,
                          "the timestamp {} is in the future: the server time is {}", timestamp, present);
   }
-  auto found = co_await log_->offset_for_timestamp(timestamp);
+  auto found = co_await tiers_.offset_for_timestamp(timestamp);
   if (!found.ok()) co_return std::move(found).error();
   co_return std::min(found->value_or(high_watermark_), high_watermark_);
 }
@@ -116,14 +118,15 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
                          bucket(), limit);
   }
   const Offset end = high_watermark_;
-  Offset from = std::max(log_->start_offset(), end - limit);
+  Offset from = end - limit;
+  if (from < log_->start_offset()) from = std::max(from, STROM_CO_TRY(co_await tiers_.start()));
   rpc::Payload records;
   while (from < end) {
     const size_t left = max_bytes - records.size();
-    auto read = co_await log_->read({.from = from,
-                                     .upper_bound = end,
-                                     .max_bytes = std::min(left, kScanReadBytes),
-                                     .largest_batch = left});
+    auto read = co_await tiers_.read({.from = from,
+                                      .upper_bound = end,
+                                      .max_bytes = std::min(left, kScanReadBytes),
+                                      .largest_batch = left});
     if (!read.ok()) co_return std::move(read).error();
     if (read->too_large > 0) {
       co_return make_error(

@@ -66,6 +66,7 @@ ReplicaSet::ReplicaSet(async::EventLoop& loop, Surroundings around, Config confi
       states_(around.states),
       isr_(around.isr),
       knows_(std::move(around.knows)),
+      remote_logs_(around.remote_logs),
       config_(std::move(config)),
       server_(config_.fetch.server),
       idle_(loop),
@@ -161,7 +162,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
       .metrics = &config_.metrics,
       .states = &states_,
       .state_directory = state,
-      .on_corrupt_state = std::bind_front(&ReplicaSet::fail_corrupt_state, this, order.bucket)};
+      .on_corrupt_state = std::bind_front(&ReplicaSet::fail_corrupt_state, this, order.bucket),
+      .remote_logs = remote_logs_};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   offline_.erase(order.bucket);

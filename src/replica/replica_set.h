@@ -80,6 +80,7 @@ class ReplicaSet {
     IsrKeeper& isr;
     // Whether the metadata has a bucket: it decides between two errors.
     std::function<bool(const model::TableBucket&)> knows;
+    remote::LogStore* remote_logs = nullptr;
   };
   ReplicaSet(async::EventLoop& loop, Surroundings around, Config config);
 
@@ -183,6 +184,7 @@ class ReplicaSet {
   const kv::TabletSurroundings& states_;
   IsrKeeper& isr_;
   std::function<bool(const model::TableBucket&)> knows_;
+  remote::LogStore* remote_logs_;
   Config config_;
   const model::ServerId server_;
   std::unordered_map<model::TableBucket, std::shared_ptr<Replica>> replicas_;

@@ -18,7 +18,8 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
                              .spec = {.bucket = bucket,
                                       .config = config_.log,
                                       .on_damage = [this, bucket] { scope_.spawn(report_damage(bucket)); }},
-                             .record = config_.inventory->find(bucket)};
+                             .record = config_.inventory->find(bucket),
+                             .remote_logs = remote_logs_};
   if (const auto known = incomplete_.find(bucket); known != incomplete_.end())
     request.damage = known->second.damage;
   LogOpener opener(directories_, states_, std::move(request));

@@ -55,6 +55,7 @@ struct TabletShard {
   // The way from this shard to the one that leads; null where this process is a coordinator, too.
   rpc::Channel* coordinator = nullptr;
   StaleWrites stale_writes = {};
+  bool read_through = true;  // strom.remote.read-through
 };
 
 // Facts about this process that don't change while it runs.

@@ -24,6 +24,7 @@ void serve_notify_leader_and_isr(rpc::Dispatcher& dispatcher, Services& services
 void serve_stop_replica(rpc::Dispatcher& dispatcher, Services& services);
 void serve_update_metadata(rpc::Dispatcher& dispatcher, Services& services);
 void serve_notify_kv_snapshot_offset(rpc::Dispatcher& dispatcher, Services& services);
+void serve_notify_remote_log_offsets(rpc::Dispatcher& dispatcher, Services& services);
 
 // --- what every server answers from the metadata, in admin/
 void serve_get_metadata(rpc::Dispatcher& dispatcher, Services& services);
@@ -60,6 +61,7 @@ void serve_replicas_failed(rpc::Dispatcher& dispatcher, Services& services);
 void serve_elect_leader(rpc::Dispatcher& dispatcher, Services& services);
 void serve_commit_kv_snapshot(rpc::Dispatcher& dispatcher, Services& services);
 void serve_list_kv_snapshots(rpc::Dispatcher& dispatcher, Services& services);
+void serve_remote_log_manifests(rpc::Dispatcher& dispatcher, Services& services);
 void serve_kv_snapshot_leases(rpc::Dispatcher& dispatcher, Services& services);
 void serve_producer_offsets(rpc::Dispatcher& dispatcher, Services& services);
 void serve_alter_acls(rpc::Dispatcher& dispatcher, Services& services);

@@ -31,7 +31,8 @@ TabletParts::TabletParts(async::Runtime& runtime, size_t index, Shard& home, Sto
       replicas(
           home.loop,
           {storage.directories, tables, states, home.peers, isr,
-           [&metadata = home.metadata](const model::TableBucket& bucket) { return metadata.knows(bucket); }},
+           [&metadata = home.metadata](const model::TableBucket& bucket) { return metadata.knows(bucket); },
+           &remote_logs},
           config),
       waits(home.loop, replicas),
       scanners(runtime, index),

@@ -11,6 +11,7 @@
 #include "server/table_source.h"
 #include "server/tablet/id_ranges.h"
 #include "server/tablet/scanners.h"
+#include "server/tablet/stored_logs.h"
 #include "server/tablet/stored_snapshots.h"
 
 namespace strom::server {
@@ -32,6 +33,7 @@ struct TabletParts {
   StoredTables tables;
   ColumnIds ids;
   StoredSnapshots snapshots;
+  StoredLogs remote_logs;
   kv::BufferBudget buffers;
   kv::RowCache rows;
   kv::TabletSurroundings states;

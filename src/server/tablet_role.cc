@@ -114,6 +114,9 @@ void TabletRole::connect(Shard& shard, const MetricScope& server) {
   parts.scanners.configure(scanner_limits(options_), scanner_count_);
   parts.shared.requests = RowRequests(server.child("table"));
   parts.snapshots.connect(*shard.services, *stores_);
+  parts.remote_logs.connect(*shard.services, options_);
+  parts.shared.read_through = parts.remote_logs.read_through();
+  if (shard.services->shard() == 0) home_peers_ = &shard.peers;
 }
 
 Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts) {
@@ -134,6 +137,10 @@ void TabletRole::start_work(const Services& home, rpc::Channel& coordinator, con
       home, coordinator, options,
       metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", home.facts().server)}}));
   kv_snapshots_->start();
+  tiering_ = std::make_unique<LogTiering>(
+      home, coordinator, *home_peers_, options,
+      metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", home.facts().server)}}));
+  tiering_->start();
 }
 
 Task<void> TabletRole::hand_over() {
@@ -155,6 +162,7 @@ Task<void> TabletRole::hand_over() {
 }
 
 Task<void> TabletRole::stop_work() {
+  if (tiering_ != nullptr) co_await tiering_->stop();
   if (kv_snapshots_ != nullptr) co_await kv_snapshots_->stop();
   if (maintenance_ != nullptr) co_await maintenance_->stop();
   if (failures_ != nullptr) co_await failures_->stop();

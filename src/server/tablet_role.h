@@ -15,6 +15,7 @@
 #include "server/membership.h"
 #include "server/shard.h"
 #include "server/tablet/kv_snapshots.h"
+#include "server/tablet/log_tiering.h"
 
 namespace strom::server {
 
@@ -73,6 +74,8 @@ class TabletRole {
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<Maintenance> maintenance_;
   std::unique_ptr<KvSnapshots> kv_snapshots_;
+  std::unique_ptr<LogTiering> tiering_;
+  Peers* home_peers_ = nullptr;
   rpc::Channel* coordinator_ = nullptr;  // since start_work()
 };
 

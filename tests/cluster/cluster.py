@@ -201,4 +201,4 @@ class Cluster:
     def logs(self, lines=8):
         """The end of each, for a case that fails."""
         return "".join(f"\n--- {file.parent.name}\n" + "\n".join(file.read_text(errors="replace").splitlines()[-lines:])
-                       for file in sorted(self.home.glob("*/log")))
+                       for file in sorted(self.home.glob("*/log")) if file.is_file())

@@ -23,6 +23,7 @@ from harness import find, poll
 
 SEED = os.environ.get("STROM_SEED", "1")
 OPTIONS = {
+    "remote.log.task-interval-duration": "0s",  # the segments to damage must stay local
     **SHORT_CHANGELOG,
     "log.index.interval-size": "256b",
     "kv.snapshot.interval": "200 ms",

@@ -44,6 +44,7 @@ struct FetchLogRequest {
   std::optional<int32_t> min_bytes;  // nothing: answer at once
   std::optional<int32_t> read_preference;
   model::Incarnation follower_incarnation = model::kNoIncarnation;
+  bool read_through = false;  // the client does not download remote segments
 
   // Malformed, or a required field missing: kUnknownServerError.
   static Result<FetchLogRequest> decode(const Slice& body);

@@ -108,6 +108,9 @@ FetchLogRequest read_request(const Slice& body) {
       case tag(1001, kVarint):
         request.follower_incarnation = model::Incarnation(reader.get_int64());
         break;
+      case tag(1010, kVarint):
+        request.read_through = reader.get_uint64() != 0;
+        break;
       default:
         reader.skip();
     }
@@ -150,6 +153,7 @@ static void write_fields(Sink& sink, const FetchLogRequest& request) {
   wire::put(sink, 6, request.read_preference);
   if (request.follower_incarnation != model::kNoIncarnation)
     wire::put(sink, 1001, request.follower_incarnation);
+  if (request.read_through) wire::put(sink, 1010, request.read_through);
 }
 
 Result<FetchLogRequest> FetchLogRequest::decode(const Slice& body) {

@@ -21,6 +21,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_elect_leader(dispatcher, services);
   serve_commit_kv_snapshot(dispatcher, services);
   serve_list_kv_snapshots(dispatcher, services);
+  serve_remote_log_manifests(dispatcher, services);
   serve_kv_snapshot_leases(dispatcher, services);
   serve_producer_offsets(dispatcher, services);
   serve_alter_acls(dispatcher, services);

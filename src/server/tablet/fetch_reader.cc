@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "async/join.h"
+#include "server/tablet/remote_fetch.h"
 
 namespace strom::server {
 
@@ -62,6 +63,16 @@ Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, Fetch
   co_return done;
 }
 
+Task<FetchPartAnswer> read_remote_info(replica::Replica& replica, FetchPartAnswer done) {
+  auto info = co_await remote_fetch_info(replica, done.next);
+  if (!info.ok()) co_return failed(std::move(done), std::move(info).error());
+  done.answer.high_watermark = replica.high_watermark();
+  done.answer.log_start_offset = model::Offset(0);
+  done.answer.remote = std::move(*info);
+  done.can_wait = false;
+  co_return done;
+}
+
 // A first batch above the budget is read if it is no larger than `largest_first`.
 Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budget, size_t largest_first) {
   FetchPartAnswer done{part, {.partition = part.key.partition, .bucket = part.key.bucket}, part.from, true};
@@ -70,7 +81,15 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   if (part.follower) {
     co_return co_await read_copy(std::move(*replica), std::move(done), budget, largest_first);
   }
-  if (part.from == rpc::kFetchFromEarliest) done.next = (*replica)->log().start_offset();
+  if (part.from == rpc::kFetchFromEarliest && (*replica)->is_leader()) {
+    const auto start = co_await (*replica)->tiers().start();
+    if (!start.ok()) co_return failed(std::move(done), start.error());
+    done.next = *start;
+  }
+  if (done.next < (*replica)->log().start_offset() && !part.read_through && !shard.read_through &&
+      (*replica)->is_leader()) {
+    co_return co_await read_remote_info(**replica, std::move(done));
+  }
   replica::FetchSpec spec{.from = done.next,
                           .max_bytes = std::min(part.max_bytes, budget),
                           .at_least_one_batch = largest_first > 0,
@@ -132,6 +151,7 @@ std::vector<FetchPart> parts_in_turn(const FetchLogRequest& request,
                        table.projection_enabled,
                        projection,
                        filters[t]});
+      parts.back().read_through = request.read_through;
       if (request.follower != model::kNoServer) {
         parts.back().follower = {request.follower, request.follower_incarnation, bucket.leader_epoch};
       }
@@ -233,7 +253,7 @@ FetchPartAnswers FetchReader::limit(const std::vector<size_t>& order, std::vecto
     if (!read[shard]) continue;
     FetchPartAnswer part = std::move((*read[shard])[next[shard]++]);
     const size_t size = part.bytes();
-    if (bytes > 0 && bytes + size > max_bytes) {
+    if (bytes > 0 && bytes + size > max_bytes && !part.answer.remote) {
       part.answer.records.emplace();
       part.answer_full = true;
       part.last_left_out.reset();

@@ -24,6 +24,7 @@ struct FetchPart {
   std::shared_ptr<const std::vector<int32_t>> projection;
   FetchFilters::Filter filter;
   std::optional<replica::Follower> follower = std::nullopt;  // who asks for a copy; nothing: a client reads
+  bool read_through = false;                                 // requested by the client
 };
 
 struct FetchPartAnswer {

@@ -16,21 +16,39 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
   auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(co_await replica->catch_up());
   if (replica->table().has_primary_key()) co_return STROM_CO_TRY(replica->kv())->row_count();
-  co_return replica->high_watermark() - replica->log().start_offset();
+  const model::Offset start = STROM_CO_TRY(co_await replica->tiers().start());
+  co_return replica->high_watermark() - start;
 }
 
-Task<Result<int64_t>> ask(Services& services, model::TableBucket bucket) {
+using BucketStats = proto::PbTableStatsRespForBucket;
+
+Task<Result<BucketStats>> bucket_stats(TabletShard& shard, model::TableBucket bucket, bool log_sizes) {
+  BucketStats stats;
+  if (!log_sizes) {
+    stats.set_row_count(STROM_CO_TRY(co_await row_count(shard, bucket)));
+    co_return stats;
+  }
+  auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  STROM_CO_TRY(co_await replica->catch_up());
+  const auto remote = STROM_CO_TRY(co_await replica->tiers().remote());
+  stats.set_local_log_bytes(static_cast<int64_t>(replica->log().size_bytes()));
+  stats.set_remote_log_bytes(static_cast<int64_t>(remote->manifest.bytes()));
+  co_return stats;
+}
+
+Task<Result<BucketStats>> ask(Services& services, model::TableBucket bucket, bool log_sizes) {
   co_return co_await services.tablet(
-      services.owner(bucket), [bucket](TabletShard& shard) { return row_count(shard, bucket); },
+      services.owner(bucket), [=](TabletShard& shard) { return bucket_stats(shard, bucket, log_sizes); },
       Services::stopping);
 }
 
 // `target_columns` asks for statistics of columns, which no server has: clients send none.
 Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
                                                            proto::GetTableStatsRequest request) {
-  std::vector<Task<Result<int64_t>>> tasks;
+  std::vector<Task<Result<BucketStats>>> tasks;
   for (const auto& asked : request.buckets_req())
-    tasks.push_back(ask(services, table_bucket(model::TableId(request.table_id()), asked)));
+    tasks.push_back(
+        ask(services, table_bucket(model::TableId(request.table_id()), asked), request.log_sizes()));
   const auto counts = co_await async::when_all(services.loop(), std::move(tasks));
   proto::GetTableStatsResponse response;
   for (int i = 0; i < request.buckets_req_size(); ++i) {
@@ -40,7 +58,7 @@ Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
     answer->set_bucket_id(asked.bucket_id());
     if (asked.has_partition_id()) answer->set_partition_id(asked.partition_id());
     if (rows.ok()) {
-      answer->set_row_count(*rows);
+      answer->MergeFrom(*rows);
     } else {
       answer->set_error_code(static_cast<int32_t>(rows.code()));
       answer->set_error_message(rows.error().message);

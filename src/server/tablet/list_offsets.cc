@@ -32,7 +32,7 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
   }
   switch (question.type) {
     case kEarliest:
-      co_return replica->log().start_offset();
+      co_return co_await replica->tiers().start();
     case kLatest:
       if (question.follower) co_return replica->log().end_offset();
       STROM_CO_TRY(co_await replica->catch_up());

@@ -17,6 +17,7 @@ void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_stop_replica(dispatcher, services);
   serve_update_metadata(dispatcher, services);
   serve_notify_kv_snapshot_offset(dispatcher, services);
+  serve_notify_remote_log_offsets(dispatcher, services);
 }
 
 }  // namespace strom::server

@@ -1,0 +1,66 @@
+// The documents of a bucket's remote log: the manifest lists its segments, and the metadata node names the
+// committed manifest. Values, any thread. Format: docs/formats/remote-log.md. Upstream counterparts:
+// remote/{RemoteLogManifest,RemoteLogSegment}, zk/data/RemoteLogManifestHandle.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "model/table_bucket.h"
+#include "model/table_path.h"
+
+namespace strom::model {
+
+// Replicas roll at different offsets, so files may overlap after a failover. Logical ranges never do.
+//     file A  [0 ........ 100)             logical [0, 100)
+//     file B  [0 ................ 130)     logical [100, 130)
+struct RemoteSegment {
+  std::string id;  // the name of its directory
+  Offset start;    // of the file
+  Offset end;      // exclusive
+  Offset logical_start;
+  Offset logical_end;
+  Timestamp max_timestamp;
+  uint64_t bytes = 0;
+  friend bool operator==(const RemoteSegment&, const RemoteSegment&) = default;
+};
+
+struct RemoteLogManifest {
+  // The offsets of a manifest without segments, as in Fluss.
+  static constexpr Offset kNoStart{INT64_MAX};
+  static constexpr Offset kNoEnd{-1};
+
+  PhysicalTablePath path;
+  TableBucket bucket;
+  std::vector<RemoteSegment> segments = {};  // sorted by logical range
+  Offset copied_end = kNoEnd;                // where uploads resume; at least end(), even after expiry
+
+  Offset start() const { return segments.empty() ? kNoStart : segments.front().logical_start; }
+  Offset end() const { return segments.empty() ? kNoEnd : segments.back().logical_end; }
+  uint64_t bytes() const;
+  // The segment whose logical range contains `offset`, or null.
+  const RemoteSegment* find(Offset offset) const;
+  // The lowest offset from which all offsets before `offset` are in the manifest; `offset` if there is none.
+  Offset contiguous_start(Offset offset) const;
+  // Adds the part of `segment` that follows end(), if there is one.
+  void append(RemoteSegment segment);
+
+  std::string to_json() const;
+  // Accepts overlapping segments in any order, and omits those that others cover. kCorruptRecord.
+  static Result<RemoteLogManifest> parse_json(std::string_view text);
+  friend bool operator==(const RemoteLogManifest&, const RemoteLogManifest&) = default;
+};
+
+struct RemoteLogNode {
+  std::string manifest_path;  // URI
+  Offset end;                 // of that manifest
+
+  std::string to_json() const;
+  static Result<RemoteLogNode> parse_json(std::string_view text);  // kUnknownServerError
+  friend bool operator==(const RemoteLogNode&, const RemoteLogNode&) = default;
+};
+
+}  // namespace strom::model

@@ -1,0 +1,26 @@
+// LogStore: what the tiered logs of one shard share: remote storage, the metadata nodes and the read cache.
+// Lives on: one shard. Implemented by server/tablet/stored_logs.h.
+#pragma once
+
+#include <optional>
+
+#include "fs/file_system.h"
+#include "model/remote_log.h"
+#include "remote/block_cache.h"
+
+namespace strom::remote {
+
+class LogStore {
+ public:
+  virtual ~LogStore() = default;
+
+  virtual async::EventLoop& loop() const = 0;
+  virtual fs::FileSystem& files() const = 0;
+  virtual BlockCache& cache() = 0;
+  // Whether this server uploads segments. Existing remote logs are readable either way.
+  virtual bool uploads() const = 0;
+  // The bucket's `remote_logs` node as it is now, if there is one.
+  virtual async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) = 0;
+};
+
+}  // namespace strom::remote

@@ -1,0 +1,221 @@
+#include "remote/log_uploader.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/logging.h"
+#include "base/uuid.h"
+#include "model/remote_log_paths.h"
+#include "remote/segment_reader.h"
+
+namespace strom::remote {
+
+using async::Task;
+using model::Offset;
+using model::RemoteLogManifest;
+using model::RemoteSegment;
+using model::local_paths::LogFileKind;
+
+namespace {
+
+constexpr size_t kUploadCheckBytes = 4 << 20;
+
+std::string file_name_of(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+std::string manifest_dir_of(const RemoteLog& log) {
+  return fmt::format("{}/{}", log.directory, model::remote_paths::kManifestDir);
+}
+
+Error upload_cancelled() {
+  return make_error(ErrorCode::kNotLeaderOrFollower, "the leader has changed or the server is shutting down");
+}
+
+}  // namespace
+
+std::vector<log::SegmentInfo> pending_segments(const TieredLog& log, const Retention& retention,
+                                               Offset high_watermark) {
+  const Offset copied = log.last_remote() != nullptr ? log.last_remote()->manifest.copied_end : Offset(0);
+  std::vector<log::SegmentInfo> segments = log.local().segments();
+  // Retention is about to delete those before this bound.
+  const Offset from = std::max(copied, retention.local_bound(segments, Offset(0)));
+  std::erase_if(segments, [&](const log::SegmentInfo& segment) {
+    return segment.active || segment.bytes == 0 || segment.end_offset <= from ||
+           segment.end_offset > high_watermark;
+  });
+  return segments;
+}
+
+std::string LogUploader::new_id() const {
+  const uint64_t high = runtime_.random();
+  return make_uuid(high, runtime_.random());
+}
+
+Task<Status> LogUploader::run(bool remove_orphans) {
+  base_ = STROM_CO_TRY(co_await log_.remote());
+  std::vector<log::SegmentInfo> pending = pending_segments(log_, round_.retention, round_.high_watermark);
+  pending.resize(std::min(pending.size(), round_.max_segments));
+  const size_t expired = round_.retention.expired_count(base_->manifest);
+  const bool has_work = !pending.empty() || expired > 0;
+  // The node must exist before the first segment does: it tells the coordinator to clean up after a drop.
+  if (remove_orphans || base_->committed_path.empty()) STROM_CO_TRY(co_await clean_up(has_work));
+  if (!has_work) co_return Status();
+
+  RemoteLogManifest next = base_->manifest;
+  std::vector<std::string> added;
+  // A power loss must not take offsets from the local log that the remote log has.
+  Status uploaded = pending.empty() ? Status() : co_await log_.local().flush();
+  for (size_t i = 0; uploaded.ok() && i < pending.size(); ++i) {
+    auto segment = co_await upload(pending[i]);
+    if (segment.ok()) {
+      added.push_back(segment->id);
+      next.append(std::move(*segment));
+    } else {
+      uploaded = std::move(segment).error();
+    }
+  }
+  if (added.empty() && expired == 0) co_return uploaded;
+  Listing obsolete;
+  for (size_t i = 0; i < expired; ++i) obsolete.segments.push_back(next.segments[i].id);
+  next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(expired));
+  const size_t count = added.size();
+  STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
+  changed_ = true;
+  log_info("remote", "committed remote log bucket={} table={} uploaded={} expired={} end={}",
+           base_->manifest.bucket, base_->manifest.path, count, expired, base_->manifest.copied_end);
+  STROM_CO_TRY(co_await remove(std::move(obsolete)));
+  co_return uploaded;
+}
+
+Task<Result<LogUploader::Listing>> LogUploader::list_orphans() {
+  std::set<std::string> used{std::string(model::remote_paths::kManifestDir)};
+  for (const RemoteSegment& segment : base_->manifest.segments) used.insert(segment.id);
+  Listing orphans;
+  for (fs::FileEntry& entry : STROM_CO_TRY(co_await store_.files().list(store_.loop(), base_->directory))) {
+    if (entry.is_directory && !used.contains(entry.name)) orphans.segments.push_back(std::move(entry.name));
+  }
+  for (fs::FileEntry& entry :
+       STROM_CO_TRY(co_await store_.files().list(store_.loop(), manifest_dir_of(*base_)))) {
+    if (!entry.is_directory && entry.name != file_name_of(base_->committed_path))
+      orphans.manifests.push_back(std::move(entry.name));
+  }
+  co_return orphans;
+}
+
+// Commits the same segments again. That fences earlier attempts, and shows that the store and the coordinator
+// work before large files are uploaded.
+Task<Status> LogUploader::clean_up(bool has_work) {
+  if (!has_work && base_->committed_path.empty()) co_return Status();
+  Listing orphans = STROM_CO_TRY(co_await list_orphans());
+  if (base_->committed_path.empty() && !orphans.segments.empty()) {
+    // No upload leaves these: the metadata may be lost or restored from an old backup (INV-8).
+    co_return make_error(
+        ErrorCode::kStorage,
+        "{} has {} segments, but the metadata names no manifest; move that directory away to "
+        "resume uploads",
+        base_->directory, orphans.segments.size());
+  }
+  if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
+  STROM_CO_TRY(co_await commit(base_->manifest, {}));
+  if (!orphans.segments.empty()) {
+    log_info("remote", "deleting orphaned remote segments bucket={} count={}", base_->manifest.bucket,
+             orphans.segments.size());
+  }
+  co_return co_await remove(std::move(orphans));
+}
+
+// Every replica deletes its own segment once the copy exists, so the copy must not be corrupt.
+Task<Status> LogUploader::check_segment(log::SegmentInfo segment) {
+  log::ScrubStep step{.next = {segment.base_offset, 0}};
+  while (!step.done && step.next.offset < segment.end_offset) {
+    if (round_.cancelled()) co_return upload_cancelled();
+    step = STROM_CO_TRY(co_await log_.local().scrub(step, kUploadCheckBytes));
+  }
+  // Fails if the scrub has found corruption.
+  STROM_CO_TRY(co_await log_.local().read({.from = segment.base_offset,
+                                           .upper_bound = segment.end_offset,
+                                           .max_bytes = 0,
+                                           .at_least_one_batch = false}));
+  if (!step.done) co_return Status();
+  co_return make_error(ErrorCode::kLogStorage, "segment {} is not fsynced yet", segment.base_offset);
+}
+
+Task<Status> LogUploader::upload_files(const RemoteSegment& segment) {
+  const auto local = log::segment_paths(log_.local().path(), segment.start);
+  std::vector<std::pair<std::string, LogFileKind>> files{{local->log, LogFileKind::kLog},
+                                                         {local->offset_index, LogFileKind::kIndex},
+                                                         {local->time_index, LogFileKind::kTimeIndex}};
+  // A crash right after a roll leaves no writer snapshot.
+  const std::string writers = log::snapshot_path(log_.local().path(), segment.end);
+  auto has_writers = [&disk = runtime_.disk(), writers] { return disk.exists(writers); };
+  if (co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
+    files.emplace_back(writers, LogFileKind::kWriterSnapshot);
+  for (const auto& [path, kind] : files) {
+    if (round_.cancelled()) co_return upload_cancelled();
+    const fs::Content content = STROM_CO_TRY(
+        co_await store_.files().upload(store_.loop(), {path, segment_file(base_->directory, segment, kind)}));
+    metrics_.bytes.add(static_cast<int64_t>(content.size));
+    if (kind == LogFileKind::kLog && content.size != segment.bytes) {
+      co_return make_error(ErrorCode::kLogStorage, "{} has {} bytes, expected {}", path, content.size,
+                           segment.bytes);
+    }
+  }
+  co_return Status();
+}
+
+Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
+  STROM_CO_TRY(co_await check_segment(segment));
+  const async::Instant begin = store_.loop().now();
+  RemoteSegment copy{.id = new_id(),
+                     .start = segment.base_offset,
+                     .end = segment.end_offset,
+                     .logical_start = segment.base_offset,
+                     .logical_end = segment.end_offset,
+                     .max_timestamp = segment.max_timestamp,
+                     .bytes = segment.bytes};
+  const Status uploaded = co_await upload_files(copy);
+  if (!uploaded.ok()) {
+    (void)co_await remove({.segments = {copy.id}});  // otherwise the next round's cleanup does it
+    co_return uploaded.error();
+  }
+  metrics_.time_ms.observe(std::chrono::duration<double, std::milli>(store_.loop().now() - begin).count());
+  co_return copy;
+}
+
+Task<Status> LogUploader::commit(RemoteLogManifest manifest, std::vector<std::string> added) {
+  const std::string name = new_id() + std::string(model::remote_paths::kManifestSuffix);
+  const std::string path = manifest_dir_of(*base_) + "/" + name;
+  const std::string json = manifest.to_json();
+  Status done = round_.cancelled() ? Status(upload_cancelled()) : Status();
+  if (done.ok()) done = co_await store_.files().write(store_.loop(), path, Buffer(json.begin(), json.end()));
+  if (done.ok()) {
+    const CommitResult result = co_await round_.commit(
+        {manifest.bucket, path, base_->committed_path, manifest.start(), manifest.end()});
+    if (result.outcome != CommitResult::Outcome::kCommitted) log_.invalidate();
+    if (result.outcome == CommitResult::Outcome::kUnknown) {  // the files may be in use
+      co_return make_error(ErrorCode::kRequestTimeOut, "the outcome of committing {} is unknown: {}", path,
+                           result.reason);
+    }
+    if (result.outcome == CommitResult::Outcome::kRejected)
+      done = make_error(ErrorCode::kStorage, "the coordinator rejected the manifest: {}", result.reason);
+  }
+  if (!done.ok()) {
+    (void)co_await remove({.segments = std::move(added), .manifests = {name}});  // or the next cleanup
+    co_return done;
+  }
+  const std::string replaced = file_name_of(base_->committed_path);
+  auto committed = std::make_shared<const RemoteLog>(RemoteLog{path, base_->directory, std::move(manifest)});
+  log_.adopt(*base_, committed);
+  base_ = std::move(committed);
+  if (!replaced.empty()) (void)co_await remove({.manifests = {replaced}});  // or the next cleanup
+  co_return Status();
+}
+
+Task<Status> LogUploader::remove(Listing files) {
+  for (const std::string& id : files.segments)
+    STROM_CO_TRY(co_await store_.files().remove_all(store_.loop(), base_->directory + "/" + id));
+  for (const std::string& name : files.manifests)
+    STROM_CO_TRY(co_await store_.files().remove(store_.loop(), manifest_dir_of(*base_) + "/" + name));
+  co_return Status();
+}
+
+}  // namespace strom::remote

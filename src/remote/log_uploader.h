@@ -1,0 +1,83 @@
+// LogUploader: one tiering round of one bucket on its leader.
+//     fsync -> check CRCs -> upload segments -> write manifest -> commit -> delete expired files
+// A commit names the manifest that it replaces, so a delayed request cannot undo a later one. That also makes
+// orphan cleanup safe without clocks: files that were listed before a successful commit, and that its
+// manifest does not refer to, can never be committed. Lives on: the bucket's shard. Upstream counterpart:
+// log/remote/LogTieringTask.
+#pragma once
+
+#include <functional>
+
+#include "async/runtime.h"
+#include "base/metrics.h"
+#include "remote/tiered_log.h"
+
+namespace strom::remote {
+
+struct ManifestCommit {
+  model::TableBucket bucket;
+  std::string path;
+  std::string previous_path;  // empty for the first manifest
+  model::Offset start;
+  model::Offset end;
+};
+
+struct CommitResult {
+  enum class Outcome { kCommitted, kRejected, kUnknown };
+  Outcome outcome = Outcome::kUnknown;
+  std::string reason;  // unless committed
+};
+
+struct UploadMetrics {
+  Rate bytes;
+  Distribution time_ms;
+};
+
+// The closed segments below `high_watermark` that still need a remote copy, oldest first.
+std::vector<log::SegmentInfo> pending_segments(const TieredLog& log, const Retention& retention,
+                                               model::Offset high_watermark);
+
+class LogUploader {
+ public:
+  struct Round {
+    Retention retention;
+    model::Offset high_watermark;
+    size_t max_segments = 1;
+    std::function<bool()> cancelled;  // the leader epoch has ended, or the server is stopping
+    std::function<async::Task<CommitResult>(ManifestCommit)> commit;
+  };
+  // `log` has a store. All references outlive the uploader.
+  LogUploader(async::Runtime& runtime, TieredLog& log, const UploadMetrics& metrics, Round round)
+      : runtime_(runtime), log_(log), store_(*log.store()), metrics_(metrics), round_(std::move(round)) {}
+
+  // If an upload fails, the segments before it are still committed. `remove_orphans` must be set in the first
+  // round of a leader epoch and after an error.
+  async::Task<Status> run(bool remove_orphans);
+  // Whether run() changed the manifest's segments.
+  bool changed() const { return changed_; }
+
+ private:
+  struct Listing {
+    std::vector<std::string> segments;
+    std::vector<std::string> manifests;
+  };
+  std::string new_id() const;
+  async::Task<Result<Listing>> list_orphans();
+  async::Task<Status> clean_up(bool has_work);
+  async::Task<Status> check_segment(log::SegmentInfo segment);
+  async::Task<Status> upload_files(const model::RemoteSegment& segment);
+  async::Task<Result<model::RemoteSegment>> upload(log::SegmentInfo segment);
+  // On rejection, deletes the manifest and the segments in `added`.
+  async::Task<Status> commit(model::RemoteLogManifest manifest, std::vector<std::string> added);
+  async::Task<Status> remove(Listing files);
+
+  async::Runtime& runtime_;
+  TieredLog& log_;
+  LogStore& store_;
+  const UploadMetrics& metrics_;
+  Round round_;
+  std::shared_ptr<const RemoteLog> base_;  // the last committed one
+  bool changed_ = false;
+};
+
+}  // namespace strom::remote

@@ -1,0 +1,46 @@
+#include "remote/retention.h"
+
+namespace strom::remote {
+
+using model::Offset;
+using model::Timestamp;
+
+namespace {
+
+bool exceeds_ttl(Timestamp timestamp, Timestamp now, Millis ttl) {
+  return ttl.count() > 0 && timestamp != model::kNoTimestamp && timestamp < now - ttl.count();
+}
+
+}  // namespace
+
+bool Retention::is_expired(Timestamp max_timestamp) const {
+  return local_ttl.count() != 0 && exceeds_ttl(max_timestamp, now, ttl);  // 0 in either disables expiry
+}
+
+bool Retention::is_locally_expired(Timestamp max_timestamp) const {
+  return tiered ? exceeds_ttl(max_timestamp, now, local_ttl) : is_expired(max_timestamp);
+}
+
+Offset Retention::local_bound(std::span<const log::SegmentInfo> segments, Offset copied_end) const {
+  Offset bound = segments.front().base_offset;
+  auto remaining = static_cast<int64_t>(segments.size());
+  for (const log::SegmentInfo& segment : segments) {
+    if (segment.active || segment.end_offset > keep_from) break;
+    const bool surplus = remaining > local_segments || is_locally_expired(segment.max_timestamp);
+    if (!is_expired(segment.max_timestamp) && !(surplus && segment.end_offset <= copied_end)) break;
+    bound = segment.end_offset;
+    --remaining;
+  }
+  return bound;
+}
+
+size_t Retention::expired_count(const model::RemoteLogManifest& manifest) const {
+  size_t count = 0;
+  for (const model::RemoteSegment& segment : manifest.segments) {
+    if (segment.logical_end > keep_from || !is_expired(segment.max_timestamp)) break;
+    ++count;
+  }
+  return count;
+}
+
+}  // namespace strom::remote

@@ -1,0 +1,47 @@
+// The offset ranges of a bucket, and the one rule that decides which segments each tier keeps (INV-7).
+//
+//     start          local start      remote end    high watermark
+//       |--- remote only ---|--- both ---|--- local only ---|
+//
+// Pure; any thread. Upstream counterparts: the retention code of LogTablet and RemoteLogTablet.
+#pragma once
+
+#include <span>
+
+#include "log/log.h"
+#include "model/remote_log.h"
+
+namespace strom::remote {
+
+// Where each tier starts. An older tier counts only as far as it adjoins the next without a gap.
+struct LogRanges {
+  model::Offset start;        // the earliest readable offset
+  model::Offset local_start;  // offsets in [start, local_start) are read from remote storage
+
+  static LogRanges of(const model::RemoteLogManifest& remote, model::Offset local_start) {
+    return {remote.contiguous_start(local_start), local_start};
+  }
+};
+
+struct Retention {
+  Millis ttl{0};               // table.log.ttl; 0: unlimited
+  Millis local_ttl{0};         // table.log.local-ttl, or the former if unset
+  int32_t local_segments = 1;  // table.log.tiered.local-segments, the active one included
+  model::Timestamp now;
+  // No tier deletes from here on: the high watermark, or the oldest KV snapshot's offset if that is lower.
+  model::Offset keep_from;
+  bool tiered = false;  // whether this server uploads segments
+
+  // Whether rows up to this timestamp may leave the table.
+  bool is_expired(model::Timestamp max_timestamp) const;
+  // Whether they have exceeded the local TTL.
+  bool is_locally_expired(model::Timestamp max_timestamp) const;
+
+  // The offset before which local segments may be deleted. Segments that end at or before `copied_end` have a
+  // verified remote copy; all others stay until they expire.
+  model::Offset local_bound(std::span<const log::SegmentInfo> segments, model::Offset copied_end) const;
+  // How many of the oldest remote segments may be deleted.
+  size_t expired_count(const model::RemoteLogManifest& manifest) const;
+};
+
+}  // namespace strom::remote

@@ -1,0 +1,55 @@
+// SegmentReader: reads one remote segment with range requests. Index files are hints: a missing or corrupt
+// index only makes a search slower. Every batch that is returned has passed its CRC check. Lives on: the
+// stack of one read, on the bucket's shard. Format: docs/formats/remote-log.md.
+#pragma once
+
+#include <string>
+
+#include "fs/file_system.h"
+#include "log/log_reader.h"
+#include "model/local_paths.h"
+#include "model/remote_log.h"
+#include "remote/block_cache.h"
+
+namespace strom::remote {
+
+// The URI of one of the segment's files. `directory` is the bucket's.
+std::string segment_file(const std::string& directory, const model::RemoteSegment& segment,
+                         model::local_paths::LogFileKind kind);
+
+// Errors of all calls: kStorage (the store failed; retriable), kCorruptRecord.
+class SegmentReader {
+ public:
+  // `cache` may be null. All references outlive the reader.
+  SegmentReader(async::EventLoop& loop, fs::FileSystem& files, BlockCache* cache,
+                const std::string& directory, const model::RemoteSegment& segment)
+      : loop_(loop), files_(files), cache_(cache), directory_(directory), segment_(segment) {}
+
+  // The batch that contains `offset`, which must be in the segment.
+  async::Task<Result<log::BatchPosition>> locate(model::Offset offset);
+  // Like log::Log::read().
+  async::Task<Result<log::ReadResult>> read(log::ReadRequest request);
+  // The offset of the first batch in the logical range with at least this commit timestamp.
+  async::Task<Result<std::optional<model::Offset>>> find_timestamp(model::Timestamp timestamp);
+
+ private:
+  std::string log_file() const;
+  Error corrupt(uint64_t position, std::string_view reason);
+  async::Task<Status> load_block(uint64_t number);
+  async::Task<Result<Slice>> bytes_at(uint64_t position, size_t size);
+  async::Task<Slice> index(model::local_paths::LogFileKind kind);
+  async::Task<Result<log::BatchPosition>> indexed_position(model::Offset offset);
+  async::Task<Result<format::LogBatchHeader>> header_at(log::BatchPosition at);
+  // The leading whole batches of `bytes`, which start at `start`, with their end position.
+  Result<log::BatchPosition> check_batches(log::BatchPosition start, ByteView bytes);
+
+  async::EventLoop& loop_;
+  fs::FileSystem& files_;
+  BlockCache* cache_;
+  const std::string& directory_;
+  const model::RemoteSegment& segment_;
+  Slice block_;  // the last one used, so that progress does not depend on the cache
+  std::optional<uint64_t> block_number_;
+};
+
+}  // namespace strom::remote

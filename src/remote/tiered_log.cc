@@ -1,0 +1,155 @@
+// Loading the manifest, and retention.
+#include "remote/tiered_log.h"
+
+#include <algorithm>
+
+#include "base/logging.h"
+#include "log/writer_snapshot.h"
+#include "model/remote_log_paths.h"
+#include "remote/segment_reader.h"
+
+namespace strom::remote {
+
+using async::Task;
+using model::Offset;
+using RemoteLogRef = std::shared_ptr<const RemoteLog>;
+
+std::string TieredLog::default_directory() const {
+  return store_->files().root() + "/" + model::remote_paths::log_bucket_dir(path_, local_.bucket());
+}
+
+void TieredLog::invalidate() {
+  ++version_;
+  current_ = false;
+  verified_end_ = Offset(0);
+}
+
+void TieredLog::adopt(const RemoteLog& previous, RemoteLogRef committed) {
+  // The response may be so late that a newer manifest has been loaded.
+  if (remote_ == nullptr || remote_->committed_path != previous.committed_path) return invalidate();
+  ++version_;
+  remote_ = std::move(committed);
+}
+
+Task<Result<RemoteLogRef>> TieredLog::remote() {
+  if (current_) co_return remote_;
+  const auto turn = co_await loading_.next();
+  while (!current_) {
+    const uint64_t version = version_;
+    auto loaded = co_await load();
+    if (version != version_) continue;
+    if (!loaded.ok()) {
+      const bool corrupt = loaded.code() == ErrorCode::kCorruptRecord;
+      co_return make_error(corrupt ? ErrorCode::kCorruptRecord : ErrorCode::kStorage,
+                           "failed to load the remote log of bucket {}: {}", local_.bucket(),
+                           loaded.error().message);
+    }
+    remote_ = std::move(*loaded);
+    current_ = true;
+  }
+  co_return remote_;
+}
+
+Task<Result<RemoteLogRef>> TieredLog::load() {
+  // The leader deletes a manifest once it has committed the next, so a missing one needs a second look.
+  std::string missing;
+  while (true) {
+    const auto node = STROM_CO_TRY(co_await store_->read_node(local_.bucket()));
+    if (!node) {
+      co_return std::make_shared<const RemoteLog>(
+          RemoteLog{"", default_directory(), {.path = path_, .bucket = local_.bucket()}});
+    }
+    if (remote_ != nullptr && remote_->committed_path == node->manifest_path) co_return remote_;
+    if (node->manifest_path == missing) {
+      co_return make_error(ErrorCode::kStorage,
+                           "manifest {} not found; check that all servers share remote.data.dir", missing);
+    }
+    if (auto loaded = STROM_CO_TRY(co_await load_manifest(node->manifest_path))) co_return loaded;
+    missing = node->manifest_path;
+  }
+}
+
+// Null if there is no such file. The current remote.data.dir comes first: it may have been moved or copied.
+Task<Result<RemoteLogRef>> TieredLog::load_manifest(std::string committed_path) {
+  std::string path = fmt::format("{}/{}/{}", default_directory(), model::remote_paths::kManifestDir,
+                                 committed_path.substr(committed_path.rfind('/') + 1));
+  auto text = STROM_CO_TRY(co_await store_->files().read(store_->loop(), path));
+  if (!text && path != committed_path) {
+    path = committed_path;
+    text = STROM_CO_TRY(co_await store_->files().read(store_->loop(), path));
+  }
+  if (!text) co_return RemoteLogRef();
+  auto manifest = model::RemoteLogManifest::parse_json(as_text(*text));
+  if (!manifest.ok()) co_return make_error(manifest.code(), "{}: {}", path, manifest.error().message);
+  if (manifest->bucket != local_.bucket())
+    co_return make_error(ErrorCode::kCorruptRecord, "{} belongs to bucket {}", path, manifest->bucket);
+  co_return std::make_shared<const RemoteLog>(RemoteLog{
+      std::move(committed_path), async::parent_path(async::parent_path(path)), std::move(*manifest)});
+}
+
+Task<Status> TieredLog::verify_copies(Retention retention) {
+  const std::vector<log::SegmentInfo> segments = local_.segments();
+  const Offset wanted = retention.local_bound(segments, local_.end_offset());
+  if (store_ == nullptr || wanted <= std::max(verified_end_, local_.start_offset())) co_return Status();
+  const RemoteLogRef committed = STROM_CO_TRY(co_await remote());
+  const uint64_t version = version_;
+  for (const log::SegmentInfo& segment : segments) {
+    if (segment.active || segment.end_offset > wanted) break;
+    if (segment.end_offset <= verified_end_) continue;
+    // An expired segment needs no copy, but the ones after it do.
+    if (retention.is_expired(segment.max_timestamp)) continue;
+    if (committed->manifest.contiguous_start(segment.end_offset) > segment.base_offset) break;
+    const Status same = co_await verify_copy(*committed, segment);
+    if (version != version_) break;
+    STROM_CO_TRY(same);
+    verified_end_ = segment.end_offset;
+  }
+  co_return Status();
+}
+
+// Compares the last batch, which shows that this server can read the copy and that both are the same log.
+Task<Status> TieredLog::verify_copy(const RemoteLog& remote, log::SegmentInfo segment) {
+  const log::ReadRequest last{
+      .from = segment.end_offset - 1, .upper_bound = Offset(INT64_MAX), .max_bytes = 1};
+  SegmentReader reader(store_->loop(), store_->files(), nullptr, remote.directory,
+                       *remote.manifest.find(last.from));
+  const log::ReadResult theirs = STROM_CO_TRY(co_await reader.read(last));
+  const auto ours = co_await local_.read(last);
+  // A local segment that is unreadable or already deleted has nothing to add to its copy.
+  if (!ours.ok() || std::ranges::equal(ours->records.view(), theirs.records.view())) co_return Status();
+  co_return make_error(
+      ErrorCode::kCorruptRecord,
+      "the local and remote logs of bucket {} differ at offset {}; keeping the local segments",
+      local_.bucket(), last.from);
+}
+
+Task<Result<size_t>> TieredLog::delete_local_segments(Retention retention) {
+  const Offset bound = retention.local_bound(local_.segments(), verified_end_);
+  if (bound <= local_.start_offset()) co_return size_t{0};
+  co_return co_await local_.delete_segments_before(bound, [](const log::SegmentInfo&) { return true; });
+}
+
+Task<Result<std::optional<Offset>>> TieredLog::remote_end_if_ahead() {
+  if (store_ == nullptr) co_return std::optional<Offset>();
+  const auto node = STROM_CO_TRY(co_await store_->read_node(local_.bucket()));
+  co_return node && node->end > local_.next_offset() ? std::optional(node->end) : std::nullopt;
+}
+
+Task<Status> TieredLog::restart_at(Offset remote_end) {
+  log_warn("remote",
+           "local log ends before the remote log, continuing at the remote end bucket={} local={} remote={}",
+           local_.bucket(), local_.end_offset(), remote_end);
+  // Without the snapshot, writers only have to start a new sequence, as after any data loss.
+  std::string writers;
+  const auto committed = co_await remote();
+  if (const auto* last = committed.ok() ? (*committed)->manifest.find(remote_end - 1) : nullptr) {
+    const auto text = co_await store_->files().read(
+        store_->loop(),
+        segment_file((*committed)->directory, *last, model::local_paths::LogFileKind::kWriterSnapshot));
+    if (text.ok() && *text && log::parse_writer_snapshot(as_text(**text), remote_end).ok())
+      writers = to_string(**text);
+  }
+  co_return co_await local_.truncate_fully_and_start_at(remote_end, std::move(writers));
+}
+
+}  // namespace strom::remote

@@ -1,0 +1,88 @@
+// TieredLog: a bucket's whole log, local and remote (INV-7). Reads, offset lookups, retention and KV recovery
+// go through it. The manifest is loaded on first use, so writes and local reads never depend on remote
+// storage. It does not upload: see log_uploader.h. Lives on: the bucket's shard. Upstream counterparts:
+// log/remote/{RemoteLogTablet,RemoteLogManager}.
+#pragma once
+
+#include <memory>
+
+#include "async/turns.h"
+#include "kv/ports.h"
+#include "remote/log_store.h"
+#include "remote/retention.h"
+
+namespace strom::remote {
+
+// A committed manifest and its location.
+struct RemoteLog {
+  std::string committed_path;  // as the metadata node has it; empty before the first commit
+  std::string directory;       // of the bucket
+  model::RemoteLogManifest manifest;
+};
+
+// Segments for a client to download, in order and without overlap.
+struct Download {
+  std::string directory;
+  std::vector<model::RemoteSegment> segments;
+  uint64_t first_position = 0;  // in the first segment
+};
+
+// Calls that need remote storage fail with kStorage (retriable) or kCorruptRecord. They never answer from the
+// local log alone, which would hide rows.
+class TieredLog final : public kv::Changelog {
+ public:
+  // `store` is null for a log that is only local. It and `local` outlive this.
+  TieredLog(async::EventLoop& loop, LogStore* store, model::PhysicalTablePath path, log::Log& local)
+      : store_(store), path_(std::move(path)), local_(local), loading_(loop) {}
+
+  log::Log& local() const { return local_; }
+  LogStore* store() const { return store_; }
+  bool uploads() const { return store_ != nullptr && store_->uploads(); }
+
+  // The earliest readable offset.
+  async::Task<Result<model::Offset>> start() override;
+  // Like log::Log::read(), from either tier.
+  async::Task<Result<log::ReadResult>> read(log::ReadRequest request) override;
+  // Like log::Log::offset_for_timestamp().
+  async::Task<Result<std::optional<model::Offset>>> offset_for_timestamp(model::Timestamp timestamp);
+  // `from` is before the local start. kLogOffsetOutOfRange.
+  async::Task<Result<Download>> download(model::Offset from);
+
+  // The committed remote log, from memory if it is current. Requires a store.
+  async::Task<Result<std::shared_ptr<const RemoteLog>>> remote();
+  // The last one that was loaded, which may be stale or null.
+  const std::shared_ptr<const RemoteLog>& last_remote() const { return remote_; }
+  // Another manifest may have been committed, or the local log is about to change.
+  void invalidate();
+  // This server has replaced `previous` by `committed`.
+  void adopt(const RemoteLog& previous, std::shared_ptr<const RemoteLog> committed);
+
+  // Reads back the remote copies of the local segments that `retention` does not need. Only verified segments
+  // are deleted before they expire.
+  async::Task<Status> verify_copies(Retention retention);
+  // Returns how many local segments were deleted. Does not touch remote storage.
+  async::Task<Result<size_t>> delete_local_segments(Retention retention);
+
+  // For a replica that may have lost data and is about to lead: the remote end, if the local log ends before.
+  async::Task<Result<std::optional<model::Offset>>> remote_end_if_ahead();
+  // Discards the local log and continues at that offset, so that no offset is used twice.
+  async::Task<Status> restart_at(model::Offset remote_end);
+
+ private:
+  async::Task<Result<std::shared_ptr<const RemoteLog>>> load();
+  async::Task<Result<std::shared_ptr<const RemoteLog>>> load_manifest(std::string committed_path);
+  async::Task<Result<std::shared_ptr<const RemoteLog>>> remote_containing(model::Offset offset);
+  async::Task<Status> verify_copy(const RemoteLog& remote, log::SegmentInfo segment);
+  std::string default_directory() const;
+
+  LogStore* store_;
+  const model::PhysicalTablePath path_;
+  log::Log& local_;
+  std::shared_ptr<const RemoteLog> remote_;
+  bool current_ = false;
+  uint64_t version_ = 0;  // a load or verification that spans a change of it is discarded
+  model::Offset verified_end_{0};
+  async::Turns loading_;
+};
+
+}  // namespace strom::remote

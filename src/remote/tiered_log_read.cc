@@ -1,0 +1,83 @@
+// Reads of a TieredLog. The local start may advance during any wait, so each read checks it again afterwards.
+#include <algorithm>
+
+#include "remote/segment_reader.h"
+#include "remote/tiered_log.h"
+
+namespace strom::remote {
+
+using async::Task;
+using model::Offset;
+using model::RemoteSegment;
+
+namespace {
+
+constexpr size_t kMaxDownloadSegments = 16;
+
+}  // namespace
+
+Task<Result<Offset>> TieredLog::start() {
+  if (store_ == nullptr || local_.start_offset() == Offset(0)) co_return local_.start_offset();
+  const auto committed = STROM_CO_TRY(co_await remote());
+  co_return LogRanges::of(committed->manifest, local_.start_offset()).start;
+}
+
+// `offset` is before the local start.
+Task<Result<std::shared_ptr<const RemoteLog>>> TieredLog::remote_containing(Offset offset) {
+  Offset first = local_.start_offset();
+  if (store_ != nullptr) {
+    auto committed = STROM_CO_TRY(co_await remote());
+    first = LogRanges::of(committed->manifest, local_.start_offset()).start;
+    if (offset >= first && committed->manifest.find(offset) != nullptr) co_return committed;
+  }
+  co_return make_error(ErrorCode::kLogOffsetOutOfRange, "bucket {} has offsets {} to {}; {} is out of range",
+                       local_.bucket(), first, local_.end_offset(), offset);
+}
+
+Task<Result<log::ReadResult>> TieredLog::read(log::ReadRequest request) {
+  if (request.from >= local_.start_offset()) {
+    auto read = co_await local_.read(request);
+    if (read.ok() || request.from >= local_.start_offset()) co_return read;
+  }
+  const auto committed = STROM_CO_TRY(co_await remote_containing(request.from));
+  SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory,
+                       *committed->manifest.find(request.from));
+  co_return co_await reader.read(std::move(request));
+}
+
+Task<Result<std::optional<Offset>>> TieredLog::offset_for_timestamp(model::Timestamp timestamp) {
+  const std::optional<Offset> local = STROM_CO_TRY(co_await local_.offset_for_timestamp(timestamp));
+  const Offset local_start = local_.start_offset();
+  // If the first local batch is too old, so are all remote ones.
+  const bool has_older_batch = local.value_or(local_.end_offset()) > local_start;
+  if (has_older_batch || store_ == nullptr || local_start == Offset(0)) co_return local;
+  const auto committed = STROM_CO_TRY(co_await remote());
+  const Offset first = LogRanges::of(committed->manifest, local_start).start;
+  for (const RemoteSegment& segment : committed->manifest.segments) {
+    if (segment.logical_start >= local_start) break;
+    if (segment.logical_start < first || segment.max_timestamp < timestamp) continue;
+    SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, segment);
+    if (const auto found = STROM_CO_TRY(co_await reader.find_timestamp(timestamp))) co_return found;
+  }
+  co_return local;
+}
+
+Task<Result<Download>> TieredLog::download(Offset from) {
+  const auto committed = STROM_CO_TRY(co_await remote_containing(from));
+  const std::vector<RemoteSegment>& all = committed->manifest.segments;
+  const RemoteSegment* first = committed->manifest.find(from);
+  SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, *first);
+  const log::BatchPosition start = STROM_CO_TRY(co_await reader.locate(from));
+  Download download{committed->directory, {*first}, start.position};
+  // Clients read every further file from its first byte, so the list ends before an overlap.
+  for (const RemoteSegment& next : std::span(all).subspan(static_cast<size_t>(first - all.data()) + 1)) {
+    if (download.segments.size() == kMaxDownloadSegments || next.start != download.segments.back().end ||
+        next.start >= local_.start_offset()) {
+      break;
+    }
+    download.segments.push_back(next);
+  }
+  co_return download;
+}
+
+}  // namespace strom::remote

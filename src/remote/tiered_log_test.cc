@@ -1,0 +1,243 @@
+#include "remote/tiered_log.h"
+
+#include <random>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "log/log_testing.h"
+#include "remote/log_uploader.h"
+
+namespace strom::remote {
+namespace {
+
+using async::Task;
+using model::Offset;
+using model::RemoteLogManifest;
+using Outcome = CommitResult::Outcome;
+namespace logs = log::testing;
+
+// One leader on a simulated machine. The fixture is also its coordinator, with the same compare-and-set rule.
+class Tiering : public LogStore {
+ public:
+  explicit Tiering(uint64_t seed) : site(seed, logs::small_segments()) { open(); }
+  ~Tiering() override {
+    tiers.reset();
+    site.close(std::move(local));
+  }
+
+  async::EventLoop& loop() const override { return site.runtime->loop(0); }
+  fs::FileSystem& files() const override { return *files_; }
+  BlockCache& cache() override { return cache_; }
+  bool uploads() const override { return true; }
+  Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket) override { co_return node; }
+
+  void restart(async::Crash kind) {
+    tiers.reset();
+    site.crash(kind, std::move(local));
+    site.boot();
+    open();
+  }
+
+  Retention retention() const {
+    return {.local_segments = 1, .keep_from = local->end_offset(), .tiered = true};
+  }
+
+  bool apply(const ManifestCommit& commit) {
+    if (commit.previous_path != (node ? node->manifest_path : "")) return false;
+    node = {commit.path, commit.end};
+    return true;
+  }
+
+  Status round() {
+    LogUploader uploader(*site.runtime, *tiers, metrics_,
+                         {.retention = retention(),
+                          .high_watermark = local->end_offset(),
+                          .max_segments = 100,
+                          .cancelled = [this] { return before_step(); },
+                          .commit = [this](const ManifestCommit& one) { return async::ready(commit(one)); }});
+    const Status uploaded = site.run(uploader.run(dirty_));
+    dirty_ = !uploaded.ok();
+    const Status verified = site.run(tiers->verify_copies(retention()));
+    STROM_TRY(site.run(tiers->delete_local_segments(retention())));
+    return uploaded.ok() ? verified : uploaded;
+  }
+
+  // The writer ID of every batch, from the earliest offset on.
+  Result<std::vector<int64_t>> ids(size_t max_bytes = 1 << 20) {
+    std::vector<int64_t> found;
+    for (Offset from = STROM_TRY(site.run(tiers->start())); from < local->end_offset();) {
+      const auto read = STROM_TRY(
+          site.run(tiers->read({.from = from, .upper_bound = logs::kNoBound, .max_bytes = max_bytes})));
+      for (const auto& header : logs::headers_of(read.records)) found.push_back(header.writer.value);
+      from = read.next_offset;
+    }
+    return found;
+  }
+
+  std::shared_ptr<const RemoteLog> committed() { return site.run(tiers->remote()).value(); }
+  size_t count_entries(const std::string& path) {
+    return site.run(files_->list(loop(), path)).value().size();
+  }
+
+  logs::SimSite site;
+  std::unique_ptr<log::Log> local;
+  std::optional<TieredLog> tiers;
+  std::optional<model::RemoteLogNode> node;
+  std::function<bool()> before_step = [] { return false; };  // true cancels the round
+  std::function<CommitResult(const ManifestCommit&)> commit = [this](const ManifestCommit& one) {
+    return CommitResult{apply(one) ? Outcome::kCommitted : Outcome::kRejected};
+  };
+
+ private:
+  void open() {
+    files_ = fs::open_file_system(*site.runtime, "/remote").value();
+    local = site.log();
+    tiers.emplace(loop(), this, logs::table(), *local);
+    dirty_ = true;
+  }
+
+  std::unique_ptr<fs::FileSystem> files_;
+  BlockCache cache_{4096};
+  UploadMetrics metrics_;
+  bool dirty_ = true;
+};
+
+// Random crashes during rounds, cancelled rounds, and commits that are lost, late or unacknowledged.
+void run_faulty_rounds(Tiering& tiering, std::mt19937_64& random, int64_t& end) {
+  std::vector<ManifestCommit> delayed;
+  const auto reliable = tiering.commit;
+  auto maybe_crash = [&] {
+    if (random() % 40 == 0) tiering.site.machine.crash(async::Crash::kPowerLoss);
+  };
+  tiering.before_step = [&] { return maybe_crash(), random() % 40 == 0; };
+  tiering.commit = [&](const ManifestCommit& commit) {
+    const uint64_t fault = random() % 8;
+    if (fault == 0) delayed.push_back(commit);
+    if (fault == 1) tiering.apply(commit);
+    maybe_crash();
+    return fault < 2 ? CommitResult{Outcome::kUnknown} : reliable(commit);
+  };
+  for (int step = 0; step < 12; ++step) {
+    const auto count = static_cast<int64_t>(random() % 40);
+    logs::fill_ids(tiering.site, *tiering.local, end, end + count);
+    end += count;
+    tiering.site.run(tiering.local->flush()).value();
+    (void)tiering.round();
+    if (tiering.site.runtime->crashed() || random() % 5 == 0) tiering.restart(async::Crash::kPowerLoss);
+    if (!delayed.empty() && random() % 2 == 0) tiering.apply(delayed[random() % delayed.size()]);
+    EXPECT_EQ(tiering.ids(random() % 2000).value(), logs::numbers(0, end));
+  }
+  tiering.before_step = [] { return false; };
+  tiering.commit = reliable;
+}
+
+TEST(TieredLog, EveryOffsetStaysReadableAndNoOrphanRemains) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    Tiering tiering(seed);
+    int64_t end = 0;
+    run_faulty_rounds(tiering, random, end);
+    (void)tiering.round();  // may learn of a late commit
+    tiering.round().value();
+    EXPECT_EQ(tiering.ids().value(), logs::numbers(0, end));
+    EXPECT_EQ(tiering.local->segments().size(), 1u);
+    const auto remote = tiering.committed();
+    EXPECT_EQ(tiering.count_entries(remote->directory), remote->manifest.segments.size() + 1);
+  }
+}
+
+TEST(TieredLog, SegmentsBeforeAFailedUploadAreCommitted) {
+  Tiering tiering(1);
+  logs::fill_ids(tiering.site, *tiering.local, 0, 170);
+  const std::vector<log::SegmentInfo> segments = tiering.local->segments();
+  const std::string index = log::segment_paths(tiering.local->path(), segments[5].base_offset)->time_index;
+  tiering.site.run(tiering.local->flush()).value();
+  tiering.site.runtime->disk().rename(index, "/data/hidden").value();
+  EXPECT_FALSE(tiering.round().ok());
+  const auto first = tiering.committed();
+  EXPECT_EQ(first->manifest.end(), segments[5].base_offset);
+  EXPECT_EQ(tiering.count_entries(first->directory), 5u + 1);
+
+  tiering.site.runtime->disk().rename("/data/hidden", index).value();
+  tiering.round().value();
+  EXPECT_EQ(tiering.committed()->manifest.segments[4], first->manifest.segments[4]);
+  EXPECT_EQ(tiering.count_entries(first->directory), segments.size());
+}
+
+TEST(TieredLog, LocalSegmentStaysIfItsCopyDiffers) {
+  Tiering tiering(1);
+  logs::fill_ids(tiering.site, *tiering.local, 0, 50);
+  tiering.round().value();
+  tiering.site.run(tiering.local->truncate_fully_and_start_at(Offset(0))).value();
+  tiering.tiers->invalidate();
+  logs::fill_ids(tiering.site, *tiering.local, 100, 150);
+  EXPECT_THAT(tiering.round().error().message, ::testing::HasSubstr("differ at offset"));
+  EXPECT_EQ(tiering.ids().value(), logs::numbers(100, 150));
+}
+
+RemoteLogManifest manifest_of(std::string_view segments) {
+  return RemoteLogManifest::parse_json(
+             fmt::format(R"({{"version":1,"database":"d","table":"t","table_id":1,"bucket_id":0,)"
+                         R"("remote_log_segments":[{}]}})",
+                         segments))
+      .value();
+}
+
+std::string segment_json(std::string_view id, int start, int end, std::string_view more = "") {
+  return fmt::format(
+      R"({{"segment_id":"{}","start_offset":{},"end_offset":{},{}"max_timestamp":{},"size_in_bytes":9}})", id,
+      start, end, more, end);
+}
+
+TEST(RemoteLogManifest, OverlappingSegmentsLoadInEitherOrder) {
+  const std::string shorter = segment_json("a", 0, 100);
+  const std::string longer = segment_json("b", 0, 130);
+  const std::string last = segment_json("c", 120, 200);
+  const RemoteLogManifest manifest = manifest_of(shorter + "," + longer + "," + last);
+  EXPECT_EQ(manifest, manifest_of(last + "," + longer + "," + shorter));
+  EXPECT_EQ(manifest.find(Offset(129))->id, "b");
+  EXPECT_EQ(manifest.find(Offset(130))->id, "c");
+  EXPECT_EQ(LogRanges::of(manifest, Offset(200)).start, Offset(0));
+  EXPECT_EQ(LogRanges::of(manifest, Offset(201)).start, Offset(201));
+  EXPECT_EQ(RemoteLogManifest::parse_json(manifest.to_json()).value(), manifest);
+}
+
+TEST(RemoteLogManifest, OffsetsOutsideTheLogicalRangeAreHidden) {
+  const auto manifest =
+      manifest_of(segment_json("a", 5, 25, R"("logical_start_offset":10,"logical_end_offset":20,)"));
+  EXPECT_EQ(manifest.start(), Offset(10));
+  EXPECT_EQ(manifest.end(), Offset(20));
+  EXPECT_EQ(manifest.find(Offset(7)), nullptr);
+}
+
+TEST(RemoteLogManifest, SegmentIdCannotLeaveTheDirectory) {
+  RemoteLogManifest manifest = manifest_of(segment_json("a", 0, 1));
+  manifest.segments[0].id = "..";
+  EXPECT_EQ(RemoteLogManifest::parse_json(manifest.to_json()).code(), ErrorCode::kCorruptRecord);
+}
+
+TEST(Retention, RemoteChangelogStaysFromTheOldestSnapshotOn) {
+  const auto manifest = manifest_of(segment_json("a", 0, 10) + "," + segment_json("b", 10, 20));
+  Retention retention{
+      .ttl = Millis(1), .local_ttl = Millis(1), .now = model::Timestamp(99), .keep_from = Offset(19)};
+  EXPECT_EQ(retention.expired_count(manifest), 1u);
+  retention.keep_from = Offset(20);
+  EXPECT_EQ(retention.expired_count(manifest), 2u);
+}
+
+TEST(BlockCache, EvictsTheLeastRecentlyUsedWithinItsBound) {
+  BlockCache cache(3000);
+  cache.add("a", Slice::own(Buffer(1000)));
+  cache.add("b", Slice::own(Buffer(1000)));
+  EXPECT_TRUE(cache.find("a"));
+  cache.add("c", Slice::own(Buffer(1000)));
+  cache.add("too large", Slice::own(Buffer(3000)));
+  EXPECT_TRUE(cache.find("a") && cache.find("c"));
+  EXPECT_FALSE(cache.find("b") || cache.find("too large"));
+  EXPECT_LE(cache.bytes(), 3000u);
+}
+
+}  // namespace
+}  // namespace strom::remote

@@ -1,0 +1,58 @@
+// What a Replica does with the tiers of its log: retention, and recovery from the remote log after data loss.
+#include <algorithm>
+
+#include "base/logging.h"
+#include "replica/replica.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::Offset;
+
+remote::Retention Replica::retention(model::Timestamp now) const {
+  // INV-7: a KV store is rebuilt from a snapshot and the changelog after it.
+  const Offset keep_from =
+      table_->has_primary_key() ? std::min(high_watermark_, min_retain_) : high_watermark_;
+  const model::TableOptions& options = table_->options;
+  return {.ttl = options.log_ttl,
+          .local_ttl = options.log_local_ttl.value_or(options.log_ttl),
+          .local_segments = options.tiered_local_segments,
+          .now = now,
+          .keep_from = keep_from,
+          .tiered = tiers_.uploads()};
+}
+
+Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
+  auto self = shared_from_this();
+  if (closed_) co_return Status();
+  const log::SegmentInfo active = log_->segments().back();
+  if (roll_active && retention(now).is_locally_expired(active.max_timestamp) &&
+      active.end_offset <= high_watermark_) {
+    STROM_CO_TRY(co_await log_->roll());
+  }
+  const size_t deleted = STROM_CO_TRY(co_await tiers_.delete_local_segments(retention(now)));
+  if (deleted > 0) {
+    log_info("replica", "deleted expired segments bucket={} table={} count={} start={}", bucket(), path_,
+             deleted, log_->start_offset());
+  }
+  co_return Status();
+}
+
+// The remote log holds only acknowledged rows. A leader that lacks some of them must not reuse their offsets
+// (INV-1). That takes data loss, so other elections do not wait for the metadata store.
+Task<Status> Replica::recover_from_remote_log(const model::LeaderAndIsr& role) {
+  const bool may_have_lost = watermark_epoch_ < role.loss_epoch || log_->end_offset() == Offset(0);
+  if (!may_have_lost || role.leader_epoch == model::LeaderEpoch(0)) co_return Status();
+  const std::optional<Offset> end = STROM_CO_TRY(co_await tiers_.remote_end_if_ahead());
+  if (!end) co_return Status();
+  leads_ = false;
+  wake();
+  STROM_CO_TRY(co_await stop_leading());
+  // Above its high watermark, the KV store may differ from the remote changelog.
+  STROM_CO_TRY(co_await close_state(true));
+  STROM_CO_TRY(co_await tiers_.restart_at(*end));
+  high_watermark_ = *end;
+  co_return Status();
+}
+
+}  // namespace strom::replica

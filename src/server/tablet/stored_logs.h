@@ -1,0 +1,36 @@
+// StoredLogs: gives the replicas of one shard access to their remote logs. Lives on: one shard.
+#pragma once
+
+#include "base/options.h"
+#include "remote/log_store.h"
+
+namespace strom::server {
+
+class Services;
+
+// Whether these options enable uploads. The default remote directory is on the data disk, where copies would
+// free nothing, so remote.data.dir must be set.
+bool uploads_log_segments(const Options& options);
+
+class StoredLogs final : public remote::LogStore {
+ public:
+  // To be called before the first control request.
+  void connect(const Services& services, const Options& options);
+
+  // Whether fetches of remote offsets return records rather than segments to download.
+  bool read_through() const { return read_through_; }
+
+  async::EventLoop& loop() const override;
+  fs::FileSystem& files() const override;
+  remote::BlockCache& cache() override { return cache_; }
+  bool uploads() const override { return uploads_; }
+  async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) override;
+
+ private:
+  const Services* services_ = nullptr;
+  remote::BlockCache cache_{0};
+  bool uploads_ = false;
+  bool read_through_ = true;
+};
+
+}  // namespace strom::server
