@@ -14,6 +14,7 @@
 #include "model/local_paths.h"
 #include "model/rebalance.h"
 #include "model/registration.h"
+#include "model/remote_log.h"
 #include "model/server_registration.h"
 #include "model/table_options.h"
 #include "model/type_text.h"
@@ -52,6 +53,26 @@ void numbers_file(std::string_view json) {
   if (!written.ok()) return;  // it names few, high buckets
   const auto again = parse_numbers(kKind, *written);
   STROM_CHECK(again.ok() && *again == *numbers, "{} is written as {}", json, *written);
+}
+
+constexpr const char* kRemoteLogManifest =
+    R"({"version":1,"database":"d","table":"t","partition_name":"p","table_id":1,"partition_id":2,)"
+    R"("bucket_id":0,"highest_copied_end_offset":40,"remote_log_segments":[)"
+    R"({"segment_id":"b","start_offset":5,"end_offset":30,"max_timestamp":9,"size_in_bytes":900},)"
+    R"({"segment_id":"a","start_offset":0,"end_offset":25,"logical_start_offset":2,"logical_end_offset":20,)"
+    R"("max_timestamp":8,"size_in_bytes":700}]})";
+
+// Whatever the file lists, each offset belongs to at most one segment.
+void remote_log_manifest(std::string_view json) {
+  read_and_write<RemoteLogManifest>(json);
+  const auto manifest = RemoteLogManifest::parse_json(json);
+  if (!manifest.ok()) return;
+  for (const RemoteSegment& segment : manifest->segments) {
+    STROM_CHECK(manifest->find(segment.logical_start) == &segment &&
+                    manifest->find(segment.logical_end - 1) == &segment &&
+                    manifest->contiguous_start(segment.logical_end) <= segment.logical_start,
+                "segment {} overlaps another in {}", segment.id, json);
+  }
 }
 
 struct Kind {
@@ -104,6 +125,8 @@ const std::vector<Kind>& kinds() {
       {numbers_node<NumbersKind::kProducer>, {kNumbers.to_json(NumbersKind::kProducer)}},
       {numbers_file<NumbersKind::kLease>, numbers_seeds(NumbersKind::kLease)},
       {numbers_file<NumbersKind::kProducer>, numbers_seeds(NumbersKind::kProducer)},
+      {remote_log_manifest, {kRemoteLogManifest}},
+      kind<RemoteLogNode>({RemoteLogNode{"file:/r/log/d/t-1/0/metadata/a.manifest", Offset(70)}.to_json()}),
   };
   return *kKinds;
 }
