@@ -261,9 +261,9 @@ STROM_OPTION(kSyncBeforeAck, "strom.log.sync-before-ack", bool, "false", kTablet
 STROM_OPTION(kOrphansKeepTime, "strom.orphans.keep-time", Duration, "7 d", kTablet, at_least(0),
              "Retention time in orphaned.logs for logs of dropped tables that are found at startup.")
 STROM_OPTION(kScrubInterval, "strom.scrub.interval", Duration, "7 d", kTablet, at_least(0),
-             "Interval at which every closed log segment is checked for corruption; 0 disables scrubbing.")
+             "Interval at which logs, KV stores and snapshots are checked for corruption; 0 disables it.")
 STROM_OPTION(kScrubRate, "strom.scrub.rate", MemorySize, "10mb", kTablet, at_least(1024),
-             "Read rate limit of log scrubbing, in bytes per second.")
+             "Read rate limit of scrubbing, in bytes per second.")
 STROM_OPTION(kTestClockFile, "strom.test.clock-file", std::string, "", kServer, {},
              "For tests: file from which the server reads the current time.")
 STROM_OPTION(kTestControlPort, "strom.test.control-port", int32_t, "0", kServer, between(0, 65535),

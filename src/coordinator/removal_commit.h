@@ -1,5 +1,5 @@
 // Commits removals that may exceed the metadata store's transaction limit. Lives on: the coordinator's loop.
-// Rationale: docs/decisions/0030-large-drops.md. No upstream counterpart.
+// Rationale: docs/decisions/0019-large-drops.md. No upstream counterpart.
 #pragma once
 
 #include <functional>
