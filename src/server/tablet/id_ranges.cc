@@ -15,10 +15,15 @@ constexpr int kMaxAttempts = 10;
 
 }  // namespace
 
-Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string counter, int64_t count) {
+Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string counter, int64_t count,
+                                    int64_t least) {
   for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
     auto node = STROM_CO_TRY(co_await store.get(counter));
-    const int64_t start = node ? STROM_CO_TRY(model::decode_counter(node->data)) : 0;
+    int64_t start = least;
+    if (node) {
+      const int64_t stored = STROM_CO_TRY(model::decode_counter(node->data));
+      start = std::max(stored, least);
+    }
     Buffer next = model::encode_counter(start + count);
     std::vector<Operation> writes;
     writes.push_back(node ? Operation::set(counter, std::move(next), node->version)

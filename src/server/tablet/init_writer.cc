@@ -28,8 +28,11 @@ class WriterIds {
         co_return make_error(ErrorCode::kRequestTimeOut, "timed out reserving a writer ID; retry");
       }
       refilling_ = true;
-      auto start = co_await services_.home([](Home& home) {
-        return reserve_range(home.metastore, std::string(model::node_paths::kWriterIdCounter), kRange);
+      // Restored metadata has an old counter, and a reissued ID would make new batches look like duplicates.
+      // So the counter keeps up with the clock. IDs stay below 2^53, which JSON tools read exactly.
+      const int64_t least = services_.runtime().clock().wall_ms() * kRange;
+      auto start = co_await services_.home([least](Home& home) {
+        return reserve_range(home.metastore, std::string(model::node_paths::kWriterIdCounter), kRange, least);
       });
       refilling_ = false;
       refilled_.notify_all();
