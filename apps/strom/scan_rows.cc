@@ -73,6 +73,14 @@ Result<std::vector<RowValue>> rows_of(const client::KvRows& batch, const PrintOp
 }
 
 template <class Scanner>
+Error timeout_reason(const Scanner& scanner) {
+  if constexpr (requires { scanner.retrying(); }) {
+    if (auto error = scanner.retrying()) return *error;
+  }
+  return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers; raise --timeout");
+}
+
+template <class Scanner>
 Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, Session& session) {
   Progress progress("read");
   const bool show_progress = ::isatty(STDOUT_FILENO) != 1;
@@ -81,7 +89,7 @@ Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, S
   while (left > 0) {
     const auto step = STROM_TRY(session.run([&](Deadline until) { return next_step(&scanner, until); }));
     if (!step.moved && !step.finished && !options.follow) {
-      return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers; raise --timeout");
+      return session.run([&](Deadline) { return async::ready(timeout_reason(scanner)); });
     }
     for (const auto& batch : step.batches) {
       auto some = STROM_TRY(rows_of(batch, options));

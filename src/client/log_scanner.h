@@ -64,6 +64,8 @@ class LogScanner {
   // The batches that have arrived; waits until there are some, or the scan is finished. Nothing when the
   // deadline passes. An error ends the scan: kLogOffsetOutOfRange when the records are no longer there.
   async::Task<Result<std::vector<LogRows>>> poll(async::Deadline deadline);
+  // Why a bucket is being retried, if one is: the reason for a poll() that returned nothing.
+  std::optional<Error> retrying() const;
   // Each bucket was read to its end and poll() gave all. Never with `follow`.
   bool finished() const;
   // Records that are still to be read, as far as it is known.

@@ -181,7 +181,18 @@ void LogScanner::retry(Bucket& bucket, const Error& error, bool projected) {
   if (damaged || !may_pass(error.code) || now - bucket.failing_since > options_.patience) {
     return fail(unreadable(bucket.source.path, bucket.key.bucket, bucket.next, error));
   }
+  bucket.last_error = error;
   bucket.retry_at = now + bucket.backoff.next(connection_.random());
+}
+
+std::optional<Error> LogScanner::retrying() const {
+  for (const auto& source : sources_) {
+    for (const auto& bucket : source->buckets) {
+      if (bucket->failing_since != Instant::never() && !bucket->last_error.message.empty())
+        return unreadable(source->path, bucket->key.bucket, bucket->next, bucket->last_error);
+    }
+  }
+  return std::nullopt;
 }
 
 Task<Result<std::shared_ptr<const RowMapping>>> LogScanner::mapping(model::SchemaId schema, bool projected) {

@@ -26,6 +26,7 @@ struct LogScanner::Bucket {
   bool fetching = false;
   async::Instant retry_at{0};
   async::Instant failing_since = async::Instant::never();
+  Error last_error = {};  // while it is failing
 
   bool done() const { return next >= end; }
 };

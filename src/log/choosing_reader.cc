@@ -219,7 +219,9 @@ Result<SegmentRead> read_chosen(SegmentIo& io, const SegmentView& segment, const
   const model::Offset next = std::max(choice.end.offset, request.from);
   ReadResult result{Slice(), next, next, choice.last_left_out, choice.too_large, choice.unknown_schema};
   if (!choice.records.empty()) {
-    if (request.check_crc) STROM_TRY(check_crcs(io, segment, choice.records.view()));
+    const bool unchecked =
+        !request.projection && !segment.is_checked(start.position, choice.end.position - start.position);
+    if (request.check_crc || unchecked) STROM_TRY(check_crcs(io, segment, choice.records.view()));
     result.records = std::move(choice.records);
     result.base_offset = choice.first;
   }

@@ -19,8 +19,9 @@ struct ColdRead {
   bool damaged = false;
 };
 
-ColdRead<SegmentRead> read_cold(FileCache& files, const SegmentView& view, const ReadRequest& request,
+ColdRead<SegmentRead> read_cold(FileCache& files, const SegmentView& view, ReadRequest request,
                                 std::optional<BatchPosition> start) {
+  request.check_crc |= !request.projection;  // the disk may have corrupted what was verified before
   SegmentIo io(files, Mode::kBlocking);
   auto value = read_segment(io, view, request, start);
   return {std::move(value), io.damaged()};

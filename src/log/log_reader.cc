@@ -77,7 +77,7 @@ Result<Prefix> whole_batches(SegmentIo& io, const SegmentView& segment, BatchPos
     if (rest.size() < header_bytes(segment, at.position)) break;
     LogBatchHeader header = STROM_TRY(parse_header(io, segment, at, rest));
     if (header.size > rest.size() || header.next_offset() > request.upper_bound) break;
-    if (request.check_crc) {
+    if (request.check_crc || !segment.is_checked(at.position, header.size)) {
       Status crc = STROM_TRY(format::LogBatchView::parse(rest)).check_crc();
       if (!crc.ok()) return damage(io, segment, at.position, "{}", crc.error().message);
     }
@@ -156,8 +156,10 @@ Result<SegmentRead> read_segment(SegmentIo& io, const SegmentView& segment, cons
     STROM_TRY(io.read(segment.paths->log, start->position, buffer.bytes()));
     Prefix prefix = STROM_TRY(whole_batches(io, segment, *start, buffer.bytes(), request));
     if (prefix.bytes > 0) {
+      const ByteRange read{start->position, start->position + prefix.bytes};
       return SegmentRead{{Slice(buffer).sub(0, prefix.bytes), start->offset, prefix.next_offset},
-                         start->position + prefix.bytes};
+                         read.end,
+                         read.begin < segment.written_from ? read : ByteRange{}};
     }
     // Nothing whole: the first batch is larger than this, or reaches behind the bound.
     if (!request.at_least_one_batch || size < header_bytes(segment, start->position)) break;
