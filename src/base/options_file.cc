@@ -45,6 +45,9 @@ Result<OptionSetting> parse_config_line(std::string_view line, std::string origi
   const auto key = config_value(trim(line.substr(0, colon)));
   const auto value = config_value(trim(line.substr(colon + 2)));
   if (!key || !value) return malformed("a closing quote at the end of the value, and no escapes");
+  if (value->starts_with('[') && value->ends_with(']'))
+    return malformed("a comma-separated list without brackets");
+  if (value->starts_with("~/")) return malformed("a path without '~', which is not expanded");
   if (std::ranges::any_of(*key, [](unsigned char c) { return c < ' ' || c > '~'; }))
     return malformed("a key of printable ASCII characters");
   return OptionSetting{std::string(*key), std::string(*value), std::move(origin)};

@@ -116,8 +116,10 @@ def test_configuration_files_as_editors_save_them(make_server, content, director
         (b'\r\ndata.dir: "mine\r\n', "server.yaml:2: expected a closing quote"),
         ("\u200bdata.dir: mine\n".encode(), "server.yaml:1: expected a key of printable ASCII"),
         (b"#" * (2 << 20), "exceeds the limit"),
+        (b"data.dirs: [a, b]\n", "list without brackets"),
+        (b"data.dir: ~/mine\n", "not expanded"),
     ],
-    ids=["utf-16", "open quote", "invisible character", "too large"],
+    ids=["utf-16", "open quote", "invisible character", "too large", "brackets", "tilde"],
 )
 def test_ambiguous_configuration_files_are_refused(make_server, content, message):
     server, arguments = configured(make_server, content)
