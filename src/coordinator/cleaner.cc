@@ -18,6 +18,14 @@ constexpr size_t kMostInRound = 256;  // garbage that one commit forgets
 constexpr async::Duration kFirstRetry = 1s;
 constexpr async::Duration kLastRetry = 10min;
 
+// A copy of a data directory has the absolute paths of the original, whose default remote directory may be in
+// use by another server.
+bool is_in_other_data_dir(std::string_view path, std::string_view own_root) {
+  if (!path.contains("/remote.data/") || path.contains(std::string(own_root) + "/")) return false;
+  log_info("coordinator", "keeping remote files of another data directory path={}", path);
+  return true;
+}
+
 }  // namespace
 
 Task<void> Cleaner::run() {
@@ -97,6 +105,7 @@ Task<Status> Cleaner::remove(model::Garbage garbage) {
   if (auto* numbers = std::get_if<model::NumbersGarbage>(&garbage))
     co_return co_await remove_numbers(std::move(*numbers));
   for (const std::string& directory : std::get<model::TableGarbage>(garbage).directories) {
+    if (is_in_other_data_dir(directory, files_.root())) continue;
     STROM_CO_TRY(co_await files_.remove_all(loop_, directory));
     log_info("coordinator", "deleted remote files of a dropped table or partition directory={}", directory);
   }
@@ -107,6 +116,7 @@ Task<Status> Cleaner::remove(model::Garbage garbage) {
 // of them for certain. So what no committed snapshot refers to now, none will.
 Task<Status> Cleaner::remove_snapshot(model::SnapshotGarbage garbage) {
   if (!coordinator_.state().find_bucket(garbage.bucket)) co_return Status();  // all goes with the table
+  if (is_in_other_data_dir(garbage.metadata_path, files_.root())) co_return Status();
   auto document = STROM_CO_TRY(co_await files_.read(loop_, garbage.metadata_path));
   if (document) {  // else it went in an attempt before, after all that it names
     auto ended = KvSnapshot::parse_json(as_text(*document));

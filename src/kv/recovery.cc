@@ -225,11 +225,13 @@ Task<Status> Recovery::take_snapshot() {
   const std::optional<StateMark>& mark = *restored;
   if (mark && mark->applied > had && mark->applied >= start) STROM_CO_TRY(co_await install(*mark));
   if (state_.applied.applied >= start) co_return Status();
-  co_return not_rebuilt(
-      log_.bucket(),
-      fmt::format(
-          "its changelog starts at offset {}, the KV store in {} ended at {}, and {}", start, spec_.directory,
-          had, mark ? "the latest snapshot also ends before the changelog starts" : "there is no snapshot"));
+  co_return not_rebuilt(log_.bucket(),
+                        fmt::format("its changelog starts at offset {}, the KV store in {} ended at {}, and "
+                                    "{}. Restore the remote files; or, to discard all rows of the bucket, "
+                                    "stop its servers, move its log directory away and accept the loss",
+                                    start, spec_.directory, had,
+                                    mark ? "the latest snapshot also ends before the changelog starts"
+                                         : "there is no snapshot"));
 }
 
 Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {

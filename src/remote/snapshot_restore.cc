@@ -59,6 +59,17 @@ Task<Status> prepare_directory(async::Runtime& runtime, async::EventLoop& loop, 
                        });
 }
 
+// A snapshot that was moved names its files by their old paths.
+void follow_move(KvSnapshot& snapshot, const std::string& description) {
+  const std::string from = async::parent_path(snapshot.location);
+  const std::string to = async::parent_path(async::parent_path(description));
+  for (auto* files : {&snapshot.shared, &snapshot.exclusive}) {
+    for (KvSnapshotFile& file : *files) {
+      if (file.path.starts_with(from + "/")) file.path.replace(0, from.size(), to);
+    }
+  }
+}
+
 Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& files, async::EventLoop& loop,
                                      const SnapshotRestore& restore, const std::string& description) {
   KvSnapshot snapshot = STROM_CO_TRY(co_await read_description(files, loop, description, restore.bucket));
@@ -67,6 +78,7 @@ Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& fi
                          "the snapshot is at offset {}, past the end of the changelog at {}",
                          snapshot.log_offset, restore.log_end);
   }
+  follow_move(snapshot, description);
   const auto bytes = static_cast<uint64_t>(snapshot.total_bytes());
   STROM_CO_TRY(co_await prepare_directory(runtime, loop, restore.directory, bytes));
   STROM_CO_TRY(co_await fetch_all(files, loop, snapshot, restore.directory));

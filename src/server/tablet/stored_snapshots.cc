@@ -1,6 +1,7 @@
 #include "server/tablet/stored_snapshots.h"
 
 #include "coordinator/load.h"
+#include "model/remote_paths.h"
 #include "remote/snapshot_restore.h"
 #include "server/context.h"
 
@@ -38,7 +39,7 @@ Task<Result<std::optional<kv::SnapshotExtent>>> StoredSnapshots::newest(model::T
   co_return std::nullopt;
 }
 
-Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::PhysicalTablePath,
+Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::PhysicalTablePath path,
                                                                     model::TableBucket bucket,
                                                                     std::string directory,
                                                                     model::Offset log_end) {
@@ -46,7 +47,15 @@ Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::Physi
       [bucket](Home& home) { return coordinator::read_kv_snapshots(home.metastore, bucket); }));
   remote::SnapshotRestore restore{
       .bucket = bucket, .descriptions = {}, .directory = std::move(directory), .log_end = log_end};
-  for (const model::KvSnapshotNode& one : committed) restore.descriptions.push_back(one.metadata_path);
+  const std::string bucket_dir = "/" + model::remote_paths::kv_dir(path, bucket) + "/";
+  const std::string& root = services_->facts().remote->root();
+  for (const model::KvSnapshotNode& one : committed) {
+    restore.descriptions.push_back(one.metadata_path);
+    // The remote directory may have been moved since.
+    const size_t at = one.metadata_path.rfind(bucket_dir);
+    if (at != std::string::npos && !one.metadata_path.substr(0, at).ends_with(root))
+      restore.descriptions.push_back(root + one.metadata_path.substr(at));
+  }
   restore.verify = std::bind_front(verify_restored, std::cref(*stores_), committed, restore.directory);
   co_return co_await remote::restore_newest(services_->runtime(), *services_->facts().remote,
                                             services_->loop(), std::move(restore));
