@@ -27,6 +27,7 @@ class IdRanges : public ApisTest {
 
 // They begin at 1 and go on where the last range ended; each column has its own.
 TEST_F(IdRanges, AreGivenOnce) {
+  send<rpc::ApiKey::kCreateTable>(table("t"));  // startup removes the counters of a table that does not exist
   EXPECT_EQ(reserve(10), (kv::IdRange{3, 1, 11}));
   EXPECT_EQ(reserve(5), (kv::IdRange{3, 11, 16}));
   EXPECT_EQ(reserve(5, 4), (kv::IdRange{4, 1, 6}));

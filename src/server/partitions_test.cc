@@ -66,8 +66,10 @@ class Partitions : public ApisTest {
 
  private:
   void add_nodes(const std::string& path, std::vector<std::string>& found) {
-    found.push_back(path);
     const auto* entry = store_->tree().find(path);
+    // A server's inventory has a fixed number of pages, which stay when they are empty.
+    if (entry != nullptr && as_text(entry->node.data) == R"({"version":1,"logs":[]})") return;
+    found.push_back(path);
     if (entry == nullptr) return;
     for (const std::string& child : std::set<std::string>(entry->children))
       add_nodes(path == "/" ? path + child : path + "/" + child, found);

@@ -1,7 +1,6 @@
 // TABLE_EXISTS.
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
-#include "server/cached_reads.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
@@ -12,11 +11,8 @@ namespace {
 
 async::Task<Result<proto::TableExistsResponse>> exists(Services& services,
                                                        proto::TableExistsRequest request) {
-  const model::TablePath path = table_path(request.table_path());
-  std::optional<bool> cached;
-  if (services.metadata().find(path) != nullptr) cached = true;
-  const auto read = [path](Home& home) { return table_exists(home.metastore, path); };
-  const bool found = STROM_CO_TRY(co_await read_or_cached(services, read, cached));
+  const bool found = STROM_CO_TRY(co_await services.home(
+      [path = table_path(request.table_path())](Home& home) { return table_exists(home.metastore, path); }));
   proto::TableExistsResponse response;
   response.set_exists(found);
   co_return response;
