@@ -1,6 +1,7 @@
 #include "server/tablet/log_tiering.h"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/ranges.h>
 
@@ -33,6 +34,14 @@ std::vector<TableBucket> rolled_buckets(TabletShard& shard) {
     if (replica->log().segments().back().base_offset > model::Offset(0)) buckets.push_back(bucket);
   }
   return buckets;
+}
+
+// The servers that are assigned a replica of one of this shard's buckets, whether or not they are running.
+std::set<model::ServerId> fellow_replicas(TabletShard& shard) {
+  std::set<model::ServerId> servers;
+  for (const auto& [bucket, replica] : shard.replicas.replicas())
+    servers.insert(replica->replicas().begin(), replica->replicas().end());
+  return servers;
 }
 
 template <class Request>
@@ -148,8 +157,12 @@ Task<Status> LogTiering::check_shared() {
     return std::ranges::count(markers, fmt::to_string(server.value), &fs::FileEntry::name) > 0;
   };
   if (!has_marker(services_.facts().server)) STROM_CO_TRY(co_await write_marker());
+  std::set<model::ServerId> readers;
+  for (size_t shard = 0; shard < services_.tablet_shards(); ++shard)
+    readers.merge(co_await services_.tablet(shard, fellow_replicas, std::set<model::ServerId>()));
+  for (const auto& [server, address] : services_.metadata().servers()) readers.insert(server);
   std::vector<int32_t> missing;
-  for (const auto& [server, address] : services_.metadata().servers()) {
+  for (const model::ServerId server : readers) {
     if (server != services_.facts().server && !has_marker(server)) missing.push_back(server.value);
   }
   metrics_.unshared.set(static_cast<double>(missing.size()));
