@@ -16,7 +16,7 @@ class RemovalCommit : public CoordinatorTest {
     const auto* entry = service_.tree().find(path);
     if (entry == nullptr) return 0;
     size_t count = 1;
-    for (const std::string& child : entry->children) count += nodes_below(path + "/" + child);
+    for (const std::string& child : entry->children) count += nodes_below(fmt::format("{}/{}", path, child));
     return count;
   }
 

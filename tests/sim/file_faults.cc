@@ -33,7 +33,8 @@ model::Offset recorded_end(SimServer& server, const std::string& log) {
   const std::string path = fmt::format("/strom/inventory/{}", server.id());
   metastore::Tree& tree = server.metadata().tree();
   for (const std::string& name : tree.find(path)->children) {
-    const auto page = replica::InventoryPage::parse_json(as_text(tree.find(path + "/" + name)->node.data));
+    const auto page =
+        replica::InventoryPage::parse_json(as_text(tree.find(fmt::format("{}/{}", path, name))->node.data));
     if (page->records.contains(bucket)) return page->records.at(bucket).durable;
   }
   return model::Offset(0);
