@@ -240,7 +240,29 @@ STROM_OPTION(kKvThreads, "strom.kv.threads", int32_t, "0", kTablet, between(0, 1
 
 // Strom's own.
 STROM_OPTION(kHttpListen, "strom.http.listen", OptionalHostPort, "", kServer, {},
-             "Address of the HTTP listener for /metrics and /health. HTTP is disabled if not set.")
+             "Address of the HTTP listener for the web console, the JSON API, metrics and health checks. If "
+             "not set, `strom server` uses localhost:9249 when that port is free, and `strom coordinator` "
+             "and `strom tablet` have no listener. An empty value disables HTTP.")
+STROM_OPTION(
+    kHttpAllowedHosts, "strom.http.allowed-hosts", std::string, "", kServer, {},
+    "Comma-separated list of further host names under which the console and the API are served, or "
+    "* for all. IP addresses, localhost and the hosts of this server's listeners are always allowed.")
+STROM_OPTION(kHttpApiEnabled, "strom.http.api.enabled", bool, "true", kServer, {},
+             "Whether the HTTP listener serves the console and the JSON API. If false, it serves only "
+             "/metrics, /health and /ready.")
+STROM_OPTION(kHttpMaxConnections, "strom.http.max-connections", int32_t, "128", kServer, between(1, 10000),
+             "Maximum number of open HTTP connections. At the limit, a new connection replaces the one that "
+             "has waited longest for a request.")
+STROM_OPTION(kHttpIoTimeout, "strom.http.io-timeout", Duration, "30 s", kServer, at_least(1),
+             "Time that an HTTP client has to send a whole request, and to read a whole response.")
+STROM_OPTION(kHttpSqlEnabled, "strom.http.sql.enabled", bool, "true", kServer, {},
+             "Whether the HTTP API runs read-only SQL queries, each in a strom-lake child process.")
+STROM_OPTION(kHttpSqlTimeout, "strom.http.sql.timeout", Duration, "30 s", kServer, at_least(1),
+             "Time after which a SQL query of the HTTP API is cancelled.")
+STROM_OPTION(kHttpSqlMaxRows, "strom.http.sql.max-rows", int32_t, "1000", kServer, between(1, 100000),
+             "Maximum number of rows that a SQL query of the HTTP API returns.")
+STROM_OPTION(kHttpSqlMaxConcurrent, "strom.http.sql.max-concurrent", int32_t, "2", kServer, between(1, 64),
+             "Maximum number of SQL queries of the HTTP API that run at the same time.")
 STROM_OPTION(kLoggingLevel, "strom.logging.level", std::string, "info", kServer,
              one_of("debug|info|warn|error"),
              "Minimum severity of the log lines that the server writes to standard error.")
