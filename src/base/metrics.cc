@@ -91,6 +91,7 @@ struct MetricFamilyEntry {
 struct MetricStore {
   std::mutex mutex;
   std::map<std::string, MetricFamilyEntry> families;
+  std::vector<std::weak_ptr<const MetricCollector>> collectors;
 
   template <class CellType>
   std::shared_ptr<CellType> cell(const std::string& name, const MetricLabels& labels,
@@ -222,9 +223,15 @@ void MetricRegistry::sample() {
   }
 }
 
+void MetricRegistry::add_collector(const std::shared_ptr<const MetricCollector>& collector) {
+  std::lock_guard lock(store_->mutex);
+  std::erase_if(store_->collectors, [](const auto& weak) { return weak.expired(); });
+  store_->collectors.push_back(collector);
+}
+
 std::string MetricRegistry::render() const {
   std::vector<prometheus::MetricFamily> collected;
-  std::lock_guard lock(store_->mutex);
+  std::unique_lock lock(store_->mutex);
   for (const auto& [name, family] : store_->families) {
     prometheus::MetricFamily out{name, family.help, family.type, {}};
     for (const auto& entry : family.entries) {
@@ -236,9 +243,15 @@ std::string MetricRegistry::render() const {
     }
     if (!out.metric.empty()) collected.push_back(std::move(out));
   }
-  std::ostringstream text;
-  prometheus::TextSerializer().Serialize(text, collected);
-  return text.str();
+  const auto collectors = store_->collectors;
+  lock.unlock();
+  std::ostringstream stream;
+  prometheus::TextSerializer().Serialize(stream, collected);
+  std::string text = stream.str();
+  for (const auto& weak : collectors) {
+    if (const auto collector = weak.lock()) (*collector)(text);
+  }
+  return text;
 }
 
 }  // namespace strom

@@ -13,6 +13,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -99,6 +100,10 @@ class MetricScope {
   MetricLabels labels_;
 };
 
+// Appends whole families in Prometheus's text format, for series too numerous to have a handle each. Called
+// on the thread that renders; its family names must differ from all others.
+using MetricCollector = std::function<void(std::string& text)>;
+
 class MetricRegistry {
  public:
   MetricRegistry();
@@ -110,7 +115,10 @@ class MetricRegistry {
   static constexpr int kSampleIntervalSeconds = 5;
   void sample();
 
-  // All metrics in Prometheus's text format, families in the order of their names.
+  // The registry calls the collector for as long as somebody else holds it.
+  void add_collector(const std::shared_ptr<const MetricCollector>& collector);
+
+  // All metrics in Prometheus's text format: families in the order of their names, then the collectors'.
   std::string render() const;
 
  private:

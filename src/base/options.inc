@@ -263,6 +263,12 @@ STROM_OPTION(kHttpSqlMaxRows, "strom.http.sql.max-rows", int32_t, "1000", kServe
              "Maximum number of rows that a SQL query of the HTTP API returns.")
 STROM_OPTION(kHttpSqlMaxConcurrent, "strom.http.sql.max-concurrent", int32_t, "2", kServer, between(1, 64),
              "Maximum number of SQL queries of the HTTP API that run at the same time.")
+STROM_OPTION(kMetricsMaxTables, "strom.metrics.max-tables", int32_t, "500", kServer, between(0, 100000),
+             "Maximum number of tables for which a server exports per-table metrics. The oldest tables are "
+             "exported first; 0 disables these metrics.")
+STROM_OPTION(kMetricsMaxBuckets, "strom.metrics.max-buckets", int32_t, "1000", kTablet, between(0, 100000),
+             "Maximum number of leader replicas for which a tablet server exports per-bucket metrics. Above "
+             "the limit, every table gets an equal share; 0 disables these metrics.")
 STROM_OPTION(kLoggingLevel, "strom.logging.level", std::string, "info", kServer,
              one_of("debug|info|warn|error"),
              "Minimum severity of the log lines that the server writes to standard error.")

@@ -109,3 +109,13 @@ STROM_API(kReplicasFailed, 20001, "STROM_REPLICAS_FAILED", 0, 0, kCoordinator, k
           ReplicasFailed)
 STROM_API(kElectLeader, 20002, "STROM_ELECT_LEADER", 0, 0, kCoordinator, kAdmin, kAlter, kCluster,
           ElectLeader)
+STROM_API(kGetClusterStatus, 20003, "STROM_GET_CLUSTER_STATUS", 0, 0, kBoth, kAdmin, kDescribe, kCluster,
+          GetClusterStatus)
+STROM_API(kGetServerStatus, 20004, "STROM_GET_SERVER_STATUS", 0, 0, kBoth, kAdmin, kDescribe, kCluster,
+          GetServerStatus)
+STROM_API(kGetTableStatus, 20005, "STROM_GET_TABLE_STATUS", 0, 0, kBoth, kAdmin, kDescribe, kTable,
+          GetTableStatus)
+STROM_API(kGetBucketStatus, 20006, "STROM_GET_BUCKET_STATUS", 0, 0, kBoth, kAdmin, kDescribe, kTable,
+          GetBucketStatus)
+STROM_API(kGetReplicaStatus, 20007, "STROM_GET_REPLICA_STATUS", 0, 0, kTablet, kAdmin, kDescribe, kTable,
+          GetReplicaStatus)

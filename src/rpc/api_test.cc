@@ -16,7 +16,7 @@ TEST(Api, RowsAreFoundByKey) {
   EXPECT_EQ(find_api(1066)->key, ApiKey::kRemoveServerTagByRack);
   EXPECT_EQ(find_api(20000), nullptr);
   EXPECT_EQ(find_api(20002)->key, ApiKey::kElectLeader);
-  EXPECT_EQ(find_api(20003), nullptr);
+  EXPECT_EQ(find_api(29999), nullptr);
   for (const ApiRow& row : api_table()) {
     EXPECT_EQ(find_api(static_cast<int16_t>(row.key)), &row);
     EXPECT_LE(row.min_version, row.max_version) << row.name;

@@ -32,8 +32,8 @@ std::string client_software_of(const Slice& body) {
 
 Dispatcher::Dispatcher(std::optional<ServerType> server_type)
     : server_type_(server_type), handlers_(api_table().size()) {
-  handlers_[row_index(api_row(ApiKey::kApiVersions))] = [this](RequestContext, Slice body) {
-    return async::ready<Response>(api_versions(body));
+  handlers_[row_index(api_row(ApiKey::kApiVersions))] = [this](RequestContext context, Slice body) {
+    return async::ready<Response>(api_versions(context, body));
   };
   handlers_[row_index(api_row(ApiKey::kAuthenticate))] = [](RequestContext, Slice body) {
     return async::ready<Response>(authenticate_plaintext(body));
@@ -65,9 +65,11 @@ async::Task<Response> Dispatcher::dispatch(RequestContext context, Slice body) c
   return handlers_[row_index(*row)](std::move(context), std::move(body));
 }
 
-Response Dispatcher::api_versions(const Slice& body) const {
+Response Dispatcher::api_versions(const RequestContext& context, const Slice& body) const {
   auto request = parse_message<proto::ApiVersionsRequest>(body);
   if (!request.ok()) return std::move(request).error();
+  if (observer_ != nullptr)
+    observer_(*context.connection, request->client_software_name(), request->client_software_version());
   proto::ApiVersionsResponse response;
   for (const ApiRow& row : api_table()) {
     if (handlers_[row_index(row)] == nullptr) continue;

@@ -31,16 +31,21 @@ class Dispatcher {
   // Serves `key` in all versions of the API table. Once per key; not for API_VERSIONS and AUTHENTICATE.
   void on(ApiKey key, Handler handler);
   bool serves(ApiKey key) const;
+  // Hears the software name and version of each API_VERSIONS request.
+  using HandshakeObserver =
+      std::function<void(const ConnectionInfo& connection, std::string_view name, std::string_view version)>;
+  void observe_handshakes(HandshakeObserver observer) { observer_ = std::move(observer); }
 
   // A key that is not served, or a version outside of the table's: error kUnsupportedVersion. A request that
   // the connection has no permission for (permission.h): kAuthorization.
   async::Task<Response> dispatch(RequestContext context, Slice body) const;
 
  private:
-  Response api_versions(const Slice& body) const;
+  Response api_versions(const RequestContext& context, const Slice& body) const;
 
   std::optional<ServerType> server_type_;
   std::vector<Handler> handlers_;  // by row of the API table
+  HandshakeObserver observer_;
 };
 
 }  // namespace strom::rpc

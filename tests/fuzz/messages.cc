@@ -19,6 +19,7 @@
 #include "rpc/proto/replication.pb.h"
 #include "rpc/proto/scan.pb.h"
 #include "rpc/proto/snapshot.pb.h"
+#include "rpc/proto/status.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "server/convert/metadata.h"
 #include "tests/golden/fixtures.h"
