@@ -8,6 +8,7 @@
 // client/Connection.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -16,7 +17,17 @@
 #include "client/metadata.h"
 #include "client/retry.h"
 
+namespace strom::fs {
+class FileSystem;
+struct AccessToken;
+}  // namespace strom::fs
+
 namespace strom::client {
+
+// Opens the storage that holds `directory`, a URI, with a token from the server. Called again for each new
+// token. s3::open_with_token() is one.
+using FileSystemFactory = std::function<Result<std::unique_ptr<fs::FileSystem>>(
+    async::Runtime& runtime, const std::string& directory, const fs::AccessToken& token)>;
 
 struct ConnectionOptions {
   std::vector<async::Address> servers = {{"localhost", 9123}};  // any of the cluster; the rest is asked for
@@ -25,6 +36,9 @@ struct ConnectionOptions {
   // Of one attempt; the deadline of a call holds for all attempts together.
   async::Duration request_timeout = std::chrono::seconds(30);
   RetryPolicy retry = {};
+  // Lets a LogScanner download remote log segments from an object store. Without it, or once a download has
+  // failed, the scanner asks the server to read them, which only Strom does. File paths need no factory.
+  FileSystemFactory file_systems = nullptr;
 };
 
 // What to do when it is not known whether a request was executed.
@@ -45,6 +59,7 @@ class Connection {
   async::Task<void> close();
 
   const ConnectionOptions& options() const { return options_; }
+  async::Runtime& runtime() const { return runtime_; }
   async::EventLoop& loop() const { return loop_; }
   Metadata& metadata() { return metadata_; }
   uint64_t random() { return runtime_.random(); }

@@ -28,6 +28,8 @@
 
 namespace strom::client {
 
+class RemoteStorage;
+
 struct ScanOptions {
   std::vector<std::string> columns = {};      // in the order of the rows; empty: all of the newest schema
   std::vector<model::BucketId> buckets = {};  // empty: all
@@ -96,6 +98,8 @@ class LogScanner {
   rpc::FetchLogRequest request_for(const Fetch& fetch) const;
   async::Task<Result<rpc::FetchLogResponse>> ask(model::ServerId leader, rpc::FetchLogRequest request);
   async::Task<Status> receive(Bucket* bucket, rpc::FetchLogResponse::Bucket answer, bool projected);
+  async::Task<Status> accept(Bucket* bucket, Slice records, bool projected);
+  async::Task<void> download(Bucket* bucket);
   void retry(Bucket& bucket, const Error& error, bool projected);
   Result<std::vector<LogRows>> take_ready();
   Status check(const Arrived& arrived) const;
@@ -114,6 +118,9 @@ class LogScanner {
   std::vector<std::unique_ptr<Source>> sources_;
   std::map<std::pair<model::SchemaId, bool>, std::shared_ptr<const RowMapping>> mappings_;
   std::map<model::ServerId, size_t> open_fetches_;
+  std::shared_ptr<RemoteStorage> storage_;  // null until the first download
+  size_t open_downloads_ = 0;
+  bool download_failed_ = false;
   std::vector<Arrived> ready_;
   size_t ready_bytes_ = 0;
   ScanTotals totals_;
