@@ -22,7 +22,7 @@ Task<Status> Remote::check_manifest(const CommitRemoteLog& event) {
   const auto text = STROM_CO_TRY(co_await files_.read(loop_, path));
   if (!text) {
     co_return make_error(
-        ErrorCode::kStorage,
+        ErrorCode::kInvalidConfig,
         "manifest {} not found on the coordinator; remote.data.dir must be shared by all servers", path);
   }
   const auto manifest = STROM_CO_TRY(model::RemoteLogManifest::parse_json(as_text(*text)));

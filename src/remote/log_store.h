@@ -19,6 +19,10 @@ class LogStore {
   virtual BlockCache& cache() = 0;
   // Whether this server uploads segments. Existing remote logs are readable either way.
   virtual bool uploads() const = 0;
+  // The root directory for a new remote log of this table or partition.
+  virtual async::Task<Result<std::string>> root_of(model::PhysicalTablePath) { co_return files().root(); }
+  // Whether the server reads the segments in this directory for clients, which otherwise download them.
+  virtual bool reads_through(const std::string&) const { return true; }
   // The bucket's `remote_logs` node as it is now, if there is one.
   virtual async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) = 0;
 };

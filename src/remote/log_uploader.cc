@@ -154,6 +154,7 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment) {
     const fs::Content content = STROM_CO_TRY(
         co_await store_.files().upload(store_.loop(), {path, segment_file(base_->directory, segment, kind)}));
     metrics_.bytes.add(static_cast<int64_t>(content.size));
+    log_.activity().uploaded_bytes += content.size;
     if (kind == LogFileKind::kLog && content.size != segment.bytes) {
       co_return make_error(ErrorCode::kLogStorage, "{} has {} bytes, expected {}", path, content.size,
                            segment.bytes);
@@ -177,7 +178,10 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
     (void)co_await remove({.segments = {copy.id}});  // otherwise the next round's cleanup does it
     co_return uploaded.error();
   }
-  metrics_.time_ms.observe(std::chrono::duration<double, std::milli>(store_.loop().now() - begin).count());
+  const async::Duration elapsed = store_.loop().now() - begin;
+  metrics_.time_ms.observe(std::chrono::duration<double, std::milli>(elapsed).count());
+  ++log_.activity().uploaded_segments;
+  log_.activity().upload_time += elapsed;
   co_return copy;
 }
 
@@ -196,7 +200,7 @@ Task<Status> LogUploader::commit(RemoteLogManifest manifest, std::vector<std::st
                            result.reason);
     }
     if (result.outcome == CommitResult::Outcome::kRejected)
-      done = make_error(ErrorCode::kStorage, "the coordinator rejected the manifest: {}", result.reason);
+      done = make_error(result.code, "the coordinator rejected the manifest: {}", result.reason);
   }
   if (!done.ok()) {
     (void)co_await remove({.segments = std::move(added), .manifests = {name}});  // or the next cleanup

@@ -25,7 +25,8 @@ struct ManifestCommit {
 struct CommitResult {
   enum class Outcome { kCommitted, kRejected, kUnknown };
   Outcome outcome = Outcome::kUnknown;
-  std::string reason;  // unless committed
+  std::string reason;                    // unless committed
+  ErrorCode code = ErrorCode::kStorage;  // of a rejection
 };
 
 struct UploadMetrics {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "base/logging.h"
 #include "log/writer_snapshot.h"
 #include "model/remote_log_paths.h"
@@ -14,8 +15,19 @@ using async::Task;
 using model::Offset;
 using RemoteLogRef = std::shared_ptr<const RemoteLog>;
 
-std::string TieredLog::default_directory() const {
-  return store_->files().root() + "/" + model::remote_paths::log_bucket_dir(path_, local_.bucket());
+std::string TieredLog::directory_in(const std::string& root) const {
+  return root + "/" + model::remote_paths::log_bucket_dir(path_, local_.bucket());
+}
+
+Task<Result<std::string>> TieredLog::root() {
+  const std::string suffix = directory_in("");
+  if (remote_ != nullptr && !remote_->committed_path.empty() && remote_->directory.ends_with(suffix))
+    co_return remote_->directory.substr(0, remote_->directory.size() - suffix.size());
+  std::string root = STROM_CO_TRY(co_await store_->root_of(path_));
+  // remote.data.dirs may have changed before the first commit.
+  if (remote_ != nullptr && remote_->committed_path.empty() && remote_->directory != directory_in(root))
+    invalidate();
+  co_return root;
 }
 
 void TieredLog::invalidate() {
@@ -53,29 +65,38 @@ Task<Result<RemoteLogRef>> TieredLog::remote() {
 Task<Result<RemoteLogRef>> TieredLog::load() {
   // The leader deletes a manifest once it has committed the next, so a missing one needs a second look.
   std::string missing;
+  const std::string root = STROM_CO_TRY(co_await store_->root_of(path_));
   while (true) {
     const auto node = STROM_CO_TRY(co_await store_->read_node(local_.bucket()));
     if (!node) {
       co_return std::make_shared<const RemoteLog>(
-          RemoteLog{"", default_directory(), {.path = path_, .bucket = local_.bucket()}});
+          RemoteLog{"", directory_in(root), {.path = path_, .bucket = local_.bucket()}});
     }
     if (remote_ != nullptr && remote_->committed_path == node->manifest_path) co_return remote_;
     if (node->manifest_path == missing) {
       co_return make_error(ErrorCode::kStorage,
                            "manifest {} not found; check that all servers share remote.data.dir", missing);
     }
-    if (auto loaded = STROM_CO_TRY(co_await load_manifest(node->manifest_path))) co_return loaded;
+    if (auto loaded = STROM_CO_TRY(co_await load_manifest(node->manifest_path, root))) co_return loaded;
     missing = node->manifest_path;
   }
 }
 
-// Null if there is no such file. The current remote.data.dir comes first: it may have been moved or copied.
-Task<Result<RemoteLogRef>> TieredLog::load_manifest(std::string committed_path) {
-  std::string path = fmt::format("{}/{}/{}", default_directory(), model::remote_paths::kManifestDir,
-                                 committed_path.substr(committed_path.rfind('/') + 1));
-  auto text = STROM_CO_TRY(co_await store_->files().read(store_->loop(), path));
-  if (!text && path != committed_path) {
-    path = committed_path;
+// Null if there is no such file. The configured directory comes first: the files may have been moved or
+// copied.
+Task<Result<RemoteLogRef>> TieredLog::load_manifest(std::string committed_path, std::string root) {
+  const auto in_root = [&](const std::string& one) {
+    return fmt::format("{}/{}/{}", directory_in(one), model::remote_paths::kManifestDir,
+                       committed_path.substr(committed_path.rfind('/') + 1));
+  };
+  std::vector<std::string> candidates{in_root(root)};
+  for (const std::string& other : {committed_path, in_root(store_->files().root())}) {
+    if (!contains(candidates, other)) candidates.push_back(other);
+  }
+  std::string path;
+  std::optional<Buffer> text;
+  for (size_t i = 0; i < candidates.size() && !text; ++i) {
+    path = candidates[i];
     text = STROM_CO_TRY(co_await store_->files().read(store_->loop(), path));
   }
   if (!text) co_return RemoteLogRef();

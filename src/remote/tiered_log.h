@@ -10,6 +10,7 @@
 #include "kv/ports.h"
 #include "remote/log_store.h"
 #include "remote/retention.h"
+#include "remote/tiering_stats.h"
 
 namespace strom::remote {
 
@@ -39,6 +40,9 @@ class TieredLog final : public kv::Changelog {
   LogStore* store() const { return store_; }
   bool uploads() const { return store_ != nullptr && store_->uploads(); }
 
+  TieringStats stats(const Retention& retention, model::Offset high_watermark) const;  // tiering_stats.cc
+  TieringActivity& activity() { return activity_; }
+
   // The earliest readable offset.
   async::Task<Result<model::Offset>> start() override;
   // Like log::Log::read(), from either tier.
@@ -48,6 +52,9 @@ class TieredLog final : public kv::Changelog {
   // `from` is before the local start. kLogOffsetOutOfRange.
   async::Task<Result<Download>> download(model::Offset from);
 
+  // The root directory that holds the remote log. Until the manifest is loaded, the one for a new remote log.
+  // Requires a store, but does not touch remote storage.
+  async::Task<Result<std::string>> root();
   // The committed remote log, from memory if it is current. Requires a store.
   async::Task<Result<std::shared_ptr<const RemoteLog>>> remote();
   // The last one that was loaded, which may be stale or null.
@@ -70,10 +77,11 @@ class TieredLog final : public kv::Changelog {
 
  private:
   async::Task<Result<std::shared_ptr<const RemoteLog>>> load();
-  async::Task<Result<std::shared_ptr<const RemoteLog>>> load_manifest(std::string committed_path);
+  async::Task<Result<std::shared_ptr<const RemoteLog>>> load_manifest(std::string committed_path,
+                                                                      std::string root);
   async::Task<Result<std::shared_ptr<const RemoteLog>>> remote_containing(model::Offset offset);
   async::Task<Status> verify_copy(const RemoteLog& remote, log::SegmentInfo segment);
-  std::string default_directory() const;
+  std::string directory_in(const std::string& root) const;
 
   LogStore* store_;
   const model::PhysicalTablePath path_;
@@ -83,6 +91,7 @@ class TieredLog final : public kv::Changelog {
   uint64_t version_ = 0;  // a load or verification that spans a change of it is discarded
   model::Offset verified_end_{0};
   async::Turns loading_;
+  TieringActivity activity_;
 };
 
 }  // namespace strom::remote

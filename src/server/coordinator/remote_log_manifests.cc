@@ -24,7 +24,10 @@ async::Task<Result<proto::CommitRemoteLogManifestResponse>> commit_log_manifest(
       }));
   proto::CommitRemoteLogManifestResponse response;
   response.set_commitsuccess(!rejection);
-  if (rejection) response.set_rejection(rejection->message);
+  if (rejection) {
+    response.set_rejection(rejection->message);
+    response.set_rejection_code(static_cast<int32_t>(rejection->code));
+  }
   co_return response;
 }
 

@@ -88,7 +88,9 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   }
   if (done.next < (*replica)->log().start_offset() && !part.read_through && !shard.read_through &&
       (*replica)->is_leader()) {
-    co_return co_await read_remote_info(**replica, std::move(done));
+    const auto download = co_await clients_download((*replica)->tiers());
+    if (!download.ok()) co_return failed(std::move(done), download.error());
+    if (*download) co_return co_await read_remote_info(**replica, std::move(done));
   }
   replica::FetchSpec spec{.from = done.next,
                           .max_bytes = std::min(part.max_bytes, budget),

@@ -3,14 +3,11 @@
 #include <algorithm>
 #include <set>
 
-#include <fmt/ranges.h>
-
 #include "async/join.h"
 #include "base/logging.h"
-#include "model/remote_log_paths.h"
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
-#include "server/cluster_id.h"
+#include "server/tablet/shared_roots.h"
 #include "server/tablet/stored_logs.h"
 
 namespace strom::server {
@@ -36,12 +33,11 @@ std::vector<TableBucket> rolled_buckets(TabletShard& shard) {
   return buckets;
 }
 
-// The servers that are assigned a replica of one of this shard's buckets, whether or not they are running.
-std::set<model::ServerId> fellow_replicas(TabletShard& shard) {
-  std::set<model::ServerId> servers;
-  for (const auto& [bucket, replica] : shard.replicas.replicas())
-    servers.insert(replica->replicas().begin(), replica->replicas().end());
-  return servers;
+void record_round(remote::TieringActivity& activity, const Status& done) {
+  activity.errors += done.ok() ? 0 : 1;
+  activity.last_error = done.ok() ? "" : done.error().message;
+  activity.unshared = done.code() == ErrorCode::kInvalidConfig;
+  activity.failing = !done.ok() && !activity.unshared;
 }
 
 template <class Request>
@@ -86,7 +82,8 @@ Task<void> LogTiering::stop() {
 }
 
 Task<void> LogTiering::run() {
-  (void)co_await write_marker();  // check_shared() retries and reports
+  for (const std::string& root : co_await configured_roots(services_))
+    (void)co_await write_server_marker(services_, root);  // check_roots() retries and reports
   while (co_await async::sleep_for(scope_.loop(), interval_, &scope_.stop_source()) ==
          async::WaitResult::kTimeout) {
     while (co_await run_round() && !scope_.stopping()) {
@@ -95,12 +92,7 @@ Task<void> LogTiering::run() {
 }
 
 Task<bool> LogTiering::run_round() {
-  const Status shared = co_await check_shared();
-  const std::string error = shared.ok() ? "" : shared.error().message;
-  if (!shared.ok()) metrics_.errors.add();
-  if (std::exchange(sharing_error_, error) != error && !shared.ok())
-    log_warn("server", "log tiering paused, keeping segments local reason={}", error);
-
+  const auto roots = std::make_shared<const Roots>(co_await check_roots());
   std::vector<Bucket> buckets;
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
     for (const TableBucket& id :
@@ -109,10 +101,10 @@ Task<bool> LogTiering::run_round() {
       buckets.push_back(known != buckets_.end() ? known->second : Bucket{.id = id});
     }
   }
-  auto on_owner = [this, upload = shared.ok()](const Bucket& bucket) {
+  auto on_owner = [this, roots](const Bucket& bucket) {
     return services_.tablet(
         services_.owner(bucket.id),
-        [this, bucket, upload](TabletShard& shard) { return tier(shard, bucket, upload); },
+        [this, bucket, roots](TabletShard& shard) { return tier(shard, bucket, roots); },
         Bucket{.id = bucket.id});
   };
   buckets = co_await async::for_each(scope_.loop(), std::move(buckets), kTieredBucketsAtOnce, on_owner);
@@ -129,78 +121,62 @@ Task<bool> LogTiering::run_round() {
   co_return std::ranges::any_of(buckets, &Bucket::has_more);
 }
 
-// Nothing may be uploaded to the empty mount point of an unmounted directory, or to another cluster's.
-Task<Status> LogTiering::check_root() {
-  co_return co_await services_.home([files = services_.facts().remote](Home& home) {
-    return check_remote_root(*files, home.metastore, home.loop);
-  });
-}
-
-Task<Status> LogTiering::write_marker() {
-  if (services_.tablet().coordinator == nullptr) co_return Status();  // standalone
-  STROM_CO_TRY(co_await check_root());
-  fs::FileSystem& files = *services_.facts().remote;
-  co_return co_await files.write(
-      scope_.loop(),
-      fmt::format("{}/{}/{}", files.root(), model::remote_paths::kServerMarkerDir, services_.facts().server),
-      {});
-}
-
-// Any tablet server may have to serve this server's uploads one day, so all of them must see the same files.
-Task<Status> LogTiering::check_shared() {
-  STROM_CO_TRY(co_await check_root());
-  if (services_.tablet().coordinator == nullptr) co_return Status();
-  fs::FileSystem& files = *services_.facts().remote;
-  const auto markers = STROM_CO_TRY(co_await files.list(
-      scope_.loop(), fmt::format("{}/{}", files.root(), model::remote_paths::kServerMarkerDir)));
-  auto has_marker = [&](model::ServerId server) {
-    return std::ranges::count(markers, fmt::to_string(server.value), &fs::FileEntry::name) > 0;
-  };
-  if (!has_marker(services_.facts().server)) STROM_CO_TRY(co_await write_marker());
-  std::set<model::ServerId> readers;
-  for (size_t shard = 0; shard < services_.tablet_shards(); ++shard)
-    readers.merge(co_await services_.tablet(shard, fellow_replicas, std::set<model::ServerId>()));
-  for (const auto& [server, address] : services_.metadata().servers()) readers.insert(server);
-  std::vector<int32_t> missing;
-  for (const model::ServerId server : readers) {
-    if (server != services_.facts().server && !has_marker(server)) missing.push_back(server.value);
+Task<LogTiering::Roots> LogTiering::check_roots() {
+  Roots roots;
+  std::set<model::ServerId> unshared;
+  for (const std::string& root : co_await configured_roots(services_)) {
+    const Status shared = co_await check_shared_root(services_, root, unshared);
+    const std::string error = shared.ok() ? "" : shared.error().message;
+    if (!shared.ok()) metrics_.errors.add();
+    if (std::exchange(root_errors_[root], error) != error && !shared.ok())
+      log_warn("server", "log tiering paused, keeping segments local reason={}", error);
+    roots.emplace(root, shared);
   }
-  metrics_.unshared.set(static_cast<double>(missing.size()));
-  if (missing.empty()) co_return Status();
-  co_return make_error(
-      ErrorCode::kStorage,
-      "remote.data.dir {} is not shared with tablet servers {}; mount the same storage on all "
-      "servers, or set remote.log.task-interval-duration to 0",
-      files.root(), fmt::join(missing, ","));
+  metrics_.unshared.set(static_cast<double>(unshared.size()));
+  co_return roots;
 }
 
-Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket, bool upload) {
+// A remote log that continues in a directory that is no longer configured follows remote.data.dir.
+Task<Status> LogTiering::check_root_of(remote::TieredLog& log, const Roots& roots) const {
+  const auto status_of = [&](const std::string& root) {
+    const auto found = roots.find(root);
+    return found != roots.end() ? found->second : roots.at(services_.facts().remote->root());
+  };
+  // Checked before the manifest is loaded, too, so that no bucket waits for a store that is known to be down.
+  STROM_CO_TRY(status_of(STROM_CO_TRY(co_await log.root())));
+  if (log.last_remote() != nullptr) co_return Status();
+  STROM_CO_TRY(co_await log.remote());
+  co_return status_of(STROM_CO_TRY(co_await log.root()));
+}
+
+Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
+                                          std::shared_ptr<const Roots> roots) {
   const auto found = shard.replicas.find(bucket.id);
   if (!found.ok() || stopping_) co_return Bucket{.id = bucket.id};
   const std::shared_ptr<replica::Replica>& replica = *found;
   bucket.has_more = false;
-  Status done;
-  if (upload && replica->is_leader()) done = co_await this->upload(replica, bucket);
-  if (upload && !stopping_) {
+  Status done = co_await check_root_of(replica->tiers(), *roots);
+  const bool usable = done.ok();
+  if (usable && replica->is_leader()) done = co_await upload(replica, bucket);
+  if (usable && !stopping_) {
     Status freed = co_await free_local_segments(replica, services_.now());
     if (done.ok()) done = std::move(freed);
   }
-  bucket.backlog_bytes = bucket.remote_bytes = 0;
-  if (replica->is_leader()) {
-    const remote::TieredLog& log = replica->tiers();
-    for (const auto& segment :
-         remote::pending_segments(log, replica->retention(services_.now()), replica->high_watermark())) {
-      bucket.backlog_bytes += segment.bytes;
-    }
-    if (log.last_remote() != nullptr) bucket.remote_bytes = log.last_remote()->manifest.bytes();
-  }
+  if (stopping_ || !shard.replicas.find(bucket.id).ok()) co_return Bucket{.id = bucket.id};
+  const remote::TieringStats stats =
+      replica->tiers().stats(replica->retention(services_.now()), replica->high_watermark());
+  bucket.backlog_bytes = replica->is_leader() ? stats.backlog_bytes : 0;
+  bucket.remote_bytes = replica->is_leader() ? stats.remote_bytes : 0;
   bucket.has_more = bucket.has_more && bucket.backlog_bytes > 0;
-  const bool failed = !done.ok() && !stopping_ && shard.replicas.find(bucket.id).ok();
-  if (failed) metrics_.errors.add();
-  const std::string error = failed ? done.error().message : "";
-  if (std::exchange(bucket.last_error, error) != error && failed) {
+  record_round(replica->tiers().activity(), done);
+  const auto is_reported = [&](const auto& root) {  // by check_roots()
+    return !root.second.ok() && root.second.error().message == done.error().message;
+  };
+  if (done.ok() || std::ranges::any_of(*roots, is_reported)) co_return bucket;
+  metrics_.errors.add();
+  if (done.error().message != stats.last_error) {
     log_warn("server", "log tiering failed, retrying bucket={} table={} reason={}", bucket.id,
-             replica->path(), error);
+             replica->path(), done.error().message);
   }
   co_return bucket;
 }
@@ -241,8 +217,11 @@ Task<CommitResult> LogTiering::commit(ManifestCommit manifest, Leader leader) {
   const auto response = co_await rpc::call<rpc::ApiKey::kCommitRemoteLogManifest>(
       coordinator_, std::move(request), scope_.deadline_after(kManifestCommitTimeout));
   if (!response.ok()) co_return CommitResult{CommitResult::Outcome::kUnknown, response.error().message};
-  if (!response->commitsuccess())
-    co_return CommitResult{CommitResult::Outcome::kRejected, response->rejection()};
+  if (!response->commitsuccess()) {
+    const bool unshared = response->rejection_code() == static_cast<int32_t>(ErrorCode::kInvalidConfig);
+    co_return CommitResult{CommitResult::Outcome::kRejected, response->rejection(),
+                           unshared ? ErrorCode::kInvalidConfig : ErrorCode::kStorage};
+  }
   for (model::ServerId server : leader.replicas) {
     if (server != services_.facts().server) scope_.spawn(notify(server, manifest));
   }

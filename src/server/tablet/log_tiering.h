@@ -52,11 +52,12 @@ class LogTiering {
     model::TableBucket id;
     // The leader epoch in which orphans were removed, unless something has failed since.
     std::optional<model::LeaderEpoch> clean_in;
-    std::string last_error;
     uint64_t backlog_bytes = 0;
     uint64_t remote_bytes = 0;
     bool has_more = false;  // it made progress, and more segments are waiting
   };
+  // Whether each configured root directory may receive uploads. kInvalidConfig: it is not shared.
+  using Roots = std::map<std::string, Status>;
   struct Leader {
     model::LeaderEpoch epoch;
     std::vector<model::ServerId> replicas;
@@ -65,13 +66,12 @@ class LogTiering {
   async::Task<void> run();
   // Returns whether another round should follow at once.
   async::Task<bool> run_round();
-  async::Task<Status> check_root();
-  async::Task<Status> write_marker();
-  async::Task<Status> check_shared();
+  async::Task<Roots> check_roots();
   async::Task<remote::CommitResult> commit(remote::ManifestCommit manifest, Leader leader);
   async::Task<void> notify(model::ServerId follower, remote::ManifestCommit manifest);
   // These run on the bucket's shard, and use only constant and atomic members.
-  async::Task<Bucket> tier(TabletShard& shard, Bucket bucket, bool upload);
+  async::Task<Bucket> tier(TabletShard& shard, Bucket bucket, std::shared_ptr<const Roots> roots);
+  async::Task<Status> check_root_of(remote::TieredLog& log, const Roots& roots) const;
   async::Task<Status> upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket);
 
   const Services& services_;
@@ -82,7 +82,7 @@ class LogTiering {
   const bool enabled_;
   const TieringMetrics metrics_;
   std::map<model::TableBucket, Bucket> buckets_;
-  std::string sharing_error_;
+  std::map<std::string, std::string> root_errors_;  // the last one logged
   std::atomic<bool> stopping_ = false;
   async::TaskScope scope_;
   async::Sharded<LogTiering> home_;

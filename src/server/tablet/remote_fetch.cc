@@ -2,6 +2,12 @@
 
 namespace strom::server {
 
+async::Task<Result<bool>> clients_download(remote::TieredLog& log) {
+  if (log.store() == nullptr) co_return false;
+  const auto committed = STROM_CO_TRY(co_await log.remote());
+  co_return !log.store()->reads_through(committed->directory);
+}
+
 async::Task<Result<rpc::RemoteLogFetchInfo>> remote_fetch_info(replica::Replica& replica,
                                                                model::Offset from) {
   remote::Download download = STROM_CO_TRY(co_await replica.tiers().download(from));

@@ -2,14 +2,16 @@
 
 #include "fs/uri.h"
 #include "model/node_paths.h"
-#include "server/context.h"
+#include "server/remote_storage.h"
 
 namespace strom::server {
 
 using async::Task;
 
 bool uploads_log_segments(const Options& options) {
-  return options.is_set(option::kRemoteDataDir) && options.get(option::kRemoteLogTaskInterval).count() > 0;
+  const bool configured =
+      options.is_set(option::kRemoteDataDir) || !options.get(option::kRemoteDataDirs).empty();
+  return configured && options.get(option::kRemoteLogTaskInterval).count() > 0;
 }
 
 void StoredLogs::connect(const Services& services, const Options& options) {
@@ -18,7 +20,15 @@ void StoredLogs::connect(const Services& services, const Options& options) {
   cache_ = remote::BlockCache(cache_bytes / services.runtime().shards());
   uploads_ = uploads_log_segments(options);
   const std::string& mode = options.get(option::kRemoteReadThrough);
-  read_through_ = mode == "true" || (mode != "false" && fs::local_path(files().root()).ok());
+  if (mode == "true" || mode == "false") read_through_ = mode == "true";
+}
+
+Task<Result<std::string>> StoredLogs::root_of(model::PhysicalTablePath path) {
+  return remote_root_of(*services_, std::move(path));
+}
+
+bool StoredLogs::reads_through(const std::string& directory) const {
+  return read_through_.value_or(fs::local_path(directory).ok());
 }
 
 async::EventLoop& StoredLogs::loop() const { return services_->loop(); }

@@ -9,7 +9,7 @@ namespace strom::server {
 class Services;
 
 // Whether these options enable uploads. The default remote directory is on the data disk, where copies would
-// free nothing, so remote.data.dir must be set.
+// free nothing, so remote.data.dir or remote.data.dirs must be set.
 bool uploads_log_segments(const Options& options);
 
 class StoredLogs final : public remote::LogStore {
@@ -17,20 +17,22 @@ class StoredLogs final : public remote::LogStore {
   // To be called before the first control request.
   void connect(const Services& services, const Options& options);
 
-  // Whether fetches of remote offsets return records rather than segments to download.
-  bool read_through() const { return read_through_; }
+  // Whether fetches of remote offsets always return records rather than segments to download.
+  bool read_through() const { return read_through_ == true; }
 
   async::EventLoop& loop() const override;
   fs::FileSystem& files() const override;
   remote::BlockCache& cache() override { return cache_; }
   bool uploads() const override { return uploads_; }
+  async::Task<Result<std::string>> root_of(model::PhysicalTablePath path) override;
+  bool reads_through(const std::string& directory) const override;
   async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) override;
 
  private:
   const Services* services_ = nullptr;
   remote::BlockCache cache_{0};
   bool uploads_ = false;
-  bool read_through_ = true;
+  std::optional<bool> read_through_;  // unset: depends on the directory
 };
 
 }  // namespace strom::server

@@ -1,0 +1,40 @@
+// TieringStats: the state of one bucket's remote log, for metrics and health. Values, any thread. Get them on
+// the bucket's shard, without I/O:
+//     replica.tiers().stats(replica.retention(now), replica.high_watermark())
+// Ranges, sizes and the backlog are current only on the leader. Upstream counterpart: the remote log metrics
+// of TableMetricGroup and BucketMetricGroup.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "async/event_loop.h"
+#include "model/ids.h"
+
+namespace strom::remote {
+
+// What tiering rounds record. Totals count from when this server opened the replica.
+struct TieringActivity {
+  uint64_t uploaded_bytes = 0;  // segments, indexes and writer snapshots
+  uint64_t uploaded_segments = 0;
+  async::Duration upload_time{0};  // of those segments together
+  uint64_t errors = 0;             // failed rounds
+  std::string last_error;          // of the last round; empty if it succeeded
+  // Why the last round failed; at most one is set.
+  bool unshared = false;  // another server cannot see the bucket's remote directory
+  bool failing = false;   // any other reason, such as an outage of the store
+};
+
+struct TieringStats : TieringActivity {
+  bool enabled = false;  // whether this server uploads segments
+  // Closed segments below the high watermark that have no remote copy yet.
+  uint64_t backlog_bytes = 0;
+  uint64_t backlog_segments = 0;
+  // Unset while the remote log is empty or its manifest has not been loaded.
+  std::optional<model::Offset> remote_start;
+  std::optional<model::Offset> remote_end;
+  uint64_t remote_bytes = 0;
+};
+
+}  // namespace strom::remote
