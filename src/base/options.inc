@@ -126,9 +126,31 @@ STROM_OPTION(
     kAutoPartitionCheckInterval, "auto-partition.check.interval", Duration, "10 min", kCoordinator,
     at_least(1),
     "Interval between auto-partitioning runs, which create upcoming partitions and drop expired ones.")
+
+// Lake tables. Catalog options (`datalake.FORMAT.*`) are passed through: docs/lakehouse.md.
 STROM_OPTION(kDatalakeFormat, "datalake.format", std::string, "", kServer,
              one_of("paimon|iceberg|lance|hudi"),
-             "Lake format whose key encoding and bucketing new tables use.")
+             "Lake format of new tables, which also determines their key encoding and bucketing. If not set, "
+             "`strom server` uses Paimon for tables that enable the lake.")
+STROM_OPTION(kDatalakeEnabled, "datalake.enabled", bool, "true", kCoordinator, {},
+             "Whether tables may set table.datalake.enabled. A cluster also needs datalake.format.")
+STROM_OPTION(
+    kLakeTiering, "strom.lake.tiering", std::string, "", kCoordinator, one_of("builtin|external"),
+    "`builtin`: the coordinator runs a tiering worker, and only Strom workers get tables. `external`: "
+    "any `strom tier` worker or Flink tiering job does. Defaults to builtin for `strom server` and to "
+    "external in a cluster.")
+STROM_OPTION(kLakeMemory, "strom.lake.memory", MemorySize, "256mb", kCoordinator, at_least(16777216),
+             "Memory budget of a tiering worker for buffered rows.")
+STROM_OPTION(kLakeThreads, "strom.lake.threads", int32_t, "0", kCoordinator, between(0, 1024),
+             "Number of buckets that a tiering worker writes in parallel; 0 selects it from the CPU cores.")
+STROM_OPTION(kLakeCatalogTimeout, "strom.lake.catalog-timeout", Duration, "25 s", kCoordinator,
+             between(1, 3600000), "Timeout for creating or altering a table in the lake catalog.")
+STROM_OPTION(kLakeWorkerTimeout, "strom.lake.worker-timeout", Duration, "15 s", kCoordinator,
+             between(100, 3600000),
+             "Time without a heartbeat after which a Strom tiering worker loses its table. The Flink tiering "
+             "job has 2 minutes.")
+STROM_OPTION(kLakeExecutable, "strom.lake.executable", std::string, "", kCoordinator, {},
+             "Path of `strom-lake`. Defaults to the directory of `strom`, then PATH.")
 
 // Log.
 STROM_OPTION(kLogSegmentFileSize, "log.segment.file-size", MemorySize, "1024m", kTablet,

@@ -68,6 +68,7 @@ struct TableOptions {
   Millis lake_freshness{3LL * 60 * 1000};
   bool lake_auto_compaction = false;
   bool lake_auto_expire_snapshot = false;
+  std::optional<Millis> lake_release_log_after;  // unset: only the TTL deletes tiered segments
 
   // Reads the known keys and ignores the others (a table may come from a newer cluster). kInvalidConfig names
   // the key, the value and what is allowed.
@@ -101,6 +102,10 @@ inline constexpr std::string_view kAutoIncrementCacheSizeKey = "table.auto-incre
 inline constexpr std::string_view kChangelogImageKey = "table.changelog.image";
 inline constexpr std::string_view kLakeEnabledKey = "table.datalake.enabled";
 inline constexpr std::string_view kLakeFormatKey = "table.datalake.format";
+inline constexpr std::string_view kLakeFreshnessKey = "table.datalake.freshness";
+inline constexpr std::string_view kLakeAutoCompactionKey = "table.datalake.auto-compaction";
+inline constexpr std::string_view kLakeAutoExpireSnapshotKey = "table.datalake.auto-expire-snapshot";
+inline constexpr std::string_view kLakeReleaseLogAfterKey = "table.datalake.release-log-after";
 inline constexpr std::string_view kLakeHistoricalPartitionKey = "table.datalake.historical-partition.enabled";
 
 // Properties of the table itself, which the servers check; other keys are custom properties.

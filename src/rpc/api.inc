@@ -119,3 +119,5 @@ STROM_API(kGetBucketStatus, 20006, "STROM_GET_BUCKET_STATUS", 0, 0, kBoth, kAdmi
           GetBucketStatus)
 STROM_API(kGetReplicaStatus, 20007, "STROM_GET_REPLICA_STATUS", 0, 0, kTablet, kAdmin, kDescribe, kTable,
           GetReplicaStatus)
+STROM_API(kLakeStatus, 20010, "STROM_LAKE_STATUS", 0, 0, kCoordinator, kAdmin, kDescribe, kTable, LakeStatus)
+STROM_API(kLakeSync, 20011, "STROM_LAKE_SYNC", 0, 0, kCoordinator, kAdmin, kWrite, kTable, LakeSync)

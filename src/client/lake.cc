@@ -1,0 +1,198 @@
+#include "client/lake.h"
+
+#include "client/call.h"
+#include "rpc/proto/lake.pb.h"
+
+namespace strom::client {
+
+using async::Deadline;
+using async::Task;
+using rpc::ApiKey;
+
+namespace {
+
+template <class Message>
+model::TableBucket lake_bucket_of(model::TableId table, const Message& from) {
+  std::optional<model::PartitionId> partition;
+  if (from.has_partition_id()) partition = model::PartitionId(from.partition_id());
+  return {table, partition, model::BucketId(from.bucket_id())};
+}
+
+template <class Message>
+void set_lake_offset(Message* to, const model::TableBucket& bucket, model::Offset offset) {
+  if (bucket.partition) to->set_partition_id(bucket.partition->value);
+  to->set_bucket_id(bucket.bucket.value);
+  to->set_log_end_offset(offset.value);
+}
+
+proto::PbHeartbeatReqForTable* set_claim(proto::PbHeartbeatReqForTable* to, const TieringClaim& claim) {
+  to->set_table_id(claim.table.value);
+  to->set_coordinator_epoch(claim.coordinator_epoch.value);
+  to->set_tiering_epoch(claim.tiering_epoch);
+  return to;
+}
+
+proto::LakeTieringHeartbeatRequest heartbeat_message(const TieringHeartbeat& from) {
+  proto::LakeTieringHeartbeatRequest request;
+  request.set_strom_worker(from.worker);
+  request.set_request_table(from.request_table);
+  for (const TieringClaim& claim : from.running) set_claim(request.add_tiering_tables(), claim);
+  for (const auto& failed : from.failed)
+    set_claim(request.add_failed_tables(), failed.claim)->set_strom_error(failed.error);
+  for (const auto& finished : from.finished) {
+    auto* entry = set_claim(request.add_finished_tables(), finished.claim);
+    if (finished.more) request.add_force_finished_tables(finished.claim.table.value);
+    if (!finished.size) continue;
+    entry->mutable_lake_tiering_stats()->set_file_size(finished.size->bytes);
+    entry->mutable_lake_tiering_stats()->set_record_count(finished.size->rows);
+  }
+  return request;
+}
+
+// The only entry of a response that has one per table.
+template <class Entries>
+Status only_table_status(const Entries& entries) {
+  if (entries.size() != 1) {
+    return make_error(ErrorCode::kUnknownServerError, "the response has {} tables; expected 1",
+                      entries.size());
+  }
+  if (entries[0].error_code() == 0) return {};
+  return Error{ErrorCode(entries[0].error_code()), entries[0].error_message()};
+}
+
+Task<Result<std::optional<model::LakeSnapshot>>> get_lake_snapshot(Connection& connection,
+                                                                   model::TablePath path,
+                                                                   proto::GetLakeSnapshotRequest request,
+                                                                   Deadline deadline) {
+  set_path(request.mutable_table_path(), path);
+  auto response = co_await ask_any<ApiKey::kGetLakeSnapshot>(connection, std::move(request), deadline);
+  if (response.code() == ErrorCode::kLakeSnapshotNotExist) co_return std::optional<model::LakeSnapshot>();
+  if (!response.ok()) co_return std::move(response).error();
+  model::LakeSnapshot snapshot{model::TableId(response->table_id()), response->snapshotid(), {}};
+  for (const auto& bucket : response->bucket_snapshots()) {
+    if (bucket.has_log_offset() && bucket.log_offset() >= 0)
+      snapshot.offsets[lake_bucket_of(snapshot.table, bucket)] = model::Offset(bucket.log_offset());
+  }
+  co_return std::optional(std::move(snapshot));
+}
+
+LakeTableStatus lake_table_status(const proto::PbLakeTableStatus& from) {
+  LakeTableStatus to;
+  to.path = {from.table_path().database_name(), from.table_path().table_name()};
+  to.table = model::TableId(from.table_id());
+  to.format = from.format();
+  to.location = from.location();
+  to.state = model::TieringState(from.state());
+  to.freshness = Millis(from.freshness_ms());
+  if (from.has_snapshot_id()) to.snapshot_id = from.snapshot_id();
+  if (from.has_commit_time()) to.commit_time = model::Timestamp(from.commit_time());
+  if (from.has_round_time()) to.round_time = model::Timestamp(from.round_time());
+  for (const auto& bucket : from.tiered_offsets())
+    to.offsets[lake_bucket_of(to.table, bucket)] = model::Offset(bucket.log_end_offset());
+  to.worker = from.worker();
+  to.error = from.error();
+  if (from.has_error_time()) to.error_time = model::Timestamp(from.error_time());
+  to.failures = from.failures();
+  if (from.has_stats()) to.size = model::LakeTableSize{from.stats().file_size(), from.stats().record_count()};
+  return to;
+}
+
+}  // namespace
+
+Task<Result<TieringHeartbeatResponse>> LakeClient::heartbeat(TieringHeartbeat request, Deadline deadline) {
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kLakeTieringHeartbeat>(
+      connection_, heartbeat_message(request), Repeat::kAlways, deadline));
+  TieringHeartbeatResponse result;
+  if (response.has_tiering_table()) {
+    const auto& table = response.tiering_table();
+    result.assigned = TieringClaim{model::TableId(table.table_id()),
+                                   {table.table_path().database_name(), table.table_path().table_name()},
+                                   model::CoordinatorEpoch(response.coordinator_epoch()),
+                                   table.tiering_epoch()};
+  }
+  for (const auto* entries :
+       {&response.tiering_table_resp(), &response.finished_table_resp(), &response.failed_table_resp()}) {
+    for (const auto& entry : *entries) {
+      if (!entry.has_error()) continue;
+      result.rejected.emplace(model::TableId(entry.table_id()),
+                              Error{ErrorCode(entry.error().error_code()), entry.error().error_message()});
+    }
+  }
+  co_return result;
+}
+
+Task<Result<std::string>> LakeClient::prepare(model::TablePath path, model::TableId table,
+                                              model::LakeOffsets offsets, Deadline deadline) {
+  proto::PrepareLakeTableSnapshotRequest request;
+  auto* entry = request.add_bucket_offsets();
+  entry->set_table_id(table.value);
+  set_path(entry->mutable_table_path(), path);
+  for (const auto& [bucket, offset] : offsets) set_lake_offset(entry->add_bucket_offsets(), bucket, offset);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kPrepareLakeTableSnapshot>(
+      connection_, std::move(request), Repeat::kAlways, deadline));
+  STROM_CO_TRY(only_table_status(response.prepare_lake_table_resp()));
+  co_return response.prepare_lake_table_resp(0).lake_table_offsets_path();
+}
+
+Task<Status> LakeClient::commit(LakeCommit commit, Deadline deadline) {
+  proto::CommitLakeTableSnapshotRequest request;
+  auto* snapshot = request.add_lake_table_snapshot_metadata();
+  snapshot->set_table_id(commit.table.value);
+  snapshot->set_snapshot_id(commit.snapshot_id);
+  snapshot->set_tiered_bucket_offsets_file_path(commit.offsets_path);
+  snapshot->set_readable_bucket_offsets_file_path(commit.offsets_path);
+  if (!commit.offsets.empty()) {
+    auto* notify = request.add_tables_req();
+    notify->set_table_id(commit.table.value);
+    notify->set_snapshot_id(commit.snapshot_id);
+    set_path(notify->mutable_table_path(), commit.path);
+    for (const auto& [bucket, offset] : commit.offsets)
+      set_lake_offset(notify->add_buckets_req(), bucket, offset);
+  }
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kCommitLakeTableSnapshot>(
+      connection_, std::move(request), Repeat::kAlways, deadline));
+  co_return only_table_status(response.table_resp());
+}
+
+Task<Result<std::optional<model::LakeSnapshot>>> LakeClient::tiered_snapshot(model::TablePath path,
+                                                                             Deadline deadline) {
+  return get_lake_snapshot(connection_, std::move(path), {}, deadline);
+}
+
+Task<Result<std::optional<model::LakeSnapshot>>> LakeClient::readable_snapshot(model::TablePath path,
+                                                                               Deadline deadline) {
+  proto::GetLakeSnapshotRequest request;
+  request.set_readable(true);
+  return get_lake_snapshot(connection_, std::move(path), std::move(request), deadline);
+}
+
+Task<Result<std::optional<model::LakeSnapshot>>> LakeClient::snapshot(model::TablePath path, int64_t id,
+                                                                      Deadline deadline) {
+  proto::GetLakeSnapshotRequest request;
+  request.set_snapshot_id(id);
+  return get_lake_snapshot(connection_, std::move(path), std::move(request), deadline);
+}
+
+Task<Result<LakeStatus>> LakeClient::status(std::optional<model::TablePath> path, Deadline deadline) {
+  proto::LakeStatusRequest request;
+  if (path) set_path(request.mutable_table_path(), *path);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kLakeStatus>(
+      connection_, std::move(request), Repeat::kAlways, deadline));
+  LakeStatus status;
+  status.now = model::Timestamp(response.now());
+  status.builtin = response.builtin();
+  if (response.has_worker_seen_time()) status.worker_seen = model::Timestamp(response.worker_seen_time());
+  status.worker_error = response.worker_error();
+  for (const auto& table : response.tables()) status.tables.push_back(lake_table_status(table));
+  co_return status;
+}
+
+Task<Result<model::Timestamp>> LakeClient::request_sync(model::TablePath path, Deadline deadline) {
+  proto::LakeSyncRequest request;
+  set_path(request.mutable_table_path(), path);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kLakeSync>(
+      connection_, std::move(request), Repeat::kAlways, deadline));
+  co_return model::Timestamp(response.now());
+}
+
+}  // namespace strom::client

@@ -1,0 +1,132 @@
+// LakeClient: the calls of tiering workers, union readers and `strom lake`. Calls are retried like those of
+// Admin. docs/lakehouse.md describes the protocol. Lives on: the connection's loop. Upstream counterparts:
+// client/admin/Admin, flink/tiering.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/connection.h"
+#include "model/lake_snapshot.h"
+#include "model/table_info.h"
+
+namespace strom::client {
+
+// A table that the coordinator has assigned to a worker for one round.
+struct TieringClaim {
+  model::TableId table;
+  model::TablePath path;
+  model::CoordinatorEpoch coordinator_epoch;
+  int64_t tiering_epoch = 0;
+};
+
+struct TieringHeartbeat {
+  struct Finished {
+    TieringClaim claim;
+    bool more = false;  // the round ended early: the table is due again at once
+    std::optional<model::LakeTableSize> size = std::nullopt;
+  };
+  struct Failed {
+    TieringClaim claim;
+    std::string error;
+  };
+  // Not empty. The supervised worker must use the name in its option `strom.lake.worker-name`.
+  std::string worker;
+  std::vector<TieringClaim> running = {};
+  std::vector<Finished> finished = {};
+  std::vector<Failed> failed = {};
+  bool request_table = false;
+};
+
+struct TieringHeartbeatResponse {
+  std::optional<TieringClaim> assigned;
+  // Claims of the request that are no longer valid: kInvalidCoordinator, kFencedTieringEpoch, kTableNotExist.
+  std::map<model::TableId, Error> rejected;
+};
+
+struct LakeCommit {
+  model::TablePath path;
+  model::TableId table;
+  int64_t snapshot_id = 0;
+  std::string offsets_path;  // from prepare(), or the `fluss-offsets` property of a lake snapshot
+  // Fluss servers notify tablet servers only of these. Strom reads the file instead, so it may be empty.
+  model::LakeOffsets offsets = {};
+};
+
+struct LakeTableStatus {
+  model::TablePath path;
+  model::TableId table;
+  std::string format;    // "paimon", "iceberg", "lance"
+  std::string location;  // of the warehouse; the catalog's URI if it has none
+  model::TieringState state = model::TieringState::kScheduled;
+  Millis freshness{0};
+  std::optional<int64_t> snapshot_id;
+  std::optional<model::Timestamp> commit_time;
+  // The members below are reset by a coordinator failover, except for the offsets.
+  std::optional<model::Timestamp> round_time;  // of the last successful round, with or without a commit
+  model::LakeOffsets offsets;
+  std::string worker;  // of the current or last round
+  std::string error;   // of the last failed round; kept after later successes
+  std::optional<model::Timestamp> error_time;
+  int32_t failures = 0;  // consecutive; 0 if the last round succeeded
+  std::optional<model::LakeTableSize> size;
+};
+
+struct LakeStatus {
+  model::Timestamp now;                         // the coordinator's clock
+  bool builtin = false;                         // strom.lake.tiering
+  std::optional<model::Timestamp> worker_seen;  // last heartbeat of a worker that may get tables
+  std::string worker_error;                     // why the built-in worker is not running
+  std::vector<LakeTableStatus> tables;          // by path
+};
+
+// How far the lake is behind one bucket.
+struct BucketLakeLag {
+  model::Offset lake_end;  // the first offset that the lake lacks
+  model::Offset high_watermark;
+  Millis age{0};  // of the row at lake_end; 0 without lag
+
+  int64_t rows() const { return high_watermark - lake_end; }
+};
+
+class LakeClient {
+ public:
+  explicit LakeClient(Connection& connection) : connection_(connection) {}
+
+  // The coordinator handles failed, running and finished tables, then request_table. If a response is lost,
+  // the table that it assigned is handed out again when it times out.
+  async::Task<Result<TieringHeartbeatResponse>> heartbeat(TieringHeartbeat request, async::Deadline deadline);
+  // Stores `offsets`, merged over those of the latest registered snapshot, and returns the file's URI.
+  // kInvalidUpdateVersion: an offset is lower than the registered one. kTableNotExist.
+  async::Task<Result<std::string>> prepare(model::TablePath path, model::TableId table,
+                                           model::LakeOffsets offsets, async::Deadline deadline);
+  // Registers a lake snapshot as tiered and readable, and unregisters older ones. Idempotent. Errors as for
+  // prepare().
+  async::Task<Status> commit(LakeCommit commit, async::Deadline deadline);
+
+  // Nothing if there is no such snapshot. Compare LakeSnapshot::table with the ID that you expect.
+  async::Task<Result<std::optional<model::LakeSnapshot>>> tiered_snapshot(model::TablePath path,
+                                                                          async::Deadline deadline);
+  async::Task<Result<std::optional<model::LakeSnapshot>>> readable_snapshot(model::TablePath path,
+                                                                            async::Deadline deadline);
+  async::Task<Result<std::optional<model::LakeSnapshot>>> snapshot(model::TablePath path, int64_t id,
+                                                                   async::Deadline deadline);
+
+  // The calls below fail with kUnsupportedVersion on Fluss servers.
+  // Of all lake tables, or of one: kTableNotExist, kLakeStorageNotConfigured if its lake is not enabled.
+  async::Task<Result<LakeStatus>> status(std::optional<model::TablePath> path, async::Deadline deadline);
+  // Starts a round now, or right after the current one, and returns the coordinator's time without waiting.
+  // Errors as for status().
+  async::Task<Result<model::Timestamp>> request_sync(model::TablePath path, async::Deadline deadline);
+  // Of every bucket of the table and its partitions, from their leaders.
+  async::Task<Result<std::map<model::TableBucket, BucketLakeLag>>> lag(model::TablePath path,
+                                                                       async::Deadline deadline);
+
+ private:
+  Connection& connection_;
+};
+
+}  // namespace strom::client
