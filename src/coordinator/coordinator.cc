@@ -143,8 +143,10 @@ Task<void> Coordinator::stop() {
   refuse_waiting();  // start() may have failed before run()
 }
 
-Task<Status> Coordinator::submit(Event event) {
-  STROM_CO_TRY(co_await answer_of(STROM_CO_TRY(enqueue(std::move(event)))));
+Task<Status> Coordinator::submit(Event event, std::string client) {
+  auto pending = STROM_CO_TRY(enqueue(std::move(event)));
+  pending->client = std::move(client);
+  STROM_CO_TRY(co_await answer_of(std::move(pending)));
   co_return Status();
 }
 
@@ -240,6 +242,9 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
   pending_leaders_.note(state_, made);
   for (const Change& change : made.changes) {
     log_loss(state_, change);
+    if (const auto* left = std::get_if<EraseServer>(&change);
+        left != nullptr && state_.servers.contains(left->id))
+      departed_[left->id] = state_.servers.at(left->id);
     apply(state_, change);
   }
   queue_auto_partitions(pending->event);

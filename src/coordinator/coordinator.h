@@ -38,8 +38,8 @@ class Coordinator {
 
   // The answer to a request: kNotCoordinatorLeader when this coordinator does not lead (any more),
   // kRequestTimeOut when too many wait. An answer that comes late leaves it open whether the event took
-  // place.
-  async::Task<Status> submit(Event event);
+  // place. `client` says in the log who asked.
+  async::Task<Status> submit(Event event, std::string client = {});
   // The same for an event that has an answer of its own.
   template <class Asked>
   async::Task<Result<typename Asked::Answer>> ask(Asked event) {
@@ -65,6 +65,9 @@ class Coordinator {
   async::WaitList& changed() { return changed_; }
   ClusterHealth health() const { return cluster_health(state_, pending_leaders_); }
   size_t pending_leaders() const { return pending_leaders_.size(); }
+  bool is_activating(const TableBucket& bucket) const { return pending_leaders_.contains(bucket); }
+  // The last registration of each server that left while this coordinator was active.
+  const std::map<ServerId, model::TabletServerRegistration>& departed() const { return departed_; }
   size_t waiting_events() const { return queue_.size(); }
 
  private:
@@ -73,6 +76,7 @@ class Coordinator {
         : event(std::move(e)), since(loop.now()), answered(loop) {}
     Event event;
     async::Instant since;
+    std::string client;
     std::optional<Status> reply;
     Answer answer;                   // once the reply is there
     std::shared_ptr<Delivery> told;  // likewise: to the servers
@@ -113,6 +117,7 @@ class Coordinator {
   Config config_;
   State state_;
   PendingLeaders pending_leaders_;
+  Servers departed_;
   bool leads_ = false;
   bool took_part_ = false;  // leads, or never will
   async::WaitList took_part_signal_;

@@ -108,6 +108,7 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
 
   // Rows below the watermark. kInvalidTable when they are not counted.
   Result<int64_t> row_count() const;
+  uint64_t store_bytes() const { return store_ != nullptr ? store_->size_bytes() : 0; }
   size_t buffered_bytes() const { return buffer_.bytes(); }
   // Why the store fails until the tablet is opened again; nothing while all is well.
   const std::optional<Error>& broken() const { return broken_; }

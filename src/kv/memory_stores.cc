@@ -131,6 +131,13 @@ class MemoryStore final : public Store {
     return refused_ ? 1 : 0;
   }
 
+  uint64_t size_bytes() const override {
+    std::lock_guard lock(mutex_);
+    uint64_t bytes = 0;
+    for (const auto& [key, value] : *rows_) bytes += key.size() + value.size();
+    return bytes;
+  }
+
   std::vector<size_t> get_cached(std::span<const HashedKey> keys, StoredValues& values) const override {
     const StoredValues all = get(std::vector<ByteView>(keys.begin(), keys.end())).value();
     std::vector<size_t> unknown;

@@ -31,6 +31,8 @@ class WritePressure final : public rocksdb::EventListener {
     return refused_.load(std::memory_order_relaxed) ? 1 : behind_.load(std::memory_order_relaxed);
   }
 
+  uint64_t file_bytes() const { return file_bytes_.load(std::memory_order_relaxed); }
+
   // After a new file.
   void look(rocksdb::DB& db) {
     uint64_t stopped = 0;
@@ -38,6 +40,8 @@ class WritePressure final : public rocksdb::EventListener {
     if (db.GetIntProperty(rocksdb::DB::Properties::kIsWriteStopped, &stopped)) stopped_ = stopped > 0;
     if (db.GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files))
       files_ = std::atoi(files.c_str());
+    if (uint64_t bytes = 0; db.GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &bytes))
+      file_bytes_ = bytes;
     update();
   }
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override { look(*db); }
@@ -57,6 +61,7 @@ class WritePressure final : public rocksdb::EventListener {
   const Limits limits_;
   std::atomic<int> sealed_ = 0;
   std::atomic<int> files_ = 0;
+  std::atomic<uint64_t> file_bytes_ = 0;
   std::atomic<float> behind_ = 0;
   std::atomic<bool> stopped_ = false;
   std::atomic<bool> refused_ = false;

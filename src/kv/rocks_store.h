@@ -28,6 +28,7 @@ class RocksStore final : public Store, private FlushedStore {
   const StateMark& opened_at() const override { return opened_at_; }
   Status apply(const BufferedPut& put) override;
   float pressure() const override { return pressure_->value(); }
+  uint64_t size_bytes() const override { return pressure_->file_bytes() + open_bytes(); }
   std::vector<size_t> get_cached(std::span<const HashedKey> keys, StoredValues& values) const override;
   std::unique_ptr<StoreCursor> cursor(CursorUse use) override;
   Result<StoredValues> get(std::span<const ByteView> keys) const override;

@@ -85,6 +85,8 @@ class Store {
   virtual Status apply(const BufferedPut& put) = 0;
   // From 0, all is well, to 1: apply() refuses.
   virtual float pressure() const = 0;
+  // Of its SST files and its active memtable.
+  virtual uint64_t size_bytes() const = 0;
   // Puts the values that can be had without the disk into their places of `values`, which has one for each
   // key. The positions of the other keys.
   virtual std::vector<size_t> get_cached(std::span<const HashedKey> keys, StoredValues& values) const = 0;

@@ -125,6 +125,7 @@ Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Inst
 // `self` keeps it until the end.
 Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/, Slice records, Acks acks,
                                               async::Instant deadline) {
+  WriteTimer timer(loop_, writes_, table_traffic().writes, records.size());
   if (log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
   STROM_CO_TRY(check_leads());
   if (table_->has_primary_key()) {
@@ -140,6 +141,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
     Status replicated = co_await wait_for_replicas(appended->next_offset, deadline);
     if (!replicated.ok()) co_return replicated.error();
   }
+  timer.succeed(appended->duplicate ? 0 : appended->next_offset - appended->base_offset);
   co_return AppendAnswer{appended->base_offset};
 }
 

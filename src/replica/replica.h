@@ -23,6 +23,7 @@
 #include "replica/metrics.h"
 #include "replica/ports.h"
 #include "replica/table_schemas.h"
+#include "replica/traffic.h"
 #include "rpc/payload.h"
 
 namespace strom::replica {
@@ -70,6 +71,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     std::string state_directory = {};
     std::function<void(Error)> on_corrupt_state = [](const Error&) {};
     remote::LogStore* remote_logs = nullptr;  // null: the log is only local
+    std::shared_ptr<Traffic> table_traffic = std::make_shared<Traffic>();
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,
@@ -105,6 +107,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void set_table(std::shared_ptr<const model::TableInfo> table) { table_ = std::move(table); }
 
   void set_min_in_sync(size_t count);
+  // Since the replica was opened.
+  const WriteTraffic& writes() const { return writes_; }
+  // Of all of the table's buckets on this shard.
+  Traffic& table_traffic() const { return *config_.table_traffic; }
+  async::EventLoop& loop() const { return loop_; }
 
   // Takes a role; one call at a time. A leader of a primary-key table opens the state first, which may take
   // long and ends early with `stop`. kFencedLeaderEpoch, kInvalidUpdateVersion: the order is older than what
@@ -250,6 +257,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::list<Subscriber> subscribers_;  // in the order in which they came
   std::shared_ptr<kv::KvTablet> kv_;   // see state_if_open()
   model::Offset min_retain_{0};        // of a primary-key table
+  WriteTraffic writes_;
   async::TimerId ask_store_again_ = async::kNoTimer;
   async::TaskScope scope_;
 };

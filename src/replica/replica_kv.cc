@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "format/kv_batch.h"
 #include "replica/replica.h"
 
 namespace strom::replica {
@@ -13,6 +14,11 @@ namespace {
 
 // How soon a store that could not take more is asked again.
 constexpr async::Duration kAskStoreAgain = std::chrono::milliseconds(5);
+
+int64_t rows_in_put(const kv::PutRequest& request) {
+  const auto batch = format::KvBatchView::parse(request.records.view());
+  return batch.ok() ? batch->record_count() : 0;
+}
 
 }  // namespace
 
@@ -106,6 +112,8 @@ Offset Replica::apply_until(Offset end) {
 
 Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, async::Instant deadline) {
   auto self = shared_from_this();
+  WriteTimer timer(loop_, writes_, table_traffic().writes, request.records.size());
+  const int64_t rows = rows_in_put(request);
   if (log_->outruns_disk(request.records.size())) co_await log_->wait_for_disk(request.records.size());
   auto kv = STROM_CO_TRY(open_kv());
   STROM_CO_TRY(check_in_sync(acks));
@@ -113,6 +121,7 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   if (!put.ok()) co_return refusal(std::move(put).error());
   note_append();
   if (acks == Acks::kAll) STROM_CO_TRY(co_await wait_for_replicas(put->end, deadline));
+  timer.succeed(rows);
   co_return put;
 }
 

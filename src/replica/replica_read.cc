@@ -67,9 +67,11 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                            .at_least_one_batch = spec.at_least_one_batch,
                            .largest_batch = spec.largest_batch,
                            .filter = arrow ? spec.filter : nullptr};
+  const async::Instant began = loop_.now();
   auto read = spec.project ? co_await read_projected(std::move(request), std::move(spec.projection))
                            : co_await tiers_.read(std::move(request));
   if (!read.ok()) co_return std::move(read).error();
+  if (!read->records.empty()) table_traffic().fetches.observe(loop_.now() - began);
   answer.next = read->next_offset;
   answer.first = std::max(spec.from, read->base_offset);
   answer.too_large = read->too_large;

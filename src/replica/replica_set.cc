@@ -163,7 +163,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
       .states = &states_,
       .state_directory = state,
       .on_corrupt_state = std::bind_front(&ReplicaSet::fail_corrupt_state, this, order.bucket),
-      .remote_logs = remote_logs_};
+      .remote_logs = remote_logs_,
+      .table_traffic = traffic_.of(order.bucket.table)};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   offline_.erase(order.bucket);

@@ -108,6 +108,8 @@ class ReplicaSet {
   // Where the log ends, if the replica is offline because its log is incomplete.
   std::optional<model::Offset> incomplete_end(const model::TableBucket& bucket) const;
   ReplicaCounts counts() const;
+  const std::map<model::TableBucket, Error>& offline() const { return offline_; }
+  TrafficLedger& traffic() { return traffic_; }
   const std::unordered_map<model::TableBucket, std::shared_ptr<Replica>>& replicas() const {
     return replicas_;
   }
@@ -198,6 +200,7 @@ class ReplicaSet {
   async::WaitList idle_;               // a bucket is not busy any more
   bool closed_ = false;
   async::StopSource stop_;  // of states that are being opened
+  TrafficLedger traffic_;
   Fetcher fetcher_;
   async::TaskScope scope_;
 };
