@@ -22,7 +22,8 @@ void CoordinatorMetrics::take(const coordinator::Coordinator& coordinator) const
   const coordinator::State none;
   const coordinator::State& state = leading ? coordinator.state() : none;
   const coordinator::ClusterHealth health = leading ? coordinator.health() : coordinator::ClusterHealth();
-  size_t partition_count = 0, remaining = 0, lost = 0, led_kv = 0;
+  size_t partition_count = 0, remaining = 0, lost = 0, led_kv = 0, lagging = 0;
+  std::set<model::ServerId> missing;
   SnapshotCounts counts;
   for (const auto& [path, table] : state.tables) partition_count += table.partitions.size();
   state.each_bucket([&](const coordinator::BucketPlace& place, const model::TableBucket&) {
@@ -31,10 +32,16 @@ void CoordinatorMetrics::take(const coordinator::Coordinator& coordinator) const
     const bool is_led = leadership.leader != model::kNoServer;
     lost += leadership.isr.empty() && leadership.eligible.empty() ? 1 : 0;
     led_kv += is_led && place.table->schema.has_primary_key() ? 1 : 0;
+    lagging += is_led && leadership.isr.size() < place.bucket->replicas.size() ? 1 : 0;
+    for (const model::ServerId server : place.bucket->replicas) {
+      if (!state.servers.contains(server)) missing.insert(server);
+    }
   });
   for (const auto& [key, deletion] : state.deletions) remaining += deletion.remaining.size();
   leads.set(leading ? 1 : 0);
   servers.set(static_cast<double>(state.servers.size()));
+  missing_servers.set(static_cast<double>(missing.size()));
+  under_replicated.set(static_cast<double>(lagging));
   tables.set(static_cast<double>(state.tables.size()));
   partitions.set(static_cast<double>(partition_count));
   buckets.set(health.buckets);

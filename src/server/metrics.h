@@ -126,6 +126,11 @@ struct CoordinatorMetrics {
   explicit CoordinatorMetrics(const MetricScope& coordinator)
       : leads(coordinator.gauge("activeCoordinatorCount", "1 on the active coordinator, else 0.")),
         servers(coordinator.gauge("activeTabletServerCount", "Number of registered tablet servers.")),
+        missing_servers(
+            coordinator.gauge("missingTabletServerCount",
+                              "Number of tablet servers that hold replicas but are not registered.")),
+        under_replicated(coordinator.gauge("underReplicatedBucketCount",
+                                           "Number of buckets with a leader whose ISR lacks a replica.")),
         tables(coordinator.gauge("tableCount", "Number of tables.")),
         partitions(coordinator.gauge("partitionCount", "Number of partitions in all tables.")),
         buckets(coordinator.gauge("bucketCount", "Number of buckets in all tables and partitions.")),
@@ -155,6 +160,8 @@ struct CoordinatorMetrics {
 
   Gauge leads;
   Gauge servers;
+  Gauge missing_servers;
+  Gauge under_replicated;
   Gauge tables;
   Gauge partitions;
   Gauge buckets;
