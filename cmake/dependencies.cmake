@@ -38,6 +38,7 @@ set_target_properties(ZooKeeper::client PROPERTIES IMPORTED_LOCATION ${ZOOKEEPER
                       INTERFACE_COMPILE_DEFINITIONS THREADED)
 
 include(s3)
+include(arrow)
 
 # The product builds without these, so the quickstart does not install them.
 set(STROM_WITH_TESTS OFF)

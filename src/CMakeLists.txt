@@ -1,5 +1,9 @@
 # In the order of src/MODULES. A directory that does not exist yet is a module that no one has needed yet.
-foreach(module IN ITEMS base async model format fs s3 rpc client metastore log kv remote replica coordinator lake server)
+if(STROM_WITH_LAKE)
+  set(lake_modules lake columnar iceberg paimon tier query)
+endif()
+foreach(module IN ITEMS base async model format fs s3 rpc client metastore log kv remote replica coordinator server
+                        ${lake_modules})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

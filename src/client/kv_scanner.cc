@@ -113,6 +113,7 @@ Task<Status> KvScanner::read(const Bucket* bucket) {
   auto first = co_await first_page(bucket);
   if (first.code() == ErrorCode::kPartitionNotExists) co_return Status();  // dropped since it was listed
   Page page = STROM_CO_TRY(std::move(first));
+  if (page.log_offset) log_offsets_[page.bucket] = *page.log_offset;
   while (true) {
     Status taken = co_await take(bucket, &page);
     if (!page.more) co_return taken;
@@ -158,6 +159,11 @@ Task<Result<std::vector<KvRows>>> KvScanner::poll(Deadline deadline) {
 
 double KvScanner::done() const {
   return buckets_.empty() ? 1 : static_cast<double>(read_) / static_cast<double>(buckets_.size());
+}
+
+std::optional<model::Offset> KvScanner::log_offset(const model::TableBucket& bucket) const {
+  const auto found = log_offsets_.find(bucket);
+  return found == log_offsets_.end() ? std::nullopt : std::optional(found->second);
 }
 
 Task<void> KvScanner::close() {

@@ -84,6 +84,9 @@ class KvScanner {
   bool finished() const { return ready_.empty() && read_ == buckets_.size(); }
   // Which part of the buckets was read.
   double done() const;
+  // The changelog offset that follows a bucket's rows. Known once poll() has returned some of them, or the
+  // scan is finished; never for a scan with a limit.
+  std::optional<model::Offset> log_offset(const model::TableBucket& bucket) const;
 
   // Must run to its end before the scanner goes away.
   async::Task<void> close();
@@ -113,6 +116,7 @@ class KvScanner {
   size_t begun_ = 0;  // buckets
   size_t read_ = 0;
   std::vector<KvRows> ready_;
+  std::map<model::TableBucket, model::Offset> log_offsets_;
   ScanTotals totals_;
   std::optional<Error> failed_;
   async::TaskScope scope_;

@@ -78,7 +78,9 @@ Task<Result<KvScanner::Page>> KvScanner::ask_first(const Bucket* bucket, Deadlin
                  .records = std::move(records),
                  .more = response.has_more_results(),
                  .channel = std::move(channel),
-                 .scanner = response.scanner_id()};
+                 .scanner = response.scanner_id(),
+                 .log_offset = response.has_log_offset() ? std::optional(model::Offset(response.log_offset()))
+                                                         : std::nullopt};
 }
 
 Task<Result<KvScanner::Page>> KvScanner::next_page(Page before) {

@@ -19,6 +19,7 @@ struct KvScanner::Page {
   Channel channel = nullptr;
   std::string scanner = {};
   int32_t next_call = 1;
+  std::optional<model::Offset> log_offset = std::nullopt;  // of the first page
 };
 
 }  // namespace strom::client

@@ -40,6 +40,8 @@ class LogRows {
   model::Offset first_offset() const { return range_.first; }
   int32_t row_count() const { return range_.count; }  // before they are filtered
   const Slice& batch() const { return batch_; }
+  // From the columns of batch() to the chosen ones, for readers that decode it themselves.
+  const RowMapping& mapping() const { return *mapping_; }
 
   // The rows that match, in the order of their offsets, each with the chosen columns. kCorruptRecord when the
   // batch is damaged.

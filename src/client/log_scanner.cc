@@ -29,6 +29,27 @@ Task<Result<std::unique_ptr<LogScanner>>> LogScanner::open(Connection& connectio
   co_return scanner;
 }
 
+Task<Result<std::unique_ptr<LogScanner>>> LogScanner::open_range(Connection& connection,
+                                                                 model::TableInfo table, ScanOptions options,
+                                                                 BucketRange range, Deadline deadline) {
+  auto source = std::make_unique<Source>(Source{.path = {table.path, range.partition}});
+  if (range.partition) source->partition = std::make_shared<const std::string>(*range.partition);
+  source->placement = STROM_CO_TRY(co_await connection.placement(source->path, table.table_id, deadline));
+  if (source->placement->partition != range.bucket.partition) {
+    co_return make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated", source->path);
+  }
+  source->buckets.push_back(std::make_unique<Bucket>(Bucket{.source = *source,
+                                                            .key = range.bucket,
+                                                            .next = range.from,
+                                                            .end = range.to,
+                                                            .backoff = Backoff(connection.options().retry)}));
+  std::unique_ptr<LogScanner> scanner(new LogScanner(connection, std::move(table), std::move(options)));
+  STROM_CO_TRY(scanner->choose_columns());
+  scanner->sources_.push_back(std::move(source));
+  scanner->scope_.spawn(scanner->run());
+  co_return scanner;
+}
+
 LogScanner::LogScanner(Connection& connection, model::TableInfo table, ScanOptions options)
     : connection_(connection),
       table_(std::move(table)),

@@ -50,12 +50,26 @@ struct ScanOptions {
   async::Duration discovery = std::chrono::seconds(5);  // how often new partitions are looked for
 };
 
+// The offsets [from, to) of one bucket.
+struct BucketRange {
+  model::TableBucket bucket;
+  std::optional<std::string> partition;  // its name
+  model::Offset from;
+  model::Offset to;
+};
+
 class LogScanner {
  public:
   // kTableNotExist; kInvalidColumnProjection for a column that is not there, also one of the filter;
   // kUnknownTableOrBucket for such a bucket; kPartitionSpecInvalid, kTableNotPartitioned.
   static async::Task<Result<std::unique_ptr<LogScanner>>> open(Connection& connection, model::TablePath path,
                                                                ScanOptions options, async::Deadline deadline);
+  // Reads only `range`, in the schema of `table`; the buckets, partitions and start of `options` are ignored.
+  // kPartitionNotExists if the partition was dropped.
+  static async::Task<Result<std::unique_ptr<LogScanner>>> open_range(Connection& connection,
+                                                                     model::TableInfo table,
+                                                                     ScanOptions options, BucketRange range,
+                                                                     async::Deadline deadline);
   ~LogScanner();
 
   const model::TableInfo& table() const { return table_; }

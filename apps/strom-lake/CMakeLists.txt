@@ -1,0 +1,16 @@
+# The second executable: build/<preset>/strom-lake. It links Arrow and Parquet, which the server never loads.
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+add_executable(strom-lake ${sources})
+strom_unity(strom-lake)
+target_link_libraries(strom-lake PRIVATE strom_app strom_tier $<TARGET_NAME_IF_EXISTS:strom_query>)
+if(NOT STROM_SANITIZE)
+  target_link_libraries(strom-lake PRIVATE PkgConfig::strom_pc_jemalloc)
+endif()
+set_target_properties(strom-lake PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}
+                      INSTALL_RPATH "$ORIGIN/../lib/strom")
+target_link_options(strom-lake PRIVATE -Wl,--disable-new-dtags)
+
+# Shared libraries that no distribution has; they are installed with the executable.
+set(STROM_LAKE_LIBRARIES ${STROM_ARROW_LIBRARIES})
+install(TARGETS strom-lake COMPONENT lake)
+install(FILES ${STROM_LAKE_LIBRARIES} DESTINATION lib/strom COMPONENT lake)

@@ -1,0 +1,12 @@
+// The subcommands of strom-lake, one file each. Each function adds its command to the command line and
+// returns what runs it.
+#pragma once
+
+#include "commands.h"
+
+namespace strom::app {
+
+Command add_catalog_command(CLI::App& app);
+Command add_tier_command(CLI::App& app);
+
+}  // namespace strom::app

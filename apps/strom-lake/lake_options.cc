@@ -1,0 +1,39 @@
+#include "lake_options.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/options.h"
+
+namespace strom::app {
+
+void add_lake_options(CLI::App& command, LakeArguments& arguments) {
+  command.add_option("--config", arguments.config,
+                     "A server.yaml with the s3.* and datalake.* keys that give access to the warehouse.");
+  command.add_option("-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.")
+      ->allow_extra_args(false);
+}
+
+Result<model::Properties> load_lake_options(const LakeArguments& arguments) {
+  std::vector<OptionSetting> settings;
+  if (!arguments.config.empty()) settings = STROM_TRY(read_option_file(arguments.config));
+  for (const std::string& text : arguments.settings)
+    settings.push_back(STROM_TRY(parse_option_override(text)));
+  model::Properties options;
+  for (const OptionSetting& setting : settings) options.set(setting.key, setting.value);
+  return options;
+}
+
+Result<model::Properties> parse_piped_options(const std::string& json) {
+  const auto document = nlohmann::json::parse(json, nullptr, false);
+  if (!document.is_object() || !document.contains("options") || !document["options"].is_object()) {
+    return make_error(ErrorCode::kInvalidConfig, "expected a JSON object with \"options\" on standard input");
+  }
+  model::Properties options;
+  for (const auto& [key, value] : document["options"].items()) {
+    if (!value.is_string()) return make_error(ErrorCode::kInvalidConfig, "option {} is not a string", key);
+    options.set(key, value.get_ref<const std::string&>());
+  }
+  return options;
+}
+
+}  // namespace strom::app

@@ -1,0 +1,109 @@
+#include "lance_catalog.h"
+
+#include <arrow/buffer.h>
+#include <arrow/ipc/writer.h>
+#include <arrow/type.h>
+#include <nlohmann/json.hpp>
+#include <spawn.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "columnar/arrow_status.h"
+#include "columnar/batch.h"
+
+namespace strom::app {
+
+namespace {
+
+constexpr int kLanceExists = 3;
+constexpr int kLanceNotInstalled = 4;
+constexpr const char* kLanceProgram = R"(
+import json, sys
+try:
+    import lance, pyarrow
+except ImportError:
+    sys.exit(4)
+request = json.load(sys.stdin)
+schema = pyarrow.ipc.read_schema(pyarrow.py_buffer(bytes.fromhex(request["schema"])))
+try:
+    found = lance.dataset(request["uri"], storage_options=request["storage"])
+except ValueError:
+    lance.write_dataset(schema.empty_table(), request["uri"], storage_options=request["storage"],
+                        data_storage_version="2.0", enable_v2_manifest_paths=False)
+    sys.exit(0)
+sys.exit(0 if found.schema.equals(schema) and (request["allow_data"] or found.count_rows() == 0) else 3)
+)";
+
+// The job writes instants without a time zone.
+Result<std::string> lance_schema(const model::Schema& schema) {
+  std::vector<model::Column> columns = schema.columns();
+  for (model::Column& column : columns) {
+    if (column.type.root == model::TypeRoot::kTimestampLtz) column.type.root = model::TypeRoot::kTimestamp;
+  }
+  const auto bytes =
+      STROM_TRY(columnar::from_arrow(arrow::ipc::SerializeSchema(*columnar::row_schema(columns))));
+  return to_hex({bytes->data(), static_cast<size_t>(bytes->size())});
+}
+
+// The exit status. The input is not an argument, because it holds secrets.
+int run_lance_program(std::string python, const std::string& input) {
+  const int fd = memfd_create("request", MFD_CLOEXEC);
+  if (fd < 0) return 1;
+  std::string flag = "-c";
+  std::string program = kLanceProgram;
+  const std::array<char*, 4> argv{python.data(), flag.data(), program.data(), nullptr};
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_adddup2(&actions, fd, STDIN_FILENO);
+  posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
+  pid_t child = 0;
+  const bool started = pwrite(fd, input.data(), input.size(), 0) == std::ssize(input) &&
+                       posix_spawnp(&child, python.c_str(), &actions, nullptr, argv.data(), environ) == 0;
+  posix_spawn_file_actions_destroy(&actions);
+  close(fd);
+  if (!started) return kLanceNotInstalled;
+  int status = 0;
+  return waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+}
+
+}  // namespace
+
+Status create_lance_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                          const model::Properties& options, bool allow_data) {
+  if (descriptor.has_primary_key()) {
+    return make_error(ErrorCode::kInvalidTable, "table {} has a primary key, but Lance holds only log tables",
+                      path);
+  }
+  constexpr std::string_view kPrefix = "datalake.lance.";
+  const std::string* warehouse = options.find("datalake.lance.warehouse");
+  if (warehouse == nullptr)
+    return make_error(ErrorCode::kInvalidConfig, "datalake.lance.warehouse is not set");
+  const std::string uri = fmt::format("{}/{}/{}.lance", *warehouse, path.database, path.table);
+  nlohmann::json request{{"uri", uri},
+                         {"schema", STROM_TRY(lance_schema(descriptor.schema))},
+                         {"allow_data", allow_data},
+                         {"storage", nlohmann::json::object()}};
+  for (const auto& [key, value] : options) {
+    if (key.starts_with(kPrefix) && !key.ends_with(".warehouse"))
+      request["storage"][key.substr(kPrefix.size())] = value;
+  }
+  const char* named = std::getenv("STROM_LANCE_PYTHON");
+  const std::string python = named != nullptr ? named : "python3";
+  switch (run_lance_program(python, request.dump())) {
+    case 0:
+      return {};
+    case kLanceExists:
+      return make_error(ErrorCode::kLakeTableAlreadyExist,
+                        "{} exists with rows or other columns; delete it or choose another table name", uri);
+    case kLanceNotInstalled:
+      return make_error(ErrorCode::kLakeStorageNotConfigured,
+                        "Lance tables need {} with the package pylance on the coordinator's machine; install "
+                        "it or set STROM_LANCE_PYTHON",
+                        python);
+    default:
+      return make_error(ErrorCode::kStorage, "pylance failed to create {}; check datalake.lance.*", uri);
+  }
+}
+
+}  // namespace strom::app

@@ -1,0 +1,33 @@
+// strom-lake: the commands that need Arrow and Parquet. Users reach them through `strom`.
+#include <cstdlib>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "columnar/batch.h"
+#include "crash_report.h"
+#include "lake_commands.h"
+
+int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reported as a crash
+  using namespace strom::app;
+  report_fatal_signals();
+  // One allocator, jemalloc, rather than Arrow's own beside it.
+  setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 0);
+  CLI::App app{"Strom's lakehouse commands.", "strom"};
+  app.set_version_flag("--version", "strom-lake " STROM_VERSION);
+  app.require_subcommand(0, 1);
+  const std::vector<std::pair<std::string, Command>> commands{
+      {"catalog", add_catalog_command(app)},
+  };
+  CLI11_PARSE(app, argc, argv);
+  if (const strom::Status ready = strom::columnar::initialize_arrow(); !ready.ok()) {
+    fmt::print(stderr, "strom-lake: cannot initialize Arrow: {}\n", ready.error().message);
+    return 1;
+  }
+  for (const auto& [name, command] : commands) {
+    if (app.got_subcommand(name)) return command();
+  }
+  fmt::print(stderr, "{}", app.help());
+  return 1;
+}

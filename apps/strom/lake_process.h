@@ -1,0 +1,19 @@
+// Hands a command over to strom-lake, the executable that links Arrow, Parquet and DuckDB.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "commands.h"
+
+namespace strom::app {
+
+// Beside this executable, else on PATH. The error names the package to install.
+Result<std::string> find_strom_lake();
+// Replaces this process with `strom-lake ARGUMENTS`. Returns only if that fails.
+Error exec_strom_lake(const std::vector<std::string>& arguments);
+// Adds a subcommand that passes all its arguments, --help included, to the strom-lake command of that name.
+Command add_strom_lake_command(CLI::App& app, const std::string& name, const std::string& description);
+
+}  // namespace strom::app

@@ -1,0 +1,116 @@
+// Catalog, LakeTable and Transaction: what the tiering worker and the union scan need from a table format.
+// Calls block. The invariants LAKE-n are listed in src/tier/README.md. Implementations: iceberg, paimon.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "columnar/batch.h"
+#include "lake/tiering_snapshot.h"
+#include "model/table_info.h"
+
+namespace strom::columnar {
+
+// A bucket of the server's table.
+struct LakeBucket {
+  std::vector<format::Value> partition;  // typed values in the order of the partition keys; never null
+  int32_t bucket = 0;
+};
+
+enum class WriteMode : uint8_t {
+  kChanges,   // the log or changelog, in offset order
+  kBackfill,  // primary-key tables: inserts with distinct keys, which replace earlier rows with those keys
+  kReplace,   // the same, and all earlier rows of the bucket are deleted, even if nothing is written
+};
+
+// Writes one bucket's share of a transaction. One thread at a time.
+class BucketWriter {
+ public:
+  virtual ~BucketWriter() = default;
+  // `changes` is a change batch (batch.h) of the table's schema and is not empty. For a log table it is a
+  // few megabytes. For a primary-key table it is as large as memory allows, so that it can be sorted and
+  // written at once; later calls override earlier ones.
+  virtual Status write(const Batch& changes) = 0;
+  // Adds the files to the transaction.
+  virtual Status finish() = 0;
+};
+
+// One snapshot in the making. Destroying it deletes its files unless a commit succeeded or may have (LAKE-4).
+class Transaction {
+ public:
+  virtual ~Transaction() = default;
+  // At most once per bucket. Any thread; writers of different buckets run concurrently.
+  virtual Result<std::unique_ptr<BucketWriter>> write_bucket(const LakeBucket& bucket, WriteMode mode) = 0;
+  // Commits one snapshot, even an empty one, with the property `fluss-offsets`, and returns its ID. Retries
+  // after commits of other engines. kFencedTieringEpoch if another tiering snapshot was committed since the
+  // refresh() that this transaction is based on (LAKE-2), or if files that it depends on were removed.
+  virtual Result<int64_t> commit(const std::string& offsets_path) = 0;
+};
+
+// A condition that every wanted row meets: min <= column <= max, where a null bound is open, and the column
+// is not null. Values are those of format/row/value.h for the column's type.
+struct ColumnRange {
+  std::string column;
+  format::Value min;
+  format::Value max;
+};
+
+// A part of a snapshot that can be read on its own. Splits of a primary-key table have disjoint keys, and
+// their rows are merged: one row per key, deletes applied.
+struct Split {
+  std::vector<format::Value> partition;
+  int32_t bucket = -1;  // the server's bucket; -1 if the split mixes buckets, which only log tables do
+  int64_t rows = 0;     // an upper bound
+  // Any thread, while the table lives. `schema` names columns of the table, or none, and optionally the
+  // bucket, offset and timestamp columns, which are null if the lake table lacks them.
+  std::function<Result<BatchStream>(const SchemaPtr& schema)> open;
+};
+
+// One thread at a time. It reads nothing but its metadata until asked.
+class LakeTable {
+ public:
+  virtual ~LakeTable() = default;
+
+  // Reloads the metadata; returns the newest snapshot that a tiering service committed with offsets.
+  virtual Result<std::optional<lake::TieringSnapshot>> refresh() = 0;
+
+  // Based on the last refresh(). kInvalidTable with reason and remedy if the lake table's columns, layout or
+  // options do not allow writing the server's table.
+  virtual Result<std::unique_ptr<Transaction>> begin() = 0;
+  // Rewrites files by the compaction policy, starting no further rewrite once `stop` returns true. Returns
+  // the transaction to commit, or null if nothing is due. Based on the last refresh(); memory is bounded.
+  virtual Result<std::unique_ptr<Transaction>> compact(const std::function<bool()>& stop) = 0;
+
+  // Protects the registered snapshot from other engines' expiry (LAKE-7); nullopt removes the protection.
+  virtual Status pin(std::optional<int64_t> snapshot) = 0;
+  // Expires snapshots by the table's retention options, never `registered` or a later one, and deletes the
+  // files that only they reference. Cheap when nothing is due.
+  virtual Status expire(int64_t registered) = 0;
+  // Deletes unreferenced files that a Strom worker wrote before this time.
+  virtual Status remove_orphans(int64_t older_than_ms) = 0;
+
+  // The splits of a snapshot, without those that `ranges` rule out; the others may hold any rows. For a
+  // primary-key table, a range never hides a row's newer version and reveals an older one. Splits of one
+  // bucket of a log table are in offset order. kLakeSnapshotNotExist if the snapshot has expired.
+  virtual Result<std::vector<Split>> plan(int64_t snapshot, const std::vector<ColumnRange>& ranges) = 0;
+};
+
+class Catalog {
+ public:
+  virtual ~Catalog() = default;
+  // Creates the database too. An existing table is accepted if it is compatible and, unless `allow_data`,
+  // has no snapshot; else kLakeTableAlreadyExist. kInvalidTable or kInvalidConfig if the format cannot hold
+  // the table.
+  virtual Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                              bool allow_data) = 0;
+  // Applies added columns and changed properties. Idempotent.
+  virtual Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
+                             const model::TableDescriptor& descriptor) = 0;
+  // kTableNotExist. The catalog outlives the table.
+  virtual Result<std::unique_ptr<LakeTable>> open_table(const model::TableInfo& table) = 0;
+};
+
+}  // namespace strom::columnar

@@ -1,0 +1,85 @@
+#include "columnar/store_file.h"
+
+#include <mutex>
+
+#include <arrow/buffer.h>
+#include <arrow/io/interfaces.h>
+
+namespace strom::columnar {
+
+namespace {
+
+// The least that one request fetches: the whole of a small file, or the neighbours of a small column.
+constexpr int64_t kReadAheadBytes = int64_t{256} << 10;
+
+class StoreFile final : public arrow::io::RandomAccessFile {
+ public:
+  StoreFile(lake::Store& store, std::string path, int64_t size)
+      : store_(store), path_(std::move(path)), size_(size) {}
+
+  // NOLINTBEGIN(readability-identifier-naming)
+  using RandomAccessFile::ReadAt;
+  arrow::Result<std::shared_ptr<arrow::Buffer>> ReadAt(int64_t position, int64_t count) override {
+    if (position < 0 || count < 0 || position > size_) return arrow::Status::IOError("read outside the file");
+    count = std::min(count, size_ - position);
+    if (count >= kReadAheadBytes) return fetch(position, count);
+    const std::scoped_lock lock(mutex_);
+    if (window_ == nullptr || position < window_start_ ||
+        position + count > window_start_ + window_->size()) {
+      const int64_t start = std::clamp<int64_t>(size_ - kReadAheadBytes, 0, position);
+      ARROW_ASSIGN_OR_RAISE(window_, fetch(start, std::min(kReadAheadBytes, size_ - start)));
+      window_start_ = start;
+    }
+    return window_->CopySlice(position - window_start_, count);
+  }
+  arrow::Result<int64_t> ReadAt(int64_t position, int64_t count, void* out) override {
+    ARROW_ASSIGN_OR_RAISE(const auto bytes, ReadAt(position, count));
+    std::copy_n(bytes->data(), bytes->size(), static_cast<uint8_t*>(out));
+    return bytes->size();
+  }
+  arrow::Result<std::shared_ptr<arrow::Buffer>> Read(int64_t count) override {
+    ARROW_ASSIGN_OR_RAISE(auto bytes, ReadAt(position_, count));
+    position_ += bytes->size();
+    return bytes;
+  }
+  arrow::Result<int64_t> Read(int64_t count, void* out) override {
+    ARROW_ASSIGN_OR_RAISE(const int64_t read, ReadAt(position_, count, out));
+    position_ += read;
+    return read;
+  }
+  arrow::Status Seek(int64_t position) override {
+    position_ = position;
+    return arrow::Status::OK();
+  }
+  arrow::Result<int64_t> Tell() const override { return position_; }
+  arrow::Result<int64_t> GetSize() override { return size_; }
+  arrow::Status Close() override { return arrow::Status::OK(); }
+  bool closed() const override { return false; }
+  // NOLINTEND(readability-identifier-naming)
+
+ private:
+  arrow::Result<std::shared_ptr<arrow::Buffer>> fetch(int64_t position, int64_t count) {
+    auto bytes = store_.read_range(path_, static_cast<uint64_t>(position), static_cast<uint64_t>(count));
+    if (!bytes.ok()) return arrow::Status::IOError(bytes.error().message);
+    if (std::ssize(*bytes) != count)
+      return arrow::Status::IOError("the file is shorter than ", size_, " bytes");
+    return arrow::Buffer::FromVector(*std::move(bytes));
+  }
+
+  lake::Store& store_;
+  const std::string path_;
+  const int64_t size_;
+  int64_t position_ = 0;
+  std::mutex mutex_;
+  std::shared_ptr<arrow::Buffer> window_;
+  int64_t window_start_ = 0;
+};
+
+}  // namespace
+
+std::shared_ptr<arrow::io::RandomAccessFile> open_store_file(lake::Store& store, std::string path,
+                                                             int64_t bytes) {
+  return std::make_shared<StoreFile>(store, std::move(path), bytes);
+}
+
+}  // namespace strom::columnar

@@ -1,0 +1,101 @@
+#include "lake/file_store.h"
+
+#include "async/run_blocking.h"
+#include "fs/uri.h"
+
+namespace strom::lake {
+
+FileStore::FileStore(async::Runtime& runtime, OpenS3 open_s3)
+    : runtime_(runtime), open_s3_(std::move(open_s3)), local_(runtime, "/") {}
+
+Result<fs::FileSystem*> FileStore::files_of(const std::string& path) {
+  const std::string_view scheme = fs::scheme_of(path);
+  if (scheme.empty() || scheme == "file") return &local_;
+  if (scheme != "s3") {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{}: {}:// is not supported; use s3:// or a directory that all machines mount", path,
+                      scheme);
+  }
+  const std::scoped_lock lock(mutex_);
+  if (s3_ == nullptr) s3_ = STROM_TRY(open_s3_());
+  return s3_.get();
+}
+
+template <class T, class F>
+Result<T> FileStore::call(const std::string& path, F make_task) {
+  // A file URI keeps its host, which the local file system checks.
+  const std::string normal = fs::scheme_of(path) == "file" ? path : normalize_path(path);
+  fs::FileSystem* files = STROM_TRY(files_of(normal));
+  async::EventLoop& loop = runtime_.loop(0);
+  return async::run_blocking(loop, [&] { return make_task(*files, loop, normal); });
+}
+
+Result<std::optional<Buffer>> FileStore::read(const std::string& path) {
+  return call<std::optional<Buffer>>(path, [](fs::FileSystem& files, auto& loop, const std::string& file) {
+    return files.read(loop, file);
+  });
+}
+
+Result<Buffer> FileStore::read_range(const std::string& path, uint64_t offset, uint64_t length) {
+  return call<Buffer>(path, [&](fs::FileSystem& files, auto& loop, const std::string& file) {
+    return files.read_range(loop, file, offset, length);
+  });
+}
+
+Status FileStore::write(const std::string& path, Buffer content) {
+  return call<void>(path, [&](fs::FileSystem& files, auto& loop, const std::string& file) {
+    return files.write(loop, file, std::move(content));
+  });
+}
+
+Result<bool> FileStore::create_unchecked(const std::string& path, Buffer content) {
+  return call<bool>(path, [&](fs::FileSystem& files, auto& loop, const std::string& file) {
+    return files.create(loop, file, std::move(content));
+  });
+}
+
+// LAKE-3: some S3-compatible stores ignore If-None-Match.
+Status FileStore::check_conditional_writes(const std::string& path) {
+  if (probed_ || !normalize_path(path).starts_with("s3:")) return {};
+  const std::string probe = fmt::format("{}/.strom-probe-{}", path.substr(0, path.rfind('/')), uuid());
+  STROM_TRY(write(probe, {1}));
+  const Result<bool> overwritten = create_unchecked(probe, {2});
+  (void)remove(probe);
+  if (STROM_TRY(Result<bool>(overwritten))) {
+    return make_error(
+        ErrorCode::kLakeStorageNotConfigured,
+        "the store of {} ignores conditional writes (If-None-Match), so concurrent commits could "
+        "overwrite each other; upgrade the store or use an Iceberg REST catalog",
+        path);
+  }
+  probed_ = true;
+  return {};
+}
+
+Result<bool> FileStore::create(const std::string& path, Buffer content) {
+  STROM_TRY(check_conditional_writes(path));
+  return create_unchecked(path, std::move(content));
+}
+
+Status FileStore::upload(const std::string& local_path, const std::string& path) {
+  STROM_TRY(call<fs::Content>(path, [&](fs::FileSystem& files, auto& loop, const std::string& file) {
+    return files.upload(loop, {local_path, file});
+  }));
+  return {};
+}
+
+Result<std::vector<fs::FileEntry>> FileStore::list(const std::string& directory) {
+  return call<std::vector<fs::FileEntry>>(
+      directory,
+      [](fs::FileSystem& files, auto& loop, const std::string& name) { return files.list(loop, name); });
+}
+
+Status FileStore::remove(const std::string& path) {
+  return call<void>(path, [](fs::FileSystem& files, auto& loop, const std::string& file) {
+    return files.remove(loop, file);
+  });
+}
+
+int64_t FileStore::now_ms() { return runtime_.clock().wall_ms(); }
+
+}  // namespace strom::lake

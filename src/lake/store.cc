@@ -1,0 +1,30 @@
+#include "lake/store.h"
+
+#include "base/uuid.h"
+#include "fs/uri.h"
+
+namespace strom::lake {
+
+std::string Store::uuid() {
+  const uint64_t high = random();
+  return make_uuid(high, random());
+}
+
+std::string normalize_path(std::string_view path) {
+  const std::string_view scheme = fs::scheme_of(path);
+  std::string normal;
+  if (!scheme.empty()) path.remove_prefix(scheme.size() + 1);
+  if (scheme == "s3a" || scheme == "s3n") {
+    normal = "s3:/";
+  } else if (!scheme.empty() && scheme != "file") {
+    normal = std::string(scheme) + ":/";
+  }
+  const size_t prefix = normal.size();
+  for (const char c : path) {
+    if (c != '/' || normal.size() == prefix || normal.back() != '/') normal += c;
+  }
+  if (normal.size() > prefix + 1 && normal.back() == '/') normal.pop_back();
+  return normal;
+}
+
+}  // namespace strom::lake

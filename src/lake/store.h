@@ -1,0 +1,49 @@
+// Store: the files of a warehouse, local or on S3, through blocking calls. Paths are URIs or absolute paths;
+// `s3a:` and `s3n:` mean `s3:`. Errors are those of fs::FileSystem: after a failed change, its outcome is
+// unknown. Any thread except an event loop.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "fs/file_system.h"
+
+namespace strom::lake {
+
+class Store {
+ public:
+  virtual ~Store() = default;
+
+  // A whole file of at most 64 MiB; nullopt if it does not exist.
+  virtual Result<std::optional<Buffer>> read(const std::string& path) = 0;
+  // Shorter than `length` only at the end of the file. A missing file is an error.
+  virtual Result<Buffer> read_range(const std::string& path, uint64_t offset, uint64_t length) = 0;
+  // Creates or replaces a file, atomically and durably.
+  virtual Status write(const std::string& path, Buffer content) = 0;
+  // The same unless the file exists: the compare-and-swap of a file catalog. A retried request can find its
+  // own file and return false, so compare the content before concluding that another writer won.
+  // kLakeStorageNotConfigured if the store ignores the condition.
+  virtual Result<bool> create(const std::string& path, Buffer content) = 0;
+  // Like write(), with the content of a local file.
+  virtual Status upload(const std::string& local_path, const std::string& path) = 0;
+  // The entries directly below, by name; none if the directory does not exist.
+  virtual Result<std::vector<fs::FileEntry>> list(const std::string& directory) = 0;
+  // Succeeds if the file does not exist.
+  virtual Status remove(const std::string& path) = 0;
+
+  // Milliseconds since the epoch.
+  virtual int64_t now_ms() = 0;
+  // For file names and snapshot IDs.
+  virtual uint64_t random() = 0;
+  std::string uuid();
+};
+
+// One spelling per file, for comparing paths: `s3://bucket/key` or `/path`, without repeated or trailing
+// slashes.
+std::string normalize_path(std::string_view path);
+
+}  // namespace strom::lake

@@ -1,0 +1,7 @@
+strom_module(tier DEPS base async model format fs s3 client lake columnar)
+foreach(format IN ITEMS iceberg paimon)
+  if(TARGET strom_${format})
+    target_link_libraries(strom_tier PRIVATE strom_${format})
+    target_compile_definitions(strom_tier PRIVATE STROM_WITH_${format})
+  endif()
+endforeach()

@@ -1,0 +1,215 @@
+#include "tier/table_reader.h"
+
+#include <deque>
+
+#include <arrow/record_batch.h>
+
+#include "async/join.h"
+#include "async/run_blocking.h"
+#include "client/admin.h"
+#include "client/kv_scanner.h"
+#include "client/log_scanner.h"
+#include "client/row_router.h"
+#include "columnar/arrow_status.h"
+#include "tier/batch_decoder.h"
+
+namespace strom::tier {
+
+using async::Deadline;
+using async::Task;
+using columnar::Batch;
+
+namespace {
+
+constexpr int32_t kFetchBytes = 1 << 20;
+constexpr size_t kDecodedBytes = size_t{2} << 20;  // of one batch of a stream, unless a log batch is larger
+constexpr size_t kPartitionsAtOnce = 16;
+constexpr async::Duration kPatience = std::chrono::seconds(30);  // for an unavailable bucket
+constexpr async::Duration kIdlePoll = std::chrono::milliseconds(200);
+
+std::vector<std::string> names_of(const std::vector<model::Column>& columns) {
+  std::vector<std::string> names;
+  names.reserve(columns.size());
+  for (const model::Column& column : columns) names.push_back(column.name);
+  return names;
+}
+
+// Empty for a partition that was dropped since it was listed.
+Task<Result<std::vector<SourceBucket>>> buckets_of(client::Connection& connection, model::TableId table,
+                                                   model::PhysicalTablePath path,
+                                                   std::optional<model::PartitionId> partition) {
+  client::Admin admin(connection);
+  const Deadline deadline = Deadline::after(connection.loop(), kPatience);
+  std::vector<SourceBucket> buckets;
+  const auto starts = co_await admin.offsets(path, client::Position::earliest(), deadline);
+  const auto ends = starts.ok() ? co_await admin.offsets(path, client::Position::latest(), deadline) : starts;
+  if (ends.code() == ErrorCode::kPartitionNotExists) co_return buckets;
+  if (!ends.ok()) co_return ends.error();
+  // The offsets were asked for by name.
+  const auto placement = STROM_CO_TRY(co_await admin.placement(path, table, deadline));
+  if (placement->partition != partition || starts->size() != ends->size()) {
+    co_return make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated during the scan",
+                         path);
+  }
+  for (size_t i = 0; i < ends->size(); ++i) {
+    buckets.push_back({{table, partition, model::BucketId(static_cast<int32_t>(i))},
+                       path.partition,
+                       (*starts)[i],
+                       (*ends)[i]});
+  }
+  co_return buckets;
+}
+
+// Owns a scanner of the connection's loop from another thread.
+template <class Scanner, class Rows>
+class ScannerHandle {
+ public:
+  ScannerHandle(async::EventLoop& loop, std::unique_ptr<Scanner> scanner)
+      : loop_(loop), scanner_(std::move(scanner)) {}
+  ScannerHandle(const ScannerHandle&) = delete;
+  ~ScannerHandle() {
+    async::run_blocking(loop_, [this] { return close(); });
+  }
+
+  // Waits a short while for rows. Sets finished() with the last ones.
+  Result<std::vector<Rows>> poll() {
+    return async::run_blocking(loop_, [this] { return poll_on_loop(); });
+  }
+  bool finished() const { return finished_; }
+
+ private:
+  Task<Result<std::vector<Rows>>> poll_on_loop() {
+    auto rows = co_await scanner_->poll(Deadline::after(loop_, kIdlePoll));
+    finished_ = rows.ok() && scanner_->finished();
+    co_return rows;
+  }
+  Task<void> close() {
+    co_await scanner_->close();
+    scanner_.reset();
+  }
+
+  async::EventLoop& loop_;
+  std::unique_ptr<Scanner> scanner_;
+  bool finished_ = false;
+};
+
+// Decodes what a scanner returns into batches of a bounded size.
+template <class Scanner, class Rows, class Decode>
+columnar::BatchStream stream_of(std::unique_ptr<ScannerHandle<Scanner, Rows>> scanner,
+                                std::vector<Rows> first, columnar::SchemaPtr schema, Decode decode) {
+  return [scanner = std::move(scanner), waiting = std::deque<Rows>(first.begin(), first.end()),
+          schema = std::move(schema), decode = std::move(decode)]() mutable -> Result<Batch> {
+    if (waiting.empty() && !scanner->finished()) {
+      for (Rows& rows : STROM_TRY(scanner->poll())) waiting.push_back(std::move(rows));
+    }
+    if (waiting.empty()) {
+      return scanner->finished() ? Batch() : columnar::from_arrow(arrow::RecordBatch::MakeEmpty(schema));
+    }
+    std::vector<Batch> batches;
+    for (size_t bytes = 0; bytes < kDecodedBytes && !waiting.empty(); waiting.pop_front()) {
+      batches.push_back(STROM_TRY(decode(waiting.front())));
+      bytes += columnar::memory_of(*batches.back());
+    }
+    return columnar::concatenate(batches);
+  };
+}
+
+}  // namespace
+
+TableReader::TableReader(client::Connection& connection, model::TableInfo table,
+                         std::vector<model::Column> columns)
+    : connection_(connection),
+      table_(std::move(table)),
+      columns_(std::move(columns)),
+      schema_(columnar::change_schema(columns_)) {}
+
+Result<std::vector<SourceBucket>> TableReader::buckets(
+    const std::function<bool(const std::string&)>& wanted) const {
+  async::EventLoop& loop = connection_.loop();
+  if (!table_.is_partitioned()) {
+    return async::run_blocking(loop, [&] {
+      return buckets_of(connection_, table_.table_id, {table_.path, std::nullopt}, std::nullopt);
+    });
+  }
+  client::Admin admin(connection_);
+  auto partitions = STROM_TRY(async::run_blocking(
+      loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, kPatience)); }));
+  if (wanted)
+    std::erase_if(partitions,
+                  [&](const client::PartitionInfo& info) { return !wanted(info.partition.name()); });
+  auto lists = async::run_blocking(loop, [&] {
+    return async::for_each(
+        loop, std::move(partitions), kPartitionsAtOnce, [this](const client::PartitionInfo& info) {
+          return buckets_of(connection_, table_.table_id, {table_.path, info.partition.name()}, info.id);
+        });
+  });
+  std::vector<SourceBucket> all;
+  for (auto& list : lists) std::ranges::move(STROM_TRY(std::move(list)), std::back_inserter(all));
+  return all;
+}
+
+Result<columnar::BatchStream> TableReader::read_log(const SourceBucket& bucket, model::Offset from,
+                                                    std::optional<model::Offset> to) const {
+  async::EventLoop& loop = connection_.loop();
+  client::ScanOptions options{.columns = names_of(columns_),
+                              .follow = !to.has_value(),
+                              .request_bytes = 2 * kFetchBytes,
+                              .bucket_bytes = kFetchBytes,
+                              .patience = kPatience};
+  auto scanner = STROM_TRY(async::run_blocking(loop, [&] {
+    return client::LogScanner::open_range(
+        connection_, table_, std::move(options),
+        {bucket.id, bucket.partition, from, to.value_or(model::Offset(INT64_MAX))},
+        Deadline::after(loop, kPatience));
+  }));
+  return stream_of(
+      std::make_unique<ScannerHandle<client::LogScanner, client::LogRows>>(loop, std::move(scanner)), {},
+      schema_, [columns = columns_, schema = schema_](const client::LogRows& rows) -> Result<Batch> {
+        auto batch = decode_log_rows(rows, columns, schema);
+        if (batch.ok()) return batch;
+        return make_error(batch.code(), "cannot decode the batch at offset {}: {}", rows.first_offset(),
+                          batch.error().message);
+      });
+}
+
+Result<BucketState> TableReader::read_state(const SourceBucket& bucket) const {
+  async::EventLoop& loop = connection_.loop();
+  client::KvScanOptions options{.columns = names_of(columns_),
+                                .buckets = {bucket.id.bucket},
+                                .page_bytes = kFetchBytes,
+                                .at_once = 1,
+                                .patience = kPatience};
+  if (bucket.partition) {
+    options.partitions =
+        STROM_TRY(model::ResolvedPartition::from_name(table_.partition_keys, *bucket.partition)).spec();
+  }
+  auto opened = STROM_TRY(async::run_blocking(loop, [&] {
+    return client::KvScanner::open(connection_, table_.path, std::move(options),
+                                   Deadline::after(loop, kPatience));
+  }));
+  const client::KvScanner& source = *opened;
+  auto scanner = std::make_unique<ScannerHandle<client::KvScanner, client::KvRows>>(loop, std::move(opened));
+  std::vector<client::KvRows> first;
+  while (first.empty() && !scanner->finished()) first = STROM_TRY(scanner->poll());
+  // Recorded before the first page is handed over, and never changed.
+  const std::optional<model::Offset> offset = source.log_offset(bucket.id);
+  if (!offset) {
+    return make_error(ErrorCode::kPartitionNotExists, "bucket {} of {} was dropped during the scan",
+                      bucket.id, table_.path);
+  }
+  return BucketState{*offset, stream_of(std::move(scanner), std::move(first), schema_,
+                                        [columns = columns_, schema = schema_](const client::KvRows& rows) {
+                                          return decode_kv_rows(rows, columns, schema);
+                                        })};
+}
+
+Result<std::string> partition_name(const model::TableInfo& table, const std::vector<format::Value>& values) {
+  format::RowValue row;
+  row.fields.resize(table.schema.columns().size());
+  for (size_t i = 0; i < values.size() && i < table.partition_keys.size(); ++i) {
+    row.fields[table.schema.index_of(table.partition_keys[i]).value()] = values[i];
+  }
+  return STROM_TRY(client::RowRouter::make(table)).partition(row);
+}
+
+}  // namespace strom::tier

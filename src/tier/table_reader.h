@@ -1,0 +1,56 @@
+// TableReader: reads single buckets of a table from the servers as change batches (columnar/batch.h). Calls
+// block; any thread except the connection's loop, several at a time.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/connection.h"
+#include "columnar/batch.h"
+#include "model/table_info.h"
+
+namespace strom::tier {
+
+// A bucket and its readable offsets at one moment.
+struct SourceBucket {
+  model::TableBucket id;
+  std::optional<std::string> partition;  // its name
+  model::Offset start;                   // the first offset that the servers still have
+  model::Offset end;                     // the high watermark
+};
+
+// The rows of a primary-key bucket, as inserts, and the changelog offset that follows them.
+struct BucketState {
+  model::Offset offset;
+  columnar::BatchStream rows;
+};
+
+class TableReader {
+ public:
+  // `columns` are columns of `table`, at least one, in the order of the batches; a column that older records
+  // lack is null. The connection outlives the reader and its streams.
+  TableReader(client::Connection& connection, model::TableInfo table, std::vector<model::Column> columns);
+
+  const columnar::SchemaPtr& schema() const { return schema_; }
+
+  // All buckets of the partitions that exist and that `wanted`, if set, accepts by name.
+  Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {}) const;
+  // The records in [from, to); with `to` nullopt, the stream follows the log and yields an empty batch while
+  // it is idle. kLogOffsetOutOfRange if records are no longer there.
+  Result<columnar::BatchStream> read_log(const SourceBucket& bucket, model::Offset from,
+                                         std::optional<model::Offset> to) const;
+  Result<BucketState> read_state(const SourceBucket& bucket) const;
+
+ private:
+  client::Connection& connection_;
+  model::TableInfo table_;
+  std::vector<model::Column> columns_;
+  columnar::SchemaPtr schema_;
+};
+
+// The server's name of the partition with these typed values.
+Result<std::string> partition_name(const model::TableInfo& table, const std::vector<format::Value>& values);
+
+}  // namespace strom::tier
