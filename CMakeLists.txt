@@ -8,6 +8,7 @@ include(compiler)
 include(dependencies)
 include(headers)
 include(module)
+include(console)
 
 if(STROM_WITH_TESTS)
   enable_testing()

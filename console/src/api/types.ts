@@ -1,0 +1,269 @@
+// The documents of the HTTP API, as docs/openapi.json specifies them. 64-bit integers and cell values are strings.
+
+export type Int64 = string;
+export type Cell = string | null;
+export type BucketState = "ok" | "under_replicated" | "leaderless";
+export type TableKind = "log" | "primary_key";
+
+export interface Page {
+  total: number;
+  offset: number;
+  limit: number;
+}
+
+export interface Incomplete {
+  missing: string[];
+}
+
+export interface TablePath {
+  database: string;
+  table: string;
+}
+
+export interface Placement {
+  partition: string | null;
+  bucket: number;
+  state: BucketState;
+  leader: number | null;
+  replicas: number[];
+  isr: number[];
+}
+
+export interface Disk {
+  path: string;
+  total_bytes: number;
+  used_bytes: number;
+  state: "ok" | "full" | "offline";
+}
+
+export interface Server {
+  id: number;
+  state: "up" | "unreachable" | "down";
+  address: string | null;
+  rack: string | null;
+  tag: string | null;
+  version: string | null;
+  started: number | null;
+  leaders: number | null;
+  replicas: number | null;
+  disks: Disk[];
+}
+
+export interface Health {
+  status: "green" | "yellow" | "red" | "unknown";
+  reasons: string[];
+  buckets: number | null;
+  leaderless_buckets: number | null;
+  under_replicated_buckets: number | null;
+  replicas: number | null;
+  in_sync_replicas: number | null;
+  affected_buckets: (TablePath & Placement)[];
+}
+
+export interface Cluster extends Incomplete {
+  cluster_id: string | null;
+  version: string;
+  answered_by: string;
+  time: number;
+  sql: { enabled: boolean; max_rows: number; timeout_ms: number };
+  health: Health;
+  tables: number | null;
+  partitions: number | null;
+  coordinator: { address: string } | null;
+  servers: Server[];
+}
+
+export interface RequestTraffic {
+  request: string;
+  count: number;
+  errors: number;
+  latency: { bounds_ms: number[]; counts: number[] };
+}
+
+export interface ServerTraffic {
+  id: number;
+  time: number;
+  bytes_in: number;
+  bytes_out: number;
+  rows_in: number;
+  requests: RequestTraffic[];
+}
+
+export interface Traffic extends Incomplete {
+  time: number;
+  servers: ServerTraffic[];
+}
+
+export interface Databases {
+  databases: string[];
+}
+
+export interface TableSummary extends TablePath {
+  kind: TableKind | null;
+  comment: string | null;
+  partitioned: boolean | null;
+  bucket_count: number | null;
+  replication_factor: number | null;
+  lake_format: string | null;
+  created: number | null;
+}
+
+export interface Tables extends Page, Incomplete {
+  tables: TableSummary[];
+}
+
+export interface Column {
+  name: string;
+  type: string;
+  nullable: boolean;
+  comment: string | null;
+  aggregate: string | null;
+  auto_increment: boolean;
+}
+
+export interface Table extends TablePath {
+  id: Int64;
+  kind: TableKind;
+  comment: string | null;
+  schema_id: number;
+  columns: Column[];
+  primary_key: string[];
+  prefix_key: string[];
+  partition_keys: string[];
+  bucket_keys: string[];
+  bucket_count: number;
+  replication_factor: number | null;
+  lake_format: string | null;
+  options: Record<string, string>;
+  custom_properties: Record<string, string>;
+  created: number;
+  modified: number;
+}
+
+export interface Schemas extends Page {
+  schemas: { id: number; columns: Column[]; primary_key: string[] }[];
+}
+
+export interface Partitions extends Page {
+  partitions: { id: Int64; name: string; values: string[] }[];
+}
+
+export interface Bucket extends Placement {
+  start_offset: Int64 | null;
+  high_watermark: Int64 | null;
+  end_offset: Int64 | null;
+  rows: Int64 | null;
+  size_bytes: number | null;
+  remote_bytes: number | null;
+  skew: number | null;
+}
+
+export interface Buckets extends Page, Incomplete {
+  summary: {
+    buckets: number;
+    leaderless: number;
+    under_replicated: number;
+    unknown: number;
+    size_bytes: number;
+    max_size_bytes: number;
+    rows: Int64;
+    skew: number | null;
+  };
+  buckets: Bucket[];
+}
+
+export interface Lake {
+  format: string;
+  location: string | null;
+  state: "scheduled" | "pending" | "tiering" | "failed" | "unknown";
+  freshness_ms: number;
+  snapshot_id: Int64 | null;
+  commit_time: number | null;
+  bytes: number | null;
+  rows: Int64 | null;
+  records: Int64 | null;
+  lag_records: Int64 | null;
+  lag_ms: number | null;
+  worker: string | null;
+  failures: number;
+  last_error: string | null;
+  last_error_time: number | null;
+}
+
+export interface Storage extends Incomplete {
+  records: Int64;
+  expired_records?: Int64;
+  local: { log_bytes: number; kv_bytes: number; records: Int64 };
+  remote: { location: string | null; log_bytes: number; records: Int64; backlog_bytes: number; last_error: string | null };
+  lake: Lake | null;
+}
+
+export interface ResultColumn {
+  name: string;
+  type: string;
+}
+
+export interface LogRecord {
+  partition: string | null;
+  bucket: number;
+  offset: Int64;
+  time: number;
+  change: "append" | "insert" | "update_before" | "update_after" | "delete";
+  values: Cell[];
+}
+
+export interface Rows extends Incomplete {
+  columns: ResultColumn[];
+  rows: LogRecord[];
+  cursor: string;
+  remaining: Int64;
+}
+
+export interface Result {
+  columns: ResultColumn[];
+  rows: Cell[][];
+  truncated: boolean;
+}
+
+export interface Values extends Result, Incomplete {}
+
+export interface SqlResult extends Result {
+  elapsed_ms: number;
+}
+
+export type RebalanceStatus = "not_started" | "running" | "failed" | "completed" | "cancelled" | "timed_out";
+
+export interface Move {
+  table_id: Int64;
+  database: string | null;
+  table: string | null;
+  partition: string | null;
+  bucket: number;
+  status: RebalanceStatus;
+  old_leader: number | null;
+  new_leader: number | null;
+  old_replicas: number[];
+  new_replicas: number[];
+}
+
+export interface Rebalance extends Page {
+  id: string | null;
+  status: RebalanceStatus | null;
+  finished: number;
+  failed: number;
+  moves: Move[];
+}
+
+export interface Option {
+  key: string;
+  value: string | null;
+  default: string | null;
+  source: "default" | "server" | "dynamic";
+  secret: boolean;
+  description: string | null;
+}
+
+export interface Config {
+  answered_by: string;
+  options: Option[];
+}

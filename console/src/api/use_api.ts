@@ -1,0 +1,67 @@
+// Loads and polls API documents for components.
+import { useEffect, useState } from "preact/hooks";
+import { type ApiError, get, toApiError } from "./client";
+
+const RETRY_MS = 2000;
+
+export interface Resource<T> {
+  /** The last document. It stays while a refresh fails, and while the next page or filter of the same path loads. */
+  data?: T;
+  error?: ApiError;
+  loading: boolean;
+  reload: () => void;
+}
+
+/** Runs `step` one call at a time, until it returns no delay or the returned function is called. Pauses in a hidden tab. */
+export function poll(step: (signal: AbortSignal) => Promise<number | undefined>): () => void {
+  const controller = new AbortController();
+  const { signal } = controller;
+  let timer: number | undefined;
+  const run = async () => {
+    const delay = await step(signal);
+    if (delay !== undefined && !signal.aborted) timer = setTimeout(runWhenVisible, delay);
+  };
+  const runWhenVisible = () => {
+    if (document.hidden) document.addEventListener("visibilitychange", runWhenVisible, { once: true, signal });
+    else void run();
+  };
+  void run();
+  return () => {
+    controller.abort();
+    clearTimeout(timer);
+  };
+}
+
+/** An outage may end; an invalid request stays invalid. */
+export function retryDelay(error: ApiError): number | undefined {
+  return error.status === 0 || error.status >= 500 ? RETRY_MS : undefined;
+}
+
+const pathOf = (url: string) => url.split("?")[0];
+
+export function useApi<T>(url: string, refreshMs?: number): Resource<T> {
+  const [attempt, setAttempt] = useState(0);
+  const [state, setState] = useState<{ url: string; attempt: number; data?: T; error?: ApiError }>();
+  useEffect(
+    () =>
+      poll(async (signal) => {
+        try {
+          const data = await get<T>(url, signal);
+          if (!signal.aborted) setState({ url, attempt, data });
+          return refreshMs;
+        } catch (thrown) {
+          const error = toApiError(thrown);
+          const keepsData = (previous?: string) => previous === url && error.status !== 404;
+          if (!signal.aborted) setState((old) => ({ url, attempt, error, data: keepsData(old?.url) ? old?.data : undefined }));
+          return retryDelay(error) ?? refreshMs;
+        }
+      }),
+    [url, refreshMs, attempt],
+  );
+  return {
+    data: state && pathOf(state.url) === pathOf(url) ? state.data : undefined,
+    error: state?.url === url ? state.error : undefined,
+    loading: state?.url !== url || state.attempt !== attempt,
+    reload: () => setAttempt((count) => count + 1),
+  };
+}

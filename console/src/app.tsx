@@ -1,0 +1,141 @@
+// The frame around all pages: navigation, cluster health, theme and keyboard shortcuts.
+import type { ComponentChildren } from "preact";
+import { useErrorBoundary, useLayoutEffect, useRef } from "preact/hooks";
+import { apiUrl } from "./api/client";
+import type { Cluster } from "./api/types";
+import { type Resource, useApi } from "./api/use_api";
+import { useTraffic } from "./api/use_traffic";
+import { href, useRoute } from "./lib/router";
+import { type Theme, useTheme } from "./lib/theme";
+import { ConfigPage } from "./pages/config";
+import { HEALTH, OverviewPage } from "./pages/overview";
+import { RebalancePage } from "./pages/rebalance";
+import { SqlPage } from "./pages/sql";
+import { TablePage } from "./pages/table/table";
+import { TablesPage } from "./pages/tables";
+import { Badge, Card, Empty, Notice, PageHeader } from "./ui/basics";
+import { Icon, type IconName } from "./ui/icon";
+
+const SECTIONS: [path: string, title: string, icon: IconName][] = [
+  ["", "Overview", "overview"],
+  ["tables", "Tables", "table"],
+  ["sql", "SQL", "sql"],
+  ["rebalance", "Rebalance", "rebalance"],
+  ["config", "Configuration", "config"],
+];
+
+interface SidebarProps {
+  section: string;
+  cluster: Resource<Cluster>;
+  theme: Theme;
+  onTheme: (theme: Theme) => void;
+}
+
+function Sidebar({ section, cluster: { data, error }, theme, onTheme }: SidebarProps) {
+  const health = error ? ({ tone: "bad", label: "Disconnected" } as const) : data && HEALTH[data.health.status];
+  const otherTheme = theme === "dark" ? "light" : "dark";
+  return (
+    <aside class="sidebar">
+      <div class="brand">
+        <img src="icon.svg" alt="" width="26" height="26" />
+        Strom
+      </div>
+      <nav aria-label="Main">
+        {SECTIONS.map(([path, title, icon]) => (
+          <a key={path} href={href([path])} aria-current={path === section ? "page" : undefined}>
+            <Icon name={icon} />
+            {title}
+          </a>
+        ))}
+      </nav>
+      <footer>
+        <div role="status" aria-label="Cluster health">
+          {health && <Badge tone={health.tone}>{health.label}</Badge>}
+        </div>
+        {data && <p class="muted">{`Strom ${data.version} · ${data.answered_by}`}</p>}
+        <button type="button" onClick={() => onTheme(otherTheme)}>
+          <Icon name={otherTheme} />
+          {otherTheme === "dark" ? "Dark theme" : "Light theme"}
+        </button>
+      </footer>
+    </aside>
+  );
+}
+
+function NotFoundPage() {
+  return (
+    <>
+      <PageHeader title="Page not found" />
+      <Card>
+        <Empty title="No page has this address">
+          <a href={href([])}>Go to the overview</a>
+        </Empty>
+      </Card>
+    </>
+  );
+}
+
+/** Keeps the navigation usable when a page throws. */
+function ErrorBoundary({ children }: { children: ComponentChildren }) {
+  const [error] = useErrorBoundary((thrown) => console.error(thrown));
+  if (!error) return <>{children}</>;
+  return (
+    <Notice tone="bad" title="Failed to display this page">
+      <p class="text">{`${error}. If the server was upgraded, reload the console.`}</p>
+    </Notice>
+  );
+}
+
+function focusSearch(event: KeyboardEvent) {
+  const isTyping = event.target instanceof Element && event.target.matches("input, textarea, select");
+  const search = document.querySelector<HTMLInputElement>("input[type=search]");
+  if (event.key !== "/" || event.ctrlKey || event.metaKey || isTyping || !search) return;
+  event.preventDefault();
+  search.focus();
+}
+
+export function App() {
+  const { path, query } = useRoute();
+  const [theme, setTheme] = useTheme();
+  const cluster = useApi<Cluster>(apiUrl(["cluster"]), 2000);
+  const samples = useTraffic();
+  const main = useRef<HTMLElement>(null);
+  const [section = "", database, table, tab] = path;
+
+  useLayoutEffect(() => {
+    addEventListener("keydown", focusSearch);
+    return () => removeEventListener("keydown", focusSearch);
+  }, []);
+  // A new page takes the focus, as it would after a page load. The tabs of a table are one page.
+  const pageKey = path.slice(0, 3).join("/");
+  const shownKey = useRef(pageKey);
+  useLayoutEffect(() => {
+    if (shownKey.current === pageKey) return;
+    shownKey.current = pageKey;
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [pageKey]);
+
+  const page = () => {
+    if (section === "tables" && database && table && path.length <= 4) {
+      return <TablePage path={{ database, table }} tab={tab} query={query} cluster={cluster.data} />;
+    }
+    if (path.length > 1) return <NotFoundPage />;
+    if (section === "") return <OverviewPage cluster={cluster} samples={samples} theme={theme} />;
+    if (section === "tables") return <TablesPage query={query} />;
+    if (section === "sql") return <SqlPage query={query} limits={cluster.data?.sql} />;
+    if (section === "rebalance") return <RebalancePage query={query} />;
+    return section === "config" ? <ConfigPage query={query} /> : <NotFoundPage />;
+  };
+  return (
+    <div class="app">
+      <button type="button" class="skip" onClick={() => main.current?.focus()}>
+        Skip to content
+      </button>
+      <Sidebar section={section} cluster={cluster} theme={theme} onTheme={setTheme} />
+      <main ref={main} class="stack" tabIndex={-1}>
+        <ErrorBoundary key={pageKey}>{page()}</ErrorBoundary>
+      </main>
+    </div>
+  );
+}

@@ -1,0 +1,54 @@
+// A table's partitions.
+import { tableUrl } from "../../api/client";
+import type { Partitions, Table } from "../../api/types";
+import { useApi } from "../../api/use_api";
+import { plural } from "../../lib/format";
+import { paging, tableHref } from "../../lib/router";
+import { Card, Empty } from "../../ui/basics";
+import { SearchFilter } from "../../ui/filters";
+import { Grid, type GridColumn, Pager } from "../../ui/grid";
+import { Loaded } from "../../ui/loaded";
+import type { TabProps } from "./tab";
+
+type Partition = Partitions["partitions"][number];
+
+function columnsOf(table: Table): GridColumn<Partition>[] {
+  const links = ({ name }: Partition) => (
+    <span class="row">
+      <a href={tableHref(table, "data", { partition: name })}>Data</a>
+      <a href={tableHref(table, "buckets", { partition: name })}>Buckets</a>
+    </span>
+  );
+  return [
+    { title: "Partition", class: "name", cell: ({ name }) => name },
+    { title: "ID", class: "number", cell: ({ id }) => id },
+    ...table.partition_keys.map((title, index) => ({ title, class: "mono", cell: ({ values }: Partition) => values[index] })),
+    { title: "Show", class: "wide", cell: links },
+  ];
+}
+
+export function PartitionsTab({ table, query }: TabProps) {
+  const search = query.get("search");
+  const partitions = useApi<Partitions>(tableUrl(table, "partitions", { search, ...paging(query) }), 5000);
+  const empty = search ? (
+    <Empty title="No partition matches" />
+  ) : (
+    <Empty title="No partitions yet">Writing a row creates its partition.</Empty>
+  );
+  return (
+    <>
+      <div class="row toolbar">
+        <SearchFilter query={query} name="search" label="Search partitions" />
+        {partitions.data && <span class="muted end">{plural(partitions.data.total, "partition")}</span>}
+      </div>
+      <Loaded resource={partitions}>
+        {(data) => (
+          <Card>
+            {data.total === 0 ? empty : <Grid label="Partitions" rows={data.partitions} columns={columnsOf(table)} />}
+            <Pager page={data} />
+          </Card>
+        )}
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,182 @@
+// Where a table's data is: which part of its log each tier holds, and the state of tiering.
+import type { ComponentChildren } from "preact";
+import { tableUrl } from "../../api/client";
+import type { Lake, Storage, Table } from "../../api/types";
+import { useApi } from "../../api/use_api";
+import { bytes, count, duration, plural, timestamp, UNKNOWN } from "../../lib/format";
+import { Badge, Card, Empty, Fact, Notice, type Tone } from "../../ui/basics";
+import { Icon, type IconName } from "../../ui/icon";
+import { Loaded } from "../../ui/loaded";
+import type { TabProps } from "./tab";
+
+const LAKE_STATES: Record<Lake["state"], [Tone, string]> = {
+  scheduled: ["good", "Scheduled"],
+  pending: ["warn", "Waiting for a worker"],
+  tiering: ["info", "Tiering"],
+  failed: ["bad", "Failing"],
+  unknown: ["neutral", "Unknown"],
+};
+
+interface TierBarProps {
+  name: string;
+  icon: IconName;
+  color: string;
+  /** Positions on the axis of all `total` records. */
+  start: number;
+  records: string;
+  total: number;
+  /** Marks the newer records, which the tier has yet to receive. */
+  lags?: boolean;
+  enabled?: boolean;
+}
+
+function TierBar({ name, icon, color, start, records, total, lags, enabled = true }: TierBarProps) {
+  const percent = (position: number) => Math.min(Math.max((100 * position) / (total || 1), 0), 100);
+  const [from, to] = [percent(start), percent(start + Number(records))];
+  return (
+    <div class={`tier ${color}`}>
+      <span class="row">
+        <Icon name={icon} />
+        {name}
+      </span>
+      <svg aria-hidden="true">
+        {lags && <rect class="lag" x={`${to}%`} width={`${100 - to}%`} height="100%" />}
+        <rect class="held" x={`${from}%`} width={`${to - from}%`} height="100%" />
+      </svg>
+      <span class={enabled ? "number" : "number muted"}>{enabled ? plural(records, "record") : "Not enabled"}</span>
+    </div>
+  );
+}
+
+function Coverage({ storage: { records, expired_records, local, remote, lake } }: { storage: Storage }) {
+  const total = Number(records);
+  return (
+    <Card title="Where the data is" aside={<span class="muted">{`${plural(records, "record")} committed, in all buckets`}</span>}>
+      <div class="tiers padded">
+        <TierBar
+          name="Local disks"
+          icon="disk"
+          color="blue"
+          total={total}
+          start={total - Number(local.records)}
+          records={local.records}
+        />
+        <TierBar
+          name="Remote storage"
+          icon="cloud"
+          color="teal"
+          total={total}
+          start={Number(expired_records ?? 0)}
+          records={remote.records}
+          enabled={remote.location !== null || remote.records !== "0"}
+        />
+        <TierBar
+          name="Lake"
+          icon="lake"
+          color="violet"
+          total={total}
+          start={0}
+          records={lake?.records ?? "0"}
+          lags={!!lake}
+          enabled={!!lake}
+        />
+        <div class="axis muted">
+          <span>Oldest</span>
+          {lake && <span class="lag-key">Not in the lake yet</span>}
+          <span>Newest</span>
+        </div>
+      </div>
+    </Card>
+  );
+}
+
+function TierCard({ title, state, children }: { title: string; state?: [Tone, string]; children: ComponentChildren }) {
+  return (
+    <Card title={title} aside={state && <Badge tone={state[0]}>{state[1]}</Badge>}>
+      <dl class="facts padded">{children}</dl>
+    </Card>
+  );
+}
+
+function RemoteCard({ remote }: Pick<Storage, "remote">) {
+  if (remote.location === null && remote.records === "0") {
+    return (
+      <Card title="Remote storage">
+        <Empty title="Not enabled">Set remote.data.dir to upload closed log segments.</Empty>
+      </Card>
+    );
+  }
+  const working: [Tone, string] = remote.backlog_bytes > 0 ? ["info", "Upload pending"] : ["good", "Up to date"];
+  return (
+    <TierCard title="Remote storage" state={remote.last_error ? ["bad", "Failing"] : working}>
+      <Fact label="Log segments">{bytes(remote.log_bytes)}</Fact>
+      <Fact label="Upload backlog">{bytes(remote.backlog_bytes)}</Fact>
+      <Fact label="Location">{remote.location ?? UNKNOWN}</Fact>
+    </TierCard>
+  );
+}
+
+function LakeCard({ table, lake }: { table: Table; lake: Lake | null }) {
+  if (!lake) {
+    const command = `strom table alter ${table.database}.${table.table} --set table.datalake.enabled=true`;
+    return (
+      <Card title="Lake">
+        <Empty title="Not enabled" command={command} />
+      </Card>
+    );
+  }
+  const lag = lake.lag_records === null ? UNKNOWN : plural(lake.lag_records, "record");
+  return (
+    <TierCard title="Lake" state={LAKE_STATES[lake.state]}>
+      <Fact label="Lag">{lake.lag_ms && lake.lag_records !== "0" ? `${lag}, ${duration(lake.lag_ms)}` : lag}</Fact>
+      <Fact label="Freshness target">{duration(lake.freshness_ms)}</Fact>
+      <Fact label="Last commit">{lake.snapshot_id === null ? "None yet" : timestamp(lake.commit_time)}</Fact>
+      <Fact label="Snapshot">{lake.snapshot_id ?? UNKNOWN}</Fact>
+      <Fact label="Size">{bytes(lake.bytes)}</Fact>
+      <Fact label="Rows">{count(lake.rows)}</Fact>
+      {lake.worker && <Fact label="Worker">{lake.worker}</Fact>}
+      <Fact label="Format">{lake.format}</Fact>
+      <Fact label="Location">{lake.location ?? UNKNOWN}</Fact>
+    </TierCard>
+  );
+}
+
+function Errors({ storage: { remote, lake } }: { storage: Storage }) {
+  const failing = lake && lake.failures > 0 && `Lake tiering has failed ${plural(lake.failures, "time")} in a row`;
+  return (
+    <>
+      {remote.last_error && (
+        <Notice tone="bad" title="Uploads to remote storage fail">
+          <p class="text">{remote.last_error}</p>
+        </Notice>
+      )}
+      {lake?.last_error && (
+        <Notice tone={failing ? "bad" : "warn"} title={failing || "Lake tiering has recovered from an error"}>
+          <p class="text">{`${timestamp(lake.last_error_time)}: ${lake.last_error}`}</p>
+        </Notice>
+      )}
+    </>
+  );
+}
+
+export function StorageTab({ table }: TabProps) {
+  return (
+    <Loaded resource={useApi<Storage>(tableUrl(table, "storage"), 2000)}>
+      {(storage) => (
+        <>
+          <Errors storage={storage} />
+          <Coverage storage={storage} />
+          <div class="tier-cards">
+            <TierCard title="Local disks">
+              <Fact label="Log segments">{bytes(storage.local.log_bytes)}</Fact>
+              {table.kind === "primary_key" && <Fact label="KV store">{bytes(storage.local.kv_bytes)}</Fact>}
+              <Fact label="Copies">{count(table.replication_factor)}</Fact>
+            </TierCard>
+            <RemoteCard remote={storage.remote} />
+            <LakeCard table={table} lake={storage.lake} />
+          </div>
+        </>
+      )}
+    </Loaded>
+  );
+}

@@ -1,0 +1,83 @@
+// One table: its heading and tabs.
+import type { FunctionComponent } from "preact";
+import { tableUrl } from "../../api/client";
+import type { Cluster, Table, TablePath } from "../../api/types";
+import { useApi } from "../../api/use_api";
+import { href, tableHref } from "../../lib/router";
+import { previewQuery } from "../../lib/sql_text";
+import { Card, Empty, PageHeader } from "../../ui/basics";
+import { Icon } from "../../ui/icon";
+import { Loaded } from "../../ui/loaded";
+import { TableBadges } from "../tables";
+import { BucketsTab } from "./buckets";
+import { LogTab } from "./log";
+import { OptionsTab } from "./options";
+import { PartitionsTab } from "./partitions";
+import { LookupTab, RowsTab } from "./rows";
+import { SchemaTab } from "./schema";
+import { StorageTab } from "./storage";
+import type { TabProps } from "./tab";
+
+/** By title; the URL has the title in lower case. */
+function tabsOf(table: Table): Record<string, FunctionComponent<TabProps>> {
+  return {
+    ...(table.kind === "log" ? { Data: LogTab } : { Data: RowsTab, Lookup: LookupTab, Changelog: LogTab }),
+    Schema: SchemaTab,
+    ...(table.partition_keys.length > 0 && { Partitions: PartitionsTab }),
+    Buckets: BucketsTab,
+    Storage: StorageTab,
+    Options: OptionsTab,
+  };
+}
+
+function Tabs({ tab, ...props }: TabProps & { tab: string }) {
+  const tabs = Object.entries(tabsOf(props.table)).map(([title, View]) => ({ title, name: title.toLowerCase(), View }));
+  const View = tabs.find(({ name }) => name === tab)?.View;
+  return (
+    <>
+      <nav class="tabs" aria-label="Table">
+        {tabs.map(({ name, title }) => (
+          <a key={name} href={tableHref(props.table, name)} aria-current={name === tab ? "page" : undefined}>
+            {title}
+          </a>
+        ))}
+      </nav>
+      {View ? (
+        <View key={props.table.id} {...props} />
+      ) : (
+        <Card>
+          <Empty title="This table has no such tab" />
+        </Card>
+      )}
+    </>
+  );
+}
+
+interface Props {
+  path: TablePath;
+  tab?: string;
+  query: URLSearchParams;
+  cluster?: Cluster;
+}
+
+export function TablePage({ path, tab = "data", query, cluster }: Props) {
+  const resource = useApi<Table>(tableUrl(path), 10_000);
+  const table = resource.data;
+  return (
+    <>
+      <nav class="breadcrumb" aria-label="Breadcrumb">
+        <a href={href(["tables"])}>Tables</a> / <a href={href(["tables"], { database: path.database })}>{path.database}</a>
+      </nav>
+      <PageHeader title={`${path.database}.${path.table}`} subtitle={table?.comment}>
+        {table && <TableBadges table={{ ...table, partitioned: table.partition_keys.length > 0 }} />}
+        {table && cluster?.sql.enabled && (
+          <a class="button end" href={href(["sql"], { q: previewQuery(path) })}>
+            <Icon name="sql" />
+            Query
+          </a>
+        )}
+      </PageHeader>
+      <Loaded resource={resource}>{(data) => <Tabs tab={tab} table={data} query={query} cluster={cluster} />}</Loaded>
+    </>
+  );
+}

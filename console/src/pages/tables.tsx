@@ -1,0 +1,84 @@
+// The searchable list of all tables.
+import { apiUrl } from "../api/client";
+import type { Databases, TableSummary, Tables } from "../api/types";
+import { useApi } from "../api/use_api";
+import { count, plural, timestamp } from "../lib/format";
+import { paging, tableHref } from "../lib/router";
+import { Badge, Card, Empty, PageHeader } from "../ui/basics";
+import { SearchFilter, SelectFilter } from "../ui/filters";
+import { Grid, type GridColumn, Pager } from "../ui/grid";
+import { Loaded } from "../ui/loaded";
+
+export function TableBadges({ table }: { table: Pick<TableSummary, "kind" | "partitioned" | "lake_format"> }) {
+  return (
+    <span class="ids">
+      {table.kind && <Badge>{table.kind === "log" ? "Log" : "Primary key"}</Badge>}
+      {table.partitioned && <Badge>Partitioned</Badge>}
+      {table.lake_format && <Badge tone="info">{`Lake: ${table.lake_format}`}</Badge>}
+    </span>
+  );
+}
+
+const COLUMNS: GridColumn<TableSummary>[] = [
+  {
+    title: "Table",
+    class: "wide",
+    cell: (table) => (
+      <>
+        <a class="name" href={tableHref(table)}>{`${table.database}.${table.table}`}</a>
+        {table.comment && <p class="muted comment">{table.comment}</p>}
+      </>
+    ),
+  },
+  { title: "Type", cell: (table) => <TableBadges table={table} /> },
+  {
+    title: "Buckets",
+    hint: "Per partition, if the table is partitioned",
+    class: "number",
+    cell: (row) => count(row.bucket_count),
+  },
+  { title: "Replicas", class: "number", cell: (table) => count(table.replication_factor) },
+  { title: "Created", class: "muted", cell: ({ created }) => timestamp(created) },
+];
+
+function NoTables({ filtered }: { filtered: boolean }) {
+  if (filtered) return <Empty title="No table matches">Change the search text or the database.</Empty>;
+  return (
+    <Empty title="No tables yet" command="strom table create trips --column 'id BIGINT' --column 'city STRING'">
+      Create one with any Fluss client, or from the command line:
+    </Empty>
+  );
+}
+
+export function TablesPage({ query }: { query: URLSearchParams }) {
+  const filter = { search: query.get("search"), database: query.get("database") };
+  const tables = useApi<Tables>(apiUrl(["tables"], { ...filter, ...paging(query) }), 5000);
+  const databases = useApi<Databases>(apiUrl(["databases"]), 30_000).data?.databases ?? [];
+  return (
+    <>
+      <PageHeader title="Tables" />
+      <div class="row toolbar">
+        <SearchFilter query={query} name="search" label="Search tables" />
+        <SelectFilter
+          query={query}
+          name="database"
+          label="Database"
+          choices={[["", "All"], ...databases.map((name): [string, string] => [name, name])]}
+        />
+        {tables.data && <span class="muted end">{plural(tables.data.total, "table")}</span>}
+      </div>
+      <Loaded resource={tables}>
+        {(data) => (
+          <Card>
+            {data.total === 0 ? (
+              <NoTables filtered={Boolean(filter.search || filter.database)} />
+            ) : (
+              <Grid label="Tables" rows={data.tables} rowKey={(table) => tableHref(table)} columns={COLUMNS} />
+            )}
+            <Pager page={data} />
+          </Card>
+        )}
+      </Loaded>
+    </>
+  );
+}

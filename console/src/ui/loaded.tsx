@@ -1,0 +1,39 @@
+// The loading, error, stale and incomplete states that every view of an API document shares.
+import type { ComponentChildren } from "preact";
+import type { Resource } from "../api/use_api";
+import { Notice, Sentences } from "./basics";
+
+interface Props<T> {
+  resource: Resource<T>;
+  children: (data: T) => ComponentChildren;
+}
+
+function errorTitle(status: number, hasData: boolean): string {
+  if (hasData) return "Refresh failed; showing the last known state";
+  if (status === 404) return "Not found";
+  return status === 400 ? "Invalid request" : "Failed to load";
+}
+
+export function Loaded<T extends object>({ resource: { data, error, loading, reload }, children }: Props<T>) {
+  const missing = data && "missing" in data ? (data.missing as string[]) : [];
+  return (
+    <div class="stack" aria-busy={loading}>
+      {error && (
+        <Notice tone="bad" title={errorTitle(error.status, data !== undefined)}>
+          <p class="text">{error.message}</p>
+          {error.status !== 400 && (
+            <button type="button" onClick={reload}>
+              Retry
+            </button>
+          )}
+        </Notice>
+      )}
+      {missing.length > 0 && (
+        <Notice tone="warn" title="Some data is missing">
+          <Sentences items={missing} />
+        </Notice>
+      )}
+      {data ? <div class={error ? "stack stale" : "stack"}>{children(data)}</div> : !error && <p class="loading">Loading…</p>}
+    </div>
+  );
+}
