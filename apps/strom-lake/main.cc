@@ -19,6 +19,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   app.require_subcommand(0, 1);
   const std::vector<std::pair<std::string, Command>> commands{
       {"catalog", add_catalog_command(app)},
+      {"tier", add_tier_command(app)},
   };
   CLI11_PARSE(app, argc, argv);
   if (const strom::Status ready = strom::columnar::initialize_arrow(); !ready.ok()) {

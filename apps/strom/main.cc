@@ -6,6 +6,7 @@
 
 #include "commands.h"
 #include "crash_report.h"
+#include "lake_process.h"
 
 // Read by jemalloc when the process starts: one arena for each processor instead of four. Free memory goes
 // back to the system after 10 s and pieces of 8 MB and more at once, as by default: kept for longer, it comes
@@ -20,14 +21,24 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", "strom " STROM_VERSION);
   app.require_subcommand(0, 1);  // with 1, a command that there is none of is reported as missing
   std::vector<std::pair<std::string, Command>> commands{
-      {"server", add_server_command(app)},   {"coordinator", add_coordinator_command(app)},
-      {"tablet", add_tablet_command(app)},   {"config", add_config_command(app)},
-      {"cluster", add_cluster_command(app)}, {"database", add_database_command(app)},
-      {"table", add_table_command(app)},     {"partition", add_partition_command(app)},
-      {"append", add_append_command(app)},   {"upsert", add_upsert_command(app)},
-      {"delete", add_delete_command(app)},   {"lookup", add_lookup_command(app)},
-      {"scan", add_scan_command(app)},       {"bench", add_bench_command(app)},
-      {"dump", add_dump_command(app)},       {"metadata", add_metadata_command(app)},
+      {"server", add_server_command(app)},
+      {"coordinator", add_coordinator_command(app)},
+      {"tablet", add_tablet_command(app)},
+      {"config", add_config_command(app)},
+      {"cluster", add_cluster_command(app)},
+      {"database", add_database_command(app)},
+      {"table", add_table_command(app)},
+      {"partition", add_partition_command(app)},
+      {"append", add_append_command(app)},
+      {"upsert", add_upsert_command(app)},
+      {"delete", add_delete_command(app)},
+      {"lookup", add_lookup_command(app)},
+      {"scan", add_scan_command(app)},
+      {"bench", add_bench_command(app)},
+      {"dump", add_dump_command(app)},
+      {"metadata", add_metadata_command(app)},
+      {"tier",
+       add_strom_lake_command(app, "tier", "Run a worker that tiers lake tables into Paimon or Iceberg.")},
       {"version", add_version_command(app)}};
   CLI11_PARSE(app, argc, argv);
   for (auto& [name, command] : commands) {

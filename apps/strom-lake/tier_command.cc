@@ -1,0 +1,143 @@
+// strom tier: a tiering worker.
+#include <csignal>
+#include <iostream>
+
+#include <poll.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "async/resource_limits.h"
+#include "base/logging.h"
+#include "base/options.h"
+#include "lake/worker.h"
+#include "lake_commands.h"
+#include "lake_options.h"
+#include "session.h"
+#include "tier/lake_tiering.h"
+
+namespace strom::app {
+
+namespace {
+
+// A worker has no state to save. This only gives cancelled rounds time to delete their files.
+constexpr unsigned kTierStopSeconds = 5;
+
+struct TierArguments {
+  ServerArguments server;
+  LakeArguments lake;
+  std::string name;
+  std::string unpin;
+  bool supervised = false;
+};
+
+Result<model::Properties> tier_options(const TierArguments& arguments) {
+  if (!arguments.supervised) return load_lake_options(arguments.lake);
+  std::string line;
+  std::getline(std::cin, line);
+  return parse_piped_options(line);
+}
+
+Result<tier::TieringLimits> tiering_limits(const model::Properties& given) {
+  std::vector<OptionSetting> settings;
+  for (const char* key : {"strom.lake.memory", "strom.lake.threads"}) {
+    if (const std::string* value = given.find(key)) settings.push_back({key, *value, "configuration"});
+  }
+  const Options options = STROM_TRY(Options::from_settings(settings));
+  const auto threads = static_cast<size_t>(options.get(option::kLakeThreads));
+  return tier::TieringLimits{
+      .threads =
+          threads > 0 ? threads : std::clamp<size_t>(async::read_resource_limits().cpu_cores / 2, 2, 8),
+      .memory_bytes = static_cast<size_t>(options.get(option::kLakeMemory).bytes)};
+}
+
+std::string worker_name(const TierArguments& arguments, const model::Properties& options) {
+  if (const std::string* assigned = options.find("strom.lake.worker-name")) return *assigned;
+  if (!arguments.name.empty()) return arguments.name;
+  std::array<char, 256> host{};
+  gethostname(host.data(), host.size() - 1);
+  return fmt::format("{}-{}", host.data(), getpid());
+}
+
+// Before any thread starts, since threads inherit the mask.
+int block_stop_signals() {
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGINT);
+  sigaddset(&signals, SIGTERM);
+  sigprocmask(SIG_BLOCK, &signals, nullptr);
+  return signalfd(-1, &signals, SFD_CLOEXEC);
+}
+
+// The server writes nothing after the options, so any event on standard input is its end.
+void await_stop(int signals, bool supervised) {
+  std::array<pollfd, 2> watched{{{signals, POLLIN, 0}, {supervised ? STDIN_FILENO : -1, POLLIN, 0}}};
+  while (poll(watched.data(), watched.size(), -1) < 0 && errno == EINTR) {
+  }
+}
+
+async::Task<std::unique_ptr<lake::Worker>> start_worker(tier::TieringResources& resources, std::string name) {
+  co_return std::make_unique<lake::Worker>(
+      resources.connection(),
+      lake::WorkerOptions{.name = std::move(name), .concurrent_tables = resources.limits().concurrent_tables},
+      [&resources](const model::TableInfo& table) {
+        return std::make_unique<tier::LakeTiering>(resources, table);
+      });
+}
+
+Status unpin_table(const TierArguments& arguments) {
+  const model::Properties options = STROM_TRY(load_lake_options(arguments.lake));
+  const auto session = STROM_TRY(Session::open(arguments.server));
+  const model::TableInfo table = STROM_TRY(table_of(*session, STROM_TRY(parse_table(arguments.unpin))));
+  async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
+  const tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(runtime, table, options));
+  const auto lake = STROM_TRY(warehouse.catalog->open_table(table));
+  STROM_TRY(lake->refresh());
+  STROM_TRY(lake->pin(std::nullopt));
+  fmt::print("unpinned the lake snapshot of {}\n", table.path);
+  return {};
+}
+
+Status run_tier(const TierArguments& arguments) {
+  if (!arguments.unpin.empty()) return unpin_table(arguments);
+  model::Properties options = STROM_TRY(tier_options(arguments));
+  const tier::TieringLimits limits = STROM_TRY(tiering_limits(options));
+  const std::string name = worker_name(arguments, options);
+  std::signal(SIGPIPE, SIG_IGN);
+  const int signals = block_stop_signals();
+  const auto session = STROM_TRY(Session::open(arguments.server));
+  const std::string* level = options.find("strom.logging.level");
+  set_log_level(level != nullptr ? *level : "");
+  async::SystemRuntime runtime(
+      {.shards = 1, .pool_threads = 1, .remote_threads = limits.threads + limits.concurrent_tables});
+  tier::TieringResources resources(runtime, session->connection(), std::move(options), limits);
+  const auto worker = session->run([&](async::Deadline) { return start_worker(resources, name); });
+  log_info("lake", "tiering worker started name={} threads={} memory_bytes={}", name, limits.threads,
+           limits.memory_bytes);
+  await_stop(signals, arguments.supervised);
+  std::signal(SIGALRM, [](int) { _exit(0); });
+  alarm(kTierStopSeconds);
+  session->run([&](async::Deadline) { return worker->stop(); });
+  log_info("lake", "tiering worker stopped name={}", name);
+  flush_log();
+  return {};
+}
+
+}  // namespace
+
+Command add_tier_command(CLI::App& app) {
+  auto arguments = std::make_shared<TierArguments>();
+  CLI::App* command =
+      app.add_subcommand("tier", "Run a worker that tiers lake tables into Paimon or Iceberg.");
+  add_server_options(*command, arguments->server);
+  add_lake_options(*command, arguments->lake);
+  command->add_option("--name", arguments->name, "Worker name in `strom lake status`. Defaults to HOST-PID.");
+  command
+      ->add_option("--unpin", arguments->unpin,
+                   "Instead of tiering, let other engines expire this table's snapshots again. Use it after "
+                   "a handover to the Flink job.")
+      ->type_name("TABLE");
+  command->add_flag("--supervised", arguments->supervised)->group("");
+  return [command, arguments] { return run_command(*command, [&] { return run_tier(*arguments); }); };
+}
+
+}  // namespace strom::app

@@ -1,0 +1,189 @@
+#include "tier/lake_tiering.h"
+
+#include <algorithm>
+#include <semaphore>
+
+#include "tier/bucket_copy.h"
+
+namespace strom::tier {
+
+using async::Task;
+
+namespace {
+
+// A round writes for the table's freshness interval, but within these bounds; compaction gets as much again.
+constexpr Millis kShortestRound = std::chrono::seconds(30);
+constexpr Millis kLongestRound = std::chrono::minutes(10);
+constexpr size_t kBucketsPerRound = 4096;
+// A chunk is in memory as it arrived, concatenated, sorted and encoded.
+constexpr size_t kCopiesOfChunk = 4;
+constexpr size_t kLargestChunkBytes = size_t{512} << 20;
+constexpr Millis kOrphanAge = std::chrono::days(3);
+constexpr Millis kOrphanInterval = std::chrono::days(1);
+
+}  // namespace
+
+TieringResources::TieringResources(async::Runtime& runtime, client::Connection& connection,
+                                   model::Properties options, TieringLimits limits)
+    : runtime_(runtime),
+      connection_(connection),
+      options_(std::move(options)),
+      limits_(limits),
+      data_threads_(limits.threads, "tier-data"),
+      round_threads_(limits.concurrent_tables, "tier-round") {}
+
+Result<Warehouse*> TieringResources::warehouse_of(const model::TableInfo& table) {
+  const std::string prefix = fmt::format(
+      "table.datalake.{}.", table.options.lake_format ? to_string(*table.options.lake_format) : "");
+  std::string identity = prefix;
+  for (const auto& [key, value] : table.properties) {
+    if (key.starts_with(prefix)) identity += fmt::format("\n{}={}", key, value);
+  }
+  {
+    const std::scoped_lock lock(mutex_);
+    if (const auto known = warehouses_.find(identity); known != warehouses_.end()) return &known->second;
+  }
+  Warehouse opened = STROM_TRY(open_warehouse(runtime_, table, options_));
+  const std::scoped_lock lock(mutex_);
+  return &warehouses_.try_emplace(identity, std::move(opened)).first->second;
+}
+
+// The first cleanup comes at a random time of the day, so that it also happens to tables that are reopened
+// often.
+LakeTiering::LakeTiering(TieringResources& resources, model::TableInfo table)
+    : resources_(resources),
+      table_(std::move(table)),
+      reader_(resources.connection(), table_, table_.schema.columns()),
+      next_orphan_cleanup_ms_(resources.runtime().clock().wall_ms() +
+                              static_cast<int64_t>(resources.runtime().random() % kOrphanInterval.count())) {}
+
+template <class F>
+auto LakeTiering::blocking(F work) {
+  return async::run_on(resources_.round_threads(), resources_.connection().loop(), std::move(work));
+}
+
+std::function<bool()> LakeTiering::timer() const {
+  const Clock& clock = resources_.runtime().clock();
+  const async::Duration limit = std::clamp(table_.options.lake_freshness, kShortestRound, kLongestRound);
+  return [this, &clock, end = clock.monotonic_ns() + limit.count()] {
+    return cancelled_ || clock.monotonic_ns() >= end;
+  };
+}
+
+Task<Result<std::optional<lake::TieringSnapshot>>> LakeTiering::refresh() {
+  return blocking([this]() -> Result<std::optional<lake::TieringSnapshot>> {
+    if (lake_ == nullptr)
+      lake_ = STROM_TRY(STROM_TRY(resources_.warehouse_of(table_))->catalog->open_table(table_));
+    base_ = STROM_TRY(lake_->refresh());
+    return base_;
+  });
+}
+
+// In random order, so that rounds that end early favour no bucket.
+Result<std::vector<BucketPlan>> LakeTiering::plan(const model::LakeOffsets& tiered) {
+  std::vector<BucketPlan> plans;
+  for (const SourceBucket& source : STROM_TRY(reader_.buckets())) {
+    const auto found = tiered.find(source.id);
+    auto plan = STROM_TRY(
+        plan_bucket(table_, source, found == tiered.end() ? std::nullopt : std::optional(found->second)));
+    if (plan) plans.push_back(*std::move(plan));
+  }
+  std::ranges::shuffle(plans, std::mt19937_64(resources_.runtime().random()));
+  return plans;
+}
+
+Result<LakeTiering::Partitions> LakeTiering::partitions_to_replace(const std::vector<BucketPlan>& plans) {
+  Partitions partitions;
+  const auto replaces = [](const BucketPlan& plan) { return plan.mode == columnar::WriteMode::kReplace; };
+  if (!base_ || std::ranges::none_of(plans, replaces)) return partitions;
+  for (columnar::Split& split : STROM_TRY(lake_->plan(base_->id, {}))) {
+    std::string name = STROM_TRY(partition_name(table_, split.partition));
+    partitions.try_emplace(std::move(name), std::move(split.partition));
+  }
+  return partitions;
+}
+
+// At most one bucket per thread is queued at a time, so that tables take turns.
+Result<lake::Written> LakeTiering::copy(const std::vector<BucketPlan>& plans) {
+  const size_t threads = resources_.limits().threads;
+  const size_t chunk_bytes =
+      std::min(resources_.limits().memory_bytes / threads / kCopiesOfChunk, kLargestChunkBytes);
+  const BucketCopy copy{table_, reader_, *transaction_, chunk_bytes, timer(), cancelled_};
+  const Partitions partitions = STROM_TRY(partitions_to_replace(plans));
+  std::vector<std::optional<Result<Copied>>> results(plans.size());
+  std::atomic<bool> failed = false;
+  const auto slots = std::make_shared<std::counting_semaphore<>>(static_cast<ptrdiff_t>(threads));
+  for (size_t i = 0;
+       i < std::min(plans.size(), kBucketsPerRound) && !failed && (i == 0 || !copy.out_of_time()); ++i) {
+    slots->acquire();
+    resources_.data_threads().submit([&, i, slots] {
+      const auto known = partitions.find(plans[i].source.partition.value_or(""));
+      results[i] = copy_bucket(copy, plans[i],
+                               known == partitions.end() ? std::nullopt : std::optional(known->second));
+      if (!results[i]->ok()) failed = true;
+      slots->release();
+    });
+  }
+  for (size_t i = 0; i < threads; ++i) slots->acquire();
+  lake::Written written;
+  for (size_t i = 0; i < plans.size(); ++i) {
+    const SourceBucket& source = plans[i].source;
+    const std::optional<Result<Copied>>& result = results[i];
+    if (result && !result->ok())
+      return make_error(result->code(), "{}: {}", describe(source), result->error().message);
+    written.more = written.more || !result || (*result)->reached < source.end;
+    if (!result) continue;
+    written.offsets[source.id] = (*result)->reached;
+    written.records += (*result)->records;
+  }
+  return written;
+}
+
+Task<Result<lake::Written>> LakeTiering::write(model::LakeOffsets tiered) {
+  return blocking([this, tiered = std::move(tiered)]() -> Result<lake::Written> {
+    const std::vector<BucketPlan> plans = STROM_TRY(plan(tiered));
+    if (plans.empty()) return lake::Written();
+    transaction_ = STROM_TRY(lake_->begin());
+    return copy(plans);
+  });
+}
+
+// On a round's thread: a long compaction must not hold up the copies of other tables.
+Task<Result<bool>> LakeTiering::compact() {
+  return blocking([this]() -> Result<bool> {
+    transaction_ = STROM_TRY(lake_->compact(timer()));
+    return transaction_ != nullptr;
+  });
+}
+
+Task<Result<int64_t>> LakeTiering::commit(std::string offsets_path) {
+  return blocking([this, path = std::move(offsets_path)]() -> Result<int64_t> {
+    const std::unique_ptr<columnar::Transaction> transaction = std::move(transaction_);
+    if (cancelled_) return make_error(ErrorCode::kFencedTieringEpoch, "the round was cancelled");
+    return transaction->commit(path);
+  });
+}
+
+Task<void> LakeTiering::abort() {
+  if (transaction_ == nullptr) co_return;
+  (void)co_await blocking([this] {
+    transaction_.reset();
+    return Status();
+  });
+}
+
+Task<Status> LakeTiering::clean_up(int64_t registered) {
+  return blocking([this, registered]() -> Status {
+    if (cancelled_) return {};
+    if (pinned_ != registered) STROM_TRY(lake_->pin(registered));
+    pinned_ = registered;
+    if (!table_.options.lake_auto_expire_snapshot) return {};
+    STROM_TRY(lake_->expire(registered));
+    const int64_t now = resources_.runtime().clock().wall_ms();
+    if (now < next_orphan_cleanup_ms_) return {};
+    next_orphan_cleanup_ms_ = now + kOrphanInterval.count();
+    return lake_->remove_orphans(now - kOrphanAge.count());
+  });
+}
+
+}  // namespace strom::tier

@@ -1,0 +1,80 @@
+// LakeTiering: the steps of a round for a Paimon or Iceberg table. Its calls come from the connection's loop
+// and run on the threads of TieringResources.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <memory>
+#include <mutex>
+
+#include "async/thread_worker.h"
+#include "lake/round.h"
+#include "tier/bucket_plan.h"
+#include "tier/warehouse.h"
+
+namespace strom::tier {
+
+struct TieringLimits {
+  size_t concurrent_tables = 4;
+  size_t threads = 2;  // that copy or compact, for all tables together
+  size_t memory_bytes = size_t{256} << 20;
+};
+
+// What the tables of one worker share. Outlives them.
+class TieringResources {
+ public:
+  TieringResources(async::Runtime& runtime, client::Connection& connection, model::Properties options,
+                   TieringLimits limits);
+  // Tables with the same catalog options share a warehouse. Any thread except a loop.
+  Result<Warehouse*> warehouse_of(const model::TableInfo& table);
+
+  async::Runtime& runtime() { return runtime_; }
+  client::Connection& connection() { return connection_; }
+  const TieringLimits& limits() const { return limits_; }
+  async::Worker& round_threads() { return round_threads_; }
+  async::Worker& data_threads() { return data_threads_; }
+
+ private:
+  async::Runtime& runtime_;
+  client::Connection& connection_;
+  const model::Properties options_;
+  const TieringLimits limits_;
+  std::mutex mutex_;
+  std::map<std::string, Warehouse> warehouses_;
+  async::ThreadWorker data_threads_;
+  async::ThreadWorker round_threads_;
+};
+
+class LakeTiering final : public lake::TableTiering {
+ public:
+  LakeTiering(TieringResources& resources, model::TableInfo table);
+
+  async::Task<Result<std::optional<lake::TieringSnapshot>>> refresh() override;
+  async::Task<Result<lake::Written>> write(model::LakeOffsets tiered) override;
+  async::Task<Result<bool>> compact() override;
+  async::Task<Result<int64_t>> commit(std::string offsets_path) override;
+  async::Task<void> abort() override;
+  async::Task<Status> clean_up(int64_t registered) override;
+  void cancel() override { cancelled_ = true; }
+
+ private:
+  using Partitions = std::map<std::string, std::vector<format::Value>>;  // by name
+  template <class F>
+  auto blocking(F work);
+  std::function<bool()> timer() const;
+  Result<std::vector<BucketPlan>> plan(const model::LakeOffsets& tiered);
+  Result<Partitions> partitions_to_replace(const std::vector<BucketPlan>& plans);
+  Result<lake::Written> copy(const std::vector<BucketPlan>& plans);
+
+  TieringResources& resources_;
+  const model::TableInfo table_;
+  const TableReader reader_;
+  std::unique_ptr<columnar::LakeTable> lake_;
+  std::unique_ptr<columnar::Transaction> transaction_;
+  std::optional<lake::TieringSnapshot> base_;
+  std::optional<int64_t> pinned_;
+  int64_t next_orphan_cleanup_ms_;
+  std::atomic<bool> cancelled_ = false;
+};
+
+}  // namespace strom::tier

@@ -1,0 +1,67 @@
+"""Lake tables for tests: their options, `strom lake sync`, and `strom tier` workers as processes."""
+
+import pathlib
+import signal
+import subprocess
+
+import cli
+from server import BINARY
+
+FORMATS = ("paimon", "iceberg")
+
+
+def lake_options(lake_format, warehouse):
+    """Server options for a file catalog in a directory or at an s3:// URI."""
+    catalog = {"paimon": {"datalake.paimon.metastore": "filesystem"}, "iceberg": {"datalake.iceberg.type": "hadoop"}}
+    return {"datalake.format": lake_format, f"datalake.{lake_format}.warehouse": str(warehouse), **catalog[lake_format]}
+
+
+def table_location(lake_format, warehouse, table, database="fluss"):
+    return f"{warehouse}/{database}{'.db' if lake_format == 'paimon' else ''}/{table}"
+
+
+def create_lake_table(target, table, columns, *arguments, freshness="1h", properties=None):
+    """With the default freshness, rows reach the lake only through sync(). `arguments` go to `strom table create`."""
+    settings = {"table.datalake.enabled": "true", "table.datalake.freshness": freshness, **(properties or {})}
+    words = [word for column in columns for word in ("--column", column)]
+    words += [word for key, value in settings.items() for word in ("--set", f"{key}={value}")]
+    cli.strom(target, "table", "create", table, *words, *arguments)
+
+
+def sync(target, table):
+    """Returns when every acknowledged row is in the lake."""
+    cli.strom(target, "lake", "sync", table)
+
+
+class TierWorker:
+    """A `strom tier` process, killed at the end of a `with` block."""
+
+    def __init__(self, target, log, options=None):
+        self.log = pathlib.Path(log)
+        words = [word for key, value in (options or {}).items() for word in ("-D", f"{key}={value}")]
+        with open(self.log, "ab") as out:
+            self.process = subprocess.Popen([BINARY, "tier", "--server", f"localhost:{target.port}", *words],
+                                            stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.kill()
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def stop(self):
+        self.process.terminate()
+        assert self.process.wait(20) == 0, self.text()
+
+    def pause(self):
+        self.process.send_signal(signal.SIGSTOP)
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
+
+    def text(self):
+        return self.log.read_text(errors="replace")
