@@ -20,6 +20,7 @@
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
 #include "server/server.h"
+#include "server/status/process_metrics.h"
 
 namespace strom::app {
 
@@ -140,6 +141,7 @@ int run_server(const Arguments& arguments) {
        .wall_clock = clock.get(),
        .remote_threads = static_cast<size_t>(options->get(option::kRemoteIoThreads))});
   MetricRegistry metrics;
+  const auto process_metrics = server::export_process_metrics(metrics, runtime.clock().wall_ms());
   async::EventLoop& home = runtime.loop(0);
   const kv::RocksConfig rocks = kv::RocksConfig::from(*options, static_cast<int>(limits.cpu_cores));
   auto make_stores = [rocks](async::Runtime& of, log::FileCache& files) {

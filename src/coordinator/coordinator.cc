@@ -1,6 +1,7 @@
 #include "coordinator/coordinator.h"
 
 #include "base/logging.h"
+#include "coordinator/event_subject.h"
 #include "coordinator/load.h"
 #include "coordinator/removal_commit.h"
 #include "model/node_paths.h"
@@ -250,8 +251,9 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
   queue_auto_partitions(pending->event);
   if (!made.changes.empty()) {
     const bool routine = is_routine(pending->event);
-    log_at(routine ? LogLevel::kDebug : LogLevel::kInfo, "coordinator", "{} done sends={}",
-           event_name(pending->event), made.sends.size());
+    log_at(routine ? LogLevel::kDebug : LogLevel::kInfo, "coordinator", "{} done{}{}{} sends={}",
+           event_name(pending->event), event_subject(pending->event),
+           pending->client.empty() ? "" : " client=", pending->client, made.sends.size());
     // A rebalance waits for replicas that come in sync.
     if (!routine || state_.is_rebalancing()) {
       ++changes_;

@@ -39,6 +39,7 @@ class WriteAllowance {
   // False: the disk is full or may be, and the write is refused. The last write that is taken may be larger
   // than what was left.
   bool take(uint64_t bytes);
+  bool locked() const { return allowed_ == 0; }
 
  private:
   std::function<void()> look_;

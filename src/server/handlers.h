@@ -17,6 +17,7 @@ void serve_prefix_lookup(rpc::Dispatcher& dispatcher, Services& services);
 void serve_scan_kv(rpc::Dispatcher& dispatcher, Services& services);
 void serve_limit_scan(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_table_stats(rpc::Dispatcher& dispatcher, Services& services);
+void serve_get_replica_status(rpc::Dispatcher& dispatcher, Services& services);  // in status/
 void serve_init_writer(rpc::Dispatcher& dispatcher, Services& services);
 
 // --- orders of the coordinator, in tablet/

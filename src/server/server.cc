@@ -11,6 +11,7 @@
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
 #include "server/remote_storage.h"
+#include "server/status/status_service.h"
 
 namespace strom::server {
 
@@ -183,6 +184,11 @@ void Server::make_shards() {
       serve_tablet_apis(shard.dispatcher, *shard.services);
     }
     serve_admin_apis(shard.dispatcher, *shard.services);
+    if (i == 0) {
+      status_ = std::make_unique<StatusService>(*shard.services, *home_, shard.dispatcher, tablet_.get(),
+                                                roles_.coordinator);
+    }
+    status_->serve(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
     shard.host = std::make_unique<rpc::ConnectionHost>(
         shard.loop, i, shard.dispatcher, rpc_limits(options_, max_connections_, shards_.size()), rpc_metrics);

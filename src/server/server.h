@@ -21,6 +21,8 @@
 
 namespace strom::server {
 
+class StatusService;
+
 // What a process does. Both: `strom server`, which needs nobody else.
 struct Roles {
   bool coordinator = true;
@@ -97,6 +99,7 @@ class Server {
   std::unique_ptr<async::Sharded<TabletShard>> tablets_;
   std::unique_ptr<async::Sharded<Home>> homes_;
   std::unique_ptr<DynamicOptions> dynamic_options_;
+  std::unique_ptr<StatusService> status_;
   std::unique_ptr<rpc::Channel> own_channel_;     // from this process to itself
   std::unique_ptr<CoordinatorRole> coordinator_;  // null on a pure tablet server
   std::vector<std::unique_ptr<rpc::Acceptor>> acceptors_;

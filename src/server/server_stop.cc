@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "server/server.h"
+#include "server/status/status_service.h"
 
 namespace strom::server {
 
@@ -77,6 +78,7 @@ Task<void> Server::on_each_shard(Task<void> (*stop)(Shard&)) {
 Task<Status> Server::stop() {
   // Alone, nobody could take over.
   if (tablet_ != nullptr && !roles_.both()) co_await tablet_->hand_over();
+  if (status_ != nullptr) status_->request_stop();
   if (test_port_ != nullptr) co_await test_port_->stop();
   for (auto& acceptor : acceptors_) co_await acceptor->stop();
   for (auto& [name, listener] : listeners_) listener->close();
@@ -91,6 +93,7 @@ Task<Status> Server::stop() {
   if (!work.done()) co_await on_each_shard(close_replicas);
   co_await work.join();
   co_await on_each_shard(stop_calls);
+  if (status_ != nullptr) co_await status_->close();
   co_await on_each_shard(close_replicas);
   Status closed;
   if (tablet_ != nullptr) closed = co_await tablet_->close_directories();

@@ -141,6 +141,8 @@ void TabletRole::start_work(const Services& home, rpc::Channel& coordinator, con
       home, coordinator, *home_peers_, options,
       metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", home.facts().server)}}));
   tiering_->start();
+  table_metrics_ = std::make_unique<TableMetrics>(home, options, metrics_);
+  table_metrics_->start();
 }
 
 Task<void> TabletRole::hand_over() {
@@ -162,6 +164,7 @@ Task<void> TabletRole::hand_over() {
 }
 
 Task<void> TabletRole::stop_work() {
+  if (table_metrics_ != nullptr) co_await table_metrics_->stop();
   if (tiering_ != nullptr) co_await tiering_->stop();
   if (kv_snapshots_ != nullptr) co_await kv_snapshots_->stop();
   if (maintenance_ != nullptr) co_await maintenance_->stop();

@@ -14,6 +14,7 @@
 #include "server/maintenance.h"
 #include "server/membership.h"
 #include "server/shard.h"
+#include "server/status/table_metrics.h"
 #include "server/tablet/kv_snapshots.h"
 #include "server/tablet/log_tiering.h"
 
@@ -58,6 +59,10 @@ class TabletRole {
 
   // An error, with its reason, when no data directory takes writes any more. Any thread.
   Status health() const;
+  const log::DataDirectories& directories() const { return *directories_; }
+  LogTiering::RootHealth remote_health() const {
+    return tiering_ != nullptr ? tiering_->root_health() : LogTiering::RootHealth();
+  }
 
  private:
   void directory_failed();
@@ -75,6 +80,7 @@ class TabletRole {
   std::unique_ptr<Maintenance> maintenance_;
   std::unique_ptr<KvSnapshots> kv_snapshots_;
   std::unique_ptr<LogTiering> tiering_;
+  std::unique_ptr<TableMetrics> table_metrics_;
   Peers* home_peers_ = nullptr;
   rpc::Channel* coordinator_ = nullptr;  // since start_work()
 };

@@ -10,7 +10,7 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::AlterClusterConfigsResponse>> alter(Services& services,
+async::Task<Result<proto::AlterClusterConfigsResponse>> alter(Services& services, std::string client,
                                                               proto::AlterClusterConfigsRequest request) {
   STROM_CO_TRY(check_change_count(request.alter_configs_size()));
   coordinator::AlterClusterConfigs event;
@@ -20,7 +20,7 @@ async::Task<Result<proto::AlterClusterConfigsResponse>> alter(Services& services
     change.kind = static_cast<coordinator::AlterClusterConfigs::Change::Kind>(message.op_type());
     event.changes.push_back(std::move(change));
   }
-  STROM_CO_TRY(co_await submit(services, std::move(event)));
+  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   STROM_CO_TRY(co_await services.home([](Home& home) { return home.options->refresh(); }));
   co_return proto::AlterClusterConfigsResponse();
 }
@@ -29,8 +29,8 @@ async::Task<Result<proto::AlterClusterConfigsResponse>> alter(Services& services
 
 void serve_alter_cluster_configs(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kAlterClusterConfigs>(
-      dispatcher, [&services](rpc::RequestContext, proto::AlterClusterConfigsRequest request) {
-        return alter(services, std::move(request));
+      dispatcher, [&services](const rpc::RequestContext& context, proto::AlterClusterConfigsRequest request) {
+        return alter(services, context.connection->peer, std::move(request));
       });
 }
 

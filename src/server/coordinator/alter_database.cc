@@ -8,7 +8,7 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::AlterDatabaseResponse>> alter(Services& services,
+async::Task<Result<proto::AlterDatabaseResponse>> alter(Services& services, std::string client,
                                                         proto::AlterDatabaseRequest request) {
   auto changes = STROM_CO_TRY(option_changes(request.config_changes()));
   coordinator::AlterDatabase event;
@@ -17,7 +17,7 @@ async::Task<Result<proto::AlterDatabaseResponse>> alter(Services& services,
   event.reset = std::move(changes.reset);
   if (request.has_comment()) event.comment = request.comment();
   event.ignore_if_missing = request.ignore_if_not_exists();
-  STROM_CO_TRY(co_await submit(services, std::move(event)));
+  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   co_return proto::AlterDatabaseResponse();
 }
 
@@ -25,8 +25,8 @@ async::Task<Result<proto::AlterDatabaseResponse>> alter(Services& services,
 
 void serve_alter_database(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kAlterDatabase>(
-      dispatcher, [&services](rpc::RequestContext, proto::AlterDatabaseRequest request) {
-        return alter(services, std::move(request));
+      dispatcher, [&services](const rpc::RequestContext& context, proto::AlterDatabaseRequest request) {
+        return alter(services, context.connection->peer, std::move(request));
       });
 }
 

@@ -78,12 +78,13 @@ Task<Status> refuse_column_change(Services& services, coordinator::AlterTable ev
   co_return make_error(ErrorCode::kTableNotExist, "table {} does not exist", event.path);
 }
 
-Task<Result<proto::AlterTableResponse>> alter(Services& services, proto::AlterTableRequest request) {
+Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string client,
+                                              proto::AlterTableRequest request) {
   auto event = STROM_CO_TRY(alteration(request));
   if (changes_columns_otherwise(request)) {
     STROM_CO_TRY(co_await refuse_column_change(services, std::move(event)));
   } else if (!event.set.empty() || !event.reset.empty() || !event.add_columns.empty()) {
-    STROM_CO_TRY(co_await submit(services, std::move(event)));
+    STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   }
   co_return proto::AlterTableResponse();
 }
@@ -91,10 +92,10 @@ Task<Result<proto::AlterTableResponse>> alter(Services& services, proto::AlterTa
 }  // namespace
 
 void serve_alter_table(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kAlterTable>(dispatcher,
-                                       [&services](rpc::RequestContext, proto::AlterTableRequest request) {
-                                         return alter(services, std::move(request));
-                                       });
+  rpc::serve<rpc::ApiKey::kAlterTable>(
+      dispatcher, [&services](const rpc::RequestContext& context, proto::AlterTableRequest request) {
+        return alter(services, context.connection->peer, std::move(request));
+      });
 }
 
 }  // namespace strom::server

@@ -8,7 +8,7 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::CreateDatabaseResponse>> create(Services& services,
+async::Task<Result<proto::CreateDatabaseResponse>> create(Services& services, std::string client,
                                                           proto::CreateDatabaseRequest request) {
   STROM_CO_TRY(model::validate_database_name(request.database_name()));
   coordinator::CreateDatabase event{request.database_name(), {}, request.ignore_if_exists()};
@@ -16,7 +16,7 @@ async::Task<Result<proto::CreateDatabaseResponse>> create(Services& services,
     STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidDatabase, request.database_json().size()));
     event.descriptor = STROM_CO_TRY(model::DatabaseDescriptor::parse_json(request.database_json()));
   }
-  STROM_CO_TRY(co_await submit(services, std::move(event)));
+  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   co_return proto::CreateDatabaseResponse();
 }
 
@@ -24,8 +24,8 @@ async::Task<Result<proto::CreateDatabaseResponse>> create(Services& services,
 
 void serve_create_database(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kCreateDatabase>(
-      dispatcher, [&services](rpc::RequestContext, proto::CreateDatabaseRequest request) {
-        return create(services, std::move(request));
+      dispatcher, [&services](const rpc::RequestContext& context, proto::CreateDatabaseRequest request) {
+        return create(services, context.connection->peer, std::move(request));
       });
 }
 

@@ -9,14 +9,14 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::CreatePartitionResponse>> create(Services& services,
+async::Task<Result<proto::CreatePartitionResponse>> create(Services& services, std::string client,
                                                            proto::CreatePartitionRequest request) {
   coordinator::CreatePartition event;
   event.path = table_path(request.table_path());
   event.spec = partition_spec(request.partition_spec());
   event.ignore_if_exists =
       request.ignore_if_not_exists();  // the field's name says the opposite of what it means
-  STROM_CO_TRY(co_await submit(services, std::move(event)));
+  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   co_return proto::CreatePartitionResponse();
 }
 
@@ -24,8 +24,8 @@ async::Task<Result<proto::CreatePartitionResponse>> create(Services& services,
 
 void serve_create_partition(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kCreatePartition>(
-      dispatcher, [&services](rpc::RequestContext, proto::CreatePartitionRequest request) {
-        return create(services, std::move(request));
+      dispatcher, [&services](const rpc::RequestContext& context, proto::CreatePartitionRequest request) {
+        return create(services, context.connection->peer, std::move(request));
       });
 }
 

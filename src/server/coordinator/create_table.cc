@@ -9,7 +9,7 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::CreateTableResponse>> create(Services& services,
+async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::string client,
                                                        proto::CreateTableRequest request) {
   coordinator::CreateTable event;
   event.path = table_path(request.table_path());
@@ -17,17 +17,17 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services,
   STROM_CO_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.table_json().size()));
   event.descriptor = STROM_CO_TRY(model::TableDescriptor::parse_json(request.table_json()));
   event.ignore_if_exists = request.ignore_if_exists();
-  STROM_CO_TRY(co_await submit(services, std::move(event)));
+  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   co_return proto::CreateTableResponse();
 }
 
 }  // namespace
 
 void serve_create_table(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kCreateTable>(dispatcher,
-                                        [&services](rpc::RequestContext, proto::CreateTableRequest request) {
-                                          return create(services, std::move(request));
-                                        });
+  rpc::serve<rpc::ApiKey::kCreateTable>(
+      dispatcher, [&services](const rpc::RequestContext& context, proto::CreateTableRequest request) {
+        return create(services, context.connection->peer, std::move(request));
+      });
 }
 
 }  // namespace strom::server

@@ -8,11 +8,12 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::DropDatabaseResponse>> drop(Services& services,
+async::Task<Result<proto::DropDatabaseResponse>> drop(Services& services, std::string client,
                                                       proto::DropDatabaseRequest request) {
   STROM_CO_TRY(co_await submit(
       services,
-      coordinator::DropDatabase{request.database_name(), request.ignore_if_not_exists(), request.cascade()}));
+      coordinator::DropDatabase{request.database_name(), request.ignore_if_not_exists(), request.cascade()},
+      std::move(client)));
   co_return proto::DropDatabaseResponse();
 }
 
@@ -20,8 +21,8 @@ async::Task<Result<proto::DropDatabaseResponse>> drop(Services& services,
 
 void serve_drop_database(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kDropDatabase>(
-      dispatcher, [&services](rpc::RequestContext, proto::DropDatabaseRequest request) {
-        return drop(services, std::move(request));
+      dispatcher, [&services](const rpc::RequestContext& context, proto::DropDatabaseRequest request) {
+        return drop(services, context.connection->peer, std::move(request));
       });
 }
 

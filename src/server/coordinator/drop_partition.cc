@@ -9,13 +9,13 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::DropPartitionResponse>> drop(Services& services,
+async::Task<Result<proto::DropPartitionResponse>> drop(Services& services, std::string client,
                                                        proto::DropPartitionRequest request) {
   coordinator::DropPartition event;
   event.path = table_path(request.table_path());
   event.spec = partition_spec(request.partition_spec());
   event.ignore_if_missing = request.ignore_if_not_exists();
-  STROM_CO_TRY(co_await submit(services, std::move(event)));
+  STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   co_return proto::DropPartitionResponse();
 }
 
@@ -23,8 +23,8 @@ async::Task<Result<proto::DropPartitionResponse>> drop(Services& services,
 
 void serve_drop_partition(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kDropPartition>(
-      dispatcher, [&services](rpc::RequestContext, proto::DropPartitionRequest request) {
-        return drop(services, std::move(request));
+      dispatcher, [&services](const rpc::RequestContext& context, proto::DropPartitionRequest request) {
+        return drop(services, context.connection->peer, std::move(request));
       });
 }
 

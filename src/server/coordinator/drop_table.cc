@@ -9,19 +9,21 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::DropTableResponse>> drop(Services& services, proto::DropTableRequest request) {
+async::Task<Result<proto::DropTableResponse>> drop(Services& services, std::string client,
+                                                   proto::DropTableRequest request) {
   STROM_CO_TRY(co_await submit(
-      services, coordinator::DropTable{table_path(request.table_path()), request.ignore_if_not_exists()}));
+      services, coordinator::DropTable{table_path(request.table_path()), request.ignore_if_not_exists()},
+      std::move(client)));
   co_return proto::DropTableResponse();
 }
 
 }  // namespace
 
 void serve_drop_table(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kDropTable>(dispatcher,
-                                      [&services](rpc::RequestContext, proto::DropTableRequest request) {
-                                        return drop(services, std::move(request));
-                                      });
+  rpc::serve<rpc::ApiKey::kDropTable>(
+      dispatcher, [&services](const rpc::RequestContext& context, proto::DropTableRequest request) {
+        return drop(services, context.connection->peer, std::move(request));
+      });
 }
 
 }  // namespace strom::server

@@ -7,10 +7,10 @@ namespace {
 // The numbers of the wire.
 enum class OptionChange : int32_t { kSet = 0, kDelete = 1 };
 
-async::Task<Status> submit_at_home(Home& home, coordinator::Event event) {
+async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return no_coordinator();
-  co_return co_await coordinator->submit(std::move(event));
+  co_return co_await coordinator->submit(std::move(event), std::move(client));
 }
 
 }  // namespace
@@ -20,9 +20,10 @@ Error no_coordinator() {
                     "this is not the active coordinator; refresh the metadata and retry");
 }
 
-async::Task<Status> submit(Services& services, coordinator::Event event) {
-  co_return co_await services.home(
-      [event = std::move(event)](Home& home) { return submit_at_home(home, event); });
+async::Task<Status> submit(Services& services, coordinator::Event event, std::string client) {
+  co_return co_await services.home([event = std::move(event), client = std::move(client)](Home& home) {
+    return submit_at_home(home, event, client);
+  });
 }
 
 Status check_change_count(int changes) {

@@ -8,8 +8,8 @@
 
 namespace strom::server {
 
-// kNotCoordinatorLeader when this process has no coordinator.
-async::Task<Status> submit(Services& services, coordinator::Event event);
+// kNotCoordinatorLeader when this process has no coordinator. `client` is the address that the log names.
+async::Task<Status> submit(Services& services, coordinator::Event event, std::string client = {});
 
 Error no_coordinator();  // kNotCoordinatorLeader
 

@@ -63,6 +63,7 @@ class FetchLogHandler {
       const bool late = last_look || services_.loop().now() >= until || context.deadline.stopped();
       if (bytes >= min_bytes || !can_wait || !can_grow || late) {
         STROM_CO_TRY(co_await reader_.add_last_batches(context, answers, static_cast<size_t>(at_most)));
+        if (request.follower == model::kNoServer) count_traffic(answers);
         co_return assemble(request, std::move(answers));
       }
       if (unread) continue;
@@ -74,6 +75,16 @@ class FetchLogHandler {
   }
 
  private:
+  // Counted here, because a long poll may read the same records several times.
+  void count_traffic(const FetchPartAnswers& answers) const {
+    for (const FetchPartAnswer& part : answers) {
+      if (part.bytes() == 0) continue;
+      replica::Traffic& traffic = *services_.tablet().replicas.traffic().of(part.part.key.table);
+      traffic.bytes_out += static_cast<int64_t>(part.bytes());
+      traffic.rows_out += part.rows;
+    }
+  }
+
   async::Instant wait_until(const rpc::RequestContext& context, const FetchLogRequest& request) const {
     if (!request.min_bytes) return services_.loop().now();
     const async::Duration wait = request.max_wait ? async::Duration(*request.max_wait) : kDefaultWait;

@@ -104,6 +104,7 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   done.answer.high_watermark = read->high_watermark;
   done.answer.log_start_offset = model::Offset(0);  // as all Fluss servers: clients ask LIST_OFFSETS
   done.too_large = read->too_large;
+  done.rows = read->next - read->first;
   const bool more = read->next < read->high_watermark;
   done.unread = more && read->records.empty() && read->next > done.next;
   if (!done.unread) (budget < part.max_bytes ? done.answer_full : done.held_back) = more;

@@ -39,6 +39,7 @@ struct FetchPartAnswer {
   bool unread = false;       // the filter left out all that was looked at, and there is more
   std::optional<model::Offset> last_left_out;  // see replica::FetchAnswer
   size_t too_large = 0;                        // likewise
+  int64_t rows = 0;                            // the offsets that a client's records span
 };
 using FetchPartAnswers = std::vector<FetchPartAnswer>;
 

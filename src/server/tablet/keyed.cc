@@ -10,6 +10,11 @@ bool needs_version_1(const model::TableInfo& table) {
          table.bucket_keys != model::physical_primary_key(table.schema, table.partition_keys);
 }
 
+void count_found_row(replica::Traffic& traffic, const Slice& row) {
+  ++traffic.rows_out;
+  traffic.bytes_out += static_cast<int64_t>(row.size());
+}
+
 }  // namespace
 
 Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
@@ -23,6 +28,23 @@ Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
         replica->table().path);
   }
   return replica;
+}
+
+void count_lookup(const replica::Replica& replica, async::Instant began, const kv::StoredValues& values) {
+  replica::Traffic& traffic = replica.table_traffic();
+  traffic.lookups.observe(replica.loop().now() - began);
+  for (const auto& value : values) {
+    if (value) count_found_row(traffic, *value);
+  }
+}
+
+void count_lookup(const replica::Replica& replica, async::Instant began,
+                  const std::vector<std::vector<Slice>>& lists) {
+  replica::Traffic& traffic = replica.table_traffic();
+  traffic.lookups.observe(replica.loop().now() - began);
+  for (const auto& rows : lists) {
+    for (const Slice& row : rows) count_found_row(traffic, row);
+  }
 }
 
 }  // namespace strom::server

@@ -12,4 +12,9 @@ Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
                                                      const model::TableBucket& bucket,
                                                      rpc::ApiVersion version);
 
+// Counts a lookup that began at `began`, and the rows that it found.
+void count_lookup(const replica::Replica& replica, async::Instant began, const kv::StoredValues& values);
+void count_lookup(const replica::Replica& replica, async::Instant began,
+                  const std::vector<std::vector<Slice>>& lists);
+
 }  // namespace strom::server

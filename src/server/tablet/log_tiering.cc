@@ -133,6 +133,10 @@ Task<LogTiering::Roots> LogTiering::check_roots() {
     roots.emplace(root, shared);
   }
   metrics_.unshared.set(static_cast<double>(unshared.size()));
+  const auto failed = std::ranges::find_if(roots, [](const auto& root) { return !root.second.ok(); });
+  if (root_health_.status.ok()) root_health_.failing_since = services_.now();
+  root_health_.status = failed != roots.end() ? failed->second : Status();
+  root_health_.unshared = std::move(unshared);
   co_return roots;
 }
 

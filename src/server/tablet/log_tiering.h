@@ -5,6 +5,7 @@
 
 #include <atomic>
 #include <map>
+#include <set>
 
 #include "base/metrics.h"
 #include "base/options.h"
@@ -47,6 +48,14 @@ class LogTiering {
   // An upload ends before its next file.
   async::Task<void> stop();
 
+  // What the last round found out about the root directories.
+  struct RootHealth {
+    Status status;  // of one that failed; kInvalidConfig: it is not shared
+    model::Timestamp failing_since;
+    std::set<model::ServerId> unshared;
+  };
+  const RootHealth& root_health() const { return root_health_; }
+
  private:
   struct Bucket {
     model::TableBucket id;
@@ -83,6 +92,7 @@ class LogTiering {
   const TieringMetrics metrics_;
   std::map<model::TableBucket, Bucket> buckets_;
   std::map<std::string, std::string> root_errors_;  // the last one logged
+  RootHealth root_health_;
   std::atomic<bool> stopping_ = false;
   async::TaskScope scope_;
   async::Sharded<LogTiering> home_;

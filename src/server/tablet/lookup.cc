@@ -25,15 +25,20 @@ struct LookupPart {
 
 Task<Result<kv::StoredValues>> look_up_keys(TabletShard& shard, LookupPart part) {
   auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version));
+  const async::Instant began = replica->loop().now();
+  kv::StoredValues values;
   if (part.insert) {
     uint64_t bytes = 0;
     for (const Slice& key : part.keys) bytes += key.size();
     STROM_CO_TRY(take_room(shard, *replica, bytes));
-    co_return co_await replica->lookup_or_insert(std::move(part.keys), part.insert->acks,
-                                                 part.insert->deadline);
+    values = STROM_CO_TRY(
+        co_await replica->lookup_or_insert(std::move(part.keys), part.insert->acks, part.insert->deadline));
+  } else {
+    auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
+    values = STROM_CO_TRY(co_await tablet->lookup(std::move(part.keys)));
   }
-  auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
-  co_return co_await tablet->lookup(std::move(part.keys));
+  count_lookup(*replica, began, values);
+  co_return values;
 }
 
 // Nothing when the request only reads.

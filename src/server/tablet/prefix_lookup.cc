@@ -24,8 +24,11 @@ using ValueLists = std::vector<std::vector<Slice>>;
 
 Task<Result<ValueLists>> look_up_prefixes(TabletShard& shard, PrefixPart part) {
   auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version));
+  const async::Instant began = replica->loop().now();
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
-  co_return co_await tablet->prefix_lookup(std::move(part.prefixes));
+  ValueLists lists = STROM_CO_TRY(co_await tablet->prefix_lookup(std::move(part.prefixes)));
+  count_lookup(*replica, began, lists);
+  co_return lists;
 }
 
 Task<Result<PrefixLookupResponse>> prefix_lookup(Services& services, rpc::RequestContext context,

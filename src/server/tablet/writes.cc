@@ -13,6 +13,7 @@ Result<WriteTerms> accept_write(const Services& services, const rpc::RequestCont
 
 Status take_room(TabletShard& shard, const replica::Replica& replica, uint64_t bytes) {
   if (!replica.is_leader() || shard.disks[&replica.log().directory()].take(bytes)) return {};
+  ++replica.table_traffic().writes.failures;
   return make_error(ErrorCode::kDiskWriteLocked,
                     "the disk of bucket {} is nearly full, so writes are rejected; free disk space and retry",
                     replica.bucket());

@@ -1,0 +1,272 @@
+#include "server/status/cluster_view.h"
+
+#include <fmt/ranges.h>
+
+#include "base/contains.h"
+#include "base/options_value.h"
+#include "server/convert/names.h"
+#include "server/status/health.h"
+
+namespace strom::server {
+
+namespace {
+
+using coordinator::BucketPlace;
+using coordinator::Coordinator;
+
+constexpr size_t kNamedBucketsPerIssue = 5;
+
+enum class BucketHealth : uint8_t { kOnline, kUnderReplicated, kActivating, kLeaderless, kLost };
+
+std::string bucket_health_name(BucketHealth health) {
+  constexpr std::array kNames = {"online", "under_replicated", "activating", "leaderless", "lost"};
+  return kNames[static_cast<size_t>(health)];
+}
+
+BucketHealth bucket_health(const Coordinator& coordinator, const BucketPlace& place,
+                           const model::TableBucket& id) {
+  const model::LeaderAndIsr& leadership = place.bucket->leadership;
+  if (!coordinator.state().serves(leadership.leader, id))
+    return leadership.isr.empty() && leadership.eligible.empty() ? BucketHealth::kLost
+                                                                 : BucketHealth::kLeaderless;
+  if (coordinator.is_activating(id)) return BucketHealth::kActivating;
+  return leadership.isr.size() < place.bucket->replicas.size() ? BucketHealth::kUnderReplicated
+                                                               : BucketHealth::kOnline;
+}
+
+void count_bucket(const BucketPlace& place, BucketHealth health, proto::PbBucketCounts& counts) {
+  counts.set_buckets(counts.buckets() + 1);
+  counts.set_active_leaders(counts.active_leaders() + (health <= BucketHealth::kUnderReplicated ? 1 : 0));
+  counts.set_under_replicated(counts.under_replicated() + (health == BucketHealth::kUnderReplicated ? 1 : 0));
+  counts.set_replicas(counts.replicas() + static_cast<int32_t>(place.bucket->replicas.size()));
+  counts.set_in_sync_replicas(counts.in_sync_replicas() +
+                              static_cast<int32_t>(place.bucket->leadership.isr.size()));
+}
+
+proto::PbBucketCounts zero_bucket_counts() {
+  proto::PbBucketCounts counts;
+  counts.set_buckets(0);
+  counts.set_active_leaders(0);
+  counts.set_under_replicated(0);
+  counts.set_replicas(0);
+  counts.set_in_sync_replicas(0);
+  return counts;
+}
+
+template <class Visit>
+void each_bucket_of(const coordinator::TableState& table, Visit visit) {
+  for (const auto& [id, bucket] : table.buckets)
+    visit(BucketPlace{&table, nullptr, &bucket}, model::TableBucket{table.id(), std::nullopt, id});
+  for (const auto& [name, partition] : table.partitions) {
+    for (const auto& [id, bucket] : partition.buckets) {
+      visit(BucketPlace{&table, &partition, &bucket},
+            model::TableBucket{table.id(), partition.registration.partition_id, id});
+    }
+  }
+}
+
+// The buckets that one issue is about.
+class AffectedBuckets {
+ public:
+  void add(const BucketPlace& place, const model::TableBucket& id) {
+    if (++count_ == 1) table_ = place.table;
+    if (table_ != place.table) table_ = nullptr;
+    if (names_.size() < kNamedBucketsPerIssue)
+      names_.push_back(fmt::format("{} bucket {}", place.path(), id.bucket));
+  }
+
+  void report(Severity severity, std::string code, std::string_view what,
+              proto::GetClusterStatusResponse& response) const {
+    if (count_ == 0) return;
+    const size_t more = count_ - names_.size();
+    proto::PbHealthIssue& issue =
+        add_issue(response, severity, std::move(code),
+                  fmt::format("{} {} {}: {}{}", count_, count_ == 1 ? "bucket has" : "buckets have", what,
+                              fmt::join(names_, ", "), more > 0 ? fmt::format(" and {} more", more) : ""));
+    issue.set_count(static_cast<int64_t>(count_));
+    if (table_ != nullptr) write(table_->path, *issue.mutable_table());
+  }
+
+ private:
+  size_t count_ = 0;
+  const coordinator::TableState* table_ = nullptr;  // if all are of one table
+  std::vector<std::string> names_;
+};
+
+struct ServerLoad {
+  int32_t replicas = 0;
+  int32_t leaders = 0;
+};
+
+void write_cluster_server(const Coordinator& coordinator, model::ServerId id, ServerLoad load,
+                          proto::PbClusterServer& server) {
+  const coordinator::State& state = coordinator.state();
+  const bool live = state.servers.contains(id);
+  server.set_id(id.value);
+  server.set_state(!live ? "missing" : state.stopping.contains(id) ? "stopping" : "live");
+  server.set_replicas(load.replicas);
+  server.set_leaders(load.leaders);
+  if (const auto tag = state.server_tags.tags.find(id); tag != state.server_tags.tags.end())
+    server.set_tag(std::string(model::to_string(tag->second)));
+  const auto& registrations = live ? state.servers : coordinator.departed();
+  const auto found = registrations.find(id);
+  if (found == registrations.end()) return;
+  server.set_listeners(model::to_string(found->second.endpoints));
+  if (found->second.rack) server.set_rack(*found->second.rack);
+  if (live && found->second.registered != model::kNoTimestamp)
+    server.set_registered_ms(found->second.registered.value);
+}
+
+// Counts matches, and says which of them are on the requested page.
+class StatusPage {
+ public:
+  template <class Request>
+  static Result<StatusPage> of(const Request& request) {
+    const int32_t limit = request.has_limit() ? request.limit() : kDefaultStatusPage;
+    if (request.offset() >= 0 && limit >= 0 && limit <= kMaxStatusPage)
+      return StatusPage(request.offset(), limit);
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "invalid page: offset {} and limit {}; expected an offset of 0 or more and a limit from 0 to {}",
+        request.offset(), limit, kMaxStatusPage);
+  }
+  bool takes_next() {
+    const int32_t position = total_++ - offset_;
+    return position >= 0 && position < limit_;
+  }
+  int32_t total() const { return total_; }
+
+ private:
+  StatusPage(int32_t offset, int32_t limit) : offset_(offset), limit_(limit) {}
+  int32_t offset_;
+  int32_t limit_;
+  int32_t total_ = 0;
+};
+
+template <class Request>
+Result<std::vector<const coordinator::TableState*>> requested_tables(const coordinator::State& state,
+                                                                     const Request& request) {
+  std::vector<const coordinator::TableState*> tables;
+  if (!request.has_table()) {
+    tables.reserve(state.tables.size());
+    for (const auto& [path, table] : state.tables) tables.push_back(&table);
+    return tables;
+  }
+  const model::TablePath path = table_path(request.table());
+  tables.push_back(state.find_table(path));
+  if (tables.front() == nullptr)
+    return make_error(ErrorCode::kTableNotExist, "table {} does not exist", path);
+  return tables;
+}
+
+void write_table_status(const Coordinator& coordinator, const coordinator::TableState& table,
+                        proto::PbTableStatus& status) {
+  const model::TableRegistration& registration = table.registration;
+  write(table.path, *status.mutable_path());
+  status.set_table_id(table.id().value);
+  status.set_has_primary_key(table.schema.has_primary_key());
+  status.set_has_bucket_key(!registration.bucket_keys.empty());
+  status.set_partitioned(table.is_partitioned());
+  status.set_partitions(static_cast<int32_t>(table.partitions.size()));
+  status.set_bucket_count(registration.bucket_count);
+  if (registration.comment) status.set_comment(*registration.comment);
+  if (registration.created != model::kNoTimestamp) status.set_created_ms(registration.created.value);
+  if (const auto options = model::TableOptions::parse(registration.properties); options.ok()) {
+    status.set_replication_factor(options->replication_factor.value_or(1));
+    status.set_lake_enabled(options->lake_enabled);
+    status.set_log_format(std::string(model::to_string(options->log_format)));
+  }
+  *status.mutable_counts() = zero_bucket_counts();
+  each_bucket_of(table, [&](const BucketPlace& place, const model::TableBucket& id) {
+    count_bucket(place, bucket_health(coordinator, place, id), *status.mutable_counts());
+  });
+}
+
+void write_bucket_status(const coordinator::State& state, const BucketPlace& place,
+                         const model::TableBucket& id, proto::PbBucketStatus& status) {
+  const model::LeaderAndIsr& leadership = place.bucket->leadership;
+  write(place.path(), *status.mutable_path());
+  write(id, *status.mutable_bucket());
+  if (state.serves(leadership.leader, id)) status.set_leader(leadership.leader.value);
+  status.set_leader_epoch(leadership.leader_epoch.value);
+  for (const model::ServerId server : leadership.isr) status.add_isr(server.value);
+  for (const model::ServerId server : place.bucket->replicas) {
+    status.add_replicas(server.value);
+    if (!state.serves(server, id)) status.add_offline_replicas(server.value);
+  }
+}
+
+}  // namespace
+
+proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
+  const coordinator::State& state = coordinator.state();
+  proto::GetClusterStatusResponse response;
+  *response.mutable_counts() = zero_bucket_counts();
+  std::map<model::ServerId, ServerLoad> loads;
+  for (const auto& [id, registration] : state.servers) loads[id] = {};
+  AffectedBuckets leaderless;
+  AffectedBuckets under_replicated;
+  state.each_bucket([&](const BucketPlace& place, const model::TableBucket& id) {
+    const BucketHealth health = bucket_health(coordinator, place, id);
+    count_bucket(place, health, *response.mutable_counts());
+    for (const model::ServerId server : place.bucket->replicas) ++loads[server].replicas;
+    if (health <= BucketHealth::kActivating) ++loads[place.bucket->leadership.leader].leaders;
+    if (health >= BucketHealth::kActivating) leaderless.add(place, id);
+    if (health == BucketHealth::kUnderReplicated) under_replicated.add(place, id);
+  });
+  leaderless.report(Severity::kRed, "leaderless_buckets", "no active leader", response);
+  under_replicated.report(Severity::kYellow, "under_replicated_buckets", "replicas outside the ISR",
+                          response);
+  for (const auto& [id, load] : loads) write_cluster_server(coordinator, id, load, *response.add_servers());
+  size_t partitions = 0;
+  for (const auto& [path, table] : state.tables) partitions += table.partitions.size();
+  response.set_coordinator_epoch(state.epoch.value);
+  response.set_databases(static_cast<int32_t>(state.databases.size()));
+  response.set_tables(static_cast<int32_t>(state.tables.size()));
+  response.set_partitions(static_cast<int32_t>(partitions));
+  response.set_rebalancing(state.is_rebalancing());
+  return response;
+}
+
+Result<proto::GetTableStatusResponse> view_tables(const Coordinator& coordinator,
+                                                  const proto::GetTableStatusRequest& request) {
+  StatusPage page = STROM_TRY(StatusPage::of(request));
+  const std::string search = to_lower(request.search());
+  const auto tables = STROM_TRY(requested_tables(coordinator.state(), request));
+  proto::GetTableStatusResponse response;
+  for (const coordinator::TableState* table : tables) {
+    if (!search.empty() && !to_lower(table->path.to_string()).contains(search)) continue;
+    if (page.takes_next()) write_table_status(coordinator, *table, *response.add_tables());
+  }
+  response.set_total(page.total());
+  return response;
+}
+
+Result<proto::GetBucketStatusResponse> view_buckets(const Coordinator& coordinator,
+                                                    const proto::GetBucketStatusRequest& request) {
+  StatusPage page = STROM_TRY(StatusPage::of(request));
+  const auto tables = STROM_TRY(requested_tables(coordinator.state(), request));
+  if (request.has_partition() && !request.has_table())
+    return make_error(ErrorCode::kInvalidConfig, "partition '{}' is given without a table",
+                      request.partition());
+  if (request.has_partition() && !tables.front()->partitions.contains(request.partition())) {
+    return make_error(ErrorCode::kPartitionNotExists, "partition '{}' of table {} does not exist",
+                      request.partition(), tables.front()->path);
+  }
+  proto::GetBucketStatusResponse response;
+  const auto visit = [&](const BucketPlace& place, const model::TableBucket& id) {
+    if (request.has_partition() && place.partition_name() != request.partition()) return;
+    if (request.has_server_id() && !contains(place.bucket->replicas, model::ServerId(request.server_id())))
+      return;
+    const BucketHealth health = bucket_health(coordinator, place, id);
+    if ((request.unhealthy_only() && health == BucketHealth::kOnline) || !page.takes_next()) return;
+    proto::PbBucketStatus& status = *response.add_buckets();
+    status.set_state(bucket_health_name(health));
+    write_bucket_status(coordinator.state(), place, id, status);
+  };
+  for (const coordinator::TableState* table : tables) each_bucket_of(*table, visit);
+  response.set_total(page.total());
+  return response;
+}
+
+}  // namespace strom::server

@@ -1,0 +1,22 @@
+// The coordinator's state as status messages: servers, tables and buckets, without what only tablet servers
+// know. Each function makes one pass over the buckets. On the coordinator's loop.
+#pragma once
+
+#include "coordinator/coordinator.h"
+#include "rpc/proto/status.pb.h"
+
+namespace strom::server {
+
+inline constexpr int32_t kDefaultStatusPage = 1000;
+inline constexpr int32_t kMaxStatusPage = 10'000;
+
+// Counts, tablet servers, and the issues of buckets. Of the servers' addresses, only `listeners` is set.
+proto::GetClusterStatusResponse view_cluster(const coordinator::Coordinator& coordinator);
+
+// kTableNotExist, kPartitionNotExists; kInvalidConfig for a page that is out of range.
+Result<proto::GetTableStatusResponse> view_tables(const coordinator::Coordinator& coordinator,
+                                                  const proto::GetTableStatusRequest& request);
+Result<proto::GetBucketStatusResponse> view_buckets(const coordinator::Coordinator& coordinator,
+                                                    const proto::GetBucketStatusRequest& request);
+
+}  // namespace strom::server

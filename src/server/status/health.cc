@@ -1,0 +1,100 @@
+#include "server/status/health.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+namespace strom::server {
+
+namespace {
+
+constexpr int kNamedLakeTables = 20;
+
+void add_directory_issues(const proto::PbClusterServer& server, proto::GetClusterStatusResponse& response) {
+  for (const proto::PbDataDirectory& directory : server.status().directories()) {
+    if (directory.has_offline_reason()) {
+      add_issue(response, Severity::kYellow, "directory_offline",
+                fmt::format("data directory {} of tablet server {} is offline: {}", directory.path(),
+                            server.id(), directory.offline_reason()))
+          .set_server_id(server.id());
+    } else if (directory.write_locked()) {
+      add_issue(
+          response, Severity::kRed, "disk_full",
+          fmt::format("tablet server {} rejects writes because the disk of {} reached its limit of {:.0f} %",
+                      server.id(), directory.path(), directory.write_limit_ratio() * 100))
+          .set_server_id(server.id());
+    }
+  }
+}
+
+void add_remote_issue(const proto::PbClusterServer& server, proto::GetClusterStatusResponse& response) {
+  const proto::PbRemoteStorageStatus& remote = server.status().remote();
+  if (!remote.has_error()) return;
+  proto::PbHealthIssue& issue =
+      add_issue(response, Severity::kYellow, "remote_storage_" + remote.state(),
+                fmt::format("tablet server {} cannot upload log segments, with a backlog of {} bytes: {}",
+                            server.id(), remote.backlog_bytes(), remote.error()));
+  issue.set_server_id(server.id());
+  issue.set_count(remote.backlog_bytes());
+}
+
+}  // namespace
+
+proto::PbHealthIssue& add_issue(proto::GetClusterStatusResponse& response, Severity severity,
+                                std::string code, std::string message) {
+  proto::PbHealthIssue& issue = *response.add_issues();
+  issue.set_severity(severity == Severity::kRed ? "red" : "yellow");
+  issue.set_code(std::move(code));
+  issue.set_message(std::move(message));
+  return issue;
+}
+
+void add_server_issues(proto::GetClusterStatusResponse& response) {
+  for (const proto::PbClusterServer& server : response.servers()) {
+    if (server.state() == "missing") {
+      add_issue(response, Severity::kYellow, "server_missing",
+                fmt::format("tablet server {}{} is missing; it holds {} {}", server.id(),
+                            server.has_listeners() ? fmt::format(" ({})", server.listeners()) : "",
+                            server.replicas(), server.replicas() == 1 ? "replica" : "replicas"))
+          .set_server_id(server.id());
+    } else if (server.state() == "unreachable") {
+      add_issue(
+          response, Severity::kYellow, "server_unreachable",
+          fmt::format("tablet server {} is registered but does not respond: {}", server.id(), server.error()))
+          .set_server_id(server.id());
+    }
+    add_directory_issues(server, response);
+    add_remote_issue(server, response);
+  }
+}
+
+void add_lake_issues(const proto::LakeStatusResponse& lake, proto::GetClusterStatusResponse& response) {
+  const std::string code = "lake_tiering_failing";
+  if (!lake.worker_error().empty() && !lake.tables().empty())
+    add_issue(response, Severity::kYellow, code,
+              "the lake tiering worker is not running: " + lake.worker_error());
+  int failing = 0;
+  for (const proto::PbLakeTableStatus& table : lake.tables()) {
+    if (table.failures() == 0 || ++failing > kNamedLakeTables) continue;
+    const proto::PbTablePath& path = table.table_path();
+    *add_issue(response, Severity::kYellow, code,
+               fmt::format("lake tiering of {}.{} is failing: {}", path.database_name(), path.table_name(),
+                           table.error()))
+         .mutable_table() = path;
+  }
+  if (failing <= kNamedLakeTables) return;
+  add_issue(response, Severity::kYellow, code,
+            fmt::format("lake tiering of {} more tables is failing; see `strom lake status`",
+                        failing - kNamedLakeTables));
+}
+
+void conclude_health(proto::GetClusterStatusResponse& response) {
+  auto& issues = *response.mutable_issues();
+  auto first_yellow = issues.pointer_begin();
+  for (auto issue = issues.pointer_begin(); issue != issues.pointer_end(); ++issue) {
+    if ((*issue)->severity() == "red") std::rotate(first_yellow++, issue, issue + 1);
+  }
+  response.set_health(issues.empty() ? "green" : issues.Get(0).severity());
+}
+
+}  // namespace strom::server

@@ -1,0 +1,24 @@
+// The rules that turn the state of servers and lake tables into health issues, and issues into a colour.
+// Pure, any thread. The codes are listed in docs/operations/monitoring.md.
+#pragma once
+
+#include <string>
+
+#include "rpc/proto/lake.pb.h"
+#include "rpc/proto/status.pb.h"
+
+namespace strom::server {
+
+enum class Severity : uint8_t { kYellow, kRed };
+
+proto::PbHealthIssue& add_issue(proto::GetClusterStatusResponse& response, Severity severity,
+                                std::string code, std::string message);
+
+// From the state and status of each of the response's servers.
+void add_server_issues(proto::GetClusterStatusResponse& response);
+void add_lake_issues(const proto::LakeStatusResponse& lake, proto::GetClusterStatusResponse& response);
+
+// Sorts the issues and sets the colour.
+void conclude_health(proto::GetClusterStatusResponse& response);
+
+}  // namespace strom::server

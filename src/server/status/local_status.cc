@@ -1,0 +1,170 @@
+#include "server/status/local_status.h"
+
+#include "async/process_usage.h"
+#include "async/resource_limits.h"
+#include "base/options_dynamic.h"
+#include "base/options_known.h"
+#include "server/dynamic_options.h"
+#include "server/status/sample.h"
+#include "server/tablet_role.h"
+
+namespace strom::server {
+
+namespace {
+
+void write_histogram(const replica::LatencyHistogram& histogram, proto::PbLatencyHistogram& message) {
+  for (size_t i = 0; i < replica::LatencyHistogram::kBounds; ++i)
+    message.add_bounds_us(replica::LatencyHistogram::bound_us(i));
+  for (const int64_t count : histogram.counts) message.add_counts(count);
+  message.set_sum_us(histogram.sum_ns / 1000);
+}
+
+void write_traffic(const replica::Traffic& traffic, proto::PbTraffic& message) {
+  message.set_bytes_in(traffic.writes.bytes);
+  message.set_rows_in(traffic.writes.rows);
+  message.set_failed_writes(traffic.writes.failures);
+  message.set_bytes_out(traffic.bytes_out);
+  message.set_rows_out(traffic.rows_out);
+  write_histogram(traffic.writes.latency, *message.mutable_write_latency());
+  write_histogram(traffic.fetches, *message.mutable_fetch_latency());
+  write_histogram(traffic.lookups, *message.mutable_lookup_latency());
+}
+
+std::string option_source(const OptionSetting& setting) {
+  if (setting.origin == "-D") return "command-line";
+  if (setting.origin == "dynamic configuration") return "dynamic";
+  return setting.origin == "memory limit" ? "default" : "file";
+}
+
+// Every option of the catalogue, and every other key that is set.
+void write_effective_config(const Options& options, proto::PbServerStatus& status) {
+  std::map<std::string, proto::PbEffectiveOption> all;
+  for (const OptionRow& row : option_rows()) {
+    proto::PbEffectiveOption& option = all[std::string(row.key)];
+    option.set_value(std::string(row.default_text));
+    option.set_default_value(std::string(row.default_text));
+    option.set_description(std::string(row.description));
+    option.set_source("default");
+  }
+  for (const Option<std::string> derived : {option::kDataDir, option::kRemoteDataDir})
+    all[std::string(option_rows()[derived.row].key)].set_value(options.get(derived));
+  for (const auto& [key, setting] : options.settings()) {
+    proto::PbEffectiveOption& option = all[std::string(current_option_key(key))];
+    option.set_value(is_secret_option(key) ? "******" : setting.value);
+    option.set_source(option_source(setting));
+  }
+  for (auto& [key, option] : all) {
+    option.set_key(key);
+    *status.add_config() = std::move(option);
+  }
+}
+
+// Errors of the S3 client end with advice such as "check s3.secret-key".
+std::optional<std::string> option_to_check(std::string_view error) {
+  const size_t advice = error.rfind("check ");
+  if (advice == std::string_view::npos) return std::nullopt;
+  const size_t begin = std::min(error.find("s3.", advice), error.find("remote.data.dir", advice));
+  if (begin == std::string_view::npos) return std::nullopt;
+  return std::string(error.substr(begin, error.find_first_of(" ,;", begin) - begin));
+}
+
+void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals& totals,
+                         proto::PbRemoteStorageStatus& remote) {
+  remote.set_backlog_bytes(totals.backlog_bytes);
+  remote.set_remote_bytes(totals.remote_bytes);
+  remote.set_failing_buckets(totals.failing_uploads);
+  for (const model::ServerId server : roots.unshared) remote.add_unshared_servers(server.value);
+  if (roots.status.ok() && totals.failing_uploads == 0) {
+    remote.set_state("ok");
+    return;
+  }
+  const bool root_failed = !roots.status.ok();
+  remote.set_error(root_failed ? roots.status.error().message : totals.upload_error);
+  if (root_failed) remote.set_failing_since_ms(roots.failing_since.value);
+  const bool outage = root_failed && fs::is_transient(roots.status.error());
+  const auto key = outage ? std::nullopt : option_to_check(remote.error());
+  if (root_failed ? roots.status.code() == ErrorCode::kInvalidConfig : totals.unshared) {
+    remote.set_state("unshared");
+  } else if (key) {
+    remote.set_state("misconfigured");
+    remote.set_config_key(*key);
+  } else {
+    remote.set_state("failing");
+  }
+}
+
+// Blocks briefly.
+proto::PbServerStatus process_status() {
+  const async::ProcessUsage usage = async::read_process_usage();
+  const async::ResourceLimits limits = async::read_resource_limits();
+  proto::PbServerStatus status;
+  status.set_version(STROM_VERSION);
+  status.set_open_files(usage.open_files);
+  status.set_max_open_files(usage.max_open_files);
+  status.set_resident_bytes(usage.resident_bytes);
+  status.set_cpu_time_ms(usage.cpu_time_us / 1000);
+  status.set_cpu_cores(static_cast<int32_t>(limits.cpu_cores));
+  status.set_memory_limit_bytes(static_cast<int64_t>(limits.memory_bytes));
+  return status;
+}
+
+}  // namespace
+
+async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) const {
+  proto::PbServerStatus status =
+      co_await async::run_on(services_.runtime().pool(), services_.loop(), [] { return process_status(); });
+  if (tablet_ != nullptr) STROM_CO_TRY(co_await add_storage(status));
+  const Options& options = home_.options->current();
+  std::vector<model::Endpoint> bound;
+  for (const Listener& listener : options.get(option::kBindListeners))
+    bound.push_back({listener.name, listener.address.host, listener.address.port});
+  status.set_id(services_.facts().server.value);
+  status.set_is_coordinator(is_coordinator_);
+  status.set_is_tablet_server(tablet_ != nullptr);
+  status.set_now_ms(services_.now().value);
+  status.set_uptime_ms(std::chrono::duration_cast<Millis>(services_.loop().now() - started_).count());
+  status.set_shards(static_cast<int32_t>(services_.runtime().shards()));
+  status.set_advertised_listeners(model::to_string(services_.facts().endpoints));
+  status.set_bind_listeners(model::to_string(bound));
+  status.set_internal_listener(options.get(option::kInternalListenerName));
+  clients_.write_to(status);
+  if (with_config) write_effective_config(options, status);
+  co_return status;
+}
+
+async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) const {
+  async::Disk& disk = services_.runtime().disk();
+  for (const auto& directory : tablet_->directories().all()) {
+    const auto space = co_await async::run_on(services_.runtime().pool(), services_.loop(),
+                                              [&disk, path = directory->path()] { return disk.space(path); });
+    proto::PbDataDirectory& message = *status.add_directories();
+    message.set_path(directory->path());
+    message.set_write_limit_ratio(home_.options->current().get(option::kDiskWriteLimitRatio));
+    message.set_write_locked(services_.tablet().disks[directory.get()].locked());
+    if (const auto reason = directory->offline()) message.set_offline_reason(reason->message);
+    if (!space.ok()) continue;
+    message.set_total_bytes(static_cast<int64_t>(space->total_bytes));
+    message.set_free_bytes(static_cast<int64_t>(space->free_bytes));
+  }
+  for (const log::DataDirectories::Missing& missing : tablet_->directories().missing()) {
+    proto::PbDataDirectory& message = *status.add_directories();
+    message.set_path(missing.path);
+    message.set_offline_reason(missing.reason.message);
+  }
+  const ServerSample sample = STROM_CO_TRY(co_await sample_server(services_));
+  int64_t log_bytes = 0;
+  for (const ReplicaSample& replica : sample.replicas) log_bytes += replica.log_bytes;
+  status.set_replicas(static_cast<int32_t>(sample.replicas.size()));
+  status.set_leaders(sample.totals.leaders);
+  status.set_offline_replicas(static_cast<int32_t>(sample.offline_replicas));
+  status.set_log_bytes(log_bytes);
+  status.set_kv_bytes(sample.totals.kv_bytes);
+  write_traffic(sample.traffic, *status.mutable_traffic());
+  status.mutable_remote()->set_root(services_.facts().remote_data_dir);
+  status.mutable_remote()->set_state("disabled");
+  if (uploads_log_segments(home_.options->current()))
+    write_remote_status(tablet_->remote_health(), sample.totals, *status.mutable_remote());
+  co_return Status();
+}
+
+}  // namespace strom::server

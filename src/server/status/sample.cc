@@ -1,0 +1,108 @@
+#include "server/status/sample.h"
+
+#include <algorithm>
+
+namespace strom::server {
+
+namespace {
+
+struct ShardSample {
+  std::vector<ReplicaSample> replicas;
+  std::map<model::TableId, TableSample> tables;  // without a path if they have only traffic on this shard
+  replica::Traffic total;
+  size_t offline_replicas = 0;
+};
+
+Result<ShardSample> sample_shard(TabletShard& shard, model::Timestamp now) {
+  ShardSample sample;
+  sample.replicas.reserve(shard.replicas.replicas().size());
+  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+    sample.replicas.push_back(sample_replica(*replica, now));
+    if (sample.tables.contains(bucket.table)) continue;
+    const model::TableInfo& table = replica->table();
+    sample.tables[bucket.table] = {table.path, table.has_primary_key(), table.options.lake_enabled, {}, {}};
+  }
+  replica::TrafficLedger& ledger = shard.replicas.traffic();
+  ledger.retire([&](model::TableId table) { return shard.metadata.find(table) == nullptr; });
+  for (const auto& [table, traffic] : ledger.tables()) sample.tables[table].traffic = *traffic;
+  sample.total = ledger.total();
+  sample.offline_replicas = shard.replicas.offline().size();
+  return sample;
+}
+
+void merge_table_sample(TableSample part, TableSample& sum) {
+  sum.traffic.add(part.traffic);
+  if (part.path.table.empty()) return;
+  sum.path = std::move(part.path);
+  sum.has_primary_key = part.has_primary_key;
+  sum.has_lake = part.has_lake;
+}
+
+}  // namespace
+
+void LeaderTotals::add(const ReplicaSample& replica) {
+  if (!replica.leader) return;
+  const int64_t kv = replica.kv_bytes.value_or(0);
+  const auto remote = static_cast<int64_t>(replica.remote.remote_bytes);
+  ++leaders;
+  rows += replica.rows.value_or(0);
+  log_bytes += replica.log_bytes;
+  kv_bytes += kv;
+  remote_bytes += remote;
+  backlog_bytes += static_cast<int64_t>(replica.remote.backlog_bytes);
+  lake_pending += replica.lake_pending();
+  max_bucket_bytes = std::max(max_bucket_bytes, replica.log_bytes + remote + kv);
+  max_bucket_rows = std::max(max_bucket_rows, replica.rows.value_or(0));
+  if (replica.remote.last_error.empty()) return;
+  ++failing_uploads;
+  upload_error = replica.remote.last_error;
+  unshared = replica.remote.unshared;
+}
+
+ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
+  const log::Log& log = replica.log();
+  ReplicaSample sample{.bucket = replica.bucket(),
+                       .partition = replica.path().partition.value_or(""),
+                       .leader = replica.is_leader(),
+                       .local_start = log.start_offset(),
+                       .high_watermark = replica.high_watermark(),
+                       .log_end = log.end_offset(),
+                       .last_write = log.max_timestamp(),
+                       .log_bytes = static_cast<int64_t>(log.size_bytes()),
+                       .segments = static_cast<int32_t>(log.segments().size()),
+                       .remote = replica.tiers().stats(replica.retention(now), replica.high_watermark()),
+                       .writes = replica.writes()};
+  const model::Offset start =
+      std::min(sample.remote.remote_start.value_or(sample.local_start), sample.local_start);
+  if (start == model::Offset(0) || !sample.remote.enabled || replica.tiers().last_remote() != nullptr)
+    sample.log_start = start;
+  if (const kv::KvTablet* store = replica.state_if_open()) {
+    sample.kv_bytes = static_cast<int64_t>(store->store_bytes());
+    sample.rows = store->mark().row_count;
+  } else if (!replica.table().has_primary_key() && sample.log_start) {
+    sample.rows = sample.high_watermark - start;
+  }
+  return sample;
+}
+
+async::Task<Result<ServerSample>> sample_server(const Services& services) {
+  const model::Timestamp now = services.now();
+  ServerSample server;
+  for (size_t index = 0; index < services.tablet_shards(); ++index) {
+    ShardSample shard = STROM_CO_TRY(co_await services.tablet(
+        index, [now](TabletShard& tablet) { return sample_shard(tablet, now); }, Services::stopping));
+    for (auto& [id, table] : shard.tables) merge_table_sample(std::move(table), server.tables[id]);
+    server.replicas.reserve(server.replicas.size() + shard.replicas.size());
+    for (ReplicaSample& replica : shard.replicas) {
+      server.tables[replica.bucket.table].totals.add(replica);
+      server.totals.add(replica);
+      server.replicas.push_back(std::move(replica));
+    }
+    server.traffic.add(shard.total);
+    server.offline_replicas += shard.offline_replicas;
+  }
+  std::erase_if(server.tables, [](const auto& entry) { return entry.second.path.table.empty(); });
+  co_return server;
+}
+
+}  // namespace strom::server

@@ -1,0 +1,74 @@
+// A copy of the offsets, sizes and counters of a tablet server's replicas, from which metrics and status
+// responses are made. Taking it needs no I/O. Values, any thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "server/context.h"
+
+namespace strom::server {
+
+struct ReplicaSample {
+  model::TableBucket bucket;
+  std::string partition;  // its name; empty without partitions
+  bool leader = false;
+  std::optional<model::Offset> log_start;  // unknown until the remote manifest is loaded
+  model::Offset local_start;
+  model::Offset high_watermark;
+  model::Offset log_end;
+  model::Timestamp last_write;
+  int64_t log_bytes = 0;
+  int32_t segments = 0;
+  std::optional<int64_t> kv_bytes;  // while the KV store is open
+  std::optional<int64_t> rows;
+  std::optional<model::Offset> lake_end;  // of the leader of a lake table
+  remote::TieringStats remote;
+  replica::WriteTraffic writes;
+
+  int64_t lake_pending() const { return lake_end ? std::max<int64_t>(high_watermark - *lake_end, 0) : 0; }
+};
+
+// Sums over leader replicas.
+struct LeaderTotals {
+  void add(const ReplicaSample& replica);
+
+  int32_t leaders = 0;
+  int64_t rows = 0;
+  int64_t log_bytes = 0;
+  int64_t kv_bytes = 0;
+  int64_t remote_bytes = 0;
+  int64_t backlog_bytes = 0;
+  int64_t lake_pending = 0;
+  int64_t max_bucket_bytes = 0;
+  int64_t max_bucket_rows = 0;
+  int32_t failing_uploads = 0;
+  // Of one failing bucket.
+  std::string upload_error;
+  bool unshared = false;
+};
+
+struct TableSample {
+  model::TablePath path;
+  bool has_primary_key = false;
+  bool has_lake = false;
+  replica::Traffic traffic;
+  LeaderTotals totals;
+};
+
+struct ServerSample {
+  std::vector<ReplicaSample> replicas;
+  std::map<model::TableId, TableSample> tables;  // those with a replica here
+  replica::Traffic traffic;
+  LeaderTotals totals;
+  size_t offline_replicas = 0;
+};
+
+// On the replica's shard.
+ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now);
+
+// Asks every shard; fails if one is stopping.
+async::Task<Result<ServerSample>> sample_server(const Services& services);
+
+}  // namespace strom::server

@@ -1,0 +1,63 @@
+// StatusService: answers the status APIs on every server. The active coordinator combines its own state with
+// what the tablet servers report; other servers forward to it. A server that does not respond in time is
+// reported, and never fails a request. Lives on: the home shard. Messages: rpc/proto/status.proto.
+#pragma once
+
+#include "rpc/channel_pool.h"
+#include "rpc/in_process_channel.h"
+#include "rpc/typed.h"
+#include "server/status/local_status.h"
+
+namespace strom::server {
+
+class StatusService {
+ public:
+  // All outlive it. `services` and `dispatcher` are the home shard's; `tablet` is null on a pure coordinator.
+  StatusService(const Services& services, Home& home, const rpc::Dispatcher& dispatcher,
+                const TabletRole* tablet, bool is_coordinator);
+
+  // For each shard, before its first request.
+  void serve(rpc::Dispatcher& dispatcher, Services& services);
+  // Ends all waits for other servers.
+  void request_stop() { stop_.request_stop(); }
+  // After the last request.
+  async::Task<void> close() { return pool_.close(); }
+
+  async::Task<Result<proto::GetClusterStatusResponse>> answer(proto::GetClusterStatusRequest request);
+  async::Task<Result<proto::GetServerStatusResponse>> answer(proto::GetServerStatusRequest request);
+  async::Task<Result<proto::GetTableStatusResponse>> answer(proto::GetTableStatusRequest request);
+  async::Task<Result<proto::GetBucketStatusResponse>> answer(proto::GetBucketStatusRequest request);
+
+ private:
+  template <rpc::ApiKey Key>
+  using Request = typename rpc::ApiMessages<Key>::Request;
+  template <rpc::ApiKey Key>
+  using Reply = async::Task<Result<typename rpc::ApiMessages<Key>::Response>>;
+  using ReplicaRequests = std::map<model::ServerId, proto::GetReplicaStatusRequest>;
+
+  const coordinator::Coordinator* active_coordinator() const;
+  std::vector<model::Endpoint> endpoints_of(model::ServerId server) const;
+  async::Task<Result<std::vector<model::Endpoint>>> locate_coordinator();
+  template <rpc::ApiKey Key>
+  Reply<Key> call(std::vector<model::Endpoint> endpoints, Request<Key> request, async::Duration timeout);
+  template <rpc::ApiKey Key>
+  Reply<Key> ask_server(model::ServerId server, Request<Key> request);
+  template <rpc::ApiKey Key>
+  Reply<Key> forward(Request<Key> request);
+  // The responses of the servers that gave one; the others are added to `unreachable`.
+  async::Task<std::vector<proto::GetReplicaStatusResponse>> ask_replicas(
+      ReplicaRequests requests, google::protobuf::RepeatedField<int32_t>& unreachable);
+
+  async::Task<proto::GetClusterStatusResponse> coordinator_view();
+  proto::GetClusterStatusResponse view_without_coordinator(const Error& reason) const;
+  async::Task<void> add_server_statuses(proto::GetClusterStatusResponse& response);
+
+  const Services& services_;
+  Home& home_;
+  LocalStatus local_;
+  rpc::InProcessChannel own_;
+  rpc::ChannelPool pool_;
+  async::StopSource stop_;
+};
+
+}  // namespace strom::server

@@ -1,0 +1,170 @@
+#include "server/status/table_series.h"
+
+#include <span>
+
+#include "server/status/metrics_text.h"
+
+namespace strom::server {
+
+namespace {
+
+// Writes families whose names start with `prefix`, each with a series for every item that `keep` accepts.
+template <class Item>
+class FamilyWriter {
+ public:
+  using Filter = bool (*)(const Item&);
+  FamilyWriter(MetricsText& text, std::string prefix, std::span<const Item> items, Filter keep = nullptr)
+      : text_(text), prefix_(std::move(prefix)), items_(items), keep_(keep) {}
+
+  FamilyWriter where(Filter keep) const { return FamilyWriter(text_, prefix_, items_, keep); }
+
+  template <class Write>
+  void each(const char* name, std::string_view type, std::string_view help, Write write) const {
+    text_.family(prefix_ + name, type, help);
+    for (const Item& item : items_) {
+      if (keep_ == nullptr || keep_(item)) write(text_, item);
+    }
+  }
+  template <class Value>
+  void gauge(const char* name, std::string_view help, Value value) const {
+    number(name, "gauge", help, value);
+  }
+  template <class Value>
+  void counter(const char* name, std::string_view help, Value value) const {
+    number(name, "counter", help, value);
+  }
+  void rate(const char* name, std::string_view help, int64_t RatedCounts::* count) const {
+    gauge(name, help,
+          [count](const Item& item) { return static_cast<double>(item.last_minute.*count) / 60; });
+  }
+  template <class Value>
+  void histogram(const char* name, std::string_view help, Value value) const {
+    each(name, "histogram", help,
+         [&](MetricsText& text, const Item& item) { text.histogram_ms(item.labels, value(item)); });
+  }
+
+ private:
+  template <class Value>
+  void number(const char* name, std::string_view type, std::string_view help, Value value) const {
+    each(name, type, help, [&](MetricsText& text, const Item& item) {
+      text.sample(item.labels, static_cast<double>(value(item)));
+    });
+  }
+
+  MetricsText& text_;
+  std::string prefix_;
+  std::span<const Item> items_;
+  Filter keep_;
+};
+
+using TableFamilies = FamilyWriter<TableSeries>;
+
+// What both the server and each table have.
+void write_traffic_families(const TableFamilies& all, const TableFamilies& keyed, const TableFamilies& lake) {
+  all.rate("messagesInPerSecond", "Number of rows written by clients.", &RatedCounts::rows_in);
+  all.rate("bytesInPerSecond", "Bytes of record batches written by clients.", &RatedCounts::bytes_in);
+  all.rate("bytesOutPerSecond", "Bytes of records that clients fetched or looked up.",
+           &RatedCounts::bytes_out);
+  all.counter("messagesInTotal", "Number of rows written by clients.",
+              [](const TableSeries& t) { return t.traffic.writes.rows; });
+  all.counter("messagesOutTotal", "Number of rows that clients fetched or looked up.",
+              [](const TableSeries& t) { return t.traffic.rows_out; });
+  all.counter("bytesInTotal", "Bytes of record batches written by clients.",
+              [](const TableSeries& t) { return t.traffic.writes.bytes; });
+  all.counter("bytesOutTotal", "Bytes of records that clients fetched or looked up.",
+              [](const TableSeries& t) { return t.traffic.bytes_out; });
+  all.counter("writeErrorsTotal", "Number of appends and puts that a replica rejected or that timed out.",
+              [](const TableSeries& t) { return t.traffic.writes.failures; });
+  all.histogram("writeTimeMs",
+                "Latency of an append or put to one bucket, with replication, in milliseconds.",
+                [](const TableSeries& t) { return t.traffic.writes.latency; });
+  all.histogram("fetchTimeMs", "Time to read one bucket's records for a client, in milliseconds.",
+                [](const TableSeries& t) { return t.traffic.fetches; });
+  keyed.histogram("lookupTimeMs", "Latency of a lookup or prefix lookup in one bucket, in milliseconds.",
+                  [](const TableSeries& t) { return t.traffic.lookups; });
+  lake.gauge("lakePendingRecords",
+             "Lake tiering backlog: number of records of led buckets that the lake lacks.",
+             [](const TableSeries& t) { return t.totals.lake_pending; });
+}
+
+void write_table_families(const TableFamilies& all) {
+  const TableFamilies keyed = all.where([](const TableSeries& t) { return t.has_primary_key; });
+  const TableFamilies logs = all.where([](const TableSeries& t) { return !t.has_primary_key; });
+  write_traffic_families(all, keyed, all.where([](const TableSeries& t) { return t.has_lake; }));
+  logs.rate("totalProduceLogRequestsPerSecond", "Number of appends, counted per bucket.",
+            &RatedCounts::writes);
+  logs.rate("failedProduceLogRequestsPerSecond", "Number of failed appends, counted per bucket.",
+            &RatedCounts::failed_writes);
+  all.rate("totalFetchLogRequestsPerSecond",
+           "Number of client fetches that found records, counted per bucket.", &RatedCounts::fetches);
+  all.gauge("logSize", "Size of the local logs of the led buckets, in bytes.",
+            [](const TableSeries& t) { return t.totals.log_bytes; });
+  keyed.gauge("kvSize", "Size of the KV stores of the led buckets, in bytes.",
+              [](const TableSeries& t) { return t.totals.kv_bytes; });
+  all.gauge("remoteLogSize", "Size of the remote logs of the led buckets, in bytes.",
+            [](const TableSeries& t) { return t.totals.remote_bytes; });
+  all.gauge("remoteLogBacklogBytes", "Upload backlog: bytes of closed segments that remote storage lacks.",
+            [](const TableSeries& t) { return t.totals.backlog_bytes; });
+  all.rate("remoteLogCopyBytesPerSecond", "Bytes uploaded to remote storage.", &RatedCounts::upload_bytes);
+  all.rate("remoteLogCopyRequestsPerSecond", "Number of log segments uploaded.", &RatedCounts::uploads);
+  all.rate("remoteLogCopyErrorPerSecond", "Number of failed tiering attempts.", &RatedCounts::upload_errors);
+  all.counter("remoteLogCopyBytesTotal", "Bytes uploaded to remote storage.",
+              [](const TableSeries& t) { return t.uploads.bytes; });
+  all.counter("remoteLogCopyErrorsTotal", "Number of failed tiering attempts.",
+              [](const TableSeries& t) { return t.uploads.errors; });
+  all.each("remoteLogCopyTimeMs", "summary", "Upload time of a log segment, in milliseconds; no quantiles.",
+           [](MetricsText& text, const TableSeries& t) {
+             text.totals(t.labels, static_cast<double>(t.uploads.time_ns) / 1e6, t.uploads.segments);
+           });
+}
+
+void write_bucket_families(const FamilyWriter<BucketSeries>& all) {
+  all.each("writeTimeMs", "summary",
+           "Write latency of the bucket, with replication, in milliseconds: p50 and p99.",
+           [](MetricsText& text, const BucketSeries& b) {
+             const replica::LatencyHistogram& latency = b.replica.writes.latency;
+             text.quantile(b.labels, R"(quantile="0.5")", b.write_p50_ms);
+             text.quantile(b.labels, R"(quantile="0.99")", b.write_p99_ms);
+             text.totals(b.labels, static_cast<double>(latency.sum_ns) / 1e6, latency.count());
+           });
+  all.counter("bytesInTotal", "Bytes of record batches written by clients.",
+              [](const BucketSeries& b) { return b.replica.writes.bytes; });
+  all.gauge("log_endOffset", "Log end offset.",
+            [](const BucketSeries& b) { return b.replica.log_end.value; });
+  all.gauge("log_numSegments", "Number of local log segments.",
+            [](const BucketSeries& b) { return b.replica.segments; });
+  all.gauge("logicalStorage_logSize", "Size of the local log, in bytes.",
+            [](const BucketSeries& b) { return b.replica.log_bytes; });
+  all.where([](const BucketSeries& b) { return b.replica.kv_bytes.has_value(); })
+      .gauge("logicalStorage_kvSize", "Size of the KV store's SST files and active memtable, in bytes.",
+             [](const BucketSeries& b) { return *b.replica.kv_bytes; });
+  all.gauge("remoteLog_size", "Size of the remote log, in bytes.",
+            [](const BucketSeries& b) { return b.replica.remote.remote_bytes; });
+  all.gauge("remoteLog_backlogBytes", "Upload backlog: bytes of closed segments that remote storage lacks.",
+            [](const BucketSeries& b) { return b.replica.remote.backlog_bytes; });
+  all.where([](const BucketSeries& b) { return b.replica.lake_end.has_value(); })
+      .gauge("lakeTiering_pendingRecords", "Lake tiering backlog: number of records that the lake lacks.",
+             [](const BucketSeries& b) { return b.replica.lake_pending(); });
+}
+
+}  // namespace
+
+void render_traffic_series(const TrafficSeries& series, std::string& out) {
+  constexpr size_t kUsualBucketBytes = 2000;
+  constexpr size_t kUsualTableBytes = 10'000;
+  out.reserve(out.size() + series.buckets.size() * kUsualBucketBytes +
+              (series.tables.size() + 2) * kUsualTableBytes);
+  MetricsText text(out);
+  const TableFamilies server(text, "fluss_tabletserver_", std::span(&series.server, 1));
+  write_traffic_families(server, server, server);
+  server.gauge("metricsOmittedTables",
+               "Number of tables without metrics because of strom.metrics.max-tables.",
+               [&](const TableSeries&) { return series.omitted_tables; });
+  server.gauge("metricsOmittedBuckets",
+               "Number of led buckets without metrics because of strom.metrics.max-buckets.",
+               [&](const TableSeries&) { return series.omitted_buckets; });
+  write_table_families({text, "fluss_tabletserver_table_", series.tables});
+  write_bucket_families({text, "fluss_tabletserver_table_bucket_", series.buckets});
+}
+
+}  // namespace strom::server
