@@ -1,1 +1,4 @@
-strom_module(lake DEPS base async model format fs client LIBS nlohmann_json::nlohmann_json)
+find_package(ZLIB REQUIRED)
+find_package(Snappy REQUIRED)
+strom_module(lake DEPS base async model format fs client
+             LIBS nlohmann_json::nlohmann_json ZLIB::ZLIB Snappy::snappy PkgConfig::strom_pc_zstd)

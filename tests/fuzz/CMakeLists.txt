@@ -14,6 +14,8 @@ function(fuzz_sources group)
 endfunction()
 fuzz_sources(targets main.cc targets.cc tables.cc batches.cc filters.cc rows.cc logs.cc)
 fuzz_sources(s3 s3_responses.cc src/s3/address.cc src/s3/responses.cc)
+fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake/avro_decoder.cc src/lake/avro_encoder.cc
+             src/lake/avro_schema.cc src/lake/bounded_json.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
 fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/payload.cc src/rpc/messages/fetch_log_request.cc
@@ -33,7 +35,7 @@ fuzz_sources(log src/async/disk.cc src/async/sim.cc src/async/sim_disk.cc src/as
 
 target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(strom_fuzz PRIVATE strom_format strom_model strom_base_testing strom_rpc_proto
-                                         nlohmann_json::nlohmann_json roaring::roaring)
+                                         nlohmann_json::nlohmann_json roaring::roaring z snappy)
 target_link_options(strom_fuzz PRIVATE -fsanitize=fuzzer)
 # Four times as many inputs a second; the rest, mostly JSON, would take as long to compile again and give little.
 foreach(target IN ITEMS strom_format strom_fuzz)

@@ -1,4 +1,5 @@
 // All targets. One that reads a format of its own has its functions in the file of its kind.
+#include "tests/fuzz/avro_files.h"
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/documents.h"
 #include "tests/fuzz/filters.h"
@@ -31,6 +32,7 @@ std::span<const Target> targets() {
       {"small_files", small_files, small_file_seeds},
       {"documents", documents, document_seeds},
       {"s3_responses", s3_responses, s3_response_seeds},
+      {"avro_files", avro_files, avro_file_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };
