@@ -9,9 +9,9 @@ list(FILTER bench INCLUDE REGEX "/bench(/[^/]*|_command\\.cc)$")
 list(REMOVE_ITEM sources ${bench})
 
 add_library(strom_app STATIC ${sources})
-strom_unity(strom_app APART http_port.cc json_value.cc local_cluster.cc table_info.cc OWN Arguments Kind kBytesAtOnce kPause)
+strom_unity(strom_app APART json_value.cc local_cluster.cc table_info.cc OWN Arguments Kind kBytesAtOnce kPause)
 target_include_directories(strom_app PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(strom_app PUBLIC strom_server strom_client CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_link_libraries(strom_app PUBLIC strom_server strom_client strom_http CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(strom_app PUBLIC STROM_VERSION="${PROJECT_VERSION}")
 
 # libbacktrace, which comes with GCC, names the functions in the stack trace of a crash.

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/logging.h"
+#include "local_http.h"
 #include "metastore/local_zookeeper.h"
 #include "session.h"
 
@@ -167,18 +168,28 @@ std::vector<fs::path> homes_in(const fs::path& directory) {
   return homes;
 }
 
-Status start_all(const LocalCluster& cluster, const fs::path& directory) {
+// Returns the URL of the coordinator's HTTP listener, if it has one.
+Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const fs::path& directory) {
+  std::vector<std::string> options = cluster.options;
+  const auto http = STROM_TRY(take_http_addresses(options, static_cast<size_t>(cluster.tablet_servers) + 1));
   const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
                                             .port = cluster.port + cluster.tablet_servers + 1};
   STROM_TRY(start_process(zookeeper.directory, STROM_TRY(zookeeper.prepare())));
   std::vector<fs::path> homes{zookeeper.directory};
   const std::vector<Server> servers = servers_of(cluster, directory, zookeeper.address());
-  for (const Server& server : servers) {
+  const fs::path log = servers[0].home / "log";
+  const size_t log_start = fs::exists(log) ? fs::file_size(log) : 0;
+  for (size_t i = 0; i < servers.size(); ++i) {
+    const Server& server = servers[i];
+    std::vector<std::string> own = options;  // not in server.yaml, from which a standby may be started
+    if (const OptionalHostPort& address = http[i])
+      own.push_back("strom.http.listen=" + async::Address{address->host, address->port}.to_string());
     fs::create_directories(server.home);
-    STROM_TRY(start_server(server, cluster.options));
+    STROM_TRY(start_server(server, own));
     homes.push_back(server.home);
   }
-  return wait_until_complete(cluster, homes);
+  STROM_TRY(wait_until_complete(cluster, homes));
+  return http[0] ? wait_for_http(*http[0], log, log_start) : std::nullopt;
 }
 
 }  // namespace
@@ -197,13 +208,14 @@ Status start_cluster(const LocalCluster& cluster) {
   if (error)
     return make_error(ErrorCode::kInvalidConfig, "failed to create {}: {}", directory.string(),
                       error.message());
-  const Status started = start_all(cluster, directory);
-  if (!started.ok()) {
+  const auto url = start_all(cluster, directory);
+  if (!url.ok()) {
     (void)stop_cluster(cluster);
-    return started;
+    return url.error();
   }
   fmt::print("{} tablet servers and a coordinator: --server localhost:{}\n", cluster.tablet_servers,
              cluster.port);
+  if (*url) fmt::print("web console: {}/\n", **url);
   return {};
 }
 

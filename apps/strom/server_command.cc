@@ -15,12 +15,14 @@
 #include "clock_file.h"
 #include "commands.h"
 #include "file_handles.h"
-#include "http_port.h"
+#include "http/service.h"
 #include "kv/rocks_stores.h"
+#include "lake_process.h"
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
+#include "value_text.h"
 
 namespace strom::app {
 
@@ -87,6 +89,24 @@ void say_what_runs(const Arguments& arguments, const Options& options, const ser
     log_warn("server", "unknown configuration keys are ignored keys={}",
              fmt::join(options.unknown_keys(), ", "));
   }
+}
+
+Result<std::unique_ptr<http::Service>> open_http(server::Roles roles, const server::Server& server,
+                                                 const Options& options, const MetricRegistry& metrics,
+                                                 const async::ResourceLimits& limits) {
+  const model::ServerId id(options.get(option::kTabletServerId));
+  return http::Service::open({.runtime = server.services().runtime(),
+                              .options = options,
+                              .metrics = metrics,
+                              .version = STROM_VERSION,
+                              .coordinator = roles.coordinator,
+                              .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
+                              .endpoints = server.endpoints(),
+                              .memory_bytes = limits.memory_bytes,
+                              .health = [&server] { return server.health(); },
+                              .find_strom_lake = find_strom_lake,
+                              .value_text = value_text,
+                              .parse_value = parse_value});
 }
 
 int fail(const Arguments& arguments, const Error& error) {
@@ -156,8 +176,7 @@ int run_server(const Arguments& arguments) {
   });
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   if (!server.ok()) return fail(arguments, server.error());
-  auto http =
-      HttpPort::open(options->get(option::kHttpListen), metrics, [&server] { return (*server)->health(); });
+  auto http = open_http(arguments.roles, **server, *options, metrics, limits);
   say_what_runs(arguments, *options, **server);
   Status stopped;
   if (http.ok()) {

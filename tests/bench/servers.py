@@ -157,6 +157,7 @@ class Strom(Processes):
     def __init__(self, directory):
         self.server = Server(directory)
         del self.server.options["strom.shards"]  # which is for tests
+        self.server.options["strom.http.listen"] = "localhost:0"  # on, as by default, but on a free port
         self.address = f"localhost:{self.server.port}"
 
     def start(self):

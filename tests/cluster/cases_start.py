@@ -194,7 +194,7 @@ def waiting_fetch(table):
 
 @case()
 def http(directory):
-    """/health and /metrics answer on their own port, which is closed unless it is configured."""
+    """/health and /metrics answer on their own port. A configured port that is in use fails the startup."""
     port = free_port()
     with Server(directory).with_options({"strom.http.listen": f"localhost:{port}"}) as server:
         server.start()

@@ -50,7 +50,7 @@ class Cluster:
     def __init__(self, directory, servers=3, **options):
         self.home, self.servers = pathlib.Path(directory) / "cluster", servers
         self.port = free_ports(servers + 2)  # of the coordinator
-        self.options = {"server.data-disk.write-limit-ratio": "1", "zookeeper.client.session-timeout": "2s",
+        self.options = {"server.data-disk.write-limit-ratio": "1", "zookeeper.client.session-timeout": "2s", "strom.http.listen": "",
                         **{key.replace("__", "."): value for key, value in options.items()}}
         self.commands = {}  # of those that were killed
         self.paused = set()

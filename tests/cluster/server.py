@@ -41,6 +41,7 @@ class Server:
         self.port = free_port()
         self.options = {"data.dir": str(self.directory / data), "bind.listeners": f"FLUSS://localhost:{self.port}",
                         "server.data-disk.write-limit-ratio": "1",  # the disk of the tests may be fuller than a server likes
+                        "strom.http.listen": "",  # never the default port
                         "strom.shards": "2", **{key.replace("__", "."): value for key, value in options.items()}}
         self.limits = {}  # of the processes that are started: resource.RLIMIT_… -> number
         self.process, self.log = None, None
@@ -65,8 +66,9 @@ class Server:
         """Starts the process and returns at once. The log of each start is a file of its own."""
         self.starts += 1
         self.log = self.directory / f"server-{self.starts}.log"
+        arguments = ["-D", "strom.http.listen=", *arguments] if arguments else self.arguments()
         with open(self.log, "wb") as out:
-            self.process = subprocess.Popen([BINARY, "server", *(arguments or self.arguments())], cwd=self.directory,
+            self.process = subprocess.Popen([BINARY, "server", *arguments], cwd=self.directory,
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
                                             preexec_fn=self._set_limits)
         return self

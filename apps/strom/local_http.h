@@ -1,0 +1,23 @@
+// The HTTP listeners of a local cluster: the coordinator has the first port, and the tablet servers the
+// following ones.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/options_value.h"
+
+namespace strom::app {
+
+// Removes strom.http.listen from `options` (key=value) and returns an address, or none, for each process.
+// Without that option, the ports start at the default, and a process whose port is in use gets no listener.
+// With it, a port that is in use is an error.
+Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::string>& options,
+                                                          size_t processes);
+
+// Waits briefly for a process's listener and returns its URL. For port 0 it is read from the file `log`,
+// after its first `log_start` bytes.
+std::optional<std::string> wait_for_http(const HostPort& address, const std::string& log, size_t log_start);
+
+}  // namespace strom::app

@@ -1,0 +1,37 @@
+// The routes under /api/v1, and their handlers. docs/openapi.json specifies each under the same name. Lives
+// on: the HTTP loop.
+#pragma once
+
+#include "http/api/call.h"
+#include "http/router.h"
+
+namespace strom::http {
+
+// `host` and `loop` outlive the router's last request.
+void add_api_routes(Router& router, const Host& host, async::EventLoop& loop);
+
+using ApiTask = async::Task<Result<Json>>;
+
+// cluster.cc
+ApiTask get_cluster(ApiCall& call);
+ApiTask get_traffic(ApiCall& call);
+ApiTask get_config(ApiCall& call);
+// rebalance.cc
+ApiTask get_rebalance(ApiCall& call);
+// tables.cc
+ApiTask list_databases(ApiCall& call);
+ApiTask list_tables(ApiCall& call);
+ApiTask get_table(ApiCall& call);
+ApiTask list_schemas(ApiCall& call);
+ApiTask list_partitions(ApiCall& call);
+// buckets.cc
+ApiTask list_buckets(ApiCall& call);
+// storage.cc
+ApiTask get_storage(ApiCall& call);
+// rows.cc
+ApiTask list_rows(ApiCall& call);
+// kv_rows.cc
+ApiTask scan_rows(ApiCall& call);
+ApiTask lookup_rows(ApiCall& call);
+
+}  // namespace strom::http

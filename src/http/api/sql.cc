@@ -1,0 +1,113 @@
+#include "http/api/sql.h"
+
+#include <nlohmann/json.hpp>
+#include <sys/wait.h>
+
+#include "base/logging.h"
+#include "http/api/call.h"
+#include "http/api/child_process.h"
+
+namespace strom::http {
+
+namespace {
+
+// The child stops at 16 MiB of values, which JSON escapes can enlarge.
+constexpr size_t kMaxQueryOutputBytes = 64 << 20;
+
+// Null unless `object` is an object with that member.
+const Json& member(const Json& object, const char* name) {
+  static const Json kNull;
+  const auto found = object.find(name);
+  return found == object.end() ? kNull : *found;
+}
+
+std::string query_input(const Host& host, const std::string& sql) {
+  const Options& options = host.options;
+  Json passed = {{"remote.data.dir", options.get(option::kRemoteDataDir)}};
+  for (const auto& [key, setting] : options.settings()) {
+    if (key.starts_with("datalake.") || key.starts_with("s3.")) passed[key] = setting.value;
+  }
+  const uint64_t memory = std::clamp<uint64_t>(host.memory_bytes / 8, 128 << 20, 1 << 30);
+  return json_response({{"sql", sql},
+                        {"server", local_address(host).to_string()},
+                        {"row_limit", options.get(option::kHttpSqlMaxRows)},
+                        {"time_limit_ms", options.get(option::kHttpSqlTimeout).count()},
+                        {"memory_limit_bytes", memory},
+                        {"options", std::move(passed)}})
+      .body;
+}
+
+Response query_crashed(const ChildOutput& child) {
+  const std::string end = WIFSIGNALED(child.wait_status)
+                              ? fmt::format("signal {}", WTERMSIG(child.wait_status))
+                              : fmt::format("exit status {}", WEXITSTATUS(child.wait_status));
+  log_warn("http", "SQL query process failed end=\"{}\" stderr={:?}", end, child.errors);
+  return error_response(
+      500, fmt::format("the query process ended with {} and without a result; see the server log", end));
+}
+
+Response query_response(const ChildOutput& child, Millis elapsed) {
+  Json result = Json::parse(child.output, nullptr, false);
+  if (const Json& error = member(result, "error"); member(error, "message").is_string()) {
+    const Json& kind = member(error, "kind");
+    return error_response(kind == "timeout"  ? 504
+                          : kind == "failed" ? 503
+                                             : 400,
+                          member(error, "message").get<std::string>());
+  }
+  if (child.wait_status != 0 || !member(result, "columns").is_array() || !member(result, "rows").is_array())
+    return query_crashed(child);
+  for (Json& row : result["rows"]) {
+    for (Json& cell : row) {
+      if (auto* text = cell.get_ptr<std::string*>()) *text = cut_cell(std::move(*text));
+    }
+  }
+  return json_response({{"columns", std::move(result["columns"])},
+                        {"rows", std::move(result["rows"])},
+                        {"truncated", member(result, "truncated") == true},
+                        {"elapsed_ms", elapsed.count()}});
+}
+
+}  // namespace
+
+Result<std::string> sql_executable(const Host& host) {
+  if (!host.options.get(option::kHttpSqlEnabled))
+    return make_error(ErrorCode::kInvalidConfig, "SQL queries are disabled by strom.http.sql.enabled");
+  const std::string& configured = host.options.get(option::kLakeExecutable);
+  if (!configured.empty()) return configured;
+  return host.find_strom_lake();
+}
+
+async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& stop) {
+  const auto executable = sql_executable(host_);
+  if (!executable.ok()) co_return error_response(403, executable.error().message);
+  // A browser sends this type across origins only after a preflight request, which this server never grants.
+  const std::string_view type = request.header("content-type").value_or("");
+  if (to_lower(split(type, ';').front()) != "application/json")
+    co_return error_response(415, fmt::format("expected Content-Type application/json, found '{}'", type));
+  const Json body = Json::parse(request.body, nullptr, false);
+  if (!member(body, "sql").is_string() || body.size() != 1)
+    co_return error_response(400, R"(invalid request body; expected {"sql": "SELECT ..."})");
+  if (running_ >= host_.options.get(option::kHttpSqlMaxConcurrent)) {
+    co_return error_response(429,
+                             fmt::format("the limit of {} running queries is reached; retry later or raise "
+                                         "strom.http.sql.max-concurrent",
+                                         running_));
+  }
+
+  const Millis timeout = host_.options.get(option::kHttpSqlTimeout);
+  const async::Instant start = loop_.now();
+  ++running_;
+  const auto child = co_await run_child(loop_, {*executable, "query"},
+                                        query_input(host_, member(body, "sql").get<std::string>()),
+                                        kMaxQueryOutputBytes, async::Deadline::after(loop_, timeout, &stop));
+  --running_;
+  if (child.ok()) co_return query_response(*child, std::chrono::duration_cast<Millis>(loop_.now() - start));
+  if (stop.stop_requested()) co_return error_response(503, "the query was cancelled");
+  if (child.code() != ErrorCode::kRequestTimeOut) co_return error_response(500, child.error().message);
+  co_return error_response(
+      504, fmt::format("the query timed out after {} ms; raise strom.http.sql.timeout or use `strom sql`",
+                       timeout.count()));
+}
+
+}  // namespace strom::http

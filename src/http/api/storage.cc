@@ -1,0 +1,117 @@
+// GET /api/v1/tables/{database}/{table}/storage
+#include <nlohmann/json.hpp>
+
+#include "client/lake.h"
+#include "http/api/bucket_status.h"
+#include "http/api/json.h"
+#include "http/api/routes.h"
+
+namespace strom::http {
+
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kLakeTimeout = std::chrono::seconds(1);
+
+struct TierTotals {
+  int64_t records = 0;
+  int64_t local_log_bytes = 0;
+  int64_t kv_bytes = 0;
+  int64_t local_records = 0;
+  int64_t remote_bytes = 0;
+  int64_t remote_records = 0;
+  int64_t backlog_bytes = 0;
+  int64_t lake_lag = 0;
+  std::optional<std::string> upload_error;
+
+  void add(const proto::PbReplicaStatus& leader) {
+    records += leader.high_watermark();
+    local_log_bytes += leader.local_log_bytes();
+    kv_bytes += leader.kv_bytes();
+    local_records += std::max<int64_t>(leader.high_watermark() - leader.local_start_offset(), 0);
+    remote_bytes += leader.remote_log_bytes();
+    remote_records += std::max<int64_t>(leader.remote_end_offset() - first_offset(leader), 0);
+    backlog_bytes += leader.upload_backlog_bytes();
+    lake_lag += leader.lake_pending_records();
+    if (leader.has_upload_error()) upload_error = leader.upload_error();
+  }
+};
+
+Task<Result<client::LakeStatus>> read_lake_status(ApiCall& call, model::TablePath path) {
+  const async::Deadline deadline = call.within(kLakeTimeout);
+  client::LakeClient lake(*STROM_CO_TRY(co_await call.session.connection(deadline)));
+  auto status = STROM_CO_TRY(co_await lake.status(path, deadline));
+  if (status.tables.empty()) co_return make_error(ErrorCode::kTableNotExist, "{} is not a lake table", path);
+  co_return status;
+}
+
+Task<Result<Millis>> read_lake_age(ApiCall& call, model::TablePath path) {
+  const async::Deadline deadline = call.within(kLakeTimeout);
+  client::LakeClient lake(*STROM_CO_TRY(co_await call.session.connection(deadline)));
+  const auto lags = STROM_CO_TRY(co_await lake.lag(std::move(path), deadline));
+  Millis oldest{0};
+  for (const auto& [bucket, lag] : lags) oldest = std::max(oldest, lag.age);
+  co_return oldest;
+}
+
+Json time_json(const std::optional<model::Timestamp>& time) { return time ? Json(time->value) : Json(); }
+
+Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTotals& totals) {
+  const bool all_buckets = call.missing.empty();
+  std::optional<int64_t> age;
+  if (all_buckets && totals.lake_lag == 0) age = 0;
+  const auto found = co_await read_lake_status(call, table.path);
+  if (!found.ok()) call.missing.push_back(fmt::format("No lake tiering state: {}.", found.error().message));
+  if (all_buckets && !age) {
+    const auto oldest = co_await read_lake_age(call, table.path);
+    if (oldest.ok()) age = oldest->count();
+    if (!oldest.ok()) call.missing.push_back(fmt::format("No lake lag time: {}.", oldest.error().message));
+  }
+  const client::LakeTableStatus lake = found.ok() ? found->tables.front() : client::LakeTableStatus();
+  const std::string error = found.ok() && !found->worker_error.empty() ? found->worker_error : lake.error;
+  int64_t records = 0;
+  for (const auto& [bucket, end] : lake.offsets) records += end.value;
+  const auto format = table.options.lake_format;
+  co_return Json{{"format", format ? std::string(model::to_string(*format)) : lake.format},
+                 {"location", json_if(!lake.location.empty(), lake.location)},
+                 {"state", found.ok() ? model::to_string(lake.state) : "unknown"},
+                 {"freshness_ms", table.options.lake_freshness.count()},
+                 {"snapshot_id", lake.snapshot_id ? Json(std::to_string(*lake.snapshot_id)) : Json()},
+                 {"commit_time", time_json(lake.commit_time)},
+                 {"bytes", lake.size ? Json(lake.size->bytes) : Json()},
+                 {"rows", lake.size ? Json(std::to_string(lake.size->rows)) : Json()},
+                 {"records", json_if(found.ok(), std::to_string(records))},
+                 {"lag_records", json_if(all_buckets, std::to_string(totals.lake_lag))},
+                 {"lag_ms", or_null(age)},
+                 {"worker", json_if(!lake.worker.empty(), lake.worker)},
+                 {"failures", lake.failures},
+                 {"last_error", json_if(!error.empty(), error)},
+                 {"last_error_time", error == lake.error ? time_json(lake.error_time) : Json()}};
+}
+
+}  // namespace
+
+ApiTask get_storage(ApiCall& call) {
+  const auto table = STROM_CO_TRY(co_await call.table());
+  const auto buckets = STROM_CO_TRY(co_await read_buckets(call, table.path, std::nullopt));
+  TierTotals totals;
+  for (const BucketStatus& bucket : buckets) totals.add(bucket.leader_status());
+  Json lake;
+  if (table.options.lake_enabled) lake = co_await lake_json(call, table, totals);
+  co_return Json{{"records", std::to_string(totals.records)},
+                 {"local",
+                  {{"log_bytes", totals.local_log_bytes},
+                   {"kv_bytes", totals.kv_bytes},
+                   {"records", std::to_string(totals.local_records)}}},
+                 {"remote",
+                  {{"location", or_null(table.remote_data_dir)},
+                   {"log_bytes", totals.remote_bytes},
+                   {"records", std::to_string(totals.remote_records)},
+                   {"backlog_bytes", totals.backlog_bytes},
+                   {"last_error", or_null(totals.upload_error)}}},
+                 {"lake", std::move(lake)},
+                 {"missing", call.missing}};
+}
+
+}  // namespace strom::http

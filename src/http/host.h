@@ -1,0 +1,39 @@
+// Host: what the HTTP service knows about the server process that it runs in. Any thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "async/runtime.h"
+#include "base/metrics.h"
+#include "base/options.h"
+#include "format/row/value.h"
+#include "model/data_type.h"
+#include "model/endpoint.h"
+#include "model/ids.h"
+
+namespace strom::http {
+
+// The references outlive the service.
+struct Host {
+  async::Runtime& runtime;
+  const Options& options;
+  const MetricRegistry& metrics;
+  std::string version;
+  bool coordinator = false;
+  std::optional<model::ServerId> tablet_server;
+  std::vector<model::Endpoint> endpoints;  // as advertised, in the order of bind.listeners
+  uint64_t memory_bytes = 0;               // available to the process
+  std::function<Status()> health;
+  std::function<Result<std::string>()> find_strom_lake;
+  // Cell values have the same text as on the command line.
+  std::function<std::string(const format::Value&, const model::DataType&)> value_text;
+  std::function<Result<format::Value>(std::string_view, const model::DataType&)> parse_value;
+
+  bool standalone() const { return coordinator && tablet_server; }
+};
+
+}  // namespace strom::http

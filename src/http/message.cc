@@ -1,0 +1,123 @@
+#include "http/message.h"
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+namespace strom::http {
+
+namespace {
+
+constexpr std::string_view kSecurityHeaders =
+    "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; "
+    "img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors "
+    "'none'\r\n"
+    "X-Content-Type-Options: nosniff\r\n"
+    "X-Frame-Options: DENY\r\n"
+    "Referrer-Policy: same-origin\r\n"
+    "Cross-Origin-Resource-Policy: same-origin\r\n";
+
+// As in browsers, a malformed escape stands for itself.
+std::string percent_decoded(std::string_view text, bool plus_is_space) {
+  std::string decoded;
+  for (size_t i = 0; i < text.size(); ++i) {
+    unsigned char byte = 0;
+    const char* digits = text.data() + i + 1;
+    if (text[i] == '%' && i + 2 < text.size() &&
+        std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
+      decoded += static_cast<char>(byte);
+      i += 2;
+    } else {
+      decoded += text[i] == '+' && plus_is_space ? ' ' : text[i];
+    }
+  }
+  return decoded;
+}
+
+std::vector<std::string_view> split_at(std::string_view text, char separator) {
+  std::vector<std::string_view> parts;
+  for (size_t end = text.find(separator); end != std::string_view::npos; end = text.find(separator)) {
+    parts.push_back(text.substr(0, end));
+    text.remove_prefix(end + 1);
+  }
+  parts.push_back(text);
+  return parts;
+}
+
+std::optional<std::string_view> find_field(const Fields& fields, std::string_view name) {
+  const auto found = std::ranges::find(fields, name, &Fields::value_type::first);
+  if (found == fields.end()) return std::nullopt;
+  return found->second;
+}
+
+std::string_view reason_phrase(int status) {
+  constexpr std::pair<int, std::string_view> kPhrases[] = {{200, "OK"},
+                                                           {304, "Not Modified"},
+                                                           {400, "Bad Request"},
+                                                           {403, "Forbidden"},
+                                                           {404, "Not Found"},
+                                                           {405, "Method Not Allowed"},
+                                                           {413, "Content Too Large"},
+                                                           {415, "Unsupported Media Type"},
+                                                           {429, "Too Many Requests"},
+                                                           {431, "Request Header Fields Too Large"},
+                                                           {503, "Service Unavailable"},
+                                                           {504, "Gateway Timeout"}};
+  for (const auto& [code, phrase] : kPhrases) {
+    if (code == status) return phrase;
+  }
+  return "Internal Server Error";
+}
+
+}  // namespace
+
+void Request::set_target(std::string_view target) {
+  segments.clear();
+  query.clear();
+  if (!target.starts_with('/')) return;
+  const size_t mark = std::min(target.find('?'), target.size());
+  for (const std::string_view segment : split_at(target.substr(1, mark - 1), '/'))
+    segments.push_back(percent_decoded(segment, false));
+  if (mark == target.size()) return;
+  for (const std::string_view pair : split_at(target.substr(mark + 1), '&')) {
+    if (pair.empty()) continue;
+    const size_t equals = pair.find('=');
+    query.emplace_back(
+        percent_decoded(pair.substr(0, equals), true),
+        equals == std::string_view::npos ? "" : percent_decoded(pair.substr(equals + 1), true));
+  }
+}
+
+std::optional<std::string_view> Request::header(std::string_view lower_case_name) const {
+  return find_field(headers, lower_case_name);
+}
+
+std::optional<std::string_view> Request::parameter(std::string_view name) const {
+  return find_field(query, name);
+}
+
+Response error_response(int status, std::string_view message) {
+  nlohmann::ordered_json body;
+  body["error"] = {{"status", status}, {"message", message}};
+  return {.status = status,
+          .body = body.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n"};
+}
+
+std::string response_head(const Response& response, bool keep_alive) {
+  std::string head =
+      fmt::format("HTTP/1.1 {} {}\r\nConnection: {}\r\n{}", response.status, reason_phrase(response.status),
+                  keep_alive ? "keep-alive" : "close", kSecurityHeaders);
+  const auto out = std::back_inserter(head);
+  if (response.status != 304) {
+    fmt::format_to(out, "Content-Type: {}\r\nContent-Length: {}\r\n", response.content_type,
+                   response.body.size());
+  }
+  if (!find_field(response.headers, "Cache-Control")) head += "Cache-Control: no-store\r\n";
+  for (const auto& [name, value] : response.headers) fmt::format_to(out, "{}: {}\r\n", name, value);
+  return head + "\r\n";
+}
+
+}  // namespace strom::http

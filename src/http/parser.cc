@@ -1,0 +1,104 @@
+#include "http/parser.h"
+
+#include <algorithm>
+
+#include <boost/beast/http/basic_parser.hpp>
+#include <fmt/format.h>
+
+#include "base/options_value.h"
+
+namespace strom::http {
+
+namespace {
+
+namespace beast = boost::beast;
+
+// Beast limits neither chunk extensions nor trailers.
+constexpr size_t kMaxRequestBytes = kMaxHeaderBytes + 2 * kMaxBodyBytes;
+
+Response header_too_large() {
+  return error_response(431, fmt::format("the request line and headers exceed {} bytes", kMaxHeaderBytes));
+}
+
+Response body_too_large() {
+  return error_response(413, fmt::format("the request body exceeds {} bytes", kMaxBodyBytes));
+}
+
+}  // namespace
+
+class RequestParser::Message final : public beast::http::basic_parser<true> {
+ public:
+  Message() {
+    header_limit(kMaxHeaderBytes);
+    body_limit(kMaxBodyBytes);
+  }
+
+  Request request;
+
+ private:
+  using Text = beast::string_view;
+  using Code = beast::error_code;
+
+  void on_request_impl(beast::http::verb, Text method, Text target, int, Code&) override {
+    request.method.assign(method.data(), method.size());
+    request.set_target({target.data(), target.size()});
+  }
+  void on_field_impl(beast::http::field, Text name, Text value, Code&) override {
+    if (header_done_) return;  // a trailer must not pose as a header
+    request.headers.emplace_back(to_lower({name.data(), name.size()}),
+                                 std::string(value.data(), value.size()));
+  }
+  void on_header_impl(Code&) override { header_done_ = true; }
+  size_t on_body_impl(Text body, Code&) override {
+    request.body.append(body.data(), body.size());
+    return body.size();
+  }
+  size_t on_chunk_body_impl(uint64_t, Text body, Code& error) override { return on_body_impl(body, error); }
+  void on_response_impl(int, Text, int, Code&) override {}
+  void on_body_init_impl(const boost::optional<uint64_t>&, Code&) override {}
+  void on_chunk_header_impl(uint64_t, Text, Code&) override {}
+  void on_finish_impl(Code&) override {}
+
+  bool header_done_ = false;
+};
+
+RequestParser::RequestParser() : message_(std::make_unique<Message>()) {}
+RequestParser::~RequestParser() = default;
+
+std::optional<Request> RequestParser::next() {
+  beast::error_code error;
+  size_t used = 0;
+  while (!rejection_ && !error && !message_->is_done() && used < input_.size()) {
+    const bool in_header = !message_->is_header_done();
+    const size_t step =
+        message_->put(boost::asio::const_buffer(input_.data() + used, input_.size() - used), error);
+    used += step;
+    consumed_ += step;
+    const bool incomplete = error == beast::http::error::need_more;
+    const size_t size = consumed_ + (incomplete ? input_.size() - used : 0);
+    if (error == beast::http::error::header_limit || (in_header && size > kMaxHeaderBytes)) {
+      rejection_ = header_too_large();
+    } else if (error == beast::http::error::body_limit || size > kMaxRequestBytes) {
+      rejection_ = body_too_large();
+    } else if (error && !incomplete) {
+      rejection_ = error_response(400, "invalid HTTP request: " + error.message());
+    }
+  }
+  input_.erase(0, used);
+  if (rejection_ || !message_->is_done()) return std::nullopt;
+
+  Request request = std::move(message_->request);
+  request.keep_alive = message_->keep_alive();
+  // A proxy and this server could disagree about the host, or about where the body ends.
+  if (std::ranges::count(request.headers, "host", &Fields::value_type::first) > 1) {
+    rejection_ = error_response(400, "invalid HTTP request: duplicate Host header");
+  } else if (request.header("transfer-encoding") && !message_->chunked()) {
+    rejection_ = error_response(400, "invalid HTTP request: Transfer-Encoding must be chunked");
+  }
+  if (rejection_) return std::nullopt;
+  message_ = std::make_unique<Message>();
+  consumed_ = 0;
+  return request;
+}
+
+}  // namespace strom::http

@@ -1,0 +1,52 @@
+#include "http/probes.h"
+
+#include <nlohmann/json.hpp>
+
+#include "http/api/call.h"
+#include "http/session.h"
+
+namespace strom::http {
+
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kReadinessTimeout = std::chrono::seconds(2);
+
+Response probe_response(const Status& status, std::string_view success) {
+  if (status.ok()) return json_response({{"status", success}});
+  Response response = json_response({{"reason", status.error().message}, {"status", "failed"}});
+  response.status = 503;
+  return response;
+}
+
+Task<Status> check_ready(const Host& host, Session& session, async::Deadline deadline) {
+  STROM_CO_TRY(host.health());
+  const auto servers = STROM_CO_TRY(co_await session.tablet_servers(deadline));
+  if (!host.tablet_server || servers.contains(*host.tablet_server)) co_return Status();
+  co_return make_error(ErrorCode::kServerNotExist, "tablet server {} is not a live member of the cluster",
+                       *host.tablet_server);
+}
+
+Task<Response> get_ready(const Host& host, async::EventLoop& loop, async::StopSource& stop) {
+  Session session(host, loop);
+  const Status ready =
+      co_await check_ready(host, session, async::Deadline::after(loop, kReadinessTimeout, &stop));
+  co_await session.close();
+  co_return probe_response(ready, "ready");
+}
+
+}  // namespace
+
+void add_probe_routes(Router& router, const Host& host, async::EventLoop& loop) {
+  router.add("GET", "/metrics", Access::kOpen, [&host](const Request&, async::StopSource&) {
+    return async::ready(Response{.content_type = "text/plain; version=0.0.4", .body = host.metrics.render()});
+  });
+  router.add("GET", "/health", Access::kOpen, [&host](const Request&, async::StopSource&) {
+    return async::ready(probe_response(host.health(), "up"));
+  });
+  router.add("GET", "/ready", Access::kOpen,
+             [&host, &loop](const Request&, async::StopSource& stop) { return get_ready(host, loop, stop); });
+}
+
+}  // namespace strom::http

@@ -1,0 +1,51 @@
+#include "http/router.h"
+
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+namespace strom::http {
+
+namespace {
+
+bool segment_matches(const std::string& pattern, const std::string& segment) {
+  return pattern.starts_with('{') ? !segment.empty() : pattern == segment;
+}
+
+}  // namespace
+
+void Router::add(std::string method, std::string_view pattern, Access access, Handler handler) {
+  Request parsed;
+  parsed.set_target(pattern);
+  routes_.push_back({std::move(method), std::move(parsed.segments), access, std::move(handler)});
+}
+
+async::Task<Response> Router::dispatch(Request request, async::StopSource& stop) const {
+  const std::string method = request.method == "HEAD" ? "GET" : request.method;
+  const std::string path = fmt::format("/{}", fmt::join(request.segments, "/"));
+  std::vector<std::string> allowed;
+  for (const Route& route : routes_) {
+    if (!std::ranges::equal(route.segments, request.segments, segment_matches)) continue;
+    if (route.method != method) {
+      allowed.push_back(route.method == "GET" ? "GET, HEAD" : route.method);
+      continue;
+    }
+    if (route.access == Access::kGuarded) {
+      if (auto refusal = guard_(request)) co_return *std::move(refusal);
+    }
+    for (size_t i = 0; i < route.segments.size(); ++i) {
+      const std::string& name = route.segments[i];
+      if (name.starts_with('{'))
+        request.path_parameters[name.substr(1, name.size() - 2)] = request.segments[i];
+    }
+    co_return co_await route.handler(request, stop);
+  }
+  if (allowed.empty()) co_return error_response(404, fmt::format("path {} not found", path));
+  const std::string methods = fmt::format("{}", fmt::join(allowed, ", "));
+  Response response = error_response(
+      405, fmt::format("method {} is not allowed for {}; valid methods: {}", request.method, path, methods));
+  response.headers.emplace_back("Allow", methods);
+  co_return response;
+}
+
+}  // namespace strom::http

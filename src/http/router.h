@@ -1,0 +1,47 @@
+// Router: from a request's method and path to the coroutine that handles it. Lives on: the HTTP loop. Routes
+// are added before the first request.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "async/stop.h"
+#include "async/task.h"
+#include "http/message.h"
+
+namespace strom::http {
+
+// Both arguments outlive the task. `stop` fires when the response is no longer needed.
+using Handler = std::function<async::Task<Response>(const Request& request, async::StopSource& stop)>;
+
+// Returns the response to a request that must not reach its handler.
+using Guard = std::function<std::optional<Response>(const Request& request)>;
+
+enum class Access { kOpen, kGuarded };
+
+class Router {
+ public:
+  explicit Router(Guard guard) : guard_(std::move(guard)) {}
+
+  // `pattern` is a path in which a segment `{name}` matches any non-empty segment. GET includes HEAD.
+  void add(std::string method, std::string_view pattern, Access access, Handler handler);
+
+  // 404 for an unknown path, 405 for another method.
+  async::Task<Response> dispatch(Request request, async::StopSource& stop) const;
+
+ private:
+  struct Route {
+    std::string method;
+    std::vector<std::string> segments;
+    Access access;
+    Handler handler;
+  };
+
+  Guard guard_;
+  std::vector<Route> routes_;
+};
+
+}  // namespace strom::http

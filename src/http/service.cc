@@ -1,0 +1,116 @@
+#include "http/service.h"
+
+#include "async/asio_loop.h"
+#include "async/run_blocking.h"
+#include "base/logging.h"
+#include "http/api/routes.h"
+#include "http/assets.h"
+#include "http/origin.h"
+#include "http/probes.h"
+#include "http/server.h"
+
+namespace strom::http {
+
+namespace {
+
+Guard origin_guard(const Host& host, const HostPort& address) {
+  std::vector<std::string> names{address.host};
+  for (const std::string_view name : split(host.options.get(option::kHttpAllowedHosts), ','))
+    names.emplace_back(name);
+  for (const model::Endpoint& endpoint : host.endpoints) names.push_back(endpoint.host);
+  for (const Listener& listener : host.options.get(option::kBindListeners))
+    names.push_back(listener.address.host);
+  return [policy = OriginPolicy(names)](const Request& request) { return policy.check(request); };
+}
+
+// Browsers revalidate an asset on each load, so that they see an upgrade at once.
+Response asset_response(const Asset& asset, const Request& request) {
+  const std::string tag = fmt::format("\"{:x}\"", std::hash<std::string_view>{}(asset.body));
+  const bool cached = request.header("if-none-match") == tag;
+  return {.status = cached ? 304 : 200,
+          .content_type = std::string(asset.content_type),
+          .body = cached ? "" : std::string(asset.body),
+          .headers = {{"Cache-Control", "no-cache"}, {"ETag", tag}}};
+}
+
+void add_asset_routes(Router& router) {
+  std::vector<Asset> assets{{"/api/v1/openapi.json", "application/json", openapi_document()}};
+  assets.insert(assets.end(), console_assets().begin(), console_assets().end());
+  for (const Asset& asset : assets) {
+    const Handler handler = [asset](const Request& request, async::StopSource&) {
+      return async::ready(asset_response(asset, request));
+    };
+    router.add("GET", asset.path, Access::kGuarded, handler);
+    if (asset.path == "/index.html") router.add("GET", "/", Access::kGuarded, handler);
+  }
+}
+
+void log_listener(const async::Address& address, bool with_api) {
+  log_info("http", "HTTP listener started url=http://{}", address.to_string());
+  if (!with_api) return;
+  log_info("http", "web console started url=http://{}/", address.to_string());
+  if (address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.")) return;
+  log_warn("http",
+           "the console and the HTTP API show table data without authentication; restrict access to the "
+           "port or set strom.http.api.enabled=false address={}",
+           address.to_string());
+}
+
+// The sockets are destroyed on their loop.
+async::Task<void> shut_down(std::unique_ptr<Server>& server) {
+  co_await server->stop();
+  server.reset();
+}
+
+}  // namespace
+
+struct Service::State {
+  State(Host process, const HostPort& address)
+      : host(std::move(process)), router(origin_guard(host, address)) {}
+
+  const Host host;
+  SystemClock clock;
+  async::AsioLoop loop{clock, "strom-http"};
+  Router router;
+  std::unique_ptr<Server> server;
+};
+
+Result<std::unique_ptr<Service>> Service::open(Host host) {
+  const Options& options = host.options;
+  const bool is_default = !options.is_set(option::kHttpListen) && host.standalone();
+  const OptionalHostPort address =
+      is_default ? HostPort{"localhost", kDefaultPort} : options.get(option::kHttpListen);
+  if (!address) return std::unique_ptr<Service>();
+
+  auto state = std::make_unique<State>(std::move(host), *address);
+  auto listener = state->host.runtime.network().listen(state->loop, {address->host, address->port});
+  if (!listener.ok()) {
+    if (!is_default)
+      return make_error(ErrorCode::kNetwork, "strom.http.listen: {}", listener.error().message);
+    log_warn("http",
+             "running without the console and metrics; set strom.http.listen to a free port reason={}",
+             listener.error().message);
+    return std::unique_ptr<Service>();
+  }
+  const bool with_api = options.get(option::kHttpApiEnabled);
+  add_probe_routes(state->router, state->host, state->loop);
+  if (with_api) {
+    add_api_routes(state->router, state->host, state->loop);
+    add_asset_routes(state->router);
+  }
+  log_listener((*listener)->local(), with_api);
+  state->server = std::make_unique<Server>(
+      state->loop, std::move(*listener), state->router,
+      Server::Limits{.connections = static_cast<size_t>(options.get(option::kHttpMaxConnections)),
+                     .io_timeout = options.get(option::kHttpIoTimeout)});
+  state->loop.post([server = state->server.get()] { server->start(); });
+  return std::unique_ptr<Service>(new Service(std::move(state)));
+}
+
+Service::Service(std::unique_ptr<State> state) : state_(std::move(state)) {}
+
+Service::~Service() {
+  async::run_blocking(state_->loop, [this] { return shut_down(state_->server); });
+}
+
+}  // namespace strom::http

@@ -1,0 +1,26 @@
+// Service: a server's HTTP listener with all its routes (docs/http-api.md), on a thread of its own, away from
+// the shards. Opened and destroyed on a thread that is not an event loop.
+#pragma once
+
+#include <memory>
+
+#include "http/host.h"
+
+namespace strom::http {
+
+inline constexpr uint16_t kDefaultPort = 9249;
+
+class Service {
+ public:
+  // Null if HTTP is disabled, or if the default address is in use. kNetwork if a configured one is.
+  static Result<std::unique_ptr<Service>> open(Host host);
+  ~Service();
+
+ private:
+  struct State;
+  explicit Service(std::unique_ptr<State> state);
+
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace strom::http

@@ -1,0 +1,107 @@
+#include "http/session.h"
+
+#include <algorithm>
+
+#include "rpc/proto/metadata.pb.h"
+
+namespace strom::http {
+
+using async::Deadline;
+using async::Task;
+
+namespace {
+
+// Short, so that a hung server leaves time to try another one.
+constexpr async::Duration kConnectTimeout = std::chrono::seconds(1);
+constexpr async::Duration kAttemptTimeout = std::chrono::seconds(2);
+
+// Only the addresses of this listener are known to be reachable from every server.
+size_t internal_listener(const Host& host) {
+  const Listeners& listeners = host.options.get(option::kBindListeners);
+  const auto found =
+      std::ranges::find(listeners, host.options.get(option::kInternalListenerName), &Listener::name);
+  return found == listeners.end() ? 0 : static_cast<size_t>(found - listeners.begin());
+}
+
+async::Address advertised_address(const Host& host) {
+  const model::Endpoint& endpoint = host.endpoints.at(internal_listener(host));
+  return {endpoint.host, endpoint.port};
+}
+
+}  // namespace
+
+async::Address local_address(const Host& host) {
+  const HostPort& bound = host.options.get(option::kBindListeners).at(internal_listener(host)).address;
+  const int port = bound.port != 0 ? bound.port : advertised_address(host).port;
+  if (bound.host == "0.0.0.0") return {"127.0.0.1", port};
+  return {bound.host == "::" ? "::1" : bound.host, port};
+}
+
+// The process's runtime, except that connections to its own advertised address go to the bind address.
+// Behind a container's port mapping, a server cannot reach the former.
+class Session::LocalRuntime final : public async::Runtime, public async::Network {
+ public:
+  explicit LocalRuntime(const Host& host) : host_(host) {}
+
+  Result<std::unique_ptr<async::Listener>> listen(async::EventLoop& loop,
+                                                  const async::Address& address) override {
+    return host_.runtime.network().listen(loop, address);
+  }
+  Task<Result<std::unique_ptr<async::Connection>>> connect(async::EventLoop& loop, async::Address address,
+                                                           Deadline deadline) override {
+    if (address == advertised_address(host_)) address = local_address(host_);
+    return host_.runtime.network().connect(loop, std::move(address), deadline);
+  }
+
+  async::Network& network() override { return *this; }
+  size_t shards() const override { return host_.runtime.shards(); }
+  async::EventLoop& loop(size_t shard) override { return host_.runtime.loop(shard); }
+  async::Disk& disk() override { return host_.runtime.disk(); }
+  async::Worker& pool() override { return host_.runtime.pool(); }
+  async::Worker& remote_pool() override { return host_.runtime.remote_pool(); }
+  std::unique_ptr<async::Worker> make_writer(const std::string& name) override {
+    return host_.runtime.make_writer(name);
+  }
+  const Clock& clock() const override { return host_.runtime.clock(); }
+  uint64_t random() override { return host_.runtime.random(); }
+
+ private:
+  const Host& host_;
+};
+
+Session::Session(const Host& host, async::EventLoop& loop)
+    : loop_(loop),
+      version_(host.version),
+      own_(advertised_address(host)),
+      runtime_(std::make_unique<LocalRuntime>(host)),
+      channels_(*runtime_, loop,
+                {.channel = {.software_version = version_}, .connect_timeout = kConnectTimeout}) {}
+
+Session::~Session() = default;
+
+Task<void> Session::close() {
+  if (connection_ != nullptr) co_await connection_->close();
+  co_await channels_.close();
+}
+
+Task<Result<std::map<model::ServerId, async::Address>>> Session::tablet_servers(Deadline deadline) {
+  const auto metadata = STROM_CO_TRY(co_await call<rpc::ApiKey::kGetMetadata>({}, deadline));
+  std::map<model::ServerId, async::Address> servers;
+  for (const auto& node : metadata.tablet_servers())
+    servers[model::ServerId(node.node_id())] = {node.host(), node.port()};
+  co_return servers;
+}
+
+Task<Result<client::Connection*>> Session::connection(Deadline deadline) {
+  if (connection_ == nullptr) {
+    client::ConnectionOptions options{.servers = {own_},
+                                      .software_version = version_,
+                                      .connect_timeout = kConnectTimeout,
+                                      .request_timeout = kAttemptTimeout};
+    connection_ =
+        STROM_CO_TRY(co_await client::Connection::open(*runtime_, loop_, std::move(options), deadline));
+  }
+  co_return connection_.get();
+}
+
+}  // namespace strom::http
