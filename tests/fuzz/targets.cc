@@ -3,6 +3,7 @@
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/documents.h"
 #include "tests/fuzz/filters.h"
+#include "tests/fuzz/http_requests.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/puts.h"
@@ -33,6 +34,7 @@ std::span<const Target> targets() {
       {"documents", documents, document_seeds},
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
+      {"http_requests", http_requests, http_request_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };

@@ -1,0 +1,54 @@
+#include "tests/fuzz/http_requests.h"
+
+#include "http/api/cursor.h"
+#include "http/origin.h"
+#include "http/parser.h"
+
+namespace strom::fuzz {
+
+namespace {
+
+std::vector<http::Request> parse_in_pieces(std::string_view text, size_t piece) {
+  http::RequestParser parser;
+  std::vector<http::Request> requests;
+  for (size_t at = 0; at < text.size() && !parser.rejection(); at += piece) {
+    parser.feed(text.substr(at, piece));
+    while (auto request = parser.next()) requests.push_back(*std::move(request));
+  }
+  return requests;
+}
+
+}  // namespace
+
+void http_requests(ByteView input) {
+  Choices choices(input);
+  const size_t piece = 1 + choices.byte();
+  const std::string_view text = as_text(choices.rest());
+  const auto requests = parse_in_pieces(text, text.size());
+  STROM_CHECK(parse_in_pieces(text, piece) == requests, "pieces of {} bytes give other requests", piece);
+  for (const http::Request& request : requests) {
+    STROM_CHECK(request.body.size() <= http::kMaxBodyBytes, "a body of {} bytes", request.body.size());
+    (void)http::OriginPolicy({"example.com"}).check(request);
+    const auto cursor = http::Cursor::parse(request.parameter("cursor").value_or(""));
+    if (!cursor.ok()) continue;
+    STROM_CHECK(http::Cursor::parse(cursor->to_string()).value() == *cursor, "'{}' does not round-trip",
+                cursor->to_string());
+  }
+}
+
+std::vector<Buffer> http_request_seeds() {
+  return {
+      seed({0},
+           "GET /health HTTP/1.0\r\n\r\nHEAD / HTTP/1.1\r\nHost: [::1]:9249\r\nConnection: close\r\n\r\n"),
+      seed({6},
+           "GET /api/v1/tables/a%2Fb/t/rows?cursor=7.-1.3_3.0.12_3.1.-1~eu%24a&limit=5 HTTP/1.1\r\n"
+           "Host: example.com.\r\n\r\n"),
+      seed({2},
+           "POST /api/v1/sql HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\n"
+           "Content-Length: 2\r\n\r\n{}"),
+      seed({4},
+           "POST /api/v1/sql HTTP/1.1\r\nHost: 10.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+           "1;a=b\r\n{\r\n1\r\n}\r\n0\r\nTrailer: x\r\n\r\n")};
+}
+
+}  // namespace strom::fuzz
