@@ -23,6 +23,7 @@ Command add_metadata_command(CLI::App& app);
 Command add_database_command(CLI::App& app);
 Command add_table_command(CLI::App& app);
 Command add_partition_command(CLI::App& app);
+Command add_lake_command(CLI::App& app);
 Command add_append_command(CLI::App& app);
 Command add_upsert_command(CLI::App& app);
 Command add_delete_command(CLI::App& app);

@@ -29,6 +29,7 @@ int main(int argc, char** argv) {
       {"database", add_database_command(app)},
       {"table", add_table_command(app)},
       {"partition", add_partition_command(app)},
+      {"lake", add_lake_command(app)},
       {"append", add_append_command(app)},
       {"upsert", add_upsert_command(app)},
       {"delete", add_delete_command(app)},

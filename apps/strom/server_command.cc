@@ -17,6 +17,7 @@
 #include "file_handles.h"
 #include "http/service.h"
 #include "kv/rocks_stores.h"
+#include "lake_children.h"
 #include "lake_process.h"
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
@@ -167,13 +168,14 @@ int run_server(const Arguments& arguments) {
   auto make_stores = [rocks](async::Runtime& of, log::FileCache& files) {
     return kv::make_rocks_stores(files, of.pool(), rocks);
   };
+  LakeChildren lake(runtime, options->get(option::kLakeExecutable));
+  const server::Backends backends{
+      .open_metastore = metastore_of(arguments, *options), .make_stores = make_stores, .lake = &lake};
   // A process of a cluster may have to wait for ZooKeeper, or for the end of a session, for minutes.
   // Meanwhile a signal ends it at once, as kill -9 would: nothing gets lost by that.
   if (!arguments.roles.both()) pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
-  auto server = async::run_blocking(home, [&] {
-    return server::Server::start(runtime, *options, metrics, {metastore_of(arguments, *options), make_stores},
-                                 arguments.roles);
-  });
+  auto server = async::run_blocking(
+      home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   if (!server.ok()) return fail(arguments, server.error());
   auto http = open_http(arguments.roles, **server, *options, metrics, limits);

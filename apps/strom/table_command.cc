@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "commands.h"
+#include "lake_commands.h"
 #include "listing.h"
 #include "model/type_text.h"
 #include "session.h"
@@ -106,8 +107,10 @@ Status create(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   const auto descriptor = STROM_TRY(descriptor_of(arguments));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
-  return session.ask(
-      [&](Admin& admin, Deadline until) { return admin.create_table(path, descriptor, if_exists, until); });
+  STROM_TRY(session.ask(
+      [&](Admin& admin, Deadline until) { return admin.create_table(path, descriptor, if_exists, until); }));
+  if (descriptor.properties.contains(model::kLakeEnabledKey)) print_lake_warnings(session, path);
+  return {};
 }
 
 // The servers take one kind of change at a time: columns first, since they are refused more often.
@@ -123,7 +126,11 @@ Status alter(const Arguments& arguments, Session& session) {
         session.ask([&](Admin& admin, Deadline until) { return admin.add_columns(path, columns, until); }));
   }
   if (changes.empty()) return {};
-  return session.ask([&](Admin& admin, Deadline until) { return admin.alter_table(path, changes, until); });
+  STROM_TRY(
+      session.ask([&](Admin& admin, Deadline until) { return admin.alter_table(path, changes, until); }));
+  if (std::ranges::count(changes, model::kLakeEnabledKey, &client::PropertyChange::key) > 0)
+    print_lake_warnings(session, path);
+  return {};
 }
 
 Status drop(const Arguments& arguments, Session& session) {

@@ -12,7 +12,7 @@ namespace strom {
 namespace {
 
 // Those of upstream that something here reads. What reads them asks for the value each time, or is told.
-constexpr std::array<std::string_view, 11> kDynamic = {"datalake.format",
+constexpr std::array<std::string_view, 11> kDynamic = {"datalake.*",
                                                        "kv.rocksdb.shared-rate-limiter.bytes-per-sec",
                                                        "kv.snapshot.interval",
                                                        "log.replica.min-in-sync-replicas-number",
@@ -29,7 +29,9 @@ constexpr std::array<std::string_view, 8> kSecretParts = {"password", "passwd", 
 
 }  // namespace
 
-bool is_dynamic_option(std::string_view key) { return std::ranges::find(kDynamic, key) != kDynamic.end(); }
+bool is_dynamic_option(std::string_view key) {
+  return key.starts_with("datalake.") || std::ranges::find(kDynamic, key) != kDynamic.end();
+}
 
 Status check_alterable(std::string_view key) {
   if (is_dynamic_option(key)) return {};

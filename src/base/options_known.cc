@@ -42,7 +42,6 @@ struct Refused {
 constexpr Refused kRefused[] = {
     {"authorizer.enabled", "false", "authorization (ACLs) is not supported yet; expected false"},
     {"kafka.enabled", "false", "Kafka listeners are not supported yet; expected false"},
-    {"datalake.enabled", "false", "lake tables are not supported yet; expected false"},
     {"config.providers", "", "configuration providers are not supported yet; set the values directly"},
     {"zookeeper.client.config-path", "",
      "SASL and TLS to ZooKeeper are not supported yet; remove the option"},
@@ -65,7 +64,7 @@ constexpr std::string_view kUnused[] = {
     // Primary-key tables.
     "kv.*",
     "server.buffer.*",
-    // Lake tables.
+    // Lake tables: catalog options are passed through; historical partitions are not supported.
     "datalake.*",
     "server.historical-partition.*",
     "netty.server.max-queued-historical-requests",

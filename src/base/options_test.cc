@@ -144,7 +144,6 @@ TEST(Options, RefuseFeaturesThatAreMissing) {
   EXPECT_THAT(error_of({{"authorizer.enabled", "true"}}),
               HasSubstr("authorization (ACLs) is not supported yet"));
   EXPECT_THAT(error_of({{"kafka.enabled", "true"}}), HasSubstr("not supported yet"));
-  EXPECT_THAT(error_of({{"datalake.enabled", "true"}}), HasSubstr("not supported yet"));
   EXPECT_THAT(error_of({{"remote.data.dirs", "/a,/b"},
                         {"remote.data.dirs.strategy", "WEIGHTED_ROUND_ROBIN"},
                         {"remote.data.dirs.weights", "1"}}),

@@ -26,7 +26,7 @@ void add_expired(const TableState& table, const model::AutoPartitionOptions& opt
     const std::string* value = resolved->find(key);
     // Text order is time order only among values in the time format.
     if (value != nullptr && model::is_partition_time(options, *value) && *value < oldest)
-      events.push_back(DropPartition{table.path, spec_of(table, name), true});
+      events.push_back(DropPartition{table.path, spec_of(table, name), true, PartitionSeal()});
   }
 }
 

@@ -66,6 +66,14 @@ class RecordingControl final : public ControlClient {
     co_return co_await arrive(to.server, epoch, fmt::format("snapshot {}:{}", bucket, min_retained),
                               deadline);
   }
+  async::Task<Result<std::vector<TableBucket>>> notify_lake(Receiver to, CoordinatorEpoch epoch,
+                                                            LakeNotice notice,
+                                                            async::Deadline deadline) override {
+    std::string text = notice.flush ? "flush" : notice.seal ? "seal" : "lake";
+    for (const auto& [bucket, offset] : notice.offsets) text += fmt::format(" {}:{}", bucket, offset);
+    STROM_CO_TRY(co_await arrive(to.server, epoch, std::move(text), deadline));
+    co_return std::vector<TableBucket>();
+  }
 
   std::vector<std::string> arrived(int32_t server) { return arrived_[ServerId(server)]; }
   void forget() { arrived_.clear(); }

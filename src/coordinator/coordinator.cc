@@ -38,7 +38,7 @@ bool is_one_of(const Event& event) {
 
 // Snapshots come all the time, and in-sync replicas come and go; whoever asks for it logs it.
 bool is_routine(const Event& event) {
-  return is_one_of<CommitKvSnapshot, CommitRemoteLog, AdjustIsr, GarbageDeleted>(event);
+  return is_one_of<CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, AdjustIsr, GarbageDeleted>(event);
 }
 
 // Whoever asks relies on what there is, also when nothing has to be done, or can be.
@@ -145,10 +145,15 @@ Task<void> Coordinator::stop() {
 }
 
 Task<Status> Coordinator::submit(Event event, std::string client) {
+  const Answer answer = STROM_CO_TRY(co_await decide(std::move(event), std::move(client)));
+  if (!std::holds_alternative<LakeDdl>(answer)) co_return Status();
+  co_return make_error(ErrorCode::kLakeStorageNotConfigured, "this request needs the lake catalog");
+}
+
+Task<Result<Answer>> Coordinator::decide(Event event, std::string client) {
   auto pending = STROM_CO_TRY(enqueue(std::move(event)));
   pending->client = std::move(client);
-  STROM_CO_TRY(co_await answer_of(std::move(pending)));
-  co_return Status();
+  co_return co_await answer_of(std::move(pending));
 }
 
 Result<std::shared_ptr<Coordinator::Pending>> Coordinator::enqueue(Event event) {

@@ -46,6 +46,8 @@ class Coordinator {
     Answer answer = STROM_CO_TRY(co_await answer_of(STROM_CO_TRY(enqueue(std::move(event)))));
     co_return std::get<typename Asked::Answer>(std::move(answer));
   }
+  // The same for an event that may be answered with a LakeDdl, which submit() treats as an error.
+  async::Task<Result<Answer>> decide(Event event, std::string client = {});
   // What the answer would be now, without doing anything.
   Status check(const Event& event) const;
 

@@ -32,10 +32,20 @@ struct DropDatabase {
   bool ignore_if_missing = false;
   bool cascade = false;
 };
+// An operation of the lake catalog. It is the answer to a CreateTable or AlterTable that has not taken place,
+// because it needs this operation first.
+struct LakeDdl {
+  TablePath path;
+  model::TableDescriptor descriptor;
+  std::optional<model::TableDescriptor> previous;  // absent: create the lake table
+  bool allow_data = false;                         // an existing lake table may have rows
+  friend bool operator==(const LakeDdl&, const LakeDdl&) = default;
+};
 struct CreateTable {
   TablePath path;
   model::TableDescriptor descriptor;
   bool ignore_if_exists = false;
+  std::optional<LakeDdl> applied = std::nullopt;  // what the lake catalog has done for this event
 };
 // Properties and columns can't be changed in one request.
 struct AlterTable {
@@ -44,6 +54,7 @@ struct AlterTable {
   std::vector<std::string> reset;
   std::vector<model::Column> add_columns;
   bool ignore_if_missing = false;
+  std::optional<LakeDdl> applied = std::nullopt;  // as in CreateTable
 };
 struct DropTable {
   TablePath path;
@@ -54,10 +65,17 @@ struct CreatePartition {
   model::PartitionSpec spec;
   bool ignore_if_exists = false;
 };
+// The leaders of these epochs have their whole logs in the lake, and reject writes.
+struct PartitionSeal {
+  std::map<TableBucket, LeaderEpoch> leaders = {};
+  Timestamp valid_until = {};
+};
 struct DropPartition {
   TablePath path;
   model::PartitionSpec spec;
   bool ignore_if_missing = false;
+  // Set by auto-partitioning. A partition of a lake table stays unless all its buckets are sealed.
+  std::optional<PartitionSeal> expiry = std::nullopt;
 };
 // Options of all servers, changed one after the other. Which may be: base/options_dynamic.h.
 struct AlterClusterConfigs {
@@ -101,6 +119,12 @@ struct CommitRemoteLog {
   model::RemoteLogNode node;
   std::string previous_path;  // of the committed manifest; empty if there is none
   LeaderEpoch leader_epoch;
+};
+// Replaces the registered lake snapshots of a table, if they are still `previous`.
+struct CommitLakeSnapshot {
+  TableId table;
+  model::LakeTableNode previous;
+  model::LakeTableNode next;
 };
 // Some buckets have snapshots that nobody needs any more: surplus_snapshots() says which buckets.
 struct EndKvSnapshots {
@@ -174,15 +198,16 @@ struct ReplicasStopped {
   std::vector<TableBucket> stopped;
 };
 
-using Event =
-    std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
-                 CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
-                 CommitKvSnapshot, CommitRemoteLog, EndKvSnapshots, SaveLease, DropLease, RegisterProducer,
-                 DropProducer, GarbageDeleted, ServersChanged, StartRebalance, CancelRebalance,
-                 ContinueRebalance, TagServers, StopServer, ReplicasFailed, RetryReplicas, ReplicasStopped>;
+using Event = std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
+                           CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
+                           CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease,
+                           DropLease, RegisterProducer, DropProducer, GarbageDeleted, ServersChanged,
+                           StartRebalance, CancelRebalance, ContinueRebalance, TagServers, StopServer,
+                           ReplicasFailed, RetryReplicas, ReplicasStopped>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
-using Answer = std::variant<std::monostate, AdjustIsr::Answer, StopServer::Answer, StartRebalance::Answer>;
+using Answer =
+    std::variant<std::monostate, AdjustIsr::Answer, StopServer::Answer, StartRebalance::Answer, LakeDdl>;
 
 struct Input {
   Event event;

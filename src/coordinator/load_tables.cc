@@ -1,6 +1,7 @@
 // Databases, tables, partitions and buckets, as they are in the metadata store.
 #include <algorithm>
 
+#include "base/logging.h"
 #include "coordinator/load.h"
 #include "coordinator/read_nodes.h"
 #include "model/node_paths.h"
@@ -59,6 +60,18 @@ Task<Status> load_partition(Metastore& store, TablePath table, PartitionState* p
   co_return Status();
 }
 
+// A corrupt node stops only its table: tiering workers and union readers get the error when they read it.
+Task<Result<std::optional<model::LakeTableNode>>> load_lake_node(Metastore& store, const TableState& table) {
+  using Loaded = std::optional<model::LakeTableNode>;
+  if (!table.registration.properties.contains(model::kLakeFormatKey)) co_return Loaded();
+  const auto text = STROM_CO_TRY(co_await read_node(store, node_paths::lake_table(table.id())));
+  if (text.empty()) co_return Loaded();
+  auto node = model::LakeTableNode::parse_json(text);
+  if (node.ok()) co_return Loaded(*std::move(node));
+  log_warn("coordinator", "corrupt lake table node table={} reason={}", table.path, node.error().message);
+  co_return Loaded(model::LakeTableNode());
+}
+
 // With the names of its partitions, or else its buckets and their replicas. Nothing when a create did not
 // finish.
 Task<Result<std::optional<TableState>>> load_table(Metastore& store, TablePath path) {
@@ -77,6 +90,7 @@ Task<Result<std::optional<TableState>>> load_table(Metastore& store, TablePath p
     co_return make_error(ErrorCode::kUnknownServerError, "failed to read the metadata of table {}: {}", path,
                          readable.error().message);
   }
+  table.lake = STROM_CO_TRY(co_await load_lake_node(store, table));
   if (table.is_partitioned()) {
     for (const std::string& name : STROM_CO_TRY(co_await store.children(node_paths::partitions(path))))
       table.partitions[name].name = name;

@@ -24,7 +24,9 @@ struct Planner {
   Plan operator()(const CreatePartition& event) const {
     return plan_create_partition(state, settings, event, input);
   }
-  Plan operator()(const DropPartition& event) const { return plan_drop_partition(state, settings, event); }
+  Plan operator()(const DropPartition& event) const {
+    return plan_drop_partition(state, settings, event, input.now);
+  }
   Plan operator()(const AlterClusterConfigs& event) const {
     return plan_alter_cluster_configs(state, settings, event);
   }
@@ -34,6 +36,7 @@ struct Planner {
     return plan_commit_kv_snapshot(state, settings, event);
   }
   Plan operator()(const CommitRemoteLog& event) const { return plan_commit_remote_log(state, event); }
+  Plan operator()(const CommitLakeSnapshot& event) const { return plan_commit_lake_snapshot(state, event); }
   Plan operator()(const EndKvSnapshots& event) const { return plan_end_kv_snapshots(state, settings, event); }
   Plan operator()(const SaveLease& event) const { return plan_save_lease(state, event); }
   Plan operator()(const DropLease& event) const { return plan_drop_lease(state, event, input.now); }
@@ -73,6 +76,7 @@ struct Name {
   std::string_view operator()(const ElectLeaders&) const { return "elect leaders"; }
   std::string_view operator()(const CommitKvSnapshot&) const { return "commit snapshot"; }
   std::string_view operator()(const CommitRemoteLog&) const { return "commit remote log manifest"; }
+  std::string_view operator()(const CommitLakeSnapshot&) const { return "commit lake snapshot"; }
   std::string_view operator()(const EndKvSnapshots&) const { return "expire snapshots"; }
   std::string_view operator()(const SaveLease&) const { return "save lease"; }
   std::string_view operator()(const DropLease&) const { return "drop lease"; }

@@ -26,6 +26,7 @@ struct Settings {
   size_t snapshots_retained = 2;  // of each bucket of a primary-key table
   std::string remote_data_dir;    // URI; written into new tables and partitions, unless there are several
   Options options;                // of this server, as it started: altered ones are checked against them
+  bool standalone = false;        // `strom server`, which has a lake without any configuration
 };
 
 struct NotifyLeaders {
@@ -71,13 +72,15 @@ Plan plan_alter_table(const State& state, const Settings& settings, const AlterT
 Plan plan_drop_table(const State& state, const Settings& settings, const DropTable& event);
 Plan plan_create_partition(const State& state, const Settings& settings, const CreatePartition& event,
                            const Input& input);
-Plan plan_drop_partition(const State& state, const Settings& settings, const DropPartition& event);
+Plan plan_drop_partition(const State& state, const Settings& settings, const DropPartition& event,
+                         Timestamp now);
 Plan plan_alter_cluster_configs(const State& state, const Settings& settings,
                                 const AlterClusterConfigs& event);
 Plan plan_adjust_isr(const State& state, const Settings& settings, const AdjustIsr& event);
 Plan plan_elect_leaders(const State& state, const Settings& settings, const ElectLeaders& event);
 Plan plan_commit_kv_snapshot(const State& state, const Settings& settings, const CommitKvSnapshot& event);
 Plan plan_commit_remote_log(const State& state, const CommitRemoteLog& event);
+Plan plan_commit_lake_snapshot(const State& state, const CommitLakeSnapshot& event);
 Plan plan_end_kv_snapshots(const State& state, const Settings& settings, const EndKvSnapshots& event);
 Plan plan_save_lease(const State& state, const SaveLease& event);
 Plan plan_drop_lease(const State& state, const DropLease& event, Timestamp now);
@@ -132,6 +135,11 @@ void add_snapshots_to_garbage(const Settings& settings, const TableState& table,
 // The URIs of the remote logs of a table, or of one of its partitions; none if nothing was uploaded.
 std::vector<std::string> remote_log_directories(const Settings& settings, const TableState& table,
                                                 const PartitionState* partition);
+// The URI of a table's lake offsets files; nothing if it has none.
+std::optional<std::string> lake_directory(const Settings& settings, const TableState& table);
+// Whether auto-partitioning may drop the partition: a lake table's only while it is sealed.
+bool may_expire(const TableState& table, const PartitionState& partition, const PartitionSeal& seal,
+                Timestamp now);
 Buffer to_buffer(std::string_view text);
 
 }  // namespace strom::coordinator

@@ -1,5 +1,6 @@
 // Altering a table: properties, or columns added at the end.
 #include "coordinator/admission.h"
+#include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
@@ -29,6 +30,8 @@ Result<Plan> alter_columns(const State& state, const Settings& settings, const T
   model::TableDescriptor descriptor = previous;
   descriptor.schema = altered.schema;
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
+  auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
+  if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
   altered.schema_id = table.schema_id.next();
   plan.writes.push_back(Operation::create(model::node_paths::schema(table.path, altered.schema_id),
                                           to_buffer(altered.schema.to_json())));
@@ -49,6 +52,9 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   };
   for (const auto& [key, value] : event.set) target(key).set(key, value);
   for (const std::string& key : event.reset) target(key).erase(key);
+  STROM_TRY(complete_lake_alteration(lake_config(state, settings), table, table_keys,
+                                     altered.registration.properties));
+  std::erase(table_keys, model::kLakeFormatKey);  // may be set when the lake is first enabled
   STROM_TRY(validate_alter_properties(current, table_keys));
   Plan plan;
   if (altered.registration.properties == table.registration.properties &&
@@ -63,6 +69,8 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   descriptor.custom_properties = altered.registration.custom_properties;
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
+  auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
+  if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
   plan.writes.push_back(
       Operation::set(model::node_paths::table(table.path), to_buffer(altered.registration.to_json())));
   tell_table(state, altered, plan);

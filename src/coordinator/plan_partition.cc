@@ -117,7 +117,8 @@ Plan plan_create_partition(const State& state, const Settings& settings, const C
   return plan;
 }
 
-Plan plan_drop_partition(const State& state, const Settings& settings, const DropPartition& event) {
+Plan plan_drop_partition(const State& state, const Settings& settings, const DropPartition& event,
+                         Timestamp now) {
   Plan plan;
   auto table = partitioned_table(state, event.path);
   if (!table.ok()) {
@@ -139,6 +140,7 @@ Plan plan_drop_partition(const State& state, const Settings& settings, const Dro
     return plan;
   }
   const PartitionState& partition = found->second;
+  if (event.expiry && !may_expire(**table, partition, *event.expiry, now)) return plan;
   const PartitionId id = partition.registration.partition_id;
   plan.writes.push_back(Operation::remove_tree(node_paths::partition(event.path, partition.name)));
   plan.changes.push_back(ErasePartition{event.path, partition.name});

@@ -153,6 +153,8 @@ void add_garbage(model::Garbage garbage, Plan& plan) {
 void add_snapshots_to_garbage(const Settings& settings, const TableState& table,
                               const PartitionState* partition, Plan& plan) {
   std::vector<std::string> logs = remote_log_directories(settings, table, partition);
+  if (auto lake = partition == nullptr ? lake_directory(settings, table) : std::nullopt)
+    logs.push_back(*std::move(lake));
   if (!table.schema.has_primary_key() && logs.empty()) return;
   std::set<std::string> roots = {settings.remote_data_dir};
   auto add_root = [&](const std::optional<std::string>& root) {

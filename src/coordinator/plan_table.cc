@@ -2,6 +2,7 @@
 #include "coordinator/admission.h"
 #include "coordinator/assignment.h"
 #include "coordinator/election.h"
+#include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
@@ -27,6 +28,8 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   const std::string lake = lake_format(state, settings);
   if (!lake.empty() && !descriptor.properties.contains(model::kLakeFormatKey))
     descriptor.properties.set(model::kLakeFormatKey, lake);
+  if (is_lake_enabled(descriptor.properties))
+    STROM_TRY(complete_new_lake_table(lake_config(state, settings), descriptor));
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   // A table that exists is not checked against limits that it may predate.
   if (state.find_table(event.path) != nullptr) return descriptor;
@@ -96,6 +99,8 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   if (state.find_table(event.path) != nullptr) {
     return refuse(make_error(ErrorCode::kTableAlreadyExist, "table {} already exists", event.path));
   }
+  auto ddl = required_lake_ddl(event.path, nullptr, *descriptor).value();
+  if (ddl && ddl != event.applied) return {.answer = *std::move(ddl)};
 
   TableState table{event.path, std::move(*registration), model::SchemaId(1), descriptor->schema, {}, {}};
   // A schema that a failed attempt left behind is overwritten: without a table node it means nothing.
@@ -116,6 +121,9 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
 
 void drop_table(const State& state, const Settings& settings, const TableState& table, Plan& plan) {
   plan.writes.push_back(Operation::remove_tree(node_paths::table(table.path)));
+  // Other tables lose this node with their assignment.
+  if (table.lake && table.is_partitioned())
+    plan.writes.push_back(Operation::remove_tree(node_paths::table_assignment(table.id())));
   plan.changes.push_back(EraseTable{table.path});
   UpdateMetadata news;
   for (const auto& [server, registration] : state.servers) news.servers.push_back(server);

@@ -58,6 +58,15 @@ struct LogEnd {
 };
 using LogEnds = std::map<TableBucket, LogEnd>;
 
+// For the replicas of a lake table: a new snapshot, or one of two requests, which ignore the offsets.
+struct LakeNotice {
+  int64_t snapshot_id = -1;
+  model::LakeOffsets offsets = {};
+  bool flush = false;  // fsync the logs
+  // A leader whose whole log is in the lake rejects writes for this long; 0 lifts the seal.
+  std::optional<Millis> seal = std::nullopt;
+};
+
 class ControlClient {
  public:
   virtual ~ControlClient() = default;
@@ -79,6 +88,10 @@ class ControlClient {
   // All snapshots of a bucket have what its changelog says before `min_retained`.
   virtual async::Task<Status> notify_snapshot(Receiver to, CoordinatorEpoch epoch, TableBucket bucket,
                                               model::Offset min_retained, async::Deadline deadline) = 0;
+  // Returns the buckets that were sealed.
+  virtual async::Task<Result<std::vector<TableBucket>>> notify_lake(Receiver to, CoordinatorEpoch epoch,
+                                                                    LakeNotice notice,
+                                                                    async::Deadline deadline) = 0;
 };
 
 }  // namespace strom::coordinator

@@ -103,6 +103,7 @@ struct Apply {
   void operator()(const PutRemoteLog& change) const {
     bucket(change.path, change.partition_name, change.bucket).remote_log = change.node;
   }
+  void operator()(const PutLakeTable& change) const { state.tables.at(change.path).lake = change.node; }
   void operator()(const PutLease& change) const { state.leases[change.id] = change.lease; }
   void operator()(const EraseLease& change) const { state.leases.erase(change.id); }
   void operator()(const PutProducer& change) const { state.producers[change.id] = change.node; }

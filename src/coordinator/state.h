@@ -12,6 +12,7 @@
 #include "model/assignment.h"
 #include "model/garbage.h"
 #include "model/kv_snapshot_node.h"
+#include "model/lake_table_node.h"
 #include "model/rebalance.h"
 #include "model/registration.h"
 #include "model/remote_log.h"
@@ -58,6 +59,7 @@ struct TableState {
   model::Schema schema;  // the newest
   Buckets buckets;       // of a table without partitions
   std::map<std::string, PartitionState> partitions;
+  std::optional<model::LakeTableNode> lake = std::nullopt;  // once a lake snapshot was registered
 
   TableId id() const { return registration.table_id; }
   bool is_partitioned() const { return registration.is_partitioned(); }
@@ -214,6 +216,10 @@ struct PutRemoteLog {
   BucketId bucket;
   model::RemoteLogNode node;
 };
+struct PutLakeTable {
+  TablePath path;
+  model::LakeTableNode node;
+};
 struct PutLease {
   std::string id;
   LeaseState lease;
@@ -285,10 +291,10 @@ struct SetNextIds {
 };
 using Change =
     std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
-                 PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLease, EraseLease, PutProducer,
-                 EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance, PutProgress,
-                 PutServerTags, PutStopping, PutFailure, EraseFailure, PutKnownServers, PutDeletion,
-                 EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds>;
+                 PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease, EraseLease,
+                 PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance,
+                 PutProgress, PutServerTags, PutStopping, PutFailure, EraseFailure, PutKnownServers,
+                 PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds>;
 
 void apply(State& state, const Change& change);
 

@@ -154,6 +154,9 @@ struct PrintChange {
                        change.partition_name.empty() ? "" : " ", change.partition_name, change.bucket,
                        change.node.end);
   }
+  std::string operator()(const PutLakeTable& change) const {
+    return fmt::format("put lake table {} snapshots={}", change.path, change.node.snapshots.size());
+  }
   std::string operator()(const PutLease& change) const { return print_lease(change.id, change.lease); }
   std::string operator()(const EraseLease& change) const { return "erase lease " + change.id; }
   std::string operator()(const PutProducer& change) const {
@@ -242,6 +245,9 @@ struct PrintSend {
 
 struct PrintAnswer {
   std::string operator()(std::monostate) const { return ""; }
+  std::string operator()(const LakeDdl& ddl) const {
+    return fmt::format("lake catalog first: {} {}\n", ddl.previous ? "alter" : "create", ddl.path);
+  }
   std::string operator()(const StartRebalance::Answer& id) const { return "id " + id + "\n"; }
   std::string operator()(const StopServer::Answer& still_led) const {
     return fmt::format("still led [{}]\n", fmt::join(still_led, " "));

@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 
+#include "coordinator/lake/rules.h"
 #include "coordinator/validation_rules.h"
 #include "model/names.h"
 
@@ -68,12 +69,6 @@ Result<TableDescriptor> apply_system_defaults(TableDescriptor table, const Clust
       !table.properties.contains(model::kAutoPartitionNumPrecreateKey)) {
     table.properties.set(model::kAutoPartitionNumPrecreateKey, "0");
   }
-  const std::string* lake = table.properties.find(model::kLakeEnabledKey);
-  if (lake != nullptr && model::equal_ignoring_case(*lake, "true")) {
-    return make_error(ErrorCode::kInvalidTable,
-                      "'{}' is enabled for the table, but this server does not support lake tables yet",
-                      model::kLakeEnabledKey);
-  }
   if (table.has_primary_key()) STROM_TRY(apply_primary_key_defaults(table));
   return table;
 }
@@ -89,15 +84,15 @@ Status validate_table(const TableDescriptor& table, const TableLimits& limits) {
   STROM_TRY(check_partitioning(options, table));
   STROM_TRY(check_column_names(table.schema));
   STROM_TRY(check_statistics(options, table.schema));
+  STROM_TRY(check_lake_table(options, table));
   return check_key_encoding(options, table);
 }
 
 Status validate_alter_properties(const TableInfo& table, std::span<const std::string> keys) {
-  std::vector<std::string> fixed, lake;
+  std::vector<std::string> fixed;
   for (const std::string& key : keys) {
     if (!model::is_table_property(key)) continue;
     if (!model::is_alterable_table_option(key)) fixed.push_back("'" + key + "'");
-    if (key.starts_with("table.datalake.")) lake.push_back("'" + key + "'");
     if (key == model::kKvStandbyReplicaKey && !table.has_primary_key()) {
       return make_error(ErrorCode::kInvalidAlterTable, "'{}' is for primary-key tables only", key);
     }
@@ -105,12 +100,6 @@ Status validate_alter_properties(const TableInfo& table, std::span<const std::st
   if (!fixed.empty()) {
     return make_error(ErrorCode::kInvalidAlterTable, "these table options can't be altered: {}",
                       fmt::join(fixed, ", "));
-  }
-  if (!lake.empty()) {
-    return make_error(
-        ErrorCode::kInvalidAlterTable,
-        "these options can't be altered, because this server does not support lake tables yet: {}",
-        fmt::join(lake, ", "));
   }
   return {};
 }

@@ -211,14 +211,10 @@ Status check_tiering_options(const TableOptions& options) {
                       model::kLogTtlKey);
   }
   if (options.lake_historical_partition) {
-    return make_error(kConfig,
-                      "'{}' needs a lake table with a primary key, which this server does not support yet",
-                      model::kLakeHistoricalPartitionKey);
-  }
-  if (options.lake_enabled) {
-    return make_error(kTable,
-                      "'{}' is enabled for the table, but this server does not support lake tables yet",
-                      model::kLakeEnabledKey);
+    return make_error(
+        kConfig,
+        "'{}' is not supported: lookups do not read expired partitions from the lake; expected false",
+        model::kLakeHistoricalPartitionKey);
   }
   return {};
 }

@@ -264,7 +264,7 @@ TEST(ValidateAlter, Properties) {
   EXPECT_EQ(code({"table.log.ttl", "table.log.format"}), ErrorCode::kInvalidAlterTable);
   EXPECT_EQ(code({"table.unknown"}), ErrorCode::kInvalidAlterTable);
   EXPECT_EQ(code({"table.kv.standby-replica.enabled"}), ErrorCode::kInvalidAlterTable);
-  EXPECT_EQ(code({"table.datalake.enabled"}), ErrorCode::kInvalidAlterTable);
+  EXPECT_EQ(code({"table.datalake.enabled"}), ErrorCode::kNone);
 }
 
 // Columns are added at the end with new ids, and must be nullable, new and not reserved.

@@ -143,11 +143,11 @@ constexpr auto kOptions = std::to_array<Option>({
     {kLakeHistoricalPartitionKey, true,
      STROM_READ(read_enum(key, value, kBooleans, to.lake_historical_partition))},
     {kLakeFormatKey, false, STROM_READ(read_enum(key, value, kLakeFormats, to.lake_format))},
-    {"table.datalake.freshness", true, STROM_READ(read_duration(key, value, to.lake_freshness))},
-    {"table.datalake.auto-compaction", true,
-     STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_compaction))},
-    {"table.datalake.auto-expire-snapshot", false,
+    {kLakeFreshnessKey, true, STROM_READ(read_duration(key, value, to.lake_freshness))},
+    {kLakeAutoCompactionKey, true, STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_compaction))},
+    {kLakeAutoExpireSnapshotKey, true,
      STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_expire_snapshot))},
+    {kLakeReleaseLogAfterKey, true, STROM_READ(read_duration(key, value, to.lake_release_log_after))},
 });
 #undef STROM_READ
 

@@ -27,7 +27,9 @@ Offset Retention::local_bound(std::span<const log::SegmentInfo> segments, Offset
   for (const log::SegmentInfo& segment : segments) {
     if (segment.active || segment.end_offset > keep_from) break;
     const bool surplus = remaining > local_segments || is_locally_expired(segment.max_timestamp);
-    if (!is_expired(segment.max_timestamp) && !(surplus && segment.end_offset <= copied_end)) break;
+    if (!may_drop(segment.end_offset, segment.max_timestamp) &&
+        !(surplus && segment.end_offset <= copied_end))
+      break;
     bound = segment.end_offset;
     --remaining;
   }
@@ -37,7 +39,7 @@ Offset Retention::local_bound(std::span<const log::SegmentInfo> segments, Offset
 size_t Retention::expired_count(const model::RemoteLogManifest& manifest) const {
   size_t count = 0;
   for (const model::RemoteSegment& segment : manifest.segments) {
-    if (segment.logical_end > keep_from || !is_expired(segment.max_timestamp)) break;
+    if (segment.logical_end > keep_from || !may_drop(segment.logical_end, segment.max_timestamp)) break;
     ++count;
   }
   return count;

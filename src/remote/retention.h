@@ -31,10 +31,17 @@ struct Retention {
   // No tier deletes from here on: the high watermark, or the oldest KV snapshot's offset if that is lower.
   model::Offset keep_from;
   bool tiered = false;  // whether this server uploads segments
+  // Of a lake table. Rows from `lake_end` on do not expire; rows before `released` do, whatever their age.
+  model::Offset lake_end{INT64_MAX};
+  model::Offset released{0};
 
-  // Whether rows up to this timestamp may leave the table.
+  // Whether rows up to this timestamp have exceeded the TTL.
   bool is_expired(model::Timestamp max_timestamp) const;
-  // Whether they have exceeded the local TTL.
+  // Whether a segment may leave the table, by its age and by what the lake has.
+  bool may_drop(model::Offset end, model::Timestamp max_timestamp) const {
+    return end <= lake_end && (end <= released || is_expired(max_timestamp));
+  }
+  // Whether rows have exceeded the local TTL.
   bool is_locally_expired(model::Timestamp max_timestamp) const;
 
   // The offset before which local segments may be deleted. Segments that end at or before `copied_end` have a

@@ -118,7 +118,7 @@ Task<Status> TieredLog::verify_copies(Retention retention) {
     if (segment.active || segment.end_offset > wanted) break;
     if (segment.end_offset <= verified_end_) continue;
     // An expired segment needs no copy, but the ones after it do.
-    if (retention.is_expired(segment.max_timestamp)) continue;
+    if (retention.may_drop(segment.end_offset, segment.max_timestamp)) continue;
     if (committed->manifest.contiguous_start(segment.end_offset) > segment.base_offset) break;
     const Status same = co_await verify_copy(*committed, segment);
     if (version != version_) break;

@@ -133,6 +133,8 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
                          "table {} is a primary-key table: use upserts (PUT_KV), not appends", path_);
   }
   STROM_CO_TRY(check_in_sync(acks));
+  STROM_CO_TRY(check_not_sealed());
+  const RunningWrite running(running_writes_);
   auto append = log_->append_as_leader(std::move(records));
   auto appended = co_await std::move(append);
   if (!appended.ok()) co_return refusal(std::move(appended).error());

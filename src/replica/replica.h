@@ -19,6 +19,7 @@
 #include "remote/tiered_log.h"
 #include "replica/copy.h"
 #include "replica/followers.h"
+#include "replica/lake_progress.h"
 #include "replica/leadership.h"
 #include "replica/metrics.h"
 #include "replica/ports.h"
@@ -167,6 +168,18 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // it is kept.
   void set_min_retain_offset(model::Offset offset) { min_retain_ = std::max(min_retain_, offset); }
 
+  // --- of a lake table
+  // The lake has had the rows before `end` since that time. Until the first call, no row expires.
+  void set_lake_end(model::Offset end, model::Timestamp since);
+  std::optional<model::Offset> lake_end() const { return lake_.end(); }
+  // Nothing for other tables, and before set_lake_end(). May read one batch, for its timestamp.
+  async::Task<Result<std::optional<LakeLag>>> lake_lag(model::Timestamp now);
+  // The same without I/O: the age is 0 until lake_lag() has read that batch.
+  std::optional<LakeLag> last_lake_lag(model::Timestamp now) const;
+  // If it leads and the lake has its whole log, rejects writes for this long and returns true. 0 lifts the
+  // seal.
+  bool seal_for(async::Duration duration);
+
   // See ReplicaSet::expire_segments.
   async::Task<Status> expire_segments(model::Timestamp now, bool roll_active);
 
@@ -222,6 +235,16 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> take(CopyAnswer answer);
   async::Task<Result<bool>> match(CopyAnswer& answer);
   async::Task<Status> cut(MatchStep step, std::string writers);
+  // replica_lake.cc
+  // A write that has passed check_not_sealed(), until it ends.
+  struct RunningWrite {
+    explicit RunningWrite(size_t& writes) : count(++writes) {}
+    RunningWrite(const RunningWrite&) = delete;
+    RunningWrite& operator=(const RunningWrite&) = delete;
+    ~RunningWrite() { --count; }
+    size_t& count;
+  };
+  Status check_not_sealed() const;
   // replica_tiers.cc
   async::Task<Status> recover_from_remote_log(const model::LeaderAndIsr& role);
   // replica_kv.cc
@@ -258,6 +281,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::shared_ptr<kv::KvTablet> kv_;   // see state_if_open()
   model::Offset min_retain_{0};        // of a primary-key table
   WriteTraffic writes_;
+  LakeProgress lake_;
+  model::Offset lake_floor_{0};  // the log's start, if the table was never tiered
+  std::optional<std::pair<model::Offset, model::Timestamp>> oldest_untiered_;
+  async::Instant sealed_until_;
+  size_t running_writes_ = 0;
   async::TimerId ask_store_again_ = async::kNoTimer;
   async::TaskScope scope_;
 };

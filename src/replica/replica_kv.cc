@@ -117,6 +117,8 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   if (log_->outruns_disk(request.records.size())) co_await log_->wait_for_disk(request.records.size());
   auto kv = STROM_CO_TRY(open_kv());
   STROM_CO_TRY(check_in_sync(acks));
+  STROM_CO_TRY(check_not_sealed());
+  const RunningWrite running(running_writes_);
   auto put = co_await kv->put(std::move(request));
   if (!put.ok()) co_return refusal(std::move(put).error());
   note_append();
@@ -130,6 +132,8 @@ Task<Result<kv::StoredValues>> Replica::lookup_or_insert(std::vector<Slice> keys
   auto self = shared_from_this();
   auto kv = STROM_CO_TRY(this->kv());
   STROM_CO_TRY(check_in_sync(acks));
+  STROM_CO_TRY(check_not_sealed());
+  const RunningWrite running(running_writes_);
   auto found = STROM_CO_TRY(co_await kv->lookup_or_insert(std::move(keys)));
   note_append();
   if (acks == Acks::kAll && found.end) STROM_CO_TRY(co_await wait_for_replicas(*found.end, deadline));

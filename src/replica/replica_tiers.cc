@@ -14,20 +14,28 @@ remote::Retention Replica::retention(model::Timestamp now) const {
   const Offset keep_from =
       table_->has_primary_key() ? std::min(high_watermark_, min_retain_) : high_watermark_;
   const model::TableOptions& options = table_->options;
-  return {.ttl = options.log_ttl,
-          .local_ttl = options.log_local_ttl.value_or(options.log_ttl),
-          .local_segments = options.tiered_local_segments,
-          .now = now,
-          .keep_from = keep_from,
-          .tiered = tiers_.uploads()};
+  remote::Retention retention{.ttl = options.log_ttl,
+                              .local_ttl = options.log_local_ttl.value_or(options.log_ttl),
+                              .local_segments = options.tiered_local_segments,
+                              .now = now,
+                              .keep_from = keep_from,
+                              .tiered = tiers_.uploads()};
+  if (!options.lake_enabled) return retention;
+  retention.lake_end = lake_.end().value_or(Offset(0));
+  if (options.lake_release_log_after)
+    retention.released = lake_.released(now, *options.lake_release_log_after);
+  return retention;
 }
 
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   auto self = shared_from_this();
   if (closed_) co_return Status();
   const log::SegmentInfo active = log_->segments().back();
-  if (roll_active && retention(now).is_locally_expired(active.max_timestamp) &&
-      active.end_offset <= high_watermark_) {
+  const remote::Retention rule = retention(now);
+  // Only closed segments are deleted, so released rows must not stay in the active one.
+  if ((active.base_offset < rule.released && active.bytes > 0) ||
+      (roll_active && rule.is_locally_expired(active.max_timestamp) &&
+       active.end_offset <= high_watermark_)) {
     STROM_CO_TRY(co_await log_->roll());
   }
   const size_t deleted = STROM_CO_TRY(co_await tiers_.delete_local_segments(retention(now)));

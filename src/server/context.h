@@ -26,6 +26,11 @@
 #include "server/metrics.h"
 #include "server/tablet/stale_writes.h"
 
+namespace strom::coordinator {
+class Lake;
+class LakePort;
+}  // namespace strom::coordinator
+
 namespace strom::server {
 
 class DynamicOptions;
@@ -38,6 +43,7 @@ struct Home {
   std::shared_ptr<coordinator::Coordinator> coordinator = nullptr;
   std::shared_ptr<coordinator::Remote> remote = nullptr;
   std::shared_ptr<coordinator::Salvage> salvage = nullptr;
+  std::shared_ptr<coordinator::Lake> lake = nullptr;
   DynamicOptions* options = nullptr;  // set before requests come
 };
 
@@ -64,7 +70,9 @@ struct ServerFacts {
   model::ServerLife life;                  // of a tablet server
   std::vector<model::Endpoint> endpoints;  // as clients reach them
   std::string remote_data_dir;
-  fs::FileSystem* remote = nullptr;  // that directory; any shard
+  fs::FileSystem* remote = nullptr;       // that directory; any shard
+  bool standalone = false;                // it plays both roles
+  coordinator::LakePort* lake = nullptr;  // home shard; may be null
 };
 
 class Services {

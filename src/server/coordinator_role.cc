@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "base/uuid.h"
+#include "coordinator/lake/lake.h"
 #include "coordinator/plan.h"
 #include "model/node_paths.h"
 #include "server/coordinator/control_client.h"
@@ -22,7 +23,7 @@ constexpr async::Duration kFirstPause = std::chrono::seconds(1);
 constexpr async::Duration kLongestPause = std::chrono::seconds(4);
 constexpr async::Duration kTakeMetricsEvery = std::chrono::seconds(5);
 
-coordinator::Settings coordinator_settings(const Options& options, const std::string& remote_data_dir) {
+coordinator::Settings coordinator_settings(const Options& options, const ServerFacts& facts) {
   return {.default_bucket_number = options.get(option::kDefaultBucketNumber),
           .default_replication_factor = options.get(option::kDefaultReplicationFactor),
           .max_partition_num = options.get(option::kMaxPartitionNum),
@@ -30,8 +31,20 @@ coordinator::Settings coordinator_settings(const Options& options, const std::st
           .allow_log_tables = options.get(option::kAllowCreateLogTables),
           .allow_kv_tables = options.get(option::kAllowCreateKvTables),
           .snapshots_retained = static_cast<size_t>(options.get(option::kKvSnapshotsRetained)),
-          .remote_data_dir = remote_data_dir,
-          .options = options};
+          .remote_data_dir = facts.remote_data_dir,
+          .options = options,
+          .standalone = facts.standalone};
+}
+
+// Where a child process reaches this server.
+std::string own_address(const Options& options, const std::vector<model::Endpoint>& endpoints) {
+  const auto internal =
+      std::ranges::find(endpoints, options.get(option::kInternalListenerName), &model::Endpoint::listener);
+  const model::Endpoint& own = internal != endpoints.end() ? *internal : endpoints.front();
+  if (own.host.find_first_not_of("0.:") == std::string::npos) return fmt::format("localhost:{}", own.port);
+  const bool needs_brackets = own.host.contains(':') && !own.host.starts_with('[');
+  return needs_brackets ? fmt::format("[{}]:{}", own.host, own.port)
+                        : fmt::format("{}:{}", own.host, own.port);
 }
 
 coordinator::Remote::Config remote_config(const Options& options) {
@@ -54,11 +67,14 @@ struct CoordinatorRole::Term {
             },
             address.endpoints, static_cast<size_t>(options.get(option::kMaxRequestSize).bytes)),
         coordinator(home.runtime(), home.loop(), place.metastore, *home.facts().remote, control,
-                    {coordinator_settings(options, home.facts().remote_data_dir), address,
+                    {coordinator_settings(options, home.facts()), address,
                      options.get(option::kAutoPartitionCheckInterval),
                      coordinator::EventMetrics(metrics.child("event"))}),
         remote(home.runtime(), home.loop(), *home.facts().remote, coordinator, remote_config(options)),
-        salvage(home.loop(), coordinator, control) {}
+        salvage(home.loop(), coordinator, control),
+        lake(home.runtime(), home.loop(),
+             {*home.facts().remote, coordinator, control, home.facts().lake,
+              own_address(options, address.endpoints)}) {}
 
   std::vector<model::Endpoint> endpoints_of(model::ServerId server) const {
     const auto found = coordinator.state().servers.find(server);
@@ -67,6 +83,7 @@ struct CoordinatorRole::Term {
   }
 
   Task<void> stop() {
+    co_await lake.stop();
     co_await salvage.stop();
     co_await remote.stop();
     co_await coordinator.stop();
@@ -78,6 +95,7 @@ struct CoordinatorRole::Term {
   coordinator::Coordinator coordinator;
   coordinator::Remote remote;
   coordinator::Salvage salvage;
+  coordinator::Lake lake;
 };
 
 CoordinatorRole::CoordinatorRole(const Services& home, Home& place, const Options& options,
@@ -162,11 +180,13 @@ Task<Status> CoordinatorRole::lead() {
   place_.coordinator = {term, &term->coordinator};
   place_.remote = {term, &term->remote};
   place_.salvage = {term, &term->salvage};
+  place_.lake = {term, &term->lake};
   const Status began = co_await term->coordinator.start();
   if (began.ok()) {
     if (lost_sessions != lost_sessions_) session_expired();
     term->remote.start();
     term->salvage.start();
+    term->lake.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -179,6 +199,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.coordinator = nullptr;
   place_.remote = nullptr;
   place_.salvage = nullptr;
+  place_.lake = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

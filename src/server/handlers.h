@@ -67,6 +67,13 @@ void serve_kv_snapshot_leases(rpc::Dispatcher& dispatcher, Services& services);
 void serve_producer_offsets(rpc::Dispatcher& dispatcher, Services& services);
 void serve_alter_acls(rpc::Dispatcher& dispatcher, Services& services);
 
+// --- lake tables, in lake/
+void serve_get_lake_snapshot(rpc::Dispatcher& dispatcher, Services& services);
+void serve_notify_lake_table_offset(rpc::Dispatcher& dispatcher, Services& services);
+void serve_lake_tiering_heartbeat(rpc::Dispatcher& dispatcher, Services& services);
+void serve_commit_lake_snapshot(rpc::Dispatcher& dispatcher, Services& services);
+void serve_lake_status(rpc::Dispatcher& dispatcher, Services& services);
+
 // All of the above, by role.
 void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services);
 void serve_admin_apis(rpc::Dispatcher& dispatcher, Services& services);

@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "server/cached_reads.h"
+#include "server/lake/offsets.h"
 #include "server/tablet/scanners.h"
 
 namespace strom::server {
@@ -62,6 +63,7 @@ void Maintenance::start(std::function<void()> checkpointed) {
   scope_.spawn(repeat(options_.get(option::kLogRetentionCheckInterval), &Maintenance::remove_orphans));
   scope_.spawn(remove_orphans());
   scope_.spawn(check_logs());  // one may have failed before
+  scope_.spawn(follow_lake_offsets(services_, scope_));
   scope_.spawn(disks_.run(scope_.stop_source()));
   scope_.spawn(scrubber_.run(scope_.stop_source()));
   scope_.spawn(repeat(kStateIsIdle, &Maintenance::flush_idle_states));

@@ -98,6 +98,8 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 }
 
 Task<Status> Server::start(Backends backends) {
+  facts_.standalone = roles_.both();
+  facts_.lake = backends.lake;
   STROM_CO_TRY(co_await open_storage(std::move(backends)));
   STROM_CO_TRY(listen());
   make_shards();

@@ -43,6 +43,7 @@ struct Backends {
   OpenMetastore open_metastore;
   MakeStores make_stores;  // of a tablet server
   OpenRemote open_remote = fs::open_file_system;
+  coordinator::LakePort* lake = nullptr;  // outlives the server; without it, tables cannot enable the lake
 };
 
 class Server {

@@ -2,6 +2,7 @@
 // data, last what it is held in.
 #include "async/join.h"
 #include "base/logging.h"
+#include "coordinator/lake/lake.h"
 #include "server/server.h"
 #include "server/status/status_service.h"
 
@@ -76,6 +77,8 @@ Task<void> Server::on_each_shard(Task<void> (*stop)(Shard&)) {
 }
 
 Task<Status> Server::stop() {
+  // The built-in tiering worker is a client, and requests may wait for the lake catalog.
+  if (home_ != nullptr && home_->lake != nullptr) home_->lake->request_stop();
   // Alone, nobody could take over.
   if (tablet_ != nullptr && !roles_.both()) co_await tablet_->hand_over();
   if (status_ != nullptr) status_->request_stop();

@@ -53,12 +53,13 @@ std::string describe(TabletShard& shard, const TableBucket& bucket) {
   return fmt::format(
       "ok leader={} leader_id={} metadata={} local_log_start_offset={} log_end_offset={} high_watermark={} "
       "data_lake_enabled={} tiered_log_local_segments={} local_log_ttl_ms={} lake_snapshot_id=-1 "
-      "lake_log_end_offset=-1 "
+      "lake_log_end_offset={} "
       "lake_max_timestamp=-1 remote_log_start_offset={} remote_log_end_offset=-1",
       replica.is_leader(), replica.state().leader, shard.metadata.find(bucket.table) != nullptr,
       replica.log().start_offset(), replica.log().end_offset(), replica.high_watermark(),
       options.lake_enabled, options.tiered_local_segments,
-      options.log_local_ttl.value_or(options.log_ttl).count(), std::numeric_limits<int64_t>::max());
+      options.log_local_ttl.value_or(options.log_ttl).count(), replica.lake_end().value_or(model::Offset(-1)),
+      std::numeric_limits<int64_t>::max());
 }
 
 Task<std::string> roll(TabletShard& shard, TableBucket bucket) {

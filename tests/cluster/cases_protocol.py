@@ -227,14 +227,13 @@ def golden_batches(directory):
 
 @case()
 def later_features_are_refused(directory):
-    """Lake tables and passwords get an error that says what is missing."""
+    """Historical lake partitions and passwords get an error that says what is missing."""
     with Server(directory) as server:
         server.start()
         with server.client() as client:
             client.create_database("db")
-            arrow = {"table.log.format": "ARROW"}
-            error = error_of(lambda: client.create_table("db.l", properties={**arrow, "table.datalake.enabled": "true"}))
-            assert error.code == wire.INVALID_TABLE, error
+            historical = {"table.datalake.historical-partition.enabled": "true"}
+            error = error_of(lambda: client.create_table("db.l", properties=historical))
             expect(error.message, "lake", "not support")
             error = error_of(lambda: client.call(AUTHENTICATE, wire.text(1, "PLAIN") + wire.blob(2, b"\0user\0password")))
             assert error.code == AUTHENTICATION_FAILED, error

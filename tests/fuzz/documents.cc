@@ -11,6 +11,7 @@
 #include "model/cluster_marker.h"
 #include "model/kv_snapshot.h"
 #include "model/kv_snapshot_node.h"
+#include "model/lake_table_node.h"
 #include "model/local_paths.h"
 #include "model/rebalance.h"
 #include "model/registration.h"
@@ -75,6 +76,21 @@ void remote_log_manifest(std::string_view json) {
   }
 }
 
+// A version 1 node is only ever replaced, by a commit.
+void lake_table_node(std::string_view json) {
+  const auto node = LakeTableNode::parse_json(json);
+  if (!node.ok()) return;
+  read_and_write<LakeTableNode>(node->with({1, "file"}, -1, Timestamp(0)).to_json());
+}
+
+void lake_offsets_file(std::string_view json) {
+  const auto file = LakeOffsetsFile::parse_json(json);
+  const auto written = file.ok() ? file->to_json() : file.error();
+  if (!written.ok()) return;
+  const auto again = LakeOffsetsFile::parse_json(*written);
+  STROM_CHECK(again.ok() && again->offsets == file->offsets, "{} is written as {}", json, *written);
+}
+
 struct Kind {
   void (*run)(std::string_view json);
   std::vector<std::string> seeds;
@@ -127,6 +143,10 @@ const std::vector<Kind>& kinds() {
       {numbers_file<NumbersKind::kProducer>, numbers_seeds(NumbersKind::kProducer)},
       {remote_log_manifest, {kRemoteLogManifest}},
       kind<RemoteLogNode>({RemoteLogNode{"file:/r/log/d/t-1/0/metadata/a.manifest", Offset(70)}.to_json()}),
+      {lake_table_node,
+       {LakeTableNode{{{1, "a", "b"}, {2, "c"}}, {}, Timestamp(9)}.to_json(),
+        R"({"version":1,"snapshot_id":3,"table_id":7,"buckets":[{"bucket_id":0,"log_end_offset":5}]})"}},
+      {lake_offsets_file, numbers_seeds(NumbersKind::kProducer)},
   };
   return *kKinds;
 }

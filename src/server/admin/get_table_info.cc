@@ -1,15 +1,29 @@
 // GET_TABLE_INFO: a table's description with every stored property, read from the store: a table is found as
 // soon as it is created, before the caches have heard of it.
+#include "coordinator/lake/config.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/cached_reads.h"
 #include "server/convert/names.h"
+#include "server/dynamic_options.h"
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
 
 namespace strom::server {
 
 namespace {
+
+// Union readers open the lake catalog from a table's properties.
+async::Task<Result<model::TableDescriptor>> with_lake_catalog(Services& services,
+                                                              const model::TableInfo& table) {
+  model::TableDescriptor descriptor = table.descriptor();
+  if (!table.options.lake_enabled || !table.options.lake_format) co_return descriptor;
+  const auto config = STROM_CO_TRY(co_await services.home([&facts = services.facts()](Home& home) {
+    return Result(coordinator::LakeConfig(home.options->current(), facts.remote_data_dir, facts.standalone));
+  }));
+  config.add_catalog_properties(*table.options.lake_format, descriptor.properties);
+  co_return descriptor;
+}
 
 async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::GetTableInfoRequest request) {
   const model::TablePath path = table_path(request.table_path());
@@ -20,7 +34,7 @@ async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::
   proto::GetTableInfoResponse response;
   response.set_table_id(table->table_id.value);
   response.set_schema_id(table->schema_id.value);
-  response.set_table_json(table->descriptor().to_json());
+  response.set_table_json(STROM_CO_TRY(co_await with_lake_catalog(services, *table)).to_json());
   response.set_created_time(table->created.value);
   response.set_modified_time(table->modified.value);
   response.set_remote_data_dir(table->remote_data_dir.value_or(services.facts().remote_data_dir));

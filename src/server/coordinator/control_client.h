@@ -37,6 +37,11 @@ class RpcControlClient final : public coordinator::ControlClient {
   async::Task<Status> notify_snapshot(coordinator::Receiver to, model::CoordinatorEpoch epoch,
                                       model::TableBucket bucket, model::Offset min_retained,
                                       async::Deadline deadline) override;
+  // In lake/notify_lake_table_offset.cc.
+  async::Task<Result<std::vector<model::TableBucket>>> notify_lake(coordinator::Receiver to,
+                                                                   model::CoordinatorEpoch epoch,
+                                                                   coordinator::LakeNotice notice,
+                                                                   async::Deadline deadline) override;
 
  private:
   Result<rpc::Channel*> channel(model::ServerId server) const;

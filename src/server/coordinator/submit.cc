@@ -1,5 +1,7 @@
 #include "server/coordinator/submit.h"
 
+#include "coordinator/lake/lake.h"
+
 namespace strom::server {
 
 namespace {
@@ -10,6 +12,11 @@ enum class OptionChange : int32_t { kSet = 0, kDelete = 1 };
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return no_coordinator();
+  if (std::holds_alternative<coordinator::CreateTable>(event) ||
+      std::holds_alternative<coordinator::AlterTable>(event)) {
+    const auto lake = home.lake;
+    co_return co_await lake->submit_ddl(std::move(event), std::move(client));
+  }
   co_return co_await coordinator->submit(std::move(event), std::move(client));
 }
 

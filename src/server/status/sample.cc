@@ -51,6 +51,7 @@ void LeaderTotals::add(const ReplicaSample& replica) {
   remote_bytes += remote;
   backlog_bytes += static_cast<int64_t>(replica.remote.backlog_bytes);
   lake_pending += replica.lake_pending();
+  max_lake_lag = std::max(max_lake_lag, replica.lake_lag);
   max_bucket_bytes = std::max(max_bucket_bytes, replica.log_bytes + remote + kv);
   max_bucket_rows = std::max(max_bucket_rows, replica.rows.value_or(0));
   if (replica.remote.last_error.empty()) return;
@@ -76,6 +77,10 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
       std::min(sample.remote.remote_start.value_or(sample.local_start), sample.local_start);
   if (start == model::Offset(0) || !sample.remote.enabled || replica.tiers().last_remote() != nullptr)
     sample.log_start = start;
+  if (const auto lag = sample.leader ? replica.last_lake_lag(now) : std::nullopt) {
+    sample.lake_end = lag->lake_end;
+    sample.lake_lag = lag->age;
+  }
   if (const kv::KvTablet* store = replica.state_if_open()) {
     sample.kv_bytes = static_cast<int64_t>(store->store_bytes());
     sample.rows = store->mark().row_count;

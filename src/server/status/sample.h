@@ -24,6 +24,7 @@ struct ReplicaSample {
   std::optional<int64_t> kv_bytes;  // while the KV store is open
   std::optional<int64_t> rows;
   std::optional<model::Offset> lake_end;  // of the leader of a lake table
+  Millis lake_lag{0};                     // the age of the oldest row that the lake lacks
   remote::TieringStats remote;
   replica::WriteTraffic writes;
 
@@ -41,6 +42,7 @@ struct LeaderTotals {
   int64_t remote_bytes = 0;
   int64_t backlog_bytes = 0;
   int64_t lake_pending = 0;
+  Millis max_lake_lag{0};
   int64_t max_bucket_bytes = 0;
   int64_t max_bucket_rows = 0;
   int32_t failing_uploads = 0;

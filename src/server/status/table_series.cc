@@ -85,6 +85,9 @@ void write_traffic_families(const TableFamilies& all, const TableFamilies& keyed
   lake.gauge("lakePendingRecords",
              "Lake tiering backlog: number of records of led buckets that the lake lacks.",
              [](const TableSeries& t) { return t.totals.lake_pending; });
+  lake.gauge(
+      "lakeLagSeconds", "Lake tiering lag: age of the oldest record of led buckets that the lake lacks.",
+      [](const TableSeries& t) { return std::chrono::duration<double>(t.totals.max_lake_lag).count(); });
 }
 
 void write_table_families(const TableFamilies& all) {

@@ -5,6 +5,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
+#include "server/lake/offsets.h"
 
 namespace strom::server {
 
@@ -42,13 +43,24 @@ Task<Result<BucketStats>> ask(Services& services, model::TableBucket bucket, boo
       Services::stopping);
 }
 
+Task<Result<BucketStats>> lake_stats(Services& services, model::TableBucket bucket) {
+  const replica::LakeLag lag = STROM_CO_TRY(co_await lake_lag_of(services, bucket));
+  BucketStats stats;
+  stats.set_lake_end_offset(lag.lake_end.value);
+  stats.set_lake_target_offset(lag.high_watermark.value);
+  stats.set_lake_lag_ms(lag.age.count());
+  co_return stats;
+}
+
 // `target_columns` asks for statistics of columns, which no server has: clients send none.
 Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
                                                            proto::GetTableStatsRequest request) {
   std::vector<Task<Result<BucketStats>>> tasks;
-  for (const auto& asked : request.buckets_req())
-    tasks.push_back(
-        ask(services, table_bucket(model::TableId(request.table_id()), asked), request.log_sizes()));
+  for (const auto& asked : request.buckets_req()) {
+    const model::TableBucket bucket = table_bucket(model::TableId(request.table_id()), asked);
+    tasks.push_back(request.lake_lag() ? lake_stats(services, bucket)
+                                       : ask(services, bucket, request.log_sizes()));
+  }
   const auto counts = co_await async::when_all(services.loop(), std::move(tasks));
   proto::GetTableStatsResponse response;
   for (int i = 0; i < request.buckets_req_size(); ++i) {

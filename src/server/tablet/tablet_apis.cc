@@ -18,6 +18,7 @@ void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_stop_replica(dispatcher, services);
   serve_update_metadata(dispatcher, services);
   serve_notify_kv_snapshot_offset(dispatcher, services);
+  serve_notify_lake_table_offset(dispatcher, services);
   serve_notify_remote_log_offsets(dispatcher, services);
 }
 

@@ -1,0 +1,31 @@
+// LakeChildren: the coordinator's LakePort, as `strom-lake` child processes. Each child has a thread that
+// waits for it; without one there is no thread. Options, secrets included, travel only over the child's
+// standard input. Lives on: the coordinator's loop. The messages are described in src/tier/README.md.
+#pragma once
+
+#include "async/runtime.h"
+#include "child_process.h"
+#include "coordinator/lake/ports.h"
+
+namespace strom::app {
+
+class LakeChildren final : public coordinator::LakePort {
+ public:
+  // `executable` is strom.lake.executable; empty selects the default.
+  LakeChildren(async::Runtime& runtime, std::string executable)
+      : runtime_(runtime), executable_(std::move(executable)) {}
+
+  async::Task<Status> apply(coordinator::LakeDdl ddl, model::Properties options,
+                            async::Deadline deadline) override;
+  async::Task<std::string> run_worker(std::string server, model::Properties options,
+                                      async::StopSource& stop) override;
+
+ private:
+  // `spec.command` has only the arguments.
+  async::Task<Result<ChildOutcome>> run(ChildSpec spec, async::StopSource* stop);
+
+  async::Runtime& runtime_;
+  const std::string executable_;
+};
+
+}  // namespace strom::app

@@ -1,0 +1,102 @@
+#include "coordinator/lake/config.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+
+#include "base/options_dynamic.h"
+#include "base/options_known.h"
+#include "fs/uri.h"
+
+namespace strom::coordinator {
+
+using model::LakeFormat;
+using model::Properties;
+
+namespace {
+
+constexpr auto kChildOptionPrefixes =
+    std::to_array<std::string_view>({"datalake.", "s3.", "strom.s3.", "strom.lake."});
+
+// Fluss hides every key that contains "key", so readers expect to supply those themselves.
+bool is_catalog_secret(std::string_view key) {
+  return is_secret_option(key) || to_lower(key).contains("key");
+}
+
+// Whether the warehouse is a directory. For other catalogs it may be a name.
+bool fill_catalog_type(LakeFormat format, Properties& catalog) {
+  if (format == LakeFormat::kPaimon) {
+    if (!catalog.contains("metastore")) catalog.set("metastore", "filesystem");
+    return *catalog.find("metastore") == "filesystem";
+  }
+  if (format != LakeFormat::kIceberg) return true;
+  if (catalog.contains("catalog-impl")) return false;
+  if (!catalog.contains("type")) catalog.set("type", "hadoop");
+  return *catalog.find("type") == "hadoop";
+}
+
+}  // namespace
+
+LakeConfig::LakeConfig(const Options& options, std::string remote_root, bool standalone)
+    : remote_root_(std::move(remote_root)),
+      cluster_format_(options.get(option::kDatalakeFormat)),
+      enabled_(options.get(option::kDatalakeEnabled)),
+      standalone_(standalone),
+      builtin_(options.get(option::kLakeTiering).empty() ? standalone
+                                                         : options.get(option::kLakeTiering) == "builtin") {
+  for (const auto& [given, setting] : options.settings()) {
+    const std::string_view key = current_option_key(given);
+    if (std::ranges::any_of(kChildOptionPrefixes, [&](auto prefix) { return key.starts_with(prefix); }))
+      settings_.set(key, setting.value);
+  }
+}
+
+std::string LakeConfig::unavailable() const {
+  if (!enabled_) return "the server option datalake.enabled is false";
+  if (cluster_format_.empty() && !standalone_)
+    return "the cluster has no lake; set datalake.format to paimon or iceberg on all servers";
+  return "";
+}
+
+Properties LakeConfig::catalog(LakeFormat format) const {
+  const std::string prefix = fmt::format("datalake.{}.", to_string(format));
+  Properties catalog;
+  for (const auto& [key, value] : settings_) {
+    if (key.starts_with(prefix)) catalog.set(std::string_view(key).substr(prefix.size()), value);
+  }
+  if (!fill_catalog_type(format, catalog)) return catalog;
+  const std::string* warehouse = catalog.find("warehouse");
+  if (warehouse == nullptr || warehouse->empty()) {
+    catalog.set("warehouse", remote_root_ + "/warehouse");
+  } else if (fs::scheme_of(*warehouse).empty() && !warehouse->starts_with('/')) {
+    std::error_code ignored;  // clients have other working directories
+    catalog.set("warehouse", std::filesystem::absolute(*warehouse, ignored).lexically_normal().string());
+  }
+  return catalog;
+}
+
+std::string LakeConfig::location(LakeFormat format) const {
+  const Properties options = catalog(format);
+  const std::string* found = options.contains("warehouse") ? options.find("warehouse") : options.find("uri");
+  return found != nullptr ? *found : "";
+}
+
+void LakeConfig::add_catalog_properties(LakeFormat format, Properties& properties) const {
+  for (const auto& [key, value] : catalog(format)) {
+    if (!is_catalog_secret(key))
+      properties.set(fmt::format("table.datalake.{}.{}", to_string(format), key), value);
+  }
+}
+
+Properties LakeConfig::child_options() const {
+  Properties options = settings_;
+  options.set("datalake.format", default_format());
+  options.set("remote.data.dir", remote_root_);
+  for (const LakeFormat format : {LakeFormat::kPaimon, LakeFormat::kIceberg, LakeFormat::kLance}) {
+    for (const auto& [key, value] : catalog(format))
+      options.set(fmt::format("datalake.{}.{}", to_string(format), key), value);
+  }
+  return options;
+}
+
+}  // namespace strom::coordinator

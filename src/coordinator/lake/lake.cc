@@ -1,0 +1,222 @@
+#include "coordinator/lake/lake.h"
+
+#include <algorithm>
+
+#include "base/logging.h"
+#include "coordinator/lake/rules.h"
+
+namespace strom::coordinator {
+
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kFlinkJobLogInterval = std::chrono::minutes(5);
+
+// Durations are nanoseconds, which hold less than 300 years.
+async::Duration bounded_lake_duration(int64_t ms) {
+  constexpr int64_t kTenYearsMs = int64_t{3650} * 24 * 3600 * 1000;
+  return Millis(std::clamp<int64_t>(ms, 0, kTenYearsMs));
+}
+
+TieringSchedule::Spec tiering_spec_of(const TableState& table, Timestamp now) {
+  const model::TableOptions options = model::TableOptions::parse(table.registration.properties).value();
+  const Timestamp since =
+      table.lake && table.lake->commit_time ? *table.lake->commit_time : table.registration.modified;
+  return {.freshness = bounded_lake_duration(options.lake_freshness.count()),
+          .flink_only = options.lake_format == model::LakeFormat::kLance,
+          .age = bounded_lake_duration(now - std::max(since, Timestamp(0)))};
+}
+
+TieringSchedule::Config tiering_config_of(const Settings& settings) {
+  return {.builtin = LakeConfig(settings.options, settings.remote_data_dir, settings.standalone).builtin(),
+          .strom_timeout = settings.options.get(option::kLakeWorkerTimeout)};
+}
+
+}  // namespace
+
+Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
+    : runtime_(runtime),
+      loop_(loop),
+      coordinator_(around.coordinator),
+      control_(around.control),
+      port_(around.port),
+      scope_(loop),
+      registry_(runtime, loop, around.files, around.coordinator, around.control, scope_.stop_source()),
+      schedule_(tiering_config_of(around.coordinator.settings())),
+      catalog_(loop) {
+  if (port_ == nullptr) return;
+  supervisor_.emplace(loop, *port_, std::move(around.server),
+                      [this](const std::string& worker, const std::string& reason) {
+                        schedule_.release(worker, reason, now());
+                      });
+}
+
+void Lake::start() {
+  if (supervisor_) supervisor_->start(fmt::format("builtin-{}", coordinator_.state().epoch));
+  scope_.spawn(follow_tables());
+  scope_.spawn(expire_partitions());
+}
+
+void Lake::request_stop() {
+  scope_.request_stop();
+  if (supervisor_) supervisor_->request_stop();
+}
+
+Task<void> Lake::stop() {
+  request_stop();
+  if (supervisor_) co_await supervisor_->stop();
+  co_await scope_.stop();
+}
+
+TieringTime Lake::now() const { return {loop_.now(), Timestamp(runtime_.clock().wall_ms())}; }
+
+Task<void> Lake::follow_tables() {
+  while (!scope_.stopping()) {
+    refresh_tables();
+    co_await coordinator_.changed().wait(scope_.until_stopped());
+  }
+}
+
+void Lake::refresh_tables() {
+  const TieringTime time = now();
+  std::map<TableId, TieringSchedule::Spec> specs;
+  bool needs_worker = false;
+  for (const auto& [path, table] : coordinator_.state().tables) {
+    if (!is_lake_table(table) || !table.registration.properties.contains(model::kLakeFormatKey)) continue;
+    const TieringSchedule::Spec& spec = specs[table.id()] = tiering_spec_of(table, time.wall);
+    needs_worker = needs_worker || !spec.flink_only;
+  }
+  loaded_ = true;
+  schedule_.set_tables(specs, time);
+  registry_.forget_dropped();
+  std::erase_if(logged_errors_, [&](const auto& entry) { return !specs.contains(entry.first); });
+  if (!supervisor_) return;
+  if (!needs_worker) return supervisor_->want(std::nullopt);
+  const LakeConfig config = lake_config(coordinator_.state(), coordinator_.settings());
+  supervisor_->want(config.builtin() ? std::optional(config.child_options()) : std::nullopt);
+}
+
+Status Lake::advance() {
+  STROM_TRY(coordinator_.check_leads());
+  if (!loaded_) refresh_tables();
+  schedule_.advance(now());
+  log_failures();
+  return {};
+}
+
+// Once per distinct error: a failing table is retried forever.
+void Lake::log_failures() {
+  for (const auto& [id, table] : schedule_.tables()) {
+    const auto path = coordinator_.state().paths.find(id);
+    if (path == coordinator_.state().paths.end()) continue;
+    if (table.failures == 0) {
+      if (logged_errors_.erase(id) > 0)
+        log_info("coordinator", "lake tiering recovered table={}", path->second);
+    } else if (std::exchange(logged_errors_[id], table.error) != table.error) {
+      log_warn("coordinator", "lake tiering failed, retrying table={} worker={} reason={}", path->second,
+               table.worker.name, table.error);
+    }
+  }
+}
+
+Status Lake::report(const LakeHeartbeat::Entry& entry, const std::function<Status()>& apply) const {
+  if (entry.coordinator_epoch == coordinator_.state().epoch) return apply();
+  return make_error(ErrorCode::kInvalidCoordinator,
+                    "table ID {} was assigned in coordinator epoch {}; the current epoch is {}",
+                    entry.round.table, entry.coordinator_epoch, coordinator_.state().epoch);
+}
+
+void Lake::note_worker(const TieringWorker& worker) {
+  const TieringTime time = now();
+  (worker.is_strom ? strom_worker_seen_ : flink_job_seen_) = time.wall;
+  if (supervisor_) supervisor_->heard_from(worker.name);
+  if (worker.is_strom || time.instant < flink_job_logged_ + kFlinkJobLogInterval) return;
+  const auto withheld = std::ranges::count_if(
+      schedule_.tables(), [&](const auto& entry) { return !schedule_.may_get(worker, entry.second); });
+  if (withheld == 0) return;
+  flink_job_logged_ = time.instant;
+  log_warn("coordinator",
+           "the Flink tiering job gets no tables because built-in tiering is on; set "
+           "strom.lake.tiering=external to hand them over worker={} tables={}",
+           worker.name, withheld);
+}
+
+Result<LakeHeartbeatResult> Lake::heartbeat(const LakeHeartbeat& request) {
+  STROM_TRY(advance());
+  note_worker(request.worker);
+  const TieringTime time = now();
+  LakeHeartbeatResult result{.coordinator_epoch = coordinator_.state().epoch};
+  for (const auto& entry : request.failed)
+    result.failed.push_back(report(entry, [&] { return schedule_.fail(entry.round, entry.error, time); }));
+  for (const auto& entry : request.running)
+    result.running.push_back(report(entry, [&] { return schedule_.renew(entry.round, time); }));
+  for (const auto& entry : request.finished) {
+    result.finished.push_back(
+        report(entry, [&] { return schedule_.finish(entry.round, entry.more, entry.size, time); }));
+  }
+  if (!request.failed.empty() || !request.finished.empty()) log_failures();
+  const auto round = request.request_table ? schedule_.assign(request.worker, time) : std::nullopt;
+  const TableState* table = round ? coordinator_.state().find_table(round->table) : nullptr;
+  if (table != nullptr) result.assigned.emplace(table->path, *round);
+  return result;
+}
+
+Result<const TableState*> Lake::find_lake_table(const TablePath& path) const {
+  const TableState* table = coordinator_.state().find_table(path);
+  if (table == nullptr) return make_error(ErrorCode::kTableNotExist, "table {} does not exist", path);
+  if (schedule_.tables().contains(table->id())) return table;
+  return make_error(ErrorCode::kLakeStorageNotConfigured, "table {} is not a lake table; set {}=true", path,
+                    model::kLakeEnabledKey);
+}
+
+Result<LakeOverview> Lake::overview(const std::optional<TablePath>& path) {
+  STROM_TRY(advance());
+  const TableState* only = path ? STROM_TRY(find_lake_table(*path)) : nullptr;
+  const LakeConfig config = lake_config(coordinator_.state(), coordinator_.settings());
+  LakeOverview result{.now = now().wall, .builtin = config.builtin()};
+  if (supervisor_) result.worker_error = supervisor_->error();
+  for (const auto& [id, tiering] : schedule_.tables()) {
+    const TableState* table = coordinator_.state().find_table(id);
+    if (table == nullptr || (only != nullptr && table != only)) continue;
+    const model::LakeFormat format = *model::TableOptions::parse(table->registration.properties)->lake_format;
+    LakeOverview::Table one{table->path, id, format, config.location(format), tiering, {}, {}, {}};
+    if (table->lake && table->lake->latest() != nullptr) {
+      one.snapshot_id = table->lake->latest()->id;
+      one.commit_time = table->lake->commit_time;
+    }
+    result.tables.push_back(std::move(one));
+    if (schedule_.may_get({"", true}, tiering))
+      result.worker_seen = std::max(result.worker_seen, strom_worker_seen_);
+    if (schedule_.may_get({"", false}, tiering))
+      result.worker_seen = std::max(result.worker_seen, flink_job_seen_);
+  }
+  if (result.tables.empty())
+    result.worker_seen = result.builtin ? strom_worker_seen_ : std::max(strom_worker_seen_, flink_job_seen_);
+  std::ranges::sort(result.tables, std::less(), &LakeOverview::Table::path);
+  return result;
+}
+
+Task<Result<LakeOverview>> Lake::status(std::optional<TablePath> path) {
+  LakeOverview result = STROM_CO_TRY(overview(path));
+  for (LakeOverview::Table& table : result.tables) {
+    auto snapshot = co_await registry_.tiered(table.id);
+    if (!snapshot.ok()) {
+      table.tiering.error = snapshot.error().message;
+      table.tiering.error_time = result.now;
+    } else if (*snapshot) {
+      table.snapshot_id = (*snapshot)->id;
+      table.offsets = std::move((*snapshot)->offsets);
+    }
+  }
+  co_return result;
+}
+
+Result<Timestamp> Lake::request_sync(const TablePath& path) {
+  STROM_TRY(advance());
+  const TieringTime time = now();
+  schedule_.request_sync(STROM_TRY(find_lake_table(path))->id(), time);
+  return time.wall;
+}
+
+}  // namespace strom::coordinator

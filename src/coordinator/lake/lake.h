@@ -1,0 +1,115 @@
+// Lake: the active coordinator's work for lake tables: DDL through the catalog, the tiering schedule,
+// commits, the built-in worker, and the expiry of partitions that the lake has. Lives on: the coordinator's
+// loop. Written down in docs/lakehouse.md. Upstream counterparts: CoordinatorService,
+// LakeTableTieringManager.
+#pragma once
+
+#include <set>
+
+#include "async/turns.h"
+#include "coordinator/lake/config.h"
+#include "coordinator/lake/registry.h"
+#include "coordinator/lake/schedule.h"
+#include "coordinator/lake/supervisor.h"
+
+namespace strom::coordinator {
+
+struct LakeHeartbeat {
+  struct Entry {
+    TieringRound round;
+    CoordinatorEpoch coordinator_epoch;
+    bool more = false;                                        // of a finished table
+    std::optional<model::LakeTableSize> size = std::nullopt;  // likewise
+    std::string error = {};                                   // of a failed table
+  };
+  TieringWorker worker;
+  std::vector<Entry> failed, running, finished;
+  bool request_table = false;
+};
+
+struct LakeHeartbeatResult {
+  CoordinatorEpoch coordinator_epoch;
+  std::vector<Status> failed, running, finished;  // in the order of the request
+  std::optional<std::pair<TablePath, TieringRound>> assigned;
+};
+
+struct LakeOverview {
+  struct Table {
+    TablePath path;
+    TableId id;
+    model::LakeFormat format;
+    std::string location;
+    TieringSchedule::Table tiering;
+    std::optional<int64_t> snapshot_id;
+    std::optional<Timestamp> commit_time;
+    model::LakeOffsets offsets;  // only from status()
+  };
+  Timestamp now;
+  bool builtin = false;
+  std::optional<Timestamp> worker_seen;
+  std::string worker_error;
+  std::vector<Table> tables;  // by path
+};
+
+class Lake {
+ public:
+  struct Surroundings {
+    fs::FileSystem& files;  // the remote directory
+    Coordinator& coordinator;
+    ControlClient& control;
+    LakePort* port;      // null: lake DDL fails
+    std::string server;  // host:port, for the built-in worker
+  };
+  // All outlive it.
+  Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around);
+  // Once the coordinator leads.
+  void start();
+  // Ends the worker and catalog calls, so that a shutdown does not wait for them.
+  void request_stop();
+  async::Task<void> stop();
+
+  // Coordinator::submit() for CreateTable and AlterTable: changes the lake catalog first where needed.
+  async::Task<Status> submit_ddl(Event event, std::string client = {});
+  Result<LakeHeartbeatResult> heartbeat(const LakeHeartbeat& request);
+  LakeRegistry& registry() { return registry_; }
+
+  // Of all lake tables, or of one: kTableNotExist, kLakeStorageNotConfigured. Does no I/O.
+  Result<LakeOverview> overview(const std::optional<TablePath>& path);
+  // The same with the tiered offsets.
+  async::Task<Result<LakeOverview>> status(std::optional<TablePath> path);
+  // Returns the current time. Errors as for overview().
+  Result<Timestamp> request_sync(const TablePath& path);
+
+ private:
+  TieringTime now() const;
+  // Brings the schedule up to date, and logs the tables whose workers have timed out.
+  Status advance();
+  void refresh_tables();
+  async::Task<void> follow_tables();
+  Result<const TableState*> find_lake_table(const TablePath& path) const;
+  Status report(const LakeHeartbeat::Entry& entry, const std::function<Status()>& apply) const;
+  void note_worker(const TieringWorker& worker);
+  void log_failures();
+  // lake_ddl.cc
+  async::Task<Status> apply_ddl(LakeDdl ddl, async::Deadline deadline);
+  // lake_expiry.cc
+  async::Task<void> expire_partitions();
+  async::Task<void> expire_partition(DropPartition event);
+
+  async::Runtime& runtime_;
+  async::EventLoop& loop_;
+  Coordinator& coordinator_;
+  ControlClient& control_;
+  LakePort* const port_;
+  async::TaskScope scope_;
+  LakeRegistry registry_;
+  TieringSchedule schedule_;
+  std::optional<WorkerSupervisor> supervisor_;
+  async::Turns catalog_;  // one catalog call at a time
+  bool loaded_ = false;   // the schedule has the tables
+  std::optional<Timestamp> strom_worker_seen_, flink_job_seen_;
+  async::Instant flink_job_logged_{INT64_MIN};
+  std::map<TableId, std::string> logged_errors_;
+};
+
+}  // namespace strom::coordinator

@@ -1,0 +1,69 @@
+// CREATE TABLE and ALTER TABLE of lake tables: the catalog first, then the metadata store. A plan that needs
+// a catalog operation returns it instead of taking effect, until the event carries exactly that operation.
+#include "base/contains.h"
+#include "base/logging.h"
+#include "coordinator/lake/lake.h"
+#include "coordinator/lake/rules.h"
+#include "model/lake_warnings.h"
+
+namespace strom::coordinator {
+
+using async::Task;
+
+namespace {
+
+// The operation changes only if the dynamic configuration does, or if the lake is disabled meanwhile.
+constexpr int kMaxCatalogAttempts = 3;
+
+void log_connector_warnings(const LakeDdl& ddl) {
+  const auto known = ddl.previous ? model::connector_warnings(*ddl.previous) : std::vector<std::string>();
+  for (const std::string& warning : model::connector_warnings(ddl.descriptor)) {
+    if (!contains(known, warning))
+      log_warn("coordinator", "lake table is exposed to a connector fault table={} fault={}", ddl.path,
+               warning);
+  }
+}
+
+}  // namespace
+
+Task<Status> Lake::apply_ddl(LakeDdl ddl, async::Deadline deadline) {
+  if (port_ == nullptr)
+    co_return make_error(ErrorCode::kLakeStorageNotConfigured,
+                         "this server was built without a lake catalog");
+  if (deadline.passed(loop_) || deadline.stopped()) {
+    co_return make_error(ErrorCode::kUnknownServerError,
+                         "table {}: timed out waiting for other lake catalog operations; retry", ddl.path);
+  }
+  const TablePath path = ddl.path;
+  const Status applied = co_await port_->apply(
+      std::move(ddl), lake_config(coordinator_.state(), coordinator_.settings()).child_options(), deadline);
+  if (!applied.ok())
+    log_warn("coordinator", "lake catalog operation failed table={} reason={}", path,
+             applied.error().message);
+  co_return applied;
+}
+
+Task<Status> Lake::submit_ddl(Event event, std::string client) {
+  if (!std::holds_alternative<LakeDdl>(STROM_CO_TRY(co_await coordinator_.decide(event, client))))
+    co_return Status();
+  const auto deadline =
+      scope_.deadline_after(coordinator_.settings().options.get(option::kLakeCatalogTimeout));
+  const auto turn = co_await catalog_.next();
+  auto* create = std::get_if<CreateTable>(&event);
+  std::optional<LakeDdl>& applied = create != nullptr ? create->applied : std::get<AlterTable>(event).applied;
+  for (int attempt = 0;; ++attempt) {
+    Answer answer = STROM_CO_TRY(co_await coordinator_.decide(event, client));
+    auto* required = std::get_if<LakeDdl>(&answer);
+    if (required == nullptr) break;
+    if (attempt == kMaxCatalogAttempts) {
+      co_return make_error(ErrorCode::kUnknownServerError,
+                           "table {} kept changing during the lake catalog operation; retry", required->path);
+    }
+    STROM_CO_TRY(co_await apply_ddl(*required, deadline));
+    applied = std::move(*required);
+  }
+  if (applied) log_connector_warnings(*applied);
+  co_return Status();
+}
+
+}  // namespace strom::coordinator

@@ -1,0 +1,126 @@
+#include "coordinator/lake/rules.h"
+
+#include "format/key/key_encoder.h"
+#include "model/names.h"
+
+namespace strom::coordinator {
+
+using model::LakeFormat;
+using model::Properties;
+using model::TableDescriptor;
+using model::TableOptions;
+
+namespace {
+
+// Nothing else maintains the lake table of a server without Flink.
+void add_maintenance_defaults(const LakeConfig& config, LakeFormat format, Properties& properties) {
+  if (!config.builtin() || format == LakeFormat::kLance) return;
+  for (const std::string_view key : {model::kLakeAutoCompactionKey, model::kLakeAutoExpireSnapshotKey}) {
+    if (!properties.contains(key)) properties.set(key, "true");
+  }
+}
+
+Result<LakeFormat> stamp_lake_format(const LakeConfig& config, Properties& properties) {
+  if (!properties.contains(model::kLakeFormatKey))
+    properties.set(model::kLakeFormatKey, config.default_format());
+  const LakeFormat format = *STROM_TRY(TableOptions::parse(properties)).lake_format;
+  if (config.cluster_format().empty() || config.cluster_format() == to_string(format)) return format;
+  return make_error(ErrorCode::kInvalidConfig, "'{}' is {}; expected the cluster's datalake.format, {}",
+                    model::kLakeFormatKey, to_string(format), config.cluster_format());
+}
+
+// Stored rows must stay in their buckets, and stored keys must keep their bytes.
+Status check_same_layout(const model::TableInfo& table, LakeFormat format) {
+  std::string_view differs;
+  if (table.has_bucket_key() && table.bucket_count > 1 &&
+      format::bucket_key_encoding(format) != format::bucket_key_encoding(std::nullopt)) {
+    differs = "assigns rows to buckets";
+  } else if (table.has_primary_key()) {
+    format::PrimaryKeyRule rule{
+        .lake = std::nullopt,
+        .kv_format_version = table.options.kv_format_version.value_or(1),
+        .default_bucket_key = table.bucket_keys == physical_primary_key(table.schema, table.partition_keys)};
+    const auto now = STROM_TRY(format::primary_key_encoding(rule));
+    rule.lake = format;
+    if (STROM_TRY(format::primary_key_encoding(rule)) != now) differs = "encodes primary keys";
+  }
+  if (differs.empty()) return {};
+  return make_error(ErrorCode::kInvalidAlterTable,
+                    "cannot enable the lake for table {}: it was created without a lake format, and {} {} "
+                    "differently. Create a new table with {}=true and copy the rows into it",
+                    table.path, to_string(format), differs, model::kLakeEnabledKey);
+}
+
+}  // namespace
+
+LakeConfig lake_config(const State& state, const Settings& settings) {
+  const auto altered = settings.options.altered(state.config.entries);
+  return {altered.ok() ? *altered : settings.options, settings.remote_data_dir, settings.standalone};
+}
+
+bool is_lake_enabled(const Properties& properties) {
+  const std::string* value = properties.find(model::kLakeEnabledKey);
+  return value != nullptr && model::equal_ignoring_case(*value, "true");
+}
+
+Status complete_new_lake_table(const LakeConfig& config, TableDescriptor& table) {
+  if (const std::string reason = config.unavailable(); !reason.empty())
+    return make_error(ErrorCode::kInvalidTable, "'{}' cannot be true: {}", model::kLakeEnabledKey, reason);
+  const LakeFormat format = STROM_TRY(stamp_lake_format(config, table.properties));
+  add_maintenance_defaults(config, format, table.properties);
+  return {};
+}
+
+Status complete_lake_alteration(const LakeConfig& config, const TableState& table,
+                                std::span<const std::string> keys, Properties& properties) {
+  const bool had_format = table.registration.properties.contains(model::kLakeFormatKey);
+  const bool enables = is_lake_enabled(properties) && !is_lake_table(table);
+  const std::string reason = config.unavailable();
+  for (const std::string& key : keys) {
+    if (key.starts_with("table.datalake.") && !reason.empty() && (enables || !had_format))
+      return make_error(ErrorCode::kInvalidAlterTable, "'{}' cannot be altered: {}", key, reason);
+    if (key == model::kLakeFormatKey && (had_format || !enables)) {
+      return make_error(ErrorCode::kInvalidAlterTable,
+                        "'{}' can only be set once: at creation, or together with {}=true", key,
+                        model::kLakeEnabledKey);
+    }
+  }
+  if (!enables) return {};
+  const LakeFormat format = STROM_TRY(stamp_lake_format(config, properties));
+  if (!had_format) STROM_TRY(check_same_layout(table_info(table), format));
+  if (!table.lake) add_maintenance_defaults(config, format, properties);
+  return {};
+}
+
+Status check_lake_table(const TableOptions& options, const TableDescriptor& table) {
+  if (!options.lake_enabled) return {};
+  if (!options.lake_format || options.lake_format == LakeFormat::kHudi) {
+    return make_error(ErrorCode::kInvalidTable, "'{}' is {}; a lake table needs paimon, iceberg or lance",
+                      model::kLakeFormatKey, options.lake_format ? "hudi" : "not set");
+  }
+  if (options.lake_freshness <= Millis(0))
+    return make_error(ErrorCode::kInvalidConfig, "'{}' must be at least 1 ms", model::kLakeFreshnessKey);
+  if (options.lake_format == LakeFormat::kLance && table.has_primary_key()) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "Lance supports only log tables; use paimon or iceberg for a primary-key table");
+  }
+  if (table.bucket_keys().empty()) return {};
+  STROM_TRY(format::KeyEncoder::make(format::bucket_key_encoding(options.lake_format),
+                                     table.schema.row_type(), table.bucket_keys()));
+  return {};
+}
+
+// Disabling needs no catalog, so that it works while the catalog is down.
+Result<std::optional<LakeDdl>> required_lake_ddl(const TablePath& path, const TableDescriptor* previous,
+                                                 const TableDescriptor& next) {
+  if (!is_lake_enabled(next.properties)) return std::optional<LakeDdl>();
+  if (previous == nullptr || !is_lake_enabled(previous->properties))
+    return std::optional(LakeDdl{path, next, std::nullopt, previous != nullptr});
+  if (STROM_TRY(TableOptions::parse(next.properties)).lake_format != LakeFormat::kLance)
+    return std::optional(LakeDdl{path, next, *previous, false});
+  if (next.schema == previous->schema) return std::optional<LakeDdl>();
+  return make_error(ErrorCode::kInvalidAlterTable,
+                    "cannot add columns to table {}: the schema of a Lance table is fixed", path);
+}
+
+}  // namespace strom::coordinator

@@ -1,0 +1,28 @@
+// What CREATE TABLE and ALTER TABLE may do with lake tables, and what the lake catalog must do first. Pure.
+// Written down in docs/lakehouse.md. Upstream counterparts: CoordinatorService, MetadataManager.
+#pragma once
+
+#include "coordinator/lake/config.h"
+#include "coordinator/plan.h"
+
+namespace strom::coordinator {
+
+// With the dynamic configuration applied.
+LakeConfig lake_config(const State& state, const Settings& settings);
+bool is_lake_enabled(const model::Properties& properties);
+inline bool is_lake_table(const TableState& table) { return is_lake_enabled(table.registration.properties); }
+
+// For a new table that enables the lake: checks that it may, and adds its format and defaults.
+Status complete_new_lake_table(const LakeConfig& config, model::TableDescriptor& table);
+// The same for the properties that an ALTER TABLE of `keys` leads to. kInvalidAlterTable, kInvalidConfig.
+Status complete_lake_alteration(const LakeConfig& config, const TableState& table,
+                                std::span<const std::string> keys, model::Properties& properties);
+// What the lake's format demands of a table that has the lake enabled.
+Status check_lake_table(const model::TableOptions& options, const model::TableDescriptor& table);
+
+// The catalog operation that must precede a table's change from `previous` (null at creation) to `next`.
+Result<std::optional<LakeDdl>> required_lake_ddl(const TablePath& path,
+                                                 const model::TableDescriptor* previous,
+                                                 const model::TableDescriptor& next);
+
+}  // namespace strom::coordinator

@@ -1,0 +1,53 @@
+// LakeTableNode: the lake snapshots that are registered for a table, and where their offsets files are
+// stored. Values, any thread. Written down in docs/formats/lake-nodes.md. Upstream counterpart:
+// server/zk/data/lake.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "model/lake_snapshot.h"
+#include "model/table_path.h"
+
+namespace strom::model {
+
+struct LakeSnapshotEntry {
+  int64_t id = 0;
+  std::string tiered_file;  // empty in a version 1 node, which holds the offsets itself
+  std::optional<std::string> readable_file = std::nullopt;  // absent: readers do not see all its rows yet
+  friend bool operator==(const LakeSnapshotEntry&, const LakeSnapshotEntry&) = default;
+};
+
+struct LakeTableNode {
+  // Keep the node far below ZooKeeper's 1 MB.
+  static constexpr size_t kMaxSnapshots = 256;
+  static constexpr size_t kMaxPathBytes = 128 * 1024;
+
+  std::vector<LakeSnapshotEntry> snapshots;  // oldest first; IDs are not ordered
+  LakeOffsets inline_offsets = {};           // of a version 1 node's only snapshot
+  std::optional<Timestamp> commit_time = std::nullopt;
+
+  // Null if there is none.
+  const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }
+  const LakeSnapshotEntry* latest_readable() const;
+  const LakeSnapshotEntry* find(int64_t id) const;
+
+  // This node after a commit. Snapshots before `earliest_to_keep` are dropped: all if it is absent, none if
+  // it is unknown. The limits drop the oldest. The latest readable snapshot always stays.
+  LakeTableNode with(LakeSnapshotEntry entry, std::optional<int64_t> earliest_to_keep, Timestamp now) const;
+  // The offsets files of this node that `next` does not refer to.
+  std::vector<std::string> files_dropped_by(const LakeTableNode& next) const;
+
+  std::string to_json() const;                                     // version 2
+  static Result<LakeTableNode> parse_json(std::string_view json);  // kUnknownServerError
+  friend bool operator==(const LakeTableNode&, const LakeTableNode&) = default;
+};
+
+namespace remote_paths {
+// Relative to remote.data.dir. The offsets files are `metadata/{uuid}.offsets` in it.
+std::string lake_table_dir(const TablePath& path, TableId id);
+}  // namespace remote_paths
+
+}  // namespace strom::model

@@ -1,0 +1,59 @@
+// The node of a table's lake snapshots: Fluss's layouts, and what commits keep of it.
+#include "model/lake_table_node.h"
+
+#include <random>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace strom::model {
+namespace {
+
+using ::testing::ElementsAre;
+
+TEST(LakeTableNode, ReadsAndWritesTheLayoutOfFluss) {
+  const std::string json = R"({"version":2,"lake_snapshots":[{"snapshot_id":9,"tiered_offsets":"a",)"
+                           R"("readable_offsets":"b"},{"snapshot_id":-4,"tiered_offsets":"c"}]})";
+  const LakeTableNode node = LakeTableNode::parse_json(json).value();
+  EXPECT_EQ(node.to_json(), json);
+  EXPECT_EQ(node.latest()->id, -4);
+  EXPECT_EQ(node.latest_readable()->id, 9);
+  EXPECT_THAT(node.files_dropped_by(node.with({5, "c", "c"}, std::nullopt, Timestamp(1))),
+              ElementsAre("a", "b"));
+  EXPECT_FALSE(LakeTableNode::parse_json(R"({"version":2,"lake_snapshots":[{"snapshot_id":9}]})").ok());
+}
+
+TEST(LakeTableNode, ACommitReplacesTheInlineOffsetsOfVersion1) {
+  const LakeTableNode node =
+      LakeTableNode::parse_json(R"({"version":1,"snapshot_id":3,"table_id":7,"buckets":[)"
+                                R"({"partition_id":2,"bucket_id":1,"log_end_offset":5},{"bucket_id":0}]})")
+          .value();
+  EXPECT_EQ(node.latest_readable()->id, 3);
+  EXPECT_EQ(node.inline_offsets, (LakeOffsets{{{TableId(7), PartitionId(2), BucketId(1)}, Offset(5)}}));
+  const LakeTableNode next = node.with({4, "a", "a"}, -1, Timestamp(1));
+  EXPECT_EQ(next, (LakeTableNode{{{4, "a", "a"}}, {}, Timestamp(1)}));
+  EXPECT_TRUE(node.files_dropped_by(next).empty());
+}
+
+TEST(LakeTableNode, StaysBoundedAndKeepsTheLatestReadableSnapshot) {
+  for (uint64_t seed = 1; seed <= 4; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    LakeTableNode node;
+    std::optional<int64_t> readable;
+    for (int64_t id = 1; id <= 600; ++id) {
+      LakeSnapshotEntry entry{id, std::to_string(id) + std::string(seed % 2 == 0 ? 4000 : 10, 'x')};
+      if (random() % 300 == 0 || id == 1) entry.readable_file = entry.tiered_file;
+      if (entry.readable_file) readable = id;
+      node = node.with(entry, random() % 500 == 0 ? id - 3 : -1, Timestamp(id));
+      ASSERT_EQ(*node.latest(), entry);
+      ASSERT_EQ(node.latest_readable()->id, readable);
+      ASSERT_LE(node.snapshots.size(), LakeTableNode::kMaxSnapshots);
+    }
+    EXPECT_LT(node.to_json().size(), 2 * LakeTableNode::kMaxPathBytes);
+    EXPECT_EQ(LakeTableNode::parse_json(node.to_json()).value(), node);
+  }
+}
+
+}  // namespace
+}  // namespace strom::model

@@ -1,0 +1,14 @@
+// Faults of Fluss's Flink connector 0.9.1 that a lake table is exposed to. Pure. Listed in docs/compat.md.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "model/table_descriptor.h"
+
+namespace strom::model {
+
+// One sentence per fault; none for a table whose lake is not enabled.
+std::vector<std::string> connector_warnings(const TableDescriptor& table);
+
+}  // namespace strom::model

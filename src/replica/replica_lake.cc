@@ -1,0 +1,56 @@
+// What a Replica of a lake table does besides retention: report its lag, and seal before its partition
+// expires.
+#include <algorithm>
+
+#include "format/log_batch.h"
+#include "replica/replica.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::Offset;
+
+void Replica::set_lake_end(Offset end, model::Timestamp since) {
+  lake_.advance(end, since, table_->options.lake_release_log_after);
+}
+
+std::optional<LakeLag> Replica::last_lake_lag(model::Timestamp now) const {
+  if (!table_->options.lake_enabled || !lake_.end()) return std::nullopt;
+  LakeLag lag{std::min(std::max(*lake_.end(), lake_floor_), high_watermark_), high_watermark_};
+  if (lag.rows() > 0 && oldest_untiered_ && oldest_untiered_->first == lag.lake_end)
+    lag.age = Millis(std::max<int64_t>(now - oldest_untiered_->second, 0));
+  return lag;
+}
+
+Task<Result<std::optional<LakeLag>>> Replica::lake_lag(model::Timestamp now) {
+  auto self = shared_from_this();
+  std::optional<LakeLag> lag = last_lake_lag(now);
+  if (!lag || lag->rows() == 0 || (oldest_untiered_ && oldest_untiered_->first == lag->lake_end))
+    co_return lag;
+  Offset first = lag->lake_end;
+  if (first < log_->start_offset()) first = std::max(first, STROM_CO_TRY(co_await tiers_.start()));
+  // Rows of a log table that expired before it was first tiered are no lag. A KV store still has its rows.
+  if (*lake_.end() == Offset(0) && !table_->has_primary_key()) lake_floor_ = first;
+  const Offset lake_end = std::max(lag->lake_end, lake_floor_);
+  if (first < high_watermark_ && !closed_) {
+    const log::ReadResult read =
+        STROM_CO_TRY(co_await tiers_.read({.from = first, .upper_bound = high_watermark_, .max_bytes = 1}));
+    const auto header = format::LogBatchHeader::parse(read.records.view());
+    if (header.ok()) oldest_untiered_ = {lake_end, header->commit_timestamp};
+  }
+  co_return last_lake_lag(now);
+}
+
+bool Replica::seal_for(async::Duration duration) {
+  const std::optional<LakeLag> lag = last_lake_lag(model::Timestamp(0));
+  const bool is_tiered = is_leader() && running_writes_ == 0 && lag && lag->lake_end >= log_->next_offset();
+  sealed_until_ = loop_.now() + (is_tiered ? duration : async::Duration(0));
+  return is_tiered && duration.count() > 0;
+}
+
+Status Replica::check_not_sealed() const {
+  if (sealed_until_ == async::Instant() || loop_.now() >= sealed_until_) return {};
+  return make_error(ErrorCode::kNotLeaderOrFollower, "partition {} has expired and is being dropped", path_);
+}
+
+}  // namespace strom::replica

@@ -1,0 +1,119 @@
+// NOTIFY_LAKE_TABLE_OFFSET, from both ends: new lake offsets for replicas, or a request to fsync or seal
+// them.
+#include "async/join.h"
+#include "rpc/proto/lake.pb.h"
+#include "rpc/typed.h"
+#include "server/convert/names.h"
+#include "server/coordinator/control_client.h"
+#include "server/handlers.h"
+#include "server/lake/offsets.h"
+
+namespace strom::server {
+
+using async::Task;
+using model::TableBucket;
+
+namespace {
+
+constexpr size_t kLakeBucketsAtOnce = 16;
+constexpr int kLakeBucketsPerRequest = 10'000;
+constexpr int64_t kLongestSealMs = 300'000;
+
+// Buckets that this server does not have are skipped: a replica that is opened later loads its offset.
+bool set_lake_ends(TabletShard& shard, const model::LakeOffsets& offsets, model::Timestamp now) {
+  for (const auto& [bucket, offset] : offsets) {
+    if (const auto replica = shard.replicas.find(bucket); replica.ok()) (*replica)->set_lake_end(offset, now);
+  }
+  return true;
+}
+
+Task<Status> flush_for_lake(TabletShard& shard, TableBucket bucket) {
+  const auto replica = shard.replicas.find(bucket);
+  co_return replica.ok() ? co_await (*replica)->log().flush() : Status();
+}
+
+Task<bool> seal_for_expiry(Services& services, TableBucket bucket, Millis duration) {
+  if (duration > Millis(0)) (void)co_await lake_lag_of(services, bucket);  // without the offset, no seal
+  co_return co_await services.tablet(
+      services.owner(bucket),
+      [bucket, duration](TabletShard& shard) {
+        const auto replica = shard.replicas.find(bucket);
+        return replica.ok() && (*replica)->seal_for(duration);
+      },
+      false);
+}
+
+Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
+    Services& services, proto::NotifyLakeTableOffsetRequest request) {
+  STROM_CO_TRY(co_await services.fence(model::CoordinatorEpoch(request.coordinator_epoch())));
+  std::vector<TableBucket> buckets;
+  std::map<size_t, model::LakeOffsets> offsets;  // by shard
+  for (const auto& entry : request.notify_buckets_req()) {
+    const TableBucket bucket = buckets.emplace_back(table_bucket(entry));
+    if (entry.has_log_end_offset() && entry.log_end_offset() >= 0)
+      offsets[services.owner(bucket)][bucket] = model::Offset(entry.log_end_offset());
+  }
+  for (auto& [shard, own] : offsets) {
+    co_await services.tablet(
+        shard,
+        [own = std::move(own), now = services.now()](TabletShard& tablet) {
+          return set_lake_ends(tablet, own, now);
+        },
+        false);
+  }
+  if (request.flush()) {
+    const auto flush = [&services](TableBucket bucket) {
+      return services.tablet(
+          services.owner(bucket), [bucket](TabletShard& shard) { return flush_for_lake(shard, bucket); },
+          Services::stopping);
+    };
+    for (Status& flushed : co_await async::for_each(services.loop(), buckets, kLakeBucketsAtOnce, flush))
+      STROM_CO_TRY(std::move(flushed));
+  }
+  proto::NotifyLakeTableOffsetResponse response;
+  if (!request.has_seal_ms()) co_return response;
+  const Millis duration(std::clamp<int64_t>(request.seal_ms(), 0, kLongestSealMs));
+  for (const TableBucket& bucket : buckets) {
+    if (co_await seal_for_expiry(services, bucket, duration)) write(bucket, *response.add_sealed());
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_notify_lake_table_offset(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kNotifyLakeTableOffset>(
+      dispatcher, [&services](const rpc::RequestContext&, proto::NotifyLakeTableOffsetRequest request) {
+        return notify_lake_offsets(services, std::move(request));
+      });
+}
+
+Task<Result<std::vector<TableBucket>>> RpcControlClient::notify_lake(coordinator::Receiver to,
+                                                                     model::CoordinatorEpoch epoch,
+                                                                     coordinator::LakeNotice notice,
+                                                                     async::Deadline deadline) {
+  std::vector<TableBucket> sealed;
+  for (auto next = notice.offsets.begin(); next != notice.offsets.end();) {
+    proto::NotifyLakeTableOffsetRequest request;
+    request.set_coordinator_epoch(epoch.value);
+    if (notice.flush) request.set_flush(true);
+    if (notice.seal) request.set_seal_ms(notice.seal->count());
+    for (; next != notice.offsets.end() && request.notify_buckets_req_size() < kLakeBucketsPerRequest;
+         ++next) {
+      const auto& [bucket, offset] = *next;
+      auto* entry = request.add_notify_buckets_req();
+      entry->set_table_id(bucket.table.value);
+      if (bucket.partition) entry->set_partition_id(bucket.partition->value);
+      entry->set_bucket_id(bucket.bucket.value);
+      entry->set_snapshot_id(notice.snapshot_id);
+      if (!notice.flush && !notice.seal) entry->set_log_end_offset(offset.value);
+    }
+    rpc::Channel* server = STROM_CO_TRY(channel(to.server));
+    const auto response = STROM_CO_TRY(
+        co_await rpc::call<rpc::ApiKey::kNotifyLakeTableOffset>(*server, std::move(request), deadline));
+    for (const auto& bucket : response.sealed()) sealed.push_back(table_bucket(bucket));
+  }
+  co_return sealed;
+}
+
+}  // namespace strom::server

@@ -1,0 +1,119 @@
+#include "server/lake/offsets.h"
+
+#include "base/logging.h"
+#include "coordinator/lake/snapshot_reader.h"
+
+namespace strom::server {
+
+using async::Task;
+using coordinator::RegisteredLakeSnapshot;
+
+namespace {
+
+constexpr async::Duration kLakeOffsetsInterval = std::chrono::seconds(2);
+constexpr int64_t kRoundsPerLakeReload = 30;
+
+using LakeTablePaths = std::map<model::TableId, model::TablePath>;
+
+Task<Result<RegisteredLakeSnapshot>> read_readable_lake_snapshot(Home& home, fs::FileSystem& remote,
+                                                                 model::TablePath path,
+                                                                 model::TableId table) {
+  const coordinator::LakeOffsetsFiles files(home.loop, remote, path, table);
+  auto read = co_await files.read_snapshot(home.metastore, {.readable = true});
+  if (read.code() == ErrorCode::kLakeSnapshotNotExist) co_return RegisteredLakeSnapshot{{table, -1, {}}, {}};
+  co_return read;
+}
+
+bool apply_lake_snapshot(TabletShard& shard, const model::LakeSnapshot& snapshot, model::Timestamp since) {
+  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+    if (bucket.table != snapshot.table) continue;
+    const auto offset = snapshot.offsets.find(bucket);
+    replica->set_lake_end(offset == snapshot.offsets.end() ? model::Offset(0) : offset->second, since);
+  }
+  return true;
+}
+
+// Returns the tables whose offsets are to be loaded.
+Task<LakeTablePaths> refresh_lake_lags(TabletShard& shard, model::Timestamp now, bool reload) {
+  LakeTablePaths tables;
+  std::vector<std::shared_ptr<replica::Replica>> leaders;
+  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+    if (!replica->table().options.lake_enabled) continue;
+    if (reload || !replica->lake_end()) tables.emplace(bucket.table, replica->table().path);
+    if (replica->is_leader()) leaders.push_back(replica);
+  }
+  for (const auto& replica : leaders) {
+    if (replica->is_leader()) (void)co_await replica->lake_lag(now);  // readers of the log report its errors
+  }
+  co_return tables;
+}
+
+struct LakeLagOrTable {
+  std::optional<replica::LakeLag> lag;
+  model::TablePath path;
+};
+
+Task<Result<LakeLagOrTable>> read_lake_lag(TabletShard& shard, model::TableBucket bucket,
+                                           model::Timestamp now) {
+  const auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  STROM_CO_TRY(co_await replica->catch_up());
+  const std::optional<replica::LakeLag> lag = STROM_CO_TRY(co_await replica->lake_lag(now));
+  if (replica->table().options.lake_enabled) co_return LakeLagOrTable{lag, replica->table().path};
+  co_return make_error(ErrorCode::kLakeStorageNotConfigured, "table {} is not a lake table; set {}=true",
+                       replica->table().path, model::kLakeEnabledKey);
+}
+
+}  // namespace
+
+Task<Status> load_lake_offsets(const Services& services, model::TablePath path, model::TableId table) {
+  const auto read = std::make_shared<const RegisteredLakeSnapshot>(
+      STROM_CO_TRY(co_await services.home([path, table, remote = services.facts().remote](Home& home) {
+        return read_readable_lake_snapshot(home, *remote, path, table);
+      })));
+  const model::Timestamp since = std::min(read->commit_time.value_or(services.now()), services.now());
+  for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
+    co_await services.tablet(
+        shard,
+        [read, since](TabletShard& tablet) { return apply_lake_snapshot(tablet, read->snapshot, since); },
+        false);
+  }
+  co_return Status();
+}
+
+Task<Result<replica::LakeLag>> lake_lag_of(const Services& services, model::TableBucket bucket) {
+  const auto read = [bucket, now = services.now()](TabletShard& shard) {
+    return read_lake_lag(shard, bucket, now);
+  };
+  auto found = STROM_CO_TRY(co_await services.tablet(services.owner(bucket), read, Services::stopping));
+  if (found.lag) co_return *found.lag;
+  STROM_CO_TRY(co_await load_lake_offsets(services, found.path, bucket.table));
+  found = STROM_CO_TRY(co_await services.tablet(services.owner(bucket), read, Services::stopping));
+  if (found.lag) co_return *found.lag;
+  co_return make_error(ErrorCode::kLeaderNotAvailable, "bucket {} was reopened; retry", bucket);
+}
+
+Task<void> follow_lake_offsets(const Services& services, async::TaskScope& scope) {
+  std::map<model::TableId, std::string> errors;
+  for (int64_t round = 1; !scope.stopping(); ++round) {
+    LakeTablePaths tables;
+    for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
+      tables.merge(co_await services.tablet(
+          shard,
+          [now = services.now(), reload = round % kRoundsPerLakeReload == 0](TabletShard& tablet) {
+            return refresh_lake_lags(tablet, now, reload);
+          },
+          LakeTablePaths()));
+    }
+    auto logged = std::exchange(errors, {});
+    for (const auto& [table, path] : tables) {
+      if (scope.stopping()) co_return;
+      const Status loaded = co_await load_lake_offsets(services, path, table);
+      if (loaded.ok() || logged[table] == (errors[table] = loaded.error().message)) continue;
+      log_warn("server", "failed to load lake offsets, retaining the log table={} reason={}", path,
+               loaded.error().message);
+    }
+    co_await async::sleep_for(scope.loop(), kLakeOffsetsInterval, &scope.stop_source());
+  }
+}
+
+}  // namespace strom::server
