@@ -7,6 +7,7 @@
 #include "base/logging.h"
 #include "base/options_value.h"
 #include "base/quantity.h"
+#include "s3/token_file_systems.h"
 
 namespace strom::app {
 
@@ -55,7 +56,9 @@ Result<std::unique_ptr<Session>> Session::open(const ServerArguments& arguments)
   std::unique_ptr<Session> session(new Session(STROM_TRY(parse_timeout(arguments))));
   auto connection = session->run([&](async::Deadline deadline) {
     return client::Connection::open(session->runtime_, session->loop(),
-                                    {.servers = std::move(servers), .software_version = STROM_VERSION},
+                                    {.servers = std::move(servers),
+                                     .software_version = STROM_VERSION,
+                                     .file_systems = s3::TokenFileSystems()},
                                     deadline);
   });
   if (!connection.ok()) {

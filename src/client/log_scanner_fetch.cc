@@ -16,6 +16,7 @@ namespace {
 
 // Requests that may be open to one server: while one waits for new records, others fetch.
 constexpr size_t kFetchesPerServer = 4;
+constexpr size_t kMaxOpenDownloads = 4;
 
 }  // namespace
 
@@ -40,6 +41,11 @@ Instant LogScanner::start_fetches() {
       if (bucket->fetching || bucket->done()) continue;
       if (bucket->retry_at > now) {
         wake = std::min(wake, bucket->retry_at);
+      } else if (bucket->download) {
+        if (open_downloads_ >= kMaxOpenDownloads) continue;
+        ++open_downloads_;
+        bucket->fetching = true;
+        scope_.spawn(download(bucket.get()));
       } else if (const auto leader = leader_of(*bucket)) {
         wanted[*leader].push_back(bucket.get());
       } else {
@@ -53,8 +59,12 @@ Instant LogScanner::start_fetches() {
   for (auto& [leader, buckets] : wanted) {
     if (open_fetches_[leader] >= kFetchesPerServer) continue;
     ++open_fetches_[leader];
-    for (Bucket* bucket : buckets) bucket->fetching = true;
-    scope_.spawn(fetch({leader, std::move(buckets), project_}));
+    const bool read_through = download_failed_ || !connection_.options().file_systems;
+    for (Bucket* bucket : buckets) {
+      bucket->fetching = true;
+      bucket->read_through = read_through;
+    }
+    scope_.spawn(fetch({leader, std::move(buckets), project_, read_through}));
   }
   return wake;
 }
@@ -101,7 +111,7 @@ rpc::FetchLogRequest LogScanner::request_for(const Fetch& fetch) const {
           .tables = {std::move(table)},
           .max_wait = std::chrono::duration_cast<Millis>(options_.max_wait),
           .min_bytes = 1,
-          .read_through = true};
+          .read_through = fetch.read_through};
 }
 
 Task<Result<rpc::FetchLogResponse>> LogScanner::ask(model::ServerId leader, rpc::FetchLogRequest request) {
@@ -136,12 +146,18 @@ Task<void> LogScanner::fetch(Fetch fetch) {
 Task<Status> LogScanner::receive(Bucket* bucket, rpc::FetchLogResponse::Bucket answer, bool projected) {
   if (answer.error) co_return *answer.error;
   if (answer.remote) {
-    co_return make_error(ErrorCode::kUnsupportedVersion,
-                         "the records are in remote storage, and this server does not read them for clients");
+    bucket->download = STROM_CO_TRY(SegmentDownload::start(*std::move(answer.remote), bucket->next));
+    co_return Status();
   }
+  STROM_CO_TRY(co_await accept(bucket, answer.records ? answer.records->flatten() : Slice(), projected));
+  if (answer.filtered_end_offset) bucket->next = std::max(bucket->next, *answer.filtered_end_offset);
+  co_return Status();
+}
+
+// Queues the batches for poll(), as far as they are in the scan's range.
+Task<Status> LogScanner::accept(Bucket* bucket, Slice records, bool projected) {
   bucket->failing_since = Instant::never();
   bucket->backoff.reset();
-  const Slice records = answer.records ? answer.records->flatten() : Slice();
   totals_.bytes += records.size();
   format::LogBatchIterator batches(records.view(), format::PartialTail::kAllowed);
   while (STROM_CO_TRY(batches.next())) {
@@ -161,7 +177,6 @@ Task<Status> LogScanner::receive(Bucket* bucket, rpc::FetchLogResponse::Bucket a
     bucket->next = std::max(bucket->next, batch.next_offset());
     bucket->from_earliest = false;
   }
-  if (answer.filtered_end_offset) bucket->next = std::max(bucket->next, *answer.filtered_end_offset);
   co_return Status();
 }
 

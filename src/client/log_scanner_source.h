@@ -3,6 +3,7 @@
 #pragma once
 
 #include "client/log_scanner.h"
+#include "client/segment_download.h"
 
 namespace strom::client {
 
@@ -26,7 +27,9 @@ struct LogScanner::Bucket {
   bool fetching = false;
   async::Instant retry_at{0};
   async::Instant failing_since = async::Instant::never();
-  Error last_error = {};  // while it is failing
+  Error last_error = {};      // while it is failing
+  bool read_through = false;  // its last fetch asked the server to read remote segments
+  std::optional<SegmentDownload> download = std::nullopt;  // takes the place of fetches while it lasts
 
   bool done() const { return next >= end; }
 };
@@ -36,6 +39,7 @@ struct LogScanner::Fetch {
   model::ServerId leader;
   std::vector<Bucket*> buckets;
   bool projected = false;
+  bool read_through = true;
 };
 
 // A batch that poll() has not given yet.

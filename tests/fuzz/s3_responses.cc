@@ -1,6 +1,7 @@
 #include "tests/fuzz/s3_responses.h"
 
 #include "s3/responses.h"
+#include "s3/token.h"
 
 namespace strom::fuzz {
 
@@ -11,6 +12,11 @@ void s3_responses(ByteView input) {
   (void)s3::parse_timestamp(text);
   (void)s3::percent_decode(text);
   (void)s3::describe_failure({.status = 400, .body = Buffer(input.begin(), input.end())});
+  const std::string setting(text.substr(text.rfind('}') + 1));
+  const fs::AccessToken token{.token = std::string(text.substr(0, text.size() - setting.size())),
+                              .settings = {{"fs.s3a.endpoint", setting}}};
+  if (const auto config = s3::config_of_token(token, [](const char*) { return std::string(); }); config.ok())
+    STROM_CHECK(config->credentials && !config->credentials->secret_key.empty(), "'{}' is accepted", text);
   if (const auto range = s3::parse_content_range(text))
     STROM_CHECK(range->first < range->size, "'{}' is accepted", text);
   if (const auto endpoint = s3::parse_endpoint(text); endpoint.ok())
@@ -32,7 +38,8 @@ std::vector<Buffer> s3_response_seeds() {
   std::vector<Buffer> seeds;
   for (const std::string_view text : std::initializer_list<std::string_view>{
            listing, credentials, "<Error><Code>InvalidRegion</Code><Region>eu</Region></Error>",
-           "bytes 0-4/10", "http://[::1]:9000/", "s3://bucket/a//b/"}) {
+           "bytes 0-4/10", "http://[::1]:9000/", "s3://bucket/a//b/",
+           R"({"access_key_id":"a","access_key_secret":"b","security_token":null}http://store:9000)"}) {
     seeds.emplace_back(text.begin(), text.end());
   }
   return seeds;

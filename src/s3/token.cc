@@ -1,0 +1,56 @@
+#include "s3/token.h"
+
+#include <nlohmann/json.hpp>
+
+namespace strom::s3 {
+namespace {
+
+constexpr size_t kMaxClientTokenBytes = 64 << 10;
+
+// The option for each setting of a token.
+constexpr std::pair<std::string_view, std::string_view> kTokenSettings[] = {
+    {"fs.s3a.endpoint", "s3.endpoint"},
+    {"fs.s3a.region", "s3.region"},
+    {"fs.s3a.endpoint.region", "s3.region"},
+    {"fs.s3a.path.style.access", "s3.path-style-access"}};
+
+Error invalid_token(std::string_view reason) {
+  return make_error(ErrorCode::kSecurityToken, "invalid S3 token from the server: {}", reason);
+}
+
+Result<Credentials> credentials_of_token(const fs::AccessToken& token) {
+  if (token.token.size() > kMaxClientTokenBytes)
+    return invalid_token(
+        fmt::format("it has {} bytes, expected at most {}", token.token.size(), kMaxClientTokenBytes));
+  const auto json = nlohmann::json::parse(token.token, nullptr, false);
+  const auto member = [&](const char* name) {
+    const auto found = json.find(name);
+    return found != json.end() && found->is_string() ? found->get<std::string>() : std::string();
+  };
+  Credentials credentials{member("access_key_id"), member("access_key_secret"), member("security_token"),
+                          token.expires_ms};
+  if (credentials.access_key.empty() || credentials.secret_key.empty())
+    return invalid_token("expected a JSON object with access_key_id and access_key_secret");
+  return credentials;
+}
+
+}  // namespace
+
+Result<Config> config_of_token(const fs::AccessToken& token, const Environment& environment) {
+  Credentials credentials = STROM_TRY(credentials_of_token(token));
+  std::vector<OptionSetting> settings;
+  for (const auto& [key, value] : token.settings) {
+    for (const auto& [setting, option] : kTokenSettings) {
+      if (key == setting) settings.push_back({std::string(option), value, "token"});
+    }
+  }
+  const auto options = Options::from_settings(settings);
+  if (!options.ok()) return invalid_token(options.error().message);
+  auto config = Config::from(*options, environment);
+  if (!config.ok()) return invalid_token(config.error().message);
+  config->credentials = std::move(credentials);
+  config->web_identity.reset();
+  return config;
+}
+
+}  // namespace strom::s3

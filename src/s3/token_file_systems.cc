@@ -1,0 +1,23 @@
+#include "s3/token_file_systems.h"
+
+#include "s3/aws_transport.h"
+#include "s3/s3_file_system.h"
+#include "s3/token.h"
+
+namespace strom::s3 {
+
+Result<std::unique_ptr<fs::FileSystem>> TokenFileSystems::operator()(async::Runtime& runtime,
+                                                                     const std::string& directory,
+                                                                     const fs::AccessToken& token) const {
+  if (!is_s3_uri(directory)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "remote storage at {} is not supported; expected S3 or a file path", directory);
+  }
+  Config config = STROM_TRY(config_of_token(token, process_environment));
+  const std::scoped_lock lock(transports_->mutex);
+  std::shared_ptr<Transport>& transport = transports_->by_region[config.region];
+  if (transport == nullptr) transport = STROM_TRY(make_aws_transport(config));
+  return S3FileSystem::open(runtime, directory, std::move(config), transport);
+}
+
+}  // namespace strom::s3

@@ -1,0 +1,28 @@
+// TokenFileSystems: opens S3 with the tokens that a client gets from the server. It is a
+// client::FileSystemFactory; copies share their connections. Any thread.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+
+#include "fs/file_system.h"
+#include "s3/transport.h"
+
+namespace strom::s3 {
+
+class TokenFileSystems {
+ public:
+  // Contacts nothing. kSecurityToken; kInvalidConfig if `directory` is not on S3, or this build lacks S3.
+  Result<std::unique_ptr<fs::FileSystem>> operator()(async::Runtime& runtime, const std::string& directory,
+                                                     const fs::AccessToken& token) const;
+
+ private:
+  struct Transports {
+    std::mutex mutex;
+    std::map<std::string, std::shared_ptr<Transport>> by_region;
+  };
+  std::shared_ptr<Transports> transports_ = std::make_shared<Transports>();
+};
+
+}  // namespace strom::s3
