@@ -6,7 +6,9 @@ list(FILTER sources EXCLUDE REGEX "(_test|/main)\\.cc$")
 
 set(bench ${sources})
 list(FILTER bench INCLUDE REGEX "/bench(/[^/]*|_command\\.cc)$")
-list(REMOVE_ITEM sources ${bench})
+set(migrate ${sources})
+list(FILTER migrate INCLUDE REGEX "/migrate(/[^/]*|_command\\.cc)$")
+list(REMOVE_ITEM sources ${bench} ${migrate})
 
 add_library(strom_app STATIC ${sources})
 strom_unity(strom_app APART json_value.cc local_cluster.cc table_info.cc OWN Arguments Kind kBytesAtOnce kPause)
@@ -28,12 +30,16 @@ add_library(strom_app_bench STATIC ${bench})
 strom_unity(strom_app_bench OWN Run)
 target_link_libraries(strom_app_bench PUBLIC strom_app)
 
+add_library(strom_app_migrate STATIC ${migrate})
+strom_unity(strom_app_migrate)
+target_link_libraries(strom_app_migrate PUBLIC strom_app)
+
 add_executable(strom main.cc)
 set_target_properties(strom PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 # The archive bundles libraries in lib/strom. DT_RPATH, unlike DT_RUNPATH, also applies to their dependencies.
 set_target_properties(strom PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/strom" BUILD_WITH_INSTALL_RPATH ON)
 target_link_options(strom PRIVATE -Wl,--disable-new-dtags)
-target_link_libraries(strom PRIVATE strom_app strom_app_bench)
+target_link_libraries(strom PRIVATE strom_app strom_app_bench strom_app_migrate)
 if(NOT STROM_SANITIZE) # sanitizers need their own allocator
   target_link_libraries(strom PRIVATE PkgConfig::strom_pc_jemalloc)
 endif()

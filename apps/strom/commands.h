@@ -20,6 +20,7 @@ Command add_dump_command(CLI::App& app);
 Command add_version_command(CLI::App& app);
 Command add_cluster_command(CLI::App& app);
 Command add_metadata_command(CLI::App& app);
+Command add_migrate_command(CLI::App& app);
 Command add_database_command(CLI::App& app);
 Command add_table_command(CLI::App& app);
 Command add_partition_command(CLI::App& app);

@@ -38,6 +38,7 @@ int main(int argc, char** argv) {
       {"bench", add_bench_command(app)},
       {"dump", add_dump_command(app)},
       {"metadata", add_metadata_command(app)},
+      {"migrate", add_migrate_command(app)},
       {"tier",
        add_strom_lake_command(app, "tier", "Run a worker that tiers lake tables into Paimon or Iceberg.")},
       {"version", add_version_command(app)}};

@@ -20,6 +20,7 @@ struct ZooKeeperConfig {
   async::Duration session_timeout = std::chrono::seconds(60);
   // How long a call waits for one of them that answers.
   async::Duration connection_timeout = std::chrono::seconds(15);
+  bool create_root = true;  // false for tools that must not write
 
   static ZooKeeperConfig from(const Options& options);
 };

@@ -104,6 +104,7 @@ Task<Status> ZooKeeperSession::start() {
   STROM_CO_TRY(co_await create_handle(patience()));
   state_changed(zoo_state(handle_));  // what was told before there was a handle
   STROM_CO_TRY(co_await connected(patience()));
+  if (!config_.create_root) co_return Status();
   co_return co_await make_root();
 }
 

@@ -13,11 +13,12 @@ function(fuzz_sources group)
   set_source_files_properties(${ARGN} PROPERTIES UNITY_GROUP ${group})
 endfunction()
 fuzz_sources(targets main.cc targets.cc tables.cc batches.cc filters.cc rows.cc logs.cc)
-fuzz_sources(s3 s3_responses.cc src/s3/address.cc src/s3/responses.cc)
+fuzz_sources(s3 s3_responses.cc src/s3/address.cc src/s3/config.cc src/s3/responses.cc src/s3/token.cc)
 fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake/avro_decoder.cc src/lake/avro_encoder.cc
              src/lake/avro_schema.cc src/lake/bounded_json.cc)
 fuzz_sources(http http_requests.cc src/http/api/cursor.cc src/http/message.cc src/http/origin.cc src/http/parser.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
+fuzz_sources(migrate ${PROJECT_SOURCE_DIR}/apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
 fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/payload.cc src/rpc/messages/fetch_log_request.cc
              src/server/convert/metadata.cc src/server/convert/names.cc src/server/convert/predicate.cc

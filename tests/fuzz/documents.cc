@@ -3,6 +3,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "apps/strom/migrate/server_logs.h"
 #include "base/options.h"
 #include "base/quantity.h"
 #include "model/assignment.h"
@@ -147,6 +148,9 @@ const std::vector<Kind>& kinds() {
        {LakeTableNode{{{1, "a", "b"}, {2, "c"}}, {}, Timestamp(9)}.to_json(),
         R"({"version":1,"snapshot_id":3,"table_id":7,"buckets":[{"bucket_id":0,"log_end_offset":5}]})"}},
       {lake_offsets_file, numbers_seeds(NumbersKind::kProducer)},
+      kind<app::migrate::ServerLogs>({app::migrate::ServerLogs{
+          ServerId(1), {{{TableId(1), PartitionId(2), BucketId(0)}, {Offset(5), Offset(9), 77}}}}
+                                          .to_json()}),
   };
   return *kKinds;
 }

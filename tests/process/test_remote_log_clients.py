@@ -1,6 +1,7 @@
 """Unmodified Fluss clients read a tiered log on both read paths, and Strom opens a log that Fluss has tiered."""
 
 import contextlib
+import json
 import os
 import re
 import signal
@@ -67,13 +68,23 @@ def fluss(tmp_path):
         output(ORACLE, "stop", home)
 
 
-def replace_fluss(fluss, stack):
-    """Stops the Java servers gracefully, and starts Strom on their ports, directories and ZooKeeper."""
+def stop_fluss(fluss):
+    """Stops the Java servers gracefully, and leaves ZooKeeper running."""
     for name in ("tablet-0", "coordinator"):
         pid = int((fluss.home / f"{name}.pid").read_text())
         os.kill(pid, signal.SIGTERM)
         poll(lambda pid=pid: not runs(pid), f"{name} does not stop", 60)
         (fluss.home / f"{name}.pid").unlink()
+
+
+def migration_report(fluss):
+    own = ["-D", "tablet-server.id=0", "-D", f"data.dir={fluss.home / 'data-0'}"]
+    command = [BINARY, "migrate", "check", "--config", fluss.home / "conf/server.yaml", *own, "--output", "json"]
+    return json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout)
+
+
+def start_strom(fluss, stack):
+    """Starts Strom on the ports, directories and ZooKeeper of the Java servers."""
     zookeeper = re.search(r"zookeeper.address: (\S+)", (fluss.home / "conf/server.yaml").read_text())[1]
     options = {**TIERING, "log.segment.file-size": "1500b", "server.data-disk.write-limit-ratio": "1"}
     options |= {"zookeeper.address": zookeeper, "remote.data.dir": fluss.home / "remote", "tablet-server.id": 0}
@@ -89,13 +100,27 @@ def replace_fluss(fluss, stack):
 def test_log_tiered_by_fluss_opens_whole(fluss):
     create_and_fill(fluss)
     data = fluss.home / "data-0"
-    poll(lambda: local_bases(data)[0] > 0, "Fluss deleted no local segment", 60)
+    poll(lambda: len(local_bases(data)) == 1, "Fluss has not deleted its local segments", 60)
+    assert scan(fluss, "t") == ROWS  # by download, the only way that Fluss has
+    assert scan(fluss, "t", "--from", "15", "--columns", "v") == [{"v": row["v"]} for row in ROWS[15:]]
+    strom(fluss, "table", "create", "keyed", "--column", "p STRING", "--column", "k INT", "--column", "v STRING",
+          "--primary-key", "p,k", "--partition-by", "p", "--buckets", "2")  # fmt: skip
+    keyed = [{"p": "ab"[row["k"] // 50], **row} for row in ROWS]
+    write(fluss, "upsert", "keyed", keyed)
+    poll(lambda: len(list((fluss.home / "remote").glob("kv/fluss/keyed-*/*/*/snap-*/_METADATA"))) >= 4, "no snapshots", 60)
+    assert len(migration_report(fluss)["errors"]) == 2, "the coordinator and the tablet server are running"
+    stop_fluss(fluss)
+    report = migration_report(fluss)
+    assert (report["errors"], report["logs"]) == ([], 5)
+    assert report["remote_segments"] > 0
+    assert report["kv_snapshots"] > 0
     with contextlib.ExitStack() as stack:
-        replace_fluss(fluss, stack)
+        start_strom(fluss, stack)
         poll(lambda: run(fluss, "table", "info", "t", "--buckets").returncode == 0, "Strom does not serve the table", 60)
         assert scan(fluss, "t") == ROWS
+        assert sorted(scan(fluss, "keyed"), key=lambda row: row["k"]) == keyed
         assert scan(fluss, "t", "--from", "2000-01-01T00:00:00Z", "--columns", "k") == [{"k": row["k"]} for row in ROWS]
         for first in range(0, len(ROWS), 10):
             write(fluss, "append", "t", ROWS[first : first + 10])
-        poll(lambda: local_bases(data)[0] > len(ROWS), "Strom does not continue the remote log")
+        poll(lambda: local_bases(data, "t")[0] > len(ROWS), "Strom does not continue the remote log")
         assert scan(fluss, "t") == ROWS + ROWS

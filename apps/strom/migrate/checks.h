@@ -1,0 +1,67 @@
+// The checks of `strom migrate check`. None changes metadata or a file. Written down in
+// docs/operations/migration.md.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/options.h"
+#include "coordinator/state.h"
+#include "fs/file_system.h"
+#include "metastore/metastore.h"
+#include "server_logs.h"
+
+namespace strom::app::migrate {
+
+struct Findings {
+  std::vector<std::string> errors;  // each prevents the migration
+  std::vector<std::string> warnings;
+
+  template <class... Args>
+  void error(fmt::format_string<Args...> format, Args&&... args) {
+    errors.push_back(fmt::format(format, std::forward<Args>(args)...));
+  }
+  template <class... Args>
+  void warning(fmt::format_string<Args...> format, Args&&... args) {
+    warnings.push_back(fmt::format(format, std::forward<Args>(args)...));
+  }
+};
+
+// A bucket of the cluster. It refers to the State that it was listed from.
+struct Bucket {
+  model::PhysicalTablePath path;
+  model::TableBucket id;
+  const coordinator::BucketState* state = nullptr;
+  std::optional<std::string> remote_data_dir;  // as assigned to its table or partition
+
+  std::string name() const { return fmt::format("bucket {} of {}", id.bucket, path); }
+};
+using Servers = std::map<model::ServerId, ServerLogs>;
+
+// --- metadata.cc
+std::vector<Bucket> list_buckets(const coordinator::State& state);
+// Returns whether all servers are stopped.
+async::Task<Result<bool>> check_stopped(metastore::Metastore& store, Findings& findings);
+async::Task<Status> check_acls(metastore::Metastore& store, Findings& findings);
+// The configuration, a running rebalance, and table features that Strom lacks.
+void check_features(const coordinator::State& state, const Options& options, Findings& findings);
+
+// --- local_logs.cc; blocks
+// Reads the data directories of the configured tablet server.
+ServerLogs check_data_dirs(async::Disk& disk, const Options& options, const std::vector<Bucket>& buckets,
+                           Findings& findings);
+void compare_replicas(const std::vector<Bucket>& buckets, const Servers& servers, Findings& findings);
+
+// --- remote_files.cc
+struct RemoteTotals {
+  size_t segments = 0;
+  size_t snapshots = 0;
+};
+// Every remote segment, and every file of each bucket's newest KV snapshot, must exist with its recorded
+// size.
+async::Task<RemoteTotals> check_remote_files(fs::FileSystem& files, async::EventLoop& loop,
+                                             const Options& options, const std::vector<Bucket>& buckets,
+                                             const Servers& servers, Findings& findings);
+
+}  // namespace strom::app::migrate
