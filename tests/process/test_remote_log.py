@@ -21,6 +21,7 @@ from tiering import (
     download,
     local_bases,
     manifest,
+    manifest_path,
     metric,
     remote_files,
     wait_until_tiered,
@@ -283,6 +284,21 @@ def test_ttl_expires_remote_segments(start, remote):
     with server.client() as client:
         assert client.offset(table, wire.EARLIEST) == local_bases(server.data)[0]
         assert error_code(client.fetch, table, 0) == OUT_OF_RANGE
+
+
+def test_expired_prefix_of_a_remote_file_is_out_of_range(start):
+    server = start()
+    table = tiered_table(server)
+    with server.client() as client:
+        path, document = manifest_path(client, table), manifest(client, table)
+    server.stop()
+    document["remote_log_segments"][0]["logical_start_offset"] = 4
+    path.write_text(json.dumps(document))
+    with server.start().client() as client:
+        client.wait_until_served(table)
+        assert client.offset(table, wire.EARLIEST) == client.offset(table, wire.BY_TIME, timestamp=0) == 4
+        assert error_code(client.fetch, table, 2) == OUT_OF_RANGE
+        assert wire.batches_of(client.fetch(table, 4))[0].base == 4
 
 
 def test_drops_delete_remote_files(start, remote):

@@ -3,8 +3,11 @@
 import shutil
 
 import wire
+from cli import strom
 from harness import poll
 from lost_logs import refusal, run_remedy
+from rows import Table
+from snapshot_steps import wait_for_snapshot
 from tiering import ONE_LOCAL, TIERING, assert_whole, batch, local_bases, remote_files, wait_until_tiered
 from way import Way
 
@@ -61,6 +64,13 @@ def test_followers_free_their_disks_and_take_over(make_cluster):
     starts = [int(path.stem) for path in remote_files(cluster.home / "remote", "log")]
     assert starts.count(tail[0]) == 2, "the two leaders' segments overlap"
 
+    # The manifest with both files is loaded again, and uploads continue.
+    cluster.end(follower)
+    cluster.revive(follower)
+    append(way, table, range(120, 150), writer)
+    wait_until_tiered(cluster.home / follower / "data")
+    assert_rows(way, table, 150, writer)
+
 
 def test_only_replica_continues_at_the_remote_end_after_losing_its_log(make_cluster):
     cluster = make_cluster(OPTIONS, servers=1)
@@ -78,6 +88,41 @@ def test_only_replica_continues_at_the_remote_end_after_losing_its_log(make_clus
     append(way, table, range(remote_end // 2, 50), writer)
     wait_until_tiered(data)
     assert_rows(way, table, 50, writer)
+
+
+def test_primary_key_bucket_fails_over_from_a_snapshot_and_changelog_on_s3(make_cluster, minio):
+    """The new leader has no files: its rows come from the snapshot and the remote changelog after it."""
+    cluster = make_cluster(OPTIONS | minio.options() | {"kv.snapshot.interval": "200ms"}, servers=2)
+    with cluster.client() as client:
+        properties = {"table.replication.factor": "2"}
+        table = Table(client, "fluss.t", {"k": "INTEGER", "v": "STRING"}, key=["k"], properties=properties, wait=False)
+    poll(lambda: cluster.serves("fluss.t"), "the table is not served")
+    leader = cluster.leader("fluss.t")[0]
+    follower = next(name for name in cluster.tablet_servers() if name != leader)
+    rows, rows_at = {}, {}
+    with cluster.client(leader) as table.client:
+        for number in range(90):
+            rows[number % 40] = (number % 40, f"{number:0200}")
+            end = table.put([rows[number % 40]])
+            rows_at[end] = sorted(rows.values())
+            if number == 19:
+                wait_for_snapshot(table.client, end, "fluss.t")
+                strom(cluster, "cluster", "config", "--set", "kv.snapshot.interval=1h")
+                poll(lambda: "kv.snapshot.interval" in cluster.log(leader), "the leader has not applied the interval")
+    remote_end = local_bases(cluster.home / leader / "data")[-1]
+    poll(lambda: f"end={remote_end}\n" in cluster.log(leader), "the changelog is not uploaded")
+    cluster.kill(leader)
+    cluster.kill(follower)
+    shutil.rmtree(cluster.home / follower / "data")
+    cluster.revive(follower)
+    poll(lambda: "the log is incomplete" in cluster.log("coordinator"), "the empty replica is not refused", 60)
+    run_remedy(cluster, cluster.log(follower))
+    poll(lambda: cluster.serves("fluss.t"), "no failover", 60)
+    with cluster.client(follower) as table.client:
+        assert sorted(table.first()) == rows_at[remote_end]
+        assert table.row_count() == 40
+    assert "restored a snapshot" in cluster.log(follower)
+    assert "from=20 " in cluster.log(follower)
 
 
 def test_server_with_its_own_remote_directory_pauses_tiering(make_cluster):
