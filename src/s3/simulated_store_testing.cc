@@ -77,6 +77,18 @@ Transport::Cancel SimulatedStore::send(Request request, Done<Response> done) {
 
 void SimulatedStore::find_credentials(Done<Credentials> done) { done(*config().credentials); }
 
+const Buffer* SimulatedStore::find(const std::string& key) const {
+  const auto found = objects_.find(key);
+  return found == objects_.end() ? nullptr : &found->second.bytes;
+}
+
+std::vector<std::string> SimulatedStore::keys() const {
+  std::vector<std::string> keys;
+  keys.reserve(objects_.size());
+  for (const auto& [key, object] : objects_) keys.push_back(key);
+  return keys;
+}
+
 Response SimulatedStore::handle(const Request& request) {
   if (request.credentials) {
     const auto expiry = expiry_of_key_.find(request.credentials->access_key);

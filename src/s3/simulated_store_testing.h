@@ -25,6 +25,9 @@ class SimulatedStore final : public Transport {
   int64_t credential_lifetime_ms = 60'000;
   std::vector<Request> requests;  // all that were sent
   size_t open_uploads() const { return uploads_.size(); }
+  // The content of an object, or null; and the keys of all. Not subject to faults.
+  const Buffer* find(const std::string& key) const;
+  std::vector<std::string> keys() const;
 
  private:
   struct Object {

@@ -22,7 +22,10 @@ Auditor::Reports Auditor::reports_of(TabletShard& shard) {
                   .leads = replica->is_leader(),
                   .epoch = replica->leader_epoch(),
                   .watermark = replica->high_watermark(),
-                  .end = replica->log().end_offset()};
+                  .end = replica->log().end_offset(),
+                  .start = replica->log().start_offset(),
+                  .segments = replica->log().segments().size(),
+                  .keyed = replica->table().has_primary_key()};
     if (const kv::KvTablet* state = replica->state_if_open()) report.applied = state->mark().applied;
     reports[bucket] = report;
   }
@@ -50,6 +53,10 @@ void Auditor::look() {
   for (int32_t server = 0; server < cluster_.size(); ++server) {
     for (const auto& [bucket, report] : all[static_cast<size_t>(server)].replicas) {
       if (report.leads) check_leader(server, report);
+      if (remote_end_ && report.start > remote_end_(bucket)) {
+        history_.violated("bucket {}: the log on server {} starts at {}, but the remote log ends at {}",
+                          bucket, server, report.start, remote_end_(bucket));
+      }
       if (report.applied.value_or(Offset(0)) > report.watermark) {
         history_.violated("bucket {}: the state on server {} has rows up to {}, above the watermark of {}",
                           bucket, server, *report.applied, report.watermark);
@@ -144,6 +151,15 @@ std::string Auditor::out_of_sync() {
       return fmt::format("bucket {} has an offline replica", bucket);
   }
   return "";
+}
+
+size_t Auditor::most_segments() {
+  size_t most = 0;
+  for (const ServerReport& server : ask_all()) {
+    for (const auto& [bucket, report] : server.replicas)
+      most = std::max(most, report.keyed ? 0 : report.segments);
+  }
+  return most;
 }
 
 bool Auditor::all_same() {

@@ -4,9 +4,11 @@
 //     INV-2, 11: who is in sync, or may have to lead, has all that anybody was told of
 //     INV-4: one process leads in one leader epoch
 //     INV-6: states have nothing that lies above the watermark
+//     INV-7: a replica has deleted only what remote storage has
 // Used from outside of the world's loops.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -21,6 +23,10 @@ class Auditor {
       : world_(world), history_(history), cluster_(cluster) {}
 
   void watch(std::vector<model::TableBucket> buckets) { buckets_ = std::move(buckets); }
+  // `remote_end` gives the offset before which remote storage has all rows of a bucket.
+  void watch_remote(std::function<model::Offset(const model::TableBucket&)> remote_end) {
+    remote_end_ = std::move(remote_end);
+  }
   // Who leads, who is in sync, how far all are. Takes no virtual time.
   void look();
   // And reads all rows that lie below the watermarks.
@@ -30,6 +36,9 @@ class Auditor {
   std::string out_of_sync();
   // They are, and none has something that another has not.
   bool all_same();
+  // The highest number of local segments that a replica of a log table has. Changelogs keep more, for
+  // snapshots.
+  size_t most_segments();
   // Leader epochs that were seen.
   size_t elections() const { return leaders_.size(); }
 
@@ -41,6 +50,9 @@ class Auditor {
     model::LeaderEpoch epoch;
     model::Offset watermark;
     model::Offset end;
+    model::Offset start;  // of the local log
+    size_t segments = 0;
+    bool keyed = false;
     std::optional<model::Offset> applied;  // of an open state
   };
   using Reports = std::map<model::TableBucket, Report>;
@@ -67,6 +79,7 @@ class Auditor {
   History& history_;
   SimCluster& cluster_;
   std::vector<model::TableBucket> buckets_;
+  std::function<model::Offset(const model::TableBucket&)> remote_end_;
   using Leader = std::pair<int32_t, model::Incarnation>;
   std::map<std::pair<model::TableBucket, model::LeaderEpoch>, Leader> leaders_;
 };

@@ -21,6 +21,8 @@ class Clients {
   std::vector<model::TableBucket> start(Inspector& inspector, bool schema_changes);
   // A power loss may have taken rows that were acknowledged. Called before the server is back.
   void expect_older_rows();
+  // One of the readers starts again at offset 0.
+  void rewind_a_reader() { readers_.at(world_.random(0, readers_.size() - 1))->rewind(); }
   // Nothing new is sent; returns when all was acknowledged.
   void finish();
   // Every reader gets to the end of every bucket.

@@ -3,6 +3,7 @@
 #include "async/sim_disk.h"
 #include "async/sim_net.h"
 #include "base/contains.h"
+#include "tests/sim/object_store.h"
 
 namespace strom::sim {
 
@@ -64,7 +65,30 @@ void ClusterFaults::begin(ClusterFault fault) {
       return roll_back(any_tablet_server());
     case ClusterFault::kFlippedBit:
       return flip_bit(any_tablet_server());
+    case ClusterFault::kStoreOutage:
+      store_->begin_outage();
+      return after(200ms, 12s, [this] { store_->end_outage(); });
+    case ClusterFault::kStoreErrors:
+      store_->begin_errors();
+      return after(200ms, 8s, [this] { store_->end_errors(); });
+    case ClusterFault::kCrashAtStoreRequest: {
+      const uint64_t requests_before = world_.random(0, 30);
+      crash_at_store_request(requests_before, world_.chance(0.5));
+      return after(1s, 3s, [this] { store_->set_crash_point(std::nullopt); });
+    }
   }
+}
+
+void ClusterFaults::crash_at_store_request(uint64_t requests_before, bool takes_effect) {
+  auto crash = [this](const std::string& machine) {
+    for (Process& process : processes_) {
+      if (process.server->machine().name() != machine) continue;
+      after(0s, 0s, [this, &process] {
+        kill(process, world_.chance(0.5) && take_loss() ? Crash::kPowerLoss : Crash::kProcess);
+      });
+    }
+  };
+  store_->set_crash_point(SimObjectStore::CrashPoint{requests_before, takes_effect, std::move(crash)});
 }
 
 bool ClusterFaults::take_loss() { return all_may_lose_ || !std::exchange(lost_, true); }

@@ -27,6 +27,9 @@ enum class ClusterFault {
   kRemovedFiles,  // a bucket, table, database or data directory, while its server is down
   kRollback,      // the same is replaced with an older copy
   kFlippedBit,    // in a closed segment
+  kStoreOutage,   // the object store refuses all requests
+  kStoreErrors,   // half of its requests fail, are throttled, lose their response or are late
+  kCrashAtStoreRequest,  // of the server that sends it
 };
 
 class ClusterFaults {
@@ -38,6 +41,9 @@ class ClusterFaults {
 
   // The machines whose links may fail, too.
   void set_clients(std::vector<std::string> machines) { clients_ = std::move(machines); }
+  void set_object_store(SimObjectStore* store) { store_ = store; }
+  // Lets so many requests for remote logs pass, and crashes the sender of the next.
+  void crash_at_store_request(uint64_t requests_before, bool takes_effect);
   void add(ClusterFault fault, async::Duration within);
   // Clears up what has died, and starts what is to come back.
   void tend();
@@ -91,6 +97,7 @@ class ClusterFaults {
   History& history_;
   Auditor& auditor_;
   const bool all_may_lose_;
+  SimObjectStore* store_ = nullptr;
   std::vector<Process> processes_;  // the coordinators first
   std::vector<std::string> clients_;
   bool lost_ = false;        // a server has lost something since all replicas were in sync

@@ -17,15 +17,17 @@ constexpr Duration kFilesGoneWithin = 60s;
 
 int32_t servers(const ClusterSettings& settings) { return 3 + static_cast<int32_t>(settings.seed % 3); }
 
-ServerSettings server_settings(const ClusterSettings& settings) {
+ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* store) {
   const char* usual_segment_bytes = settings.seed % 4 == 0 ? "8kb" : "1024m";
+  if (store != nullptr) usual_segment_bytes = "4kb";
   return {.shards = 1 + settings.seed % 2,
           .segment_bytes = settings.file_faults ? "1kb" : usual_segment_bytes,
           .sync_before_ack = settings.sync_before_ack,
           .min_in_sync = 2,
           .replication_factor = 3,
           .max_lag = "3 s",
-          .fetch_bytes = settings.seed % 5 == 0 ? "200b" : "1mb"};
+          .fetch_bytes = settings.seed % 5 == 0 ? "200b" : "1mb",
+          .object_store = store};
 }
 
 }  // namespace
@@ -34,7 +36,8 @@ ClusterScenario::ClusterScenario(const ClusterSettings& settings)
     : settings_(settings),
       world_(settings.seed),
       history_(world_),
-      cluster_(world_, servers(settings), server_settings(settings)),
+      store_(settings.remote_storage ? std::make_unique<SimObjectStore>(world_) : nullptr),
+      cluster_(world_, servers(settings), server_settings(settings, store_.get())),
       inspector_(world_, history_, &cluster_),
       clients_(world_, history_, &cluster_),
       auditor_(world_, history_, cluster_),
@@ -53,6 +56,10 @@ Outcome ClusterScenario::run() {
   Outcome outcome{
       .batches = history_.batches(), .restarts = faults_.restarts(), .elections = auditor_.elections()};
   outcome.failures = faults_.file_faults();
+  if (remote_auditor_) {
+    outcome.remote_segments = remote_auditor_->segments();
+    outcome.store_faults = store_->faults();
+  }
   clients_.count(outcome);
   tear_down();
   history_.trace(fmt::format("{}", world_.random()));
@@ -67,12 +74,19 @@ void ClusterScenario::set_up() {
   Status started = cluster_.start();
   if (started.ok()) started = cluster_.standby().start();
   if (!started.ok()) return history_.violated("the cluster does not start: {}", started.error().message);
-  auditor_.watch(clients_.start(inspector_, settings_.schema_changes));
+  const std::vector<model::TableBucket> buckets = clients_.start(inspector_, settings_.schema_changes);
+  auditor_.watch(buckets);
   faults_.set_clients(clients_.machines());
+  if (store_ == nullptr) return;
+  remote_auditor_.emplace(history_, cluster_, *store_, buckets);
+  auditor_.watch_remote(
+      [this](const model::TableBucket& bucket) { return remote_auditor_->readable_end(bucket); });
+  faults_.set_object_store(store_.get());
 }
 
 // Some faults begin within a few seconds. The next storm may come before they have ended.
 void ClusterScenario::storm() {
+  if (store_ != nullptr) clients_.rewind_a_reader();
   const uint64_t faults = settings_.faults.empty() ? 0 : world_.random(1, 5);
   for (uint64_t i = 0; i < faults; ++i)
     faults_.add(settings_.faults[world_.random(0, settings_.faults.size() - 1)], 5s);
@@ -99,6 +113,7 @@ void ClusterScenario::recover() {
 void ClusterScenario::bring_to_end() {
   recover();
   if (history_.ok()) clients_.finish();
+  if (history_.ok() && store_ != nullptr) check_tiered();
   if (!history_.ok()) return;
   inspector_.read_all(Loss::kNothing);
   clients_.check_readers(inspector_.client());
@@ -110,6 +125,18 @@ void ClusterScenario::bring_to_end() {
   auditor_.read();
   check_metadata();
   if (settings_.schema_changes && history_.ok()) check_tables();
+}
+
+// Uploads resume by themselves, and all replicas free their disks.
+void ClusterScenario::check_tiered() {
+  constexpr size_t kLocalSegments = 2;
+  const Instant end = world_.now() + kFilesGoneWithin;
+  while (history_.ok() && auditor_.most_segments() > kLocalSegments) {
+    if (world_.now() > end)
+      return history_.violated("a replica keeps {} local segments", auditor_.most_segments());
+    world_.run_for(100ms);
+    auditor_.look();
+  }
 }
 
 void ClusterScenario::check_metadata() {

@@ -7,6 +7,7 @@
 
 #include "tests/sim/clients.h"
 #include "tests/sim/cluster_faults.h"
+#include "tests/sim/remote_auditor.h"
 
 namespace strom::sim {
 
@@ -18,6 +19,8 @@ struct ClusterSettings {
   bool schema_changes = false;
   // Small segments; after some storms, directories are swapped or the metadata is wiped.
   bool file_faults = false;
+  // Small segments, which are tiered to an object store, as are KV snapshots.
+  bool remote_storage = false;
 };
 
 class ClusterScenario {
@@ -33,16 +36,19 @@ class ClusterScenario {
   // Every server tells clients who leads.
   void check_metadata();
   void check_tables();
+  void check_tiered();
   void tear_down();
 
   ClusterSettings settings_;
   async::SimWorld world_;
   History history_;
+  std::unique_ptr<SimObjectStore> store_;  // null without remote storage
   SimCluster cluster_;
   Inspector inspector_;
   Clients clients_;
   Auditor auditor_;
   ClusterFaults faults_;
+  std::optional<RemoteAuditor> remote_auditor_;
 };
 
 }  // namespace strom::sim

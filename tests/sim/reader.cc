@@ -47,6 +47,11 @@ rpc::FetchLogRequest Reader::request(const std::vector<TableBucket>& buckets) {
                                .max_wait = Millis(world_.random(0, 3000)),
                                .min_bytes = 1,
                                .read_preference = std::nullopt};
+  // Long polls of the other leaders would stretch a second pass over minutes.
+  const auto lags = [&](const TableBucket& bucket) {
+    return positions_[bucket].next < positions_[bucket].rewound_from;
+  };
+  if (std::ranges::any_of(buckets_, lags)) request.max_wait = Millis(0);
   for (const TableBucket& bucket : buckets) {
     Position& position = positions_[bucket];
     const auto& cuts = history_.cuts(bucket);
@@ -93,6 +98,10 @@ Task<Status> Reader::ask_end(TableBucket bucket) {
 }
 
 Task<void> Reader::round() {
+  if (std::exchange(rewinds_, false)) {
+    for (auto& [bucket, position] : positions_)
+      position.rewound_from = std::exchange(position.next, model::Offset(0));
+  }
   const std::vector<TableBucket> buckets = client_.with_one_leader(buckets_, turn_);
   const bool asks_end = client_.in_cluster() && world_.chance(0.2);
   // A poll may wait for seconds: chance alone would leave out some leader for too long.

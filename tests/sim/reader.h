@@ -15,6 +15,8 @@ class Reader {
 
   void start();
   void stop();
+  // Its next fetch starts at offset 0.
+  void rewind() { rewinds_ = true; }
   const std::string& machine() const { return client_.name(); }
   // Where it reads on.
   model::Offset position(const model::TableBucket& bucket) const { return positions_.at(bucket).next; }
@@ -26,6 +28,7 @@ class Reader {
   struct Position {
     model::Offset next{0};
     size_t cuts_seen = 0;
+    model::Offset rewound_from{0};
     model::Offset known_end{0};
   };
   async::Task<void> run();
@@ -45,6 +48,7 @@ class Reader {
   std::map<model::TableBucket, Position> positions_;
   size_t turn_ = 0;  // of buckets_: whose leader is asked next
   size_t woken_ = 0;
+  bool rewinds_ = false;
 };
 
 }  // namespace strom::sim

@@ -1,5 +1,7 @@
 #include "tests/sim/sim_server.h"
 
+#include "tests/sim/object_store.h"
+
 namespace strom::sim {
 
 using async::Task;
@@ -30,6 +32,13 @@ Options options_of(const ServerSettings& settings) {
     lines.push_back({"kv.snapshot.interval", settings.snapshot_interval, "test"});
     lines.push_back({"remote.data.dir", "remote", "test"});
   }
+  if (settings.object_store != nullptr) {
+    lines.push_back({"remote.data.dir", "remote", "test"});  // an S3 URI would open a real transport
+    lines.push_back({"remote.log.task-interval-duration", "400 ms", "test"});
+    lines.push_back({"strom.remote.read-through", settings.read_through ? "true" : "false", "test"});
+    lines.push_back({"strom.remote.cache-size", "16kb", "test"});
+    lines.push_back({"kv.snapshot.interval", "1 s", "test"});
+  }
   return Options::from_settings(lines).value();
 }
 
@@ -46,6 +55,7 @@ SimServer::SimServer(async::SimWorld& world, const ServerSettings& settings,
       options_(options_of(settings)),
       state_faults_(settings.state_faults),
       roles_(settings.roles),
+      object_store_(settings.object_store),
       machine_(world.add_machine(settings.machine, settings.shards)),
       own_store_(cluster == nullptr ? std::make_unique<metastore::SimMetastoreService>(world) : nullptr),
       store_(cluster == nullptr ? *own_store_ : *cluster) {}
@@ -64,6 +74,11 @@ Task<SimServer::Started> SimServer::begin() {
                                 .make_stores =
                                     [this](async::Runtime& runtime, log::FileCache&) {
                                       return kv::make_memory_stores(runtime.disk(), state_faults_);
+                                    },
+                                .open_remote =
+                                    [this](async::Runtime& runtime, const std::string& root) {
+                                      return object_store_ != nullptr ? object_store_->open(*runtime_)
+                                                                      : fs::open_file_system(runtime, root);
                                     }},
                                roles_);
 }

@@ -11,6 +11,8 @@
 
 namespace strom::sim {
 
+class SimObjectStore;
+
 struct ServerSettings {
   size_t shards = 1;
   std::string segment_bytes = "1024m";
@@ -25,7 +27,9 @@ struct ServerSettings {
   std::string max_lag = "30 s";     // of a replica that is in sync
   std::string fetch_bytes = "1mb";  // that a follower gets at once, of one bucket
   std::string flush_interval = "500 ms";
-  std::string snapshot_interval = "";  // if set, KV snapshots go to the directory "remote"
+  std::string snapshot_interval = "";      // if set, KV snapshots go to the directory "remote"
+  SimObjectStore* object_store = nullptr;  // if set, log segments and KV snapshots go there
+  bool read_through = true;
 };
 
 // How often the server syncs its logs and writes the recovery points down, unless told otherwise.
@@ -74,6 +78,7 @@ class SimServer {
   Options options_;
   kv::MemoryFaults state_faults_;
   server::Roles roles_;
+  SimObjectStore* object_store_;
   async::SimMachine& machine_;
   std::unique_ptr<metastore::SimMetastoreService> own_store_;  // null in a cluster
   metastore::SimMetastoreService& store_;

@@ -1,0 +1,90 @@
+#include "tests/sim/object_store.h"
+
+#include "s3/s3_file_system.h"
+
+namespace strom::sim {
+
+namespace {
+
+constexpr std::string_view kStoreUri = "s3://bucket/";
+constexpr std::chrono::milliseconds kStoreTimeout(300);
+
+}  // namespace
+
+// A crashed process sends nothing more.
+class SimObjectStore::Link final : public s3::Transport {
+ public:
+  Link(SimObjectStore& store, async::SimRuntime& process) : store_(store), process_(process) {}
+
+  Cancel send(s3::Request request, Done<s3::Response> done) override {
+    if (process_.crashed()) {
+      done(s3::Response{.status = 403});
+    } else {
+      store_.send(process_.machine_name(), std::move(request), std::move(done));
+    }
+    return [] {};
+  }
+  void find_credentials(Done<s3::Credentials> done) override {
+    store_.store_.find_credentials(std::move(done));
+  }
+
+ private:
+  SimObjectStore& store_;
+  async::SimRuntime& process_;
+};
+
+SimObjectStore::SimObjectStore(async::SimWorld& world)
+    : world_(world), runtime_(world.add_machine("object-store").boot()), store_(*runtime_) {}
+
+Result<std::unique_ptr<fs::FileSystem>> SimObjectStore::open(async::SimRuntime& process, s3::Config config) {
+  config.request_timeout = kStoreTimeout;
+  return s3::S3FileSystem::open(process, fmt::format("{}root", kStoreUri), std::move(config),
+                                std::make_shared<Link>(*this, process));
+}
+
+void SimObjectStore::send(const std::string& machine, s3::Request request, Done done) {
+  using Fault = s3::SimulatedStore::Fault;
+  const bool is_for_log = s3::percent_decode(request.target).contains("root/log/");
+  if (crash_point_ && is_for_log && crash_point_->requests_before-- == 0) {
+    const CrashPoint point = *std::exchange(crash_point_, std::nullopt);
+    point.crash(machine);
+    ++faults_;
+    return deliver(std::move(request), point.takes_effect ? Fault::kResponseLost : Fault::kRefused,
+                   std::move(done));
+  }
+  if (outages_ == 0 && (error_periods_ == 0 || world_.chance(0.5)))
+    return deliver(std::move(request), Fault::kNone, std::move(done));
+  ++faults_;
+  if (outages_ > 0) return deliver(std::move(request), Fault::kRefused, std::move(done));
+  constexpr Fault kErrors[] = {Fault::kRefused, Fault::kThrottled, Fault::kResponseLost, Fault::kSlow};
+  if (world_.chance(0.8)) return deliver(std::move(request), kErrors[world_.random(0, 3)], std::move(done));
+  // It may take effect after its sender has given up and sent others.
+  const auto delay = kStoreTimeout * world_.random(1, 40) / 4;
+  world_.schedule(
+      world_.now() + std::chrono::milliseconds(delay.count()),
+      [this, request = std::move(request), done = std::move(done)] { deliver(request, Fault::kNone, done); });
+}
+
+void SimObjectStore::deliver(s3::Request request, s3::SimulatedStore::Fault fault, Done done) {
+  using Fault = s3::SimulatedStore::Fault;
+  if (request.method == "DELETE" && fault != Fault::kRefused && fault != Fault::kThrottled)
+    before_delete("s3:/" + s3::percent_decode(request.target));
+  store_.faults = [fault](const s3::Request&) { return fault; };
+  store_.send(std::move(request), std::move(done));
+  store_.requests.clear();
+}
+
+const Buffer* SimObjectStore::find(std::string_view uri) const {
+  return store_.find(std::string(uri.substr(kStoreUri.size())));
+}
+
+std::vector<std::string> SimObjectStore::uris_under(std::string_view directory) const {
+  std::vector<std::string> uris;
+  for (const std::string& key : store_.keys()) {
+    std::string uri = fmt::format("{}{}", kStoreUri, key);
+    if (uri.starts_with(directory)) uris.push_back(std::move(uri));
+  }
+  return uris;
+}
+
+}  // namespace strom::sim

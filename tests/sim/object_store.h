@@ -1,0 +1,56 @@
+// SimObjectStore: one S3 store for all servers of a simulated cluster, which reach it through the real
+// S3FileSystem. Requests can fail, be throttled, lose their response, respond late or arrive late, and their
+// sender can crash at any of them.
+#pragma once
+
+#include <functional>
+
+#include "async/sim.h"
+#include "fs/file_system.h"
+#include "s3/simulated_store_testing.h"
+
+namespace strom::sim {
+
+class SimObjectStore {
+ public:
+  explicit SimObjectStore(async::SimWorld& world);
+
+  // Remote storage for one process, rooted at s3://bucket/root.
+  Result<std::unique_ptr<fs::FileSystem>> open(async::SimRuntime& process,
+                                               s3::Config config = s3::SimulatedStore::config());
+
+  // --- faults; they nest
+  void begin_outage() { ++outages_; }
+  void end_outage() { --outages_; }
+  void begin_errors() { ++error_periods_; }
+  void end_errors() { --error_periods_; }
+  struct CrashPoint {
+    uint64_t requests_before = 0;  // counted from now, among those for remote logs
+    bool takes_effect = false;     // whether the request reaches the store
+    std::function<void(const std::string& machine)> crash;
+  };
+  void set_crash_point(std::optional<CrashPoint> point) { crash_point_ = std::move(point); }
+
+  // --- for auditors; takes no time
+  const Buffer* find(std::string_view uri) const;
+  std::vector<std::string> uris_under(std::string_view directory) const;
+  // Called just before an object is deleted.
+  std::function<void(const std::string& uri)> before_delete = [](const std::string&) {};
+  size_t faults() const { return faults_; }
+
+ private:
+  class Link;
+  using Done = s3::Transport::Done<s3::Response>;
+  void send(const std::string& machine, s3::Request request, Done done);
+  void deliver(s3::Request request, s3::SimulatedStore::Fault fault, Done done);
+
+  async::SimWorld& world_;
+  std::unique_ptr<async::SimRuntime> runtime_;
+  s3::SimulatedStore store_;
+  int outages_ = 0;
+  int error_periods_ = 0;
+  std::optional<CrashPoint> crash_point_;
+  size_t faults_ = 0;
+};
+
+}  // namespace strom::sim
