@@ -13,8 +13,9 @@ import urllib.parse
 import pytest
 
 import wire
+from fluss_s3 import s3_class_path
 from harness import error_of, poll
-from minio_server import CACHE, ROOT_KEYS, Keys, free_port, xml_values
+from minio_server import ROOT_KEYS, Keys, xml_values
 from server import ROOT
 from snapshot_steps import QUICK, ROWS, fill, snapshot_files, wait_for_snapshot
 
@@ -52,7 +53,7 @@ def test_token_reads_snapshots_and_nothing_else(make_server, minio):
     assert minio.request("PUT", "/strom/private")[0] == 200
     for method, path in [("GET", "/strom/private"), ("PUT", paths[0]), ("DELETE", paths[0])]:
         assert minio.request(method, path, keys=keys)[0] == 403
-    assert keys.secret not in server.text()
+    assert not [key for key in (*keys, ROOT_KEYS.access, ROOT_KEYS.secret) if key in server.text()]
 
 
 @pytest.mark.parametrize("source", ["environment", "profile"])
@@ -140,26 +141,13 @@ def test_refused_token_is_an_error_and_never_the_servers_keys(make_server, minio
     assert ROOT_KEYS.secret not in error.message + server.text()
 
 
-def s3_plugin(version):
-    """Returns the jar of Fluss's S3 file system, from Maven Central."""
-    jar = CACHE / f"java/plugins/fluss-fs-s3-{version}.jar"
-    if not jar.exists():
-        goal = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
-        artifact = f"-Dartifact=org.apache.fluss:fluss-fs-s3:{version}"
-        subprocess.run(["mvn", "-q", "-B", goal, artifact, f"-DoutputDirectory={jar.parent}"], check=True)
-    return jar
-
-
 @pytest.mark.full
 @pytest.mark.timeout(900)
 def test_java_client_reads_a_snapshot_without_s3_settings(make_server, minio, tmp_path):
     version = "0.9.1-incubating"
     program = [ROOT / "tools/java_program", version, ROOT / "tests/process/java"]
     class_path = subprocess.run(program, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
-    # Unless the token names an endpoint, Hadoop gets a closed port instead of Amazon S3.
-    closed = f"<property><name>fs.s3a.endpoint</name><value>http://127.0.0.1:{free_port()}</value></property>"
-    (tmp_path / "core-site.xml").write_text(f"<configuration>{closed}</configuration>")
-    class_path = os.pathsep.join([str(tmp_path), class_path, str(s3_plugin(version))])
+    class_path = os.pathsep.join([class_path, s3_class_path(tmp_path)])
     server = make_server(QUICK | minio.options()).start()
     fill(server)
     java = ["java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "--add-opens=java.base/java.nio=ALL-UNNAMED"]
