@@ -71,7 +71,7 @@ IDLE_CLIENTS = [("connections bench.clients --connections 1000 --active 0 --seco
 KEYED_BUCKETS = 100
 MANY_KEYED = f"put bench.many --buckets {KEYED_BUCKETS} --row-bytes 30 --rows {KEYED_BUCKETS * 100}"
 MANY = "buckets bench.many --total {buckets} --row-bytes 100"
-# Fluss would move all but two segments to object storage. Strom has none in this release, and its client can't read there.
+# Fluss would move all but two segments to object storage. This workload reads the local disk.
 LONG_LOG = f"append bench.long --bytes {{log}} {UNCOMPRESSED} --set table.log.tiered.local-segments=1000"
 SCAN_LONG_LOG = "scan bench.long"
 LITTLE_MEMORY_GB = 4

@@ -147,6 +147,22 @@ Measured separately, on {date}: {machine}.
 
 """
 
+REMOTE_TITLE = "## Remote storage\n"
+REMOTE = REMOTE_TITLE + """
+`./dev bench remote` tiers logs to a MinIO on loopback, with Strom and with Fluss 0.9.1 and its `fluss-fs-s3` plugin. `--short` runs one small
+round, and `--write` updates this section.
+
+{table}
+
+- **Configuration:** three tables of one bucket and about 32 segments each, with uncompressed batches, a tiering interval of 200 ms and plain HTTP.
+- **Memory:** 5 s after a table has been tiered, at a tenth of its size and at its full size. This also warms up the JVM.
+- **Upload:** MinIO is paused while a table is written. CPU time and throughput count from its resumption until two local segments are left.
+  They include verifying and deleting segments, and exclude MinIO's own CPU time.
+- **Append latency:** one client appends single rows synchronously to another table. The figure is the median p99 of one-second runs, first
+  without uploads and then while a backlog is uploaded. MinIO shares the CPU cores and the disk with the server, which a real store does not.
+
+"""
+
 CLUSTERS_TITLE = "## Clusters\n"
 CLUSTERS = CLUSTERS_TITLE + """
 Strom {version} and Fluss 0.9.1, each with three tablet servers, a coordinator and ZooKeeper. Figures are medians of {rounds} of
@@ -229,9 +245,15 @@ def with_growth(page, growth, machine, date):
 
 def with_servers(page, results):
     """The page with the part about single servers made anew, but for growth, which another program measures."""
-    _, title, clusters = page.partition(CLUSTERS_TITLE)
+    _, title, rest = page.partition(REMOTE_TITLE)
     results["facts"]["growth"] = page.partition(GROWTH_TITLE)[2].partition(NEXT_TITLE)[0].strip("\n") + "\n"
-    return render(SERVERS, SERVER_TABLES, results) + (f"\n{title}{clusters}" if title else "")
+    return render(SERVERS, SERVER_TABLES, results) + (f"\n{title}{rest}" if title else "")
+
+
+def with_remote(page, table):
+    """The page with the section about remote storage regenerated. It precedes the one about clusters."""
+    before, title, clusters = page.partition(CLUSTERS_TITLE)
+    return before.partition(REMOTE_TITLE)[0] + REMOTE.format(table=table) + title + clusters
 
 
 def with_clusters(page, results):

@@ -160,6 +160,9 @@ class Strom(Processes):
         self.server.options["strom.http.listen"] = "localhost:0"  # on, as by default, but on a free port
         self.address = f"localhost:{self.server.port}"
 
+    def configure(self, options):
+        self.server.with_options(options)
+
     def start(self):
         """Seconds until it answers."""
         self.server.launch()
@@ -181,6 +184,10 @@ class Fluss(Processes):
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
         self.members = {}
+        self.options = FLUSS_OPTIONS
+
+    def configure(self, options):
+        self.options += tuple(f"{key}={value}" for key, value in options.items())
 
     @property
     def pids(self):
@@ -188,7 +195,7 @@ class Fluss(Processes):
 
     def start(self):
         """Seconds from the start of the first process until coordinator and tablet server answer; up to 0.2 too many."""
-        done = subprocess.run([ORACLE, "start", self.directory, *FLUSS_OPTIONS], env={**os.environ, "ORACLE_JVM": JVM},
+        done = subprocess.run([ORACLE, "start", self.directory, *self.options], env={**os.environ, "ORACLE_JVM": JVM},
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, check=True)
         self.address = done.stdout.split("bootstrap=")[1].strip()
         self.members = members_of(self.directory)
