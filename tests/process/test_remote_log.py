@@ -10,6 +10,7 @@ from cli import scan, strom, write
 from harness import find, poll
 from rows import Table
 from server import free_port
+from status_api import Metrics, status
 from tiering import (
     CORRUPT_RECORD,
     ONE_LOCAL,
@@ -19,6 +20,7 @@ from tiering import (
     assert_whole,
     batch,
     download,
+    health_issues,
     local_bases,
     manifest,
     manifest_path,
@@ -236,6 +238,7 @@ def test_outage_of_the_store_stops_neither_writes_nor_restarts(start, remote):
         append(client, table, range(20, 60))
         poll(lambda: metric(server.http, "remoteLogBacklogBytes") > 30 * len(batch(0)), "there is no backlog")
         assert metric(server.http, "remoteLogErrorCount") > 0
+        assert health_issues(server.port) == ["remote_storage_misconfigured"]  # the manifest is missing
         assert client.read(table, at=first_local)[-1].next == 120
         # An error, rather than an answer that hides the remote rows.
         assert error_code(client.offset, table, wire.EARLIEST) == wire.STORAGE
@@ -245,6 +248,29 @@ def test_outage_of_the_store_stops_neither_writes_nor_restarts(start, remote):
         wait_until_tiered(server.data)
         poll(lambda: metric(server.http, "remoteLogBacklogBytes") == 0, "the backlog remains")
         assert metric(server.http, "remoteLogCopyTimeMs_count") > 0
+        assert_whole(client.read(table), 60)
+
+
+@pytest.mark.full
+def test_outage_of_s3_shows_in_health_and_table_metrics(start, minio):
+    server = start(minio.options() | {"strom.remote.read-through": "true"})
+    table = tiered_table(server, 20)
+    minio.kill()
+
+    def of_table(name):
+        return Metrics(server.http).sum(f"table_{name}", table="t")
+
+    with server.client() as client:
+        append(client, table, range(20, 60))
+        poll(lambda: health_issues(server.port) == ["remote_storage_failing"], "health does not show the outage", 60)
+        poll(lambda: of_table("remoteLogCopyErrorsTotal") > 0, "the table has no errors", 60)
+        [issue] = status(server.port, "Cluster")["issues"]
+        assert issue["count"] == of_table("remoteLogBacklogBytes") > 30 * len(batch(0))
+        minio.start()
+        wait_until_tiered(server.data)
+        poll(lambda: health_issues(server.port) == [] and of_table("remoteLogBacklogBytes") == 0, "the backlog remains")
+        assert of_table("remoteLogCopyBytesTotal") > 50 * len(batch(0))
+        assert of_table("remoteLogCopyTimeMs_sum") > 0
         assert_whole(client.read(table), 60)
 
 

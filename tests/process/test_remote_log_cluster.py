@@ -8,7 +8,7 @@ from harness import poll
 from lost_logs import refusal, run_remedy
 from rows import Table
 from snapshot_steps import wait_for_snapshot
-from tiering import ONE_LOCAL, TIERING, assert_whole, batch, local_bases, remote_files, wait_until_tiered
+from tiering import ONE_LOCAL, TIERING, assert_whole, batch, health_issues, local_bases, remote_files, wait_until_tiered
 from way import Way
 
 COMMIT_REMOTE_LOG_MANIFEST = 1027
@@ -134,6 +134,7 @@ def test_server_with_its_own_remote_directory_pauses_tiering(make_cluster):
     for name, other in (("tablet-0", 1), ("tablet-1", 0)):
         message = f"is not shared with tablet servers {other}"
         poll(lambda name=name, message=message: message in cluster.log(name), f"{name} does not report the directory")
+    poll(lambda: health_issues(cluster.port) == ["remote_storage_unshared"] * 2, "health does not show the directory")
     table, way = create(cluster, 2)
     for number in range(30):
         way.ask(wire.Client.produce, table, batch(number))
