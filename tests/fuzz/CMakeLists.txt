@@ -17,6 +17,9 @@ fuzz_sources(s3 s3_responses.cc src/s3/address.cc src/s3/config.cc src/s3/respon
 fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake/avro_decoder.cc src/lake/avro_encoder.cc
              src/lake/avro_schema.cc src/lake/bounded_json.cc)
 fuzz_sources(http http_requests.cc src/http/api/cursor.cc src/http/message.cc src/http/origin.cc src/http/parser.cc)
+fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.cc src/iceberg/layout.cc
+             src/iceberg/manifest_reader.cc src/iceberg/manifest_schema.cc src/iceberg/manifest_writer.cc
+             src/iceberg/metadata.cc src/iceberg/options.cc src/iceberg/pruning.cc src/iceberg/schema.cc src/iceberg/updates.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
 fuzz_sources(migrate ${PROJECT_SOURCE_DIR}/apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)

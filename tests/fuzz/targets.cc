@@ -4,6 +4,7 @@
 #include "tests/fuzz/documents.h"
 #include "tests/fuzz/filters.h"
 #include "tests/fuzz/http_requests.h"
+#include "tests/fuzz/iceberg_metadata.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/puts.h"
@@ -35,6 +36,7 @@ std::span<const Target> targets() {
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
       {"http_requests", http_requests, http_request_seeds},
+      {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };

@@ -1,0 +1,2 @@
+find_package(CURL REQUIRED)
+strom_module(iceberg DEPS base model format fs lake columnar LIBS nlohmann_json::nlohmann_json CURL::libcurl)

@@ -1,0 +1,82 @@
+#include "iceberg/catalog.h"
+
+#include "iceberg/table.h"
+#include "iceberg/table_handle.h"
+
+namespace strom::iceberg {
+namespace {
+
+// What makes an existing Iceberg table fit the new table, or why nothing does.
+Result<Updates> adoption(const Metadata& metadata, const model::TableDescriptor& table, bool allow_data) {
+  if (!allow_data && !metadata.snapshots.empty())
+    return make_error(ErrorCode::kInvalidTable, "it has snapshots");
+  STROM_TRY(Layout::of(metadata, table));
+  // Columns may have been added while the lake was disabled.
+  Updates updates = STROM_TRY(alterations(metadata, table, table));
+  STROM_TRY(check_columns(allow_data && updates.schema ? *updates.schema : metadata.schema, table));
+  return updates;
+}
+
+class IcebergCatalog final : public columnar::Catalog {
+ public:
+  IcebergCatalog(std::unique_ptr<Metastore> metastore, lake::Store& store)
+      : metastore_(std::move(metastore)), store_(store) {}
+
+  Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                      bool allow_data) override {
+    if (STROM_TRY(metastore_->create(path, STROM_TRY(new_table(descriptor))))) return {};
+    TableHandle table(*metastore_, store_, path);
+    const auto adopted = table.update(
+        [&](const MetadataPtr& metadata) { return adoption(*metadata, descriptor, allow_data); });
+    if (adopted.ok()) return {};
+    if (adopted.code() != ErrorCode::kInvalidTable) return adopted.error();
+    return make_error(
+        ErrorCode::kLakeTableAlreadyExist,
+        "Iceberg table {} already exists and cannot be reused ({}); drop it from the Iceberg catalog "
+        "or choose another name",
+        path, adopted.error().message);
+  }
+
+  Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
+                     const model::TableDescriptor& descriptor) override {
+    TableHandle table(*metastore_, store_, path);
+    const auto altered = table.update(
+        [&](const MetadataPtr& metadata) { return alterations(*metadata, previous, descriptor); });
+    if (altered.ok()) return {};
+    if (altered.code() != ErrorCode::kInvalidTable) return altered.error();
+    return make_error(ErrorCode::kInvalidAlterTable, "cannot alter table {}: {}", path,
+                      altered.error().message);
+  }
+
+  Result<std::unique_ptr<columnar::LakeTable>> open_table(const model::TableInfo& table) override {
+    return open_lake_table(*metastore_, store_, table);
+  }
+
+ private:
+  std::unique_ptr<Metastore> metastore_;
+  lake::Store& store_;
+};
+
+Result<std::unique_ptr<Metastore>> open_metastore(const model::Properties& options, lake::Store& store) {
+  const char* key = options.contains("catalog-impl") ? "catalog-impl" : "type";
+  const std::string value = options.contains(key) ? *options.find(key) : "hadoop";
+  const std::string type = lower_case(value);
+  if (type == "hadoop" || value == "org.apache.iceberg.hadoop.HadoopCatalog")
+    return open_hadoop_metastore(options, store);
+  if (type == "rest" || value == "org.apache.iceberg.rest.RESTCatalog")
+    return open_rest_metastore(options, store, make_http_client());
+  return make_error(ErrorCode::kInvalidConfig,
+                    "the Iceberg catalog '{}' (datalake.iceberg.{}) is not supported; valid values of "
+                    "datalake.iceberg.type: hadoop, rest",
+                    value, key);
+}
+
+}  // namespace
+
+Result<std::unique_ptr<columnar::Catalog>> open_catalog(const model::Properties& options,
+                                                        lake::Store& store) {
+  auto metastore = STROM_TRY(open_metastore(options, store));
+  return std::unique_ptr<columnar::Catalog>(std::make_unique<IcebergCatalog>(std::move(metastore), store));
+}
+
+}  // namespace strom::iceberg

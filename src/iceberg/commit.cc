@@ -1,0 +1,125 @@
+#include "iceberg/commit.h"
+
+#include <algorithm>
+
+#include "iceberg/snapshot_writer.h"
+#include "lake/tiering_snapshot.h"
+
+namespace strom::iceberg {
+namespace {
+
+constexpr int kMaxUnknownOutcomes = 3;
+
+std::optional<int64_t> id_of(const Snapshot* snapshot) {
+  return snapshot == nullptr ? std::nullopt : std::optional(snapshot->id);
+}
+
+Error fenced(const TableHandle& table, std::string_view reason) {
+  return make_error(ErrorCode::kFencedTieringEpoch, "abandoned the commit to Iceberg table {}: {}",
+                    table.path(), reason);
+}
+
+Result<std::map<std::string, FilePtr>> files_by_path(TableHandle& table, const Metadata& metadata) {
+  std::map<std::string, FilePtr> files;
+  for (const ManifestFile& manifest : STROM_TRY(table.manifests(metadata.current()))) {
+    const TableHandle::Files live = STROM_TRY(table.live_files(manifest));
+    for (const FilePtr& file : *live) files.emplace(file->path, file);
+  }
+  return files;
+}
+
+// The files that we remove or delete from must be live. Deletes that were added to a file that we rewrite
+// would be lost, and so would ours if we replaced a delete file.
+Status check_dependencies(TableHandle& table, const PendingSnapshot& pending, const Metadata& latest) {
+  std::set<std::string> needed;
+  std::set<std::string> rewritten_buckets;
+  for (const FilePtr& file : pending.changes.added) {
+    if (file->referenced_file) needed.insert(*file->referenced_file);
+  }
+  for (const FilePtr& file : pending.changes.added) needed.erase(file->path);
+  for (const FilePtr& file : pending.changes.removed) {
+    needed.insert(file->path);
+    rewritten_buckets.insert(partition_key(file->partition));
+  }
+  if (needed.empty()) return {};
+  const auto after = STROM_TRY(files_by_path(table, latest));
+  for (const std::string& path : needed) {
+    if (!after.contains(path)) return fenced(table, fmt::format("another engine removed {}", path));
+  }
+  const auto before = STROM_TRY(files_by_path(table, *pending.base));
+  const bool removes_shared_deletes = std::ranges::any_of(pending.changes.removed, [](const FilePtr& file) {
+    return file->content != Content::kData && !file->referenced_file;
+  });
+  for (const auto& [path, file] : after) {
+    // A data file that a compaction added keeps its sequence number, so old equality deletes may apply to it.
+    if (before.contains(path) || (file->content == Content::kData && !removes_shared_deletes)) continue;
+    const bool is_global = file->partition.size() != pending.layout.spec.size();
+    if (is_global || rewritten_buckets.contains(partition_key(file->partition)))
+      return fenced(table, fmt::format("another engine added {}", path));
+  }
+  return {};
+}
+
+Status check_still_valid(TableHandle& table, const PendingSnapshot& pending, const Metadata& latest) {
+  const Metadata& base = *pending.base;
+  if (latest.uuid != base.uuid) return fenced(table, "the table was recreated");
+  if (id_of(latest.newest_tiering_snapshot()) != id_of(base.newest_tiering_snapshot()))
+    return fenced(table, "another tiering service committed first");
+  if (latest.spec_id != base.spec_id) return fenced(table, "its partition spec changed");
+  if (id_of(latest.current()) == id_of(base.current())) return {};
+  return check_dependencies(table, pending, latest);
+}
+
+Snapshot next_snapshot(int64_t id, const Metadata& metadata, int64_t now_ms,
+                       const std::string& offsets_path) {
+  return {.id = id,
+          .parent = id_of(metadata.current()),
+          .sequence = metadata.last_sequence + 1,
+          .timestamp_ms = std::max(now_ms, metadata.last_updated_ms),
+          .summary = {{kCommitUser, lake::kTieringUser},
+                      {lake::kOffsetsProperty, offsets_path},
+                      {"engine-name", "strom"}}};
+}
+
+}  // namespace
+
+Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pending, StagedFiles& staged,
+                                  const std::string& offsets_path) {
+  // All attempts use one ID, so at most one succeeds, even if an earlier request arrives late.
+  int64_t id = 0;
+  while (id == 0 || pending.base->snapshots.contains(id))
+    id = static_cast<int64_t>(table.store().random() >> 1);
+  std::map<std::string, std::set<std::string>> files_by_manifest_list;
+  std::optional<Error> failure;
+  int unknown_outcomes = 0;
+  MetadataPtr latest = STROM_TRY(table.reload());
+  for (int attempt = 0; latest->snapshot(id) == nullptr; ++attempt) {
+    if (failure && (!is_transient(*failure) || unknown_outcomes == kMaxUnknownOutcomes)) return *failure;
+    STROM_TRY(check_still_valid(table, pending, *latest));
+    if (attempt == kMaxCommitAttempts)
+      return fenced(table, fmt::format("{} attempts met other commits", attempt));
+    Snapshot snapshot = next_snapshot(id, *latest, table.store().now_ms(), offsets_path);
+    auto written = STROM_TRY(write_snapshot(table, pending, latest->current(), staged, snapshot));
+    files_by_manifest_list[snapshot.manifest_list] = std::move(written);
+
+    staged.keep_all();
+    const auto next = table.commit(*latest, {.snapshot = std::move(snapshot)});
+    if (!next.ok()) {
+      failure = next.error();
+      ++unknown_outcomes;
+    }
+    // Even a conflict can be with our own request, if a proxy repeated it.
+    latest = next.ok() && *next ? *next : STROM_TRY(table.reload());
+    if (unknown_outcomes == 0 && latest->snapshot(id) == nullptr) staged.keep_only({});
+  }
+  const auto winner = files_by_manifest_list.find(latest->snapshot(id)->manifest_list);
+  if (winner == files_by_manifest_list.end()) {
+    if (files_by_manifest_list.empty()) return fenced(table, "another snapshot has the same ID");
+    return Committed{id, latest};  // the catalog spells the path differently; keep everything
+  }
+  for (const FilePtr& file : pending.changes.added) winner->second.insert(file->path);
+  staged.keep_only(std::move(winner->second));
+  return Committed{id, latest};
+}
+
+}  // namespace strom::iceberg

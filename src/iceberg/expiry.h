@@ -1,0 +1,19 @@
+// Snapshot expiry, the tag on the registered snapshot, and orphan cleanup: what deletes files. The contracts
+// are those of columnar::LakeTable. One thread at a time.
+#pragma once
+
+#include <optional>
+
+#include "iceberg/table_handle.h"
+
+namespace strom::iceberg {
+
+inline constexpr const char* kPinTag = "strom-registered";
+
+Status pin_snapshot(TableHandle& table, std::optional<int64_t> snapshot);
+Status expire_snapshots(TableHandle& table, int64_t registered);
+Status remove_orphan_files(TableHandle& table, const Layout& layout, int64_t older_than_ms);
+
+Error snapshot_not_found(const TableHandle& table, int64_t snapshot);
+
+}  // namespace strom::iceberg

@@ -1,0 +1,187 @@
+#include "iceberg/file_writer.h"
+
+#include <cctype>
+
+#include <arrow/array.h>
+#include <arrow/array/util.h>
+#include <arrow/buffer.h>
+#include <arrow/record_batch.h>
+#include <arrow/scalar.h>
+#include <arrow/type.h>
+
+#include "columnar/arrow_status.h"
+#include "model/partition.h"
+
+namespace strom::iceberg {
+namespace {
+
+constexpr size_t kDeleteBatchRows = 8192;
+constexpr size_t kMaxDirectoryPart = 64;
+
+arrow::FieldVector arrow_fields(const std::vector<Field>& fields);
+
+std::shared_ptr<arrow::DataType> arrow_type_of(const Field& field) {
+  const arrow::FieldVector children = arrow_fields(field.children);
+  switch (field.kind) {
+    case Kind::kBoolean:
+      return arrow::boolean();
+    case Kind::kInt:
+      return arrow::int32();
+    case Kind::kLong:
+      return arrow::int64();
+    case Kind::kFloat:
+      return arrow::float32();
+    case Kind::kDouble:
+      return arrow::float64();
+    case Kind::kDate:
+      return arrow::date32();
+    case Kind::kTime:
+      return arrow::time64(arrow::TimeUnit::MICRO);
+    case Kind::kTimestamp:
+      return arrow::timestamp(arrow::TimeUnit::MICRO);
+    case Kind::kTimestampTz:
+      return arrow::timestamp(arrow::TimeUnit::MICRO, "UTC");
+    case Kind::kString:
+      return arrow::utf8();
+    case Kind::kDecimal:
+      return arrow::decimal128(field.precision, field.scale);
+    case Kind::kStruct:
+      return arrow::struct_(children);
+    case Kind::kList:
+      return arrow::list(children[0]);
+    case Kind::kMap:
+      return std::make_shared<arrow::MapType>(children[0], children[1]);
+    default:
+      return arrow::binary();
+  }
+}
+
+arrow::FieldVector arrow_fields(const std::vector<Field>& fields) {
+  arrow::FieldVector result;
+  for (const Field& field : fields)
+    result.push_back(
+        columnar::with_field_id(arrow::field(field.name, arrow_type_of(field), !field.required), field.id));
+  return result;
+}
+
+// Directory names are only for people, so they avoid the escapes that readers decode differently.
+std::string directory_part(std::string text) {
+  text.resize(std::min(text.size(), kMaxDirectoryPart));
+  for (char& c : text) {
+    if (std::isalnum(static_cast<unsigned char>(c)) == 0 && c != '-') c = '_';
+  }
+  return text;
+}
+
+std::string partition_text(const Datum& datum, const Field& type) {
+  if (const auto* number = std::get_if<int64_t>(&datum)) {
+    return type.kind == Kind::kDate ? model::partition_value_of_date(static_cast<int32_t>(*number))
+                                    : std::to_string(*number);
+  }
+  if (const auto* real = std::get_if<double>(&datum)) return fmt::format("{}", *real);
+  const auto* text = std::get_if<std::string>(&datum);
+  if (text == nullptr) return "null";
+  return type.kind == Kind::kString ? *text : to_hex(as_bytes(*text));
+}
+
+MetricsMode metrics_mode(const Layout& layout, const Field& field) {
+  // The order of files, here and in the Flink job's compaction, comes from these bounds.
+  if (field.id == layout.offset_id) return {};
+  const auto chosen = layout.options.column_metrics.find(field.name);
+  return chosen == layout.options.column_metrics.end() ? layout.options.default_metrics : chosen->second;
+}
+
+ColumnMetrics metrics_of(const columnar::ColumnStatistics& statistics, int64_t rows, const Field& field,
+                         size_t bound_length) {
+  ColumnMetrics metrics{.values = rows, .nulls = statistics.null_count};
+  if (field.is_floating()) metrics.nans = statistics.nan_count;
+  if (bound_length == 0) return metrics;
+  metrics.lower = encode_lower_bound(to_datum(statistics.min, field), field, bound_length);
+  metrics.upper = encode_upper_bound(to_upper_datum(statistics.max, field), field, bound_length);
+  return metrics;
+}
+
+}  // namespace
+
+columnar::SchemaPtr file_schema(const std::vector<Field>& fields) {
+  return arrow::schema(arrow_fields(fields));
+}
+
+std::vector<Field> position_delete_fields() {
+  return {{.id = kDeletePathId, .name = "file_path", .required = true, .kind = Kind::kString},
+          {.id = kDeletePositionId, .name = "pos", .required = true, .kind = Kind::kLong}};
+}
+
+FileWriter::FileWriter(lake::Store& store, StagedFiles& staged, const Layout& layout, Partition partition)
+    : store_(store),
+      staged_(staged),
+      layout_(layout),
+      partition_(std::move(partition)),
+      directory_(layout.data_directory) {
+  for (size_t i = 0; i < layout.spec.size(); ++i) {
+    directory_ += fmt::format("/{}={}", directory_part(layout.spec[i].name),
+                              directory_part(partition_text(partition_[i], layout.partition_type[i])));
+  }
+}
+
+columnar::ParquetWriter FileWriter::open_data(int64_t target_file_bytes) const {
+  return {store_,
+          file_schema(layout_.schema.columns),
+          [&staged = staged_, directory = directory_] { return staged.new_path(directory, ".parquet"); },
+          {.target_file_bytes = target_file_bytes}};
+}
+
+Result<std::vector<FilePtr>> FileWriter::finish_data(columnar::ParquetWriter& writer,
+                                                     int64_t sequence) const {
+  std::vector<FilePtr> files;
+  for (const columnar::ParquetFile& written : STROM_TRY(writer.finish())) {
+    ContentFile file{.path = written.path,
+                     .partition = partition_,
+                     .rows = written.rows,
+                     .bytes = written.bytes,
+                     .sequence = sequence};
+    for (size_t i = 0; i < layout_.schema.columns.size(); ++i) {
+      const Field& field = layout_.schema.columns[i];
+      const MetricsMode mode = metrics_mode(layout_, field);
+      if (mode.counts && !field.is_nested())
+        file.columns[field.id] = metrics_of(written.columns[i], written.rows, field, mode.bound_length);
+    }
+    files.push_back(std::make_shared<const ContentFile>(std::move(file)));
+  }
+  return files;
+}
+
+Result<FilePtr> FileWriter::write_deletes(const ContentFile& data_file, const DeletedRows& deleted) const {
+  const columnar::SchemaPtr schema = file_schema(position_delete_fields());
+  columnar::ParquetWriter writer(store_, schema,
+                                 [&] { return staged_.new_path(directory_, "-deletes.parquet"); },
+                                 {.target_file_bytes = INT64_MAX});
+  std::shared_ptr<arrow::Array> paths;
+  for (size_t row = 0; row < deleted.size();) {
+    std::vector<int64_t> positions;
+    for (; row < deleted.size() && positions.size() < kDeleteBatchRows; ++row) {
+      if (deleted[row]) positions.push_back(static_cast<int64_t>(row));
+    }
+    const int64_t count = std::ssize(positions);
+    if (count == 0) break;
+    // No later batch is larger than the first.
+    if (!paths)
+      paths = STROM_TRY(
+          columnar::from_arrow(arrow::MakeArrayFromScalar(arrow::StringScalar(data_file.path), count)));
+    auto column = std::make_shared<arrow::Int64Array>(count, arrow::Buffer::FromVector(std::move(positions)));
+    STROM_TRY(
+        writer.write(arrow::RecordBatch::Make(schema, count, {paths->Slice(0, count), std::move(column)})));
+  }
+  const std::vector<columnar::ParquetFile> written = STROM_TRY(writer.finish());
+  STROM_CHECK(written.size() == 1, "{} delete files for {}", written.size(), data_file.path);
+  ContentFile file{.content = Content::kPositionDeletes,
+                   .path = written[0].path,
+                   .partition = partition_,
+                   .rows = written[0].rows,
+                   .bytes = written[0].bytes,
+                   .referenced_file = data_file.path};
+  file.columns[kDeletePathId] = {.lower = data_file.path, .upper = data_file.path};
+  return std::make_shared<const ContentFile>(std::move(file));
+}
+
+}  // namespace strom::iceberg

@@ -1,0 +1,220 @@
+// The Hadoop catalog: WAREHOUSE/DATABASE/TABLE/metadata/vN.metadata.json. Creating version N+1 is the commit.
+#include <algorithm>
+
+#include "base/logging.h"
+#include "iceberg/files.h"
+#include "iceberg/metastore.h"
+
+namespace strom::iceberg {
+namespace {
+
+constexpr int kMaxLoadAttempts = 5;
+constexpr int64_t kMaxVersion = INT32_MAX;  // Java's limit
+
+size_t hash_of(ByteView content) { return std::hash<std::string_view>{}(as_text(content)); }
+
+Buffer buffer_of(std::string_view text) { return {text.begin(), text.end()}; }
+
+// 0 unless `text` is a version number.
+int64_t version_number(std::string_view text) {
+  const int64_t version = parse_integer(text).value_or(0);
+  return version > 0 && version <= kMaxVersion ? version : 0;
+}
+
+int64_t version_of_file(std::string_view name) {
+  if (!name.starts_with('v') || !name.contains(".metadata.json")) return 0;
+  return version_number(name.substr(1, name.find('.') - 1));
+}
+
+// The metadata directory of one table.
+class VersionFiles {
+ public:
+  VersionFiles(lake::Store& store, const std::string& location)
+      : store_(store), directory_(location + "/metadata"), hint_(directory_ + "/version-hint.text") {}
+
+  std::string path(int64_t version) const { return fmt::format("{}/v{}.metadata.json", directory_, version); }
+
+  // 0 if the hint is missing or malformed.
+  Result<int64_t> hint() const {
+    const auto content = STROM_TRY(store_.read(hint_));
+    const std::string_view text = content ? as_text(*content) : "";
+    return version_number(text.substr(0, text.find_first_of("\r\n")));
+  }
+
+  // Readers also look for later versions, so a commit stands without its hint.
+  void write_hint(int64_t version) const {
+    Status written = remove_checksum(store_, hint_);
+    if (written.ok()) written = store_.write(hint_, buffer_of(std::to_string(version)));
+    if (!written.ok()) log_warn("iceberg", "failed to write version hint reason={}", written.error().message);
+  }
+
+  // 0 if there is no version.
+  Result<int64_t> newest_listed() const {
+    int64_t newest = 0;
+    std::string name;
+    for (const fs::FileEntry& entry : STROM_TRY(store_.list(directory_))) {
+      if (version_of_file(entry.name) <= newest) continue;
+      name = entry.name;
+      newest = version_of_file(name);
+    }
+    if (!name.contains(".gz")) return newest;
+    return make_error(ErrorCode::kInvalidTable,
+                      "compressed Iceberg metadata is not supported: {}/{}; set the table property "
+                      "write.metadata.compression-codec=none",
+                      directory_, name);
+  }
+
+  // The last of the consecutive versions from `version` on; nullopt if that one is missing.
+  Result<std::optional<Buffer>> read_newest(int64_t& version) const {
+    auto content = STROM_TRY(store_.read(path(version)));
+    while (content) {
+      auto next = STROM_TRY(store_.read(path(version + 1)));
+      if (!next) break;
+      content = std::move(next);
+      ++version;
+    }
+    return content;
+  }
+
+  // False if another commit came first.
+  Result<bool> create(int64_t version, const Buffer& content) const {
+    if (STROM_TRY(store_.create(path(version), content))) return true;
+    return STROM_TRY(read_existing(store_, path(version))) == content;  // a retry can meet its own file
+  }
+
+  // A worker that was paused for long can recreate a version that was trimmed meanwhile. That is no commit,
+  // and must not reach the hint, where it would hide the later versions.
+  Status check_follows(const Metadata& base) const {
+    const auto before = STROM_TRY(store_.read(path(base.version)));
+    const bool intact = before && hash_of(*before) == base.content_hash;
+    if (intact && STROM_TRY(hint()) <= base.version) return {};
+    if (!intact) STROM_TRY(store_.remove(path(base.version + 1)));
+    return make_error(ErrorCode::kStorage, "{} was superseded before its commit was confirmed",
+                      path(base.version + 1));
+  }
+
+  // Deletes the versions that left the metadata log, oldest first, and any older ones that a crash left
+  // behind.
+  Status trim(int64_t version, const Metadata& base, int64_t previous_versions) const {
+    const int64_t last = version - previous_versions - 1;
+    const auto log = base.document.find("metadata-log");
+    int64_t first = std::min(last, base.version - (log == base.document.end() ? 0 : std::ssize(*log)));
+    while (first > 1 && STROM_TRY(store_.read(path(first - 1)))) --first;
+    for (int64_t old = std::max<int64_t>(first, 1); old <= last; ++old)
+      STROM_TRY(remove_with_checksum(store_, path(old)));
+    return {};
+  }
+
+ private:
+  lake::Store& store_;
+  std::string directory_;
+  std::string hint_;
+};
+
+Result<MetadataPtr> versioned_metadata(Result<Json> document, int64_t version, ByteView content,
+                                       const std::string& file) {
+  auto metadata = document.ok() ? parse_metadata(std::move(*document)) : document.error();
+  if (!metadata.ok()) return make_error(metadata.code(), "{}: {}", file, metadata.error().message);
+  metadata->version = version;
+  metadata->content_hash = hash_of(content);
+  return std::make_shared<const Metadata>(std::move(*metadata));
+}
+
+class HadoopMetastore final : public Metastore {
+ public:
+  HadoopMetastore(std::string warehouse, lake::Store& store)
+      : warehouse_(std::move(warehouse)), store_(store) {}
+
+  Result<MetadataPtr> load(const model::TablePath& path, const MetadataPtr& known) override {
+    const VersionFiles files(store_, location(path));
+    int64_t version = STROM_TRY(files.hint());
+    for (int attempt = 0; attempt < kMaxLoadAttempts; ++attempt) {
+      if (attempt > 0 || version == 0) version = STROM_TRY(files.newest_listed());
+      if (version == 0)
+        return make_error(ErrorCode::kTableNotExist, "Iceberg table {} not found in {}", path,
+                          location(path));
+      const auto content = STROM_TRY(files.read_newest(version));
+      if (!content) continue;
+      if (known && known->version == version && known->content_hash == hash_of(*content)) return known;
+      return versioned_metadata(parse_json(as_text(*content)), version, *content, files.path(version));
+    }
+    return make_error(ErrorCode::kStorage, "file {} is listed but cannot be read", files.path(version));
+  }
+
+  Result<bool> create(const model::TablePath& path, const NewTable& table) override {
+    const VersionFiles files(store_, location(path));
+    if (STROM_TRY(files.newest_listed()) != 0) return false;  // version 1 may have been trimmed
+    const Json document = {
+        {"format-version", 2},
+        {"table-uuid", store_.uuid()},
+        {"location", location(path)},
+        {"last-sequence-number", 0},
+        {"last-updated-ms", store_.now_ms()},
+        {"last-column-id", table.last_column_id},
+        {"current-schema-id", table.schema.id},
+        {"schemas", Json::array({schema_to_json(table.schema)})},
+        {"default-spec-id", 0},
+        {"partition-specs", Json::array({{{"spec-id", 0}, {"fields", spec_to_json(table.spec)}}})},
+        {"last-partition-id", table.spec.back().field_id},
+        {"default-sort-order-id", table.sort_order.at("order-id")},
+        {"sort-orders", Json::array({table.sort_order})},
+        {"properties", table.properties},
+        {"current-snapshot-id", -1},
+        {"refs", Json::object()},
+        {"snapshots", Json::array()},
+        {"snapshot-log", Json::array()},
+        {"metadata-log", Json::array()},
+    };
+    if (!STROM_TRY(files.create(1, buffer_of(dump_json(document))))) return false;
+    files.write_hint(1);
+    return true;
+  }
+
+  Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
+                             const Updates& updates) override {
+    const VersionFiles files(store_, location(path));
+    // An invalid property must not block the commit that corrects it.
+    const auto parsed = Options::parse(base.properties);
+    const Options options = parsed.ok() ? *parsed : Options{.trim_metadata = false};
+    const int64_t previous_versions = std::max<int64_t>(options.previous_versions, 1);
+    const int64_t version = base.version + 1;
+    Json document = STROM_TRY(apply_updates(
+        base, updates, {files.path(base.version), static_cast<size_t>(previous_versions), store_.now_ms()}));
+    const Buffer content = buffer_of(dump_json(document));
+    MetadataPtr next =
+        STROM_TRY(versioned_metadata(std::move(document), version, content, files.path(version)));
+    if (!STROM_TRY(files.create(version, content))) return MetadataPtr();
+    STROM_TRY(files.check_follows(base));
+    files.write_hint(version);
+    if (const Status trimmed =
+            options.trim_metadata ? files.trim(version, base, previous_versions) : Status();
+        !trimmed.ok()) {
+      log_warn("iceberg", "failed to delete old metadata table={} reason={}", path, trimmed.error().message);
+    }
+    return next;
+  }
+
+ private:
+  std::string location(const model::TablePath& path) const {
+    return fmt::format("{}/{}/{}", warehouse_, path.database, path.table);
+  }
+
+  std::string warehouse_;
+  lake::Store& store_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Metastore>> open_hadoop_metastore(const model::Properties& options,
+                                                         lake::Store& store) {
+  const std::string* option = options.find("warehouse");
+  const std::string warehouse = option == nullptr ? "" : option->substr(0, option->find_last_not_of('/') + 1);
+  if (!warehouse.starts_with('/') && !warehouse.contains(":/")) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "datalake.iceberg.warehouse is '{}'; expected an absolute path or an s3:// URI",
+                      warehouse);
+  }
+  return std::unique_ptr<Metastore>(std::make_unique<HadoopMetastore>(warehouse, store));
+}
+
+}  // namespace strom::iceberg

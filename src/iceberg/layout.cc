@@ -1,0 +1,286 @@
+#include "iceberg/layout.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/contains.h"
+
+namespace strom::iceberg {
+namespace {
+
+constexpr int32_t kFirstPartitionFieldId = 1000;
+constexpr const char* kRowLevelModes[] = {"write.delete.mode", "write.update.mode", "write.merge.mode"};
+
+std::vector<Field> system_fields() {
+  return {{.name = kBucketField, .required = true, .kind = Kind::kInt},
+          {.name = kOffsetField, .required = true, .kind = Kind::kLong},
+          {.name = kTimestampField, .required = true, .kind = Kind::kTimestampTz}};
+}
+
+bool is_system_column(std::string_view name) {
+  return name == kBucketField || name == kOffsetField || name == kTimestampField;
+}
+
+// Rounding would merge distinct keys.
+bool is_finer_than_microseconds(const model::DataType& type) {
+  return (type.root == model::TypeRoot::kTimestamp || type.root == model::TypeRoot::kTimestampLtz) &&
+         type.precision > 6;
+}
+
+Status check_key_types(const model::TableDescriptor& table) {
+  for (const model::Column& column : table.schema.columns()) {
+    const Field field = to_field(column);
+    const bool too_fine = is_finer_than_microseconds(column.type);
+    const auto refuse = [&](std::string_view role) {
+      return make_error(
+          ErrorCode::kInvalidTable,
+          "column '{}' of type {} cannot be {} of an Iceberg table; use {}, or the Paimon format",
+          column.name, column.type, role, too_fine ? "a precision of at most 6" : "another type");
+    };
+    if (contains(table.schema.primary_key(), column.name) &&
+        (field.is_nested() || field.is_floating() || too_fine)) {
+      return refuse("in the primary key");
+    }
+    if (contains(table.partition_keys, column.name) &&
+        (field.is_nested() || field.kind == Kind::kDecimal || too_fine)) {
+      return refuse("a partition key");
+    }
+    if (contains(table.bucket_keys(), column.name) &&
+        (field.is_nested() || field.is_floating() || field.kind == Kind::kBoolean)) {
+      return refuse("the bucket key");
+    }
+  }
+  return {};
+}
+
+// The source column and the transform of each partition field.
+using Transforms = std::vector<std::pair<std::string, std::string>>;
+
+Result<Transforms> expected_transforms(const model::TableDescriptor& table, bool has_bucket_column) {
+  STROM_TRY(check_key_types(table));
+  const auto& keys = table.bucket_keys();
+  if (keys.size() > 1 || (keys.empty() && table.has_primary_key())) {
+    return make_error(
+        ErrorCode::kInvalidTable,
+        "an Iceberg table is bucketed by one column, but the table has {} bucket keys; choose one "
+        "with bucket.key, or use the Paimon format",
+        keys.size());
+  }
+  Transforms transforms;
+  for (const std::string& key : table.partition_keys) transforms.emplace_back(key, "identity");
+  if (!keys.empty()) {
+    if (!(table.bucket_count() > 0))
+      return make_error(ErrorCode::kInvalidTable, "an Iceberg table needs a bucket count; set bucket.num");
+    transforms.emplace_back(keys[0], fmt::format("bucket[{}]", *table.bucket_count()));
+  } else if (has_bucket_column) {
+    transforms.emplace_back(kBucketField, "identity");
+  }
+  return transforms;
+}
+
+std::string transforms_text(const Transforms& transforms) {
+  std::string text;
+  for (const auto& [column, transform] : transforms)
+    text += fmt::format("{}{}({})", text.empty() ? "" : ", ", transform, column);
+  return text;
+}
+
+Result<StringMap> properties_of(const model::TableDescriptor& table) {
+  constexpr std::string_view kPrefix = "iceberg.";
+  StringMap properties = {{"write.parquet.compression-codec", "zstd"}};
+  StringMap fixed = {{"format-version", "2"}, {"write.metadata.compression-codec", "none"}};
+  if (table.has_primary_key()) {
+    for (const char* key : kRowLevelModes) properties[key] = fixed[key] = "merge-on-read";
+  }
+  for (const auto* source : {&table.properties, &table.custom_properties}) {
+    for (const auto& [key, value] : *source) {
+      if (key.starts_with("table.datalake.iceberg.")) continue;  // the catalog's options
+      properties[key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key] = value;
+    }
+  }
+  for (const auto& [key, value] : fixed) {
+    const auto found = properties.find(key);
+    if (found == properties.end() || found->second == value) continue;
+    return make_error(ErrorCode::kInvalidConfig, "table option iceberg.{} is '{}'; only '{}' is supported",
+                      key, found->second, value);
+  }
+  properties.erase("format-version");
+  STROM_TRY(Options::parse(properties));
+  return properties;
+}
+
+Status check_column(const Field& found, const Field& expected) {
+  if (found.type_text() == expected.type_text() && (expected.required || !found.required)) return {};
+  const auto describe = [](const Field& field) {
+    return (field.required ? "required " : "optional ") + field.type_text();
+  };
+  return make_error(
+      ErrorCode::kInvalidTable,
+      "column '{}' of the Iceberg table is {}, expected {}; restore its type or rename it there", found.name,
+      describe(found), describe(expected));
+}
+
+// The Flink connector finds columns by position: the table's come first, the system columns last.
+Result<Schema> evolved_schema(const Metadata& metadata, const model::Schema& table, int32_t& last_id) {
+  Schema schema{.id = metadata.last_schema_id + 1, .identifier_ids = metadata.schema.identifier_ids};
+  for (const model::Column& column : table.columns()) {
+    std::vector<Field> added = {to_field(column)};
+    if (const Field* existing = metadata.schema.find(column.name)) {
+      STROM_TRY(check_column(*existing, added[0]));
+      schema.columns.push_back(*existing);
+      continue;
+    }
+    if (added[0].required) {
+      return make_error(ErrorCode::kInvalidTable,
+                        "the Iceberg table lacks column '{}', which cannot be added because it is NOT NULL",
+                        column.name);
+    }
+    assign_ids(added, last_id);
+    schema.columns.push_back(std::move(added[0]));
+  }
+  for (const bool system : {false, true}) {
+    for (const Field& field : metadata.schema.columns) {
+      if (table.find(field.name) == nullptr && is_system_column(field.name) == system)
+        schema.columns.push_back(field);
+    }
+  }
+  return schema;
+}
+
+Status check_primary_key(const Schema& schema, const model::TableDescriptor& table) {
+  std::set<std::string> found;
+  for (const int32_t id : schema.identifier_ids) {
+    const Field* field = schema.find(id);
+    found.insert(field == nullptr ? fmt::format("field {}", id) : field->name);
+  }
+  const auto& expected = table.schema.primary_key();
+  if (found == std::set(expected.begin(), expected.end())) return {};
+  return make_error(
+      ErrorCode::kInvalidTable,
+      "the identifier fields of the Iceberg table are ({}), expected the primary key ({}); restore "
+      "them there",
+      fmt::join(found, ", "), fmt::join(expected, ", "));
+}
+
+}  // namespace
+
+Result<NewTable> new_table(const model::TableDescriptor& table) {
+  NewTable result{.properties = STROM_TRY(properties_of(table))};
+  result.properties.try_emplace(kTrimMetadataKey, "true");  // a REST catalog trims only if told to
+  Schema& schema = result.schema;
+  for (const model::Column& column : table.schema.columns()) {
+    if (is_system_column(column.name))
+      return make_error(ErrorCode::kInvalidTable, "column name '{}' is reserved; rename it", column.name);
+    schema.columns.push_back(to_field(column));
+  }
+  for (Field& field : system_fields()) schema.columns.push_back(std::move(field));
+  assign_ids(schema.columns, result.last_column_id);
+  for (const std::string& key : table.schema.primary_key())
+    schema.identifier_ids.push_back(schema.find(key)->id);
+
+  const Transforms transforms = STROM_TRY(expected_transforms(table, true));
+  for (const auto& [column, transform] : transforms) {
+    std::string name = column;
+    if (transform != "identity") {
+      for (name += "_bucket"; schema.find(name) != nullptr;) name += '_';
+    }
+    const int32_t id = kFirstPartitionFieldId + static_cast<int32_t>(result.spec.size());
+    result.spec.push_back({schema.find(column)->id, id, name, transform});
+  }
+  const Json by_offset = {{"transform", "identity"},
+                          {"source-id", schema.find(kOffsetField)->id},
+                          {"direction", "asc"},
+                          {"null-order", "nulls-first"}};
+  result.sort_order = {{"order-id", 1}, {"fields", Json::array({by_offset})}};
+  return result;
+}
+
+Result<Updates> alterations(const Metadata& metadata, const model::TableDescriptor& previous,
+                            const model::TableDescriptor& table) {
+  Updates updates{.last_column_id = metadata.last_column_id};
+  const auto is_missing = [&](const model::Column& column) { return !metadata.schema.find(column.name); };
+  if (previous.schema != table.schema || std::ranges::any_of(table.schema.columns(), is_missing)) {
+    Schema schema = STROM_TRY(evolved_schema(metadata, table.schema, updates.last_column_id));
+    if (!std::ranges::equal(schema.columns, metadata.schema.columns, {}, &Field::id, &Field::id))
+      updates.schema = std::move(schema);
+  }
+  const StringMap properties = STROM_TRY(properties_of(table));
+  const auto before = properties_of(previous);
+  for (const auto& [key, value] : properties) {
+    const auto stored = metadata.properties.find(key);
+    // A value that another engine set stays until the option is altered here.
+    const bool altered = !before.ok() || !before->contains(key) || before->at(key) != value;
+    if (stored == metadata.properties.end() ||
+        (stored->second != value && (altered || key.starts_with("fluss."))))
+      updates.set_properties[key] = value;
+  }
+  if (!before.ok()) return updates;
+  for (const auto& [key, value] : *before) {
+    if (!properties.contains(key) && metadata.properties.contains(key))
+      updates.remove_properties.push_back(key);
+  }
+  return updates;
+}
+
+Status check_columns(const Schema& schema, const model::TableDescriptor& table) {
+  for (const model::Column& column : table.schema.columns()) {
+    const Field* found = schema.find(column.name);
+    if (found == nullptr) {
+      return make_error(ErrorCode::kInvalidTable,
+                        "the Iceberg table lacks column '{}'; restore it there, or disable and enable "
+                        "table.datalake.enabled to add it",
+                        column.name);
+    }
+    STROM_TRY(check_column(*found, to_field(column)));
+  }
+  for (const Field& field : system_fields()) {
+    if (const Field* found = schema.find(field.name)) STROM_TRY(check_column(*found, field));
+  }
+  for (const Field& field : schema.columns) {
+    if (table.schema.find(field.name) != nullptr || is_system_column(field.name)) continue;
+    if (!field.required && field.is_supported()) continue;  // written as null
+    return make_error(ErrorCode::kInvalidTable,
+                      "the Iceberg table has the additional column '{}', which {}; drop it there{}",
+                      field.name,
+                      field.required ? "is required" : "has the unsupported type " + field.type_text(),
+                      field.required ? " or make it optional" : "");
+  }
+  return {};
+}
+
+Result<Layout> Layout::of(const Metadata& metadata, const model::TableDescriptor& table) {
+  Layout layout{.schema = metadata.schema,
+                .spec_id = metadata.spec_id,
+                .spec = metadata.spec,
+                .options = STROM_TRY(Options::parse(metadata.properties))};
+  const Schema& schema = layout.schema;
+  const Transforms expected = STROM_TRY(expected_transforms(table, schema.find(kBucketField) != nullptr));
+  Transforms found;
+  for (const PartitionField& field : layout.spec) {
+    const Field* source = schema.find(field.source_id);
+    found.emplace_back(source == nullptr ? field.name : source->name, field.transform);
+    layout.partition_type.push_back(
+        source != nullptr && field.transform == "identity" ? *source : Field{.kind = Kind::kInt});
+  }
+  if (found != expected) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "the Iceberg table is partitioned by [{}], expected [{}]; restore its partition spec",
+                      transforms_text(found), transforms_text(expected));
+  }
+  layout.has_bucket = expected.size() > table.partition_keys.size();
+  STROM_TRY(check_primary_key(schema, table));
+  for (const std::string& name : model::physical_primary_key(table.schema, table.partition_keys)) {
+    const Field* field = schema.find(name);
+    if (field == nullptr)
+      return make_error(ErrorCode::kInvalidTable, "the Iceberg table lacks key column '{}'", name);
+    layout.key.push_back(*field);
+  }
+  if (const Field* offset = schema.find(kOffsetField)) layout.offset_id = offset->id;
+  layout.data_directory = layout.options.data_path.value_or(metadata.location + "/data");
+  layout.metadata_directory = metadata.location + "/metadata";
+  // Tables can share a data directory, and orphan cleanup must tell their files apart.
+  layout.file_prefix = fmt::format("strom-{}-", metadata.uuid.substr(0, 13));
+  return layout;
+}
+
+}  // namespace strom::iceberg

@@ -1,0 +1,142 @@
+#include "iceberg/metadata.h"
+
+#include <algorithm>
+
+#include "lake/tiering_snapshot.h"
+
+namespace strom::iceberg {
+namespace {
+
+// Leaves room to add to sequence numbers and IDs.
+constexpr int64_t kMaxSequence = int64_t{1} << 62;
+constexpr int32_t kMaxAssignedId = 1 << 30;
+
+const Json& entry_with_id(const Members& in, const char* array, const char* id_name, int32_t id) {
+  for (const Json& entry : in.array(array)) {
+    if (Members(entry).int32(id_name) == id) return entry;
+  }
+  throw_malformed(array, fmt::format("an entry with {} {}", id_name, id));
+}
+
+void read_snapshots(const Members& in, Metadata& metadata) {
+  for (const Json& json : in.array("snapshots")) {
+    const Members entry(json);
+    Snapshot snapshot{.id = entry.int64("snapshot-id"),
+                      .parent = entry.optional_int64("parent-snapshot-id"),
+                      .sequence = entry.optional_int64("sequence-number").value_or(0),
+                      .timestamp_ms = entry.int64("timestamp-ms"),
+                      .manifest_list = entry.text("manifest-list"),
+                      .summary = entry.strings("summary")};
+    const int64_t id = snapshot.id;
+    if (!metadata.snapshots.emplace(id, std::move(snapshot)).second)
+      throw_malformed("snapshots", "distinct snapshot IDs");
+  }
+}
+
+void read_refs(const Members& in, Metadata& metadata) {
+  if (const Json* refs = in.find("refs")) {
+    if (!refs->is_object()) throw_malformed("refs", "an object");
+    for (auto ref = refs->begin(); ref != refs->end(); ++ref) {
+      const Members entry(*ref);
+      metadata.refs[ref.key()] = {.snapshot = entry.int64("snapshot-id"),
+                                  .is_branch = entry.text("type") == "branch",
+                                  .min_snapshots = entry.optional_int64("min-snapshots-to-keep"),
+                                  .max_snapshot_age_ms = entry.optional_int64("max-snapshot-age-ms"),
+                                  .max_ref_age_ms = entry.optional_int64("max-ref-age-ms")};
+    }
+  }
+  const int64_t current = in.optional_int64("current-snapshot-id").value_or(-1);
+  if (current != -1) metadata.refs.try_emplace(kMainBranch, Ref{.snapshot = current});
+  for (const auto& [name, ref] : metadata.refs) {
+    if (!metadata.snapshots.contains(ref.snapshot)) throw_malformed(name, "the ID of a listed snapshot");
+  }
+}
+
+Metadata metadata_from_json(const Members& in) {
+  Metadata metadata{
+      .uuid = in.text("table-uuid"),
+      .location = in.text("location"),
+      .last_sequence = in.int64("last-sequence-number"),
+      .last_updated_ms = in.int64("last-updated-ms"),
+      .last_column_id = in.int32("last-column-id"),
+      .schema = schema_from_json(entry_with_id(in, "schemas", "schema-id", in.int32("current-schema-id"))),
+      .spec_id = in.int32("default-spec-id"),
+      .properties = in.strings("properties")};
+  while (metadata.location.ends_with('/')) metadata.location.pop_back();
+  for (const Json& schema : in.array("schemas"))
+    metadata.last_schema_id = std::max(metadata.last_schema_id, Members(schema).int32("schema-id"));
+  if (metadata.last_sequence > kMaxSequence) throw_malformed("last-sequence-number", "at most 2^62");
+  if (std::max(metadata.last_column_id, metadata.last_schema_id) > kMaxAssignedId)
+    throw_malformed("schemas", "IDs of at most 2^30");
+  const Members spec(entry_with_id(in, "partition-specs", "spec-id", metadata.spec_id));
+  for (const Json& json : spec.array("fields")) {
+    const Members field(json);
+    metadata.spec.push_back(
+        {field.int32("source-id"), field.int32("field-id"), field.text("name"), field.text("transform")});
+  }
+  read_snapshots(in, metadata);
+  read_refs(in, metadata);
+  return metadata;
+}
+
+}  // namespace
+
+bool Snapshot::is_tiering() const {
+  const auto user = summary.find(kCommitUser);
+  return user != summary.end() && user->second == lake::kTieringUser &&
+         summary.contains(lake::kOffsetsProperty);
+}
+
+const Snapshot* Metadata::snapshot(std::optional<int64_t> id) const {
+  const auto found = id ? snapshots.find(*id) : snapshots.end();
+  return found == snapshots.end() ? nullptr : &found->second;
+}
+
+const Snapshot* Metadata::current() const {
+  const auto main = refs.find(kMainBranch);
+  return main == refs.end() ? nullptr : snapshot(main->second.snapshot);
+}
+
+const Snapshot* Metadata::newest_tiering_snapshot() const {
+  const Snapshot* oldest = nullptr;
+  const Snapshot* next = current();
+  for (size_t left = snapshots.size(); next != nullptr && left > 0; --left) {  // corrupt parents may loop
+    if (next->is_tiering()) return next;
+    oldest = next;
+    next = snapshot(next->parent);
+  }
+  if (oldest == nullptr || !oldest->parent) return nullptr;
+  // Another engine expired the snapshots between a tagged one and the rest of the branch.
+  const Snapshot* newest = nullptr;
+  for (const auto& [id, candidate] : snapshots) {
+    if (!candidate.is_tiering() || candidate.sequence >= oldest->sequence) continue;
+    if (newest == nullptr || candidate.sequence > newest->sequence) newest = &candidate;
+  }
+  return newest;
+}
+
+Result<Metadata> parse_metadata(Json document) {
+  constexpr std::string_view kWhat = "Iceberg table metadata";
+  const Members in(document);
+  const int32_t version = STROM_TRY(guarded(kWhat, [&] { return in.int32("format-version"); }));
+  if (version != 2) {
+    return make_error(ErrorCode::kInvalidTable, "Iceberg format version {} is not supported; expected 2",
+                      version);
+  }
+  Metadata metadata = STROM_TRY(guarded(kWhat, [&] { return metadata_from_json(in); }));
+  metadata.document = std::move(document);
+  return metadata;
+}
+
+Json spec_to_json(const std::vector<PartitionField>& spec) {
+  Json fields = Json::array();
+  for (const PartitionField& field : spec) {
+    fields.push_back({{"name", field.name},
+                      {"transform", field.transform},
+                      {"source-id", field.source_id},
+                      {"field-id", field.field_id}});
+  }
+  return fields;
+}
+
+}  // namespace strom::iceberg

@@ -1,0 +1,78 @@
+// Metadata: one version of a table's metadata file, format version 2. Pure; any thread.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "iceberg/schema.h"
+
+namespace strom::iceberg {
+
+inline constexpr const char* kMainBranch = "main";
+inline constexpr const char* kCommitUser = "commit-user";
+
+struct Snapshot {
+  int64_t id = 0;
+  std::optional<int64_t> parent;
+  int64_t sequence = 0;
+  int64_t timestamp_ms = 0;
+  std::string manifest_list;
+  StringMap summary;
+
+  // Committed by a tiering service, with offsets.
+  bool is_tiering() const;
+};
+
+// A branch or a tag.
+struct Ref {
+  int64_t snapshot = 0;
+  bool is_branch = true;
+  std::optional<int64_t> min_snapshots;
+  std::optional<int64_t> max_snapshot_age_ms;
+  std::optional<int64_t> max_ref_age_ms;
+};
+
+struct PartitionField {
+  int32_t source_id = 0;
+  int32_t field_id = 0;
+  std::string name;
+  std::string transform;
+
+  friend bool operator==(const PartitionField&, const PartitionField&) = default;
+};
+
+struct Metadata {
+  Json document;  // with the members that we do not interpret
+  std::string uuid;
+  std::string location;
+  int64_t last_sequence = 0;
+  int64_t last_updated_ms = 0;
+  int32_t last_column_id = 0;
+  int32_t last_schema_id = 0;
+  Schema schema;  // the current one
+  int32_t spec_id = 0;
+  std::vector<PartitionField> spec;  // the default one
+  StringMap properties;
+  std::map<int64_t, Snapshot> snapshots;
+  std::map<std::string, Ref> refs;
+
+  // Hadoop catalog: the number in the file's name, and a hash of its content.
+  int64_t version = 0;
+  size_t content_hash = 0;
+
+  // Null if there is none.
+  const Snapshot* snapshot(std::optional<int64_t> id) const;
+  const Snapshot* current() const;
+  // In the history of the main branch.
+  const Snapshot* newest_tiering_snapshot() const;
+};
+using MetadataPtr = std::shared_ptr<const Metadata>;
+
+// kCorruptRecord; kInvalidTable for another format version.
+Result<Metadata> parse_metadata(Json document);
+Json spec_to_json(const std::vector<PartitionField>& spec);
+
+}  // namespace strom::iceberg

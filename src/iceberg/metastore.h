@@ -1,0 +1,35 @@
+// Metastore: the part of a catalog that finds a table's current metadata and swaps it. Calls block; any
+// thread. Implementations: hadoop_metastore.cc, rest_metastore.cc.
+#pragma once
+
+#include <memory>
+
+#include "iceberg/http.h"
+#include "iceberg/layout.h"
+#include "lake/store.h"
+#include "model/properties.h"
+#include "model/table_path.h"
+
+namespace strom::iceberg {
+
+class Metastore {
+ public:
+  virtual ~Metastore() = default;
+
+  // kTableNotExist. `known` is an earlier result or null, and may be returned if it is still current.
+  virtual Result<MetadataPtr> load(const model::TablePath& path, const MetadataPtr& known) = 0;
+  // Creates the namespace too. False if the table exists, which may be the result of this very call.
+  virtual Result<bool> create(const model::TablePath& path, const NewTable& table) = 0;
+  // The new metadata, or null if another commit came first. After an error, the updates may have been applied
+  // or may still be (LAKE-4).
+  virtual Result<MetadataPtr> commit(const model::TablePath& path, const Metadata& base,
+                                     const Updates& updates) = 0;
+};
+
+// Neither makes a request. kInvalidConfig names the key.
+Result<std::unique_ptr<Metastore>> open_hadoop_metastore(const model::Properties& options,
+                                                         lake::Store& store);
+Result<std::unique_ptr<Metastore>> open_rest_metastore(const model::Properties& options, lake::Store& store,
+                                                       HttpClient http);
+
+}  // namespace strom::iceberg

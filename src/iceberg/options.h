@@ -1,0 +1,45 @@
+// Options: the properties of an Iceberg table that we honour. Pure; any thread.
+// Listed in docs/formats/iceberg.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "iceberg/json.h"
+
+namespace strom::iceberg {
+
+inline constexpr const char* kTrimMetadataKey = "write.metadata.delete-after-commit.enabled";
+
+// Which statistics of a column go into manifests.
+struct MetricsMode {
+  bool counts = true;
+  size_t bound_length = 16;  // 0: no bounds
+};
+
+struct Options {
+  int64_t target_file_bytes = int64_t{128} << 20;
+  int64_t rewrite_deleted_percent = 30;  // 0: copy-on-write
+  int64_t merge_manifests_at = 30;
+  int64_t max_snapshot_age_ms = 3'600'000;
+  int64_t min_snapshots = 10;
+  int64_t max_ref_age_ms = INT64_MAX;
+  int64_t previous_versions = 100;
+  bool merge_manifests = true;
+  bool trim_metadata = true;
+  bool gc_enabled = true;
+  std::optional<std::string> data_path;
+  MetricsMode default_metrics;
+  std::map<std::string, MetricsMode> column_metrics;
+
+  // kInvalidConfig names the property.
+  static Result<Options> parse(const StringMap& properties);
+};
+
+// Nullopt unless all of `text` is a decimal integer.
+std::optional<int64_t> parse_integer(std::string_view text);
+std::string lower_case(std::string text);
+
+}  // namespace strom::iceberg

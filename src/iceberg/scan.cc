@@ -1,0 +1,94 @@
+#include "iceberg/scan.h"
+
+#include <arrow/record_batch.h>
+#include <arrow/type.h>
+
+#include "iceberg/expiry.h"
+#include "iceberg/file_reader.h"
+#include "iceberg/pruning.h"
+
+namespace strom::iceberg {
+namespace {
+
+// What the splits of a plan share.
+struct ScanSource {
+  ScanSource(lake::Store& store, const Schema& lake_schema, Buckets files)
+      : schema(lake_schema), reader(store, lake_schema), buckets(std::move(files)) {}
+
+  const Schema schema;
+  FileReader reader;
+  const Buckets buckets;
+};
+
+Result<columnar::BatchStream> open_split(ScanSource& source, const BucketFiles& bucket,
+                                         const ContentFile& file, const columnar::SchemaPtr& schema) {
+  arrow::FieldVector fields = schema->fields();
+  for (auto& field : fields) {
+    if (const Field* stored = source.schema.find(field->name()))
+      field = columnar::with_field_id(field, stored->id);
+  }
+  DeletedRows deleted = STROM_TRY(source.reader.deleted_rows(file, bucket));
+  auto stream = STROM_TRY(source.reader.read(file, std::move(deleted), arrow::schema(fields)));
+  return columnar::BatchStream([stream = std::move(stream), schema]() mutable -> Result<columnar::Batch> {
+    const columnar::Batch batch = STROM_TRY(stream());
+    return batch ? arrow::RecordBatch::Make(schema, batch->num_rows(), batch->columns()) : nullptr;
+  });
+}
+
+std::vector<Range> to_ranges(const Schema& schema, const std::vector<columnar::ColumnRange>& ranges) {
+  std::vector<Range> result;
+  for (const columnar::ColumnRange& range : ranges) {
+    const Field* field = schema.find(range.column);
+    if (field != nullptr && !field->is_nested())
+      result.push_back({*field, to_datum(range.min, *field), to_upper_datum(range.max, *field)});
+  }
+  return result;
+}
+
+columnar::Split locate(const Partition& partition, const Layout& layout,
+                       const model::TableDescriptor& table) {
+  columnar::Split split;
+  for (size_t i = 0; i < table.partition_keys.size(); ++i)
+    split.partition.push_back(to_value(partition[i], table.schema.find(table.partition_keys[i])->type));
+  if (const auto* bucket = layout.has_bucket ? std::get_if<int64_t>(&partition.back()) : nullptr)
+    split.bucket = static_cast<int32_t>(*bucket);
+  return split;
+}
+
+}  // namespace
+
+Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableDescriptor& table,
+                                               int64_t snapshot,
+                                               const std::vector<columnar::ColumnRange>& ranges) {
+  const MetadataPtr metadata = STROM_TRY(handle.reload());
+  if (metadata->snapshot(snapshot) == nullptr) return snapshot_not_found(handle, snapshot);
+  const Layout layout = STROM_TRY(Layout::of(*metadata, table));
+  const Pruner pruner(layout, to_ranges(layout.schema, ranges));
+  auto buckets = [&]() -> Result<Buckets> {
+    std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(metadata->snapshot(snapshot)));
+    std::erase_if(manifests, [&](const ManifestFile& manifest) { return !pruner.may_match(manifest); });
+    return handle.buckets(manifests, layout);
+  }();
+  if (!buckets.ok()) {
+    const auto latest = handle.reload();
+    return latest.ok() && (*latest)->snapshot(snapshot) == nullptr ? snapshot_not_found(handle, snapshot)
+                                                                   : buckets.error();
+  }
+  const auto source = std::make_shared<ScanSource>(handle.store(), layout.schema, std::move(*buckets));
+  std::vector<columnar::Split> splits;
+  for (const auto& [key, bucket] : source->buckets) {
+    for (const FilePtr& file : bucket.data) {
+      // Deletes hide old versions in their own file, so a range on any column is safe.
+      if (!pruner.may_match(*file)) continue;
+      columnar::Split split = locate(bucket.partition, layout, table);
+      split.rows = file->rows;
+      split.open = [source, &bucket, file](const columnar::SchemaPtr& schema) {
+        return open_split(*source, bucket, *file, schema);
+      };
+      splits.push_back(std::move(split));
+    }
+  }
+  return splits;
+}
+
+}  // namespace strom::iceberg

@@ -1,0 +1,217 @@
+#include "iceberg/schema.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "format/row/decimal.h"
+
+namespace strom::iceberg {
+namespace {
+
+// In the order of Kind.
+constexpr auto kPrimitiveNames =
+    std::to_array<std::string_view>({"boolean", "int", "long", "float", "double", "date", "time", "timestamp",
+                                     "timestamptz", "string", "binary"});
+
+Kind kind_of(model::TypeRoot root) {
+  using enum model::TypeRoot;
+  switch (root) {
+    case kChar:
+    case kString:
+      return Kind::kString;
+    case kBoolean:
+      return Kind::kBoolean;
+    case kBinary:
+    case kBytes:
+      return Kind::kBinary;
+    case kDecimal:
+      return Kind::kDecimal;
+    case kTinyInt:
+    case kSmallInt:
+    case kInteger:
+      return Kind::kInt;
+    case kDate:
+      return Kind::kDate;
+    case kTime:
+      return Kind::kTime;
+    case kBigInt:
+      return Kind::kLong;
+    case kFloat:
+      return Kind::kFloat;
+    case kDouble:
+      return Kind::kDouble;
+    case kTimestamp:
+      return Kind::kTimestamp;
+    case kTimestampLtz:
+      return Kind::kTimestampTz;
+    case kArray:
+      return Kind::kList;
+    case kMap:
+      return Kind::kMap;
+    case kRow:
+      return Kind::kStruct;
+  }
+  return Kind::kUnsupported;
+}
+
+Field field_of(std::string name, const model::DataType& type, std::optional<std::string> doc = {}) {
+  Field field{
+      .name = std::move(name), .required = !type.nullable, .kind = kind_of(type.root), .doc = std::move(doc)};
+  if (field.kind == Kind::kDecimal) {
+    field.precision = type.precision;
+    field.scale = type.scale;
+  } else if (field.kind == Kind::kList) {
+    field.children.push_back(field_of("element", type.element()));
+  } else if (field.kind == Kind::kMap) {
+    field.children.push_back(field_of("key", type.key().not_null()));
+    field.children.push_back(field_of("value", type.value()));
+  }
+  for (const auto& child : type.fields)
+    field.children.push_back(field_of(child.name, child.type, child.description));
+  return field;
+}
+
+// "decimal(9,2)", with any spaces.
+bool parse_decimal_type(std::string text, Field& field) {
+  constexpr std::string_view kStart = "decimal(";
+  std::erase(text, ' ');
+  if (!text.starts_with(kStart) || !text.ends_with(')')) return false;
+  const char* end = &text.back();
+  const auto precision = std::from_chars(text.data() + kStart.size(), end, field.precision);
+  if (precision.ec != std::errc{} || *precision.ptr != ',') return false;
+  const auto scale = std::from_chars(precision.ptr + 1, end, field.scale);
+  return scale.ec == std::errc{} && scale.ptr == end && field.precision >= 1 &&
+         field.precision <= format::kMaxDecimalPrecision && field.scale >= 0 &&
+         field.scale <= field.precision;
+}
+
+std::vector<Field> fields_from_json(const Json& array);
+
+Field field_from_json(int32_t id, std::string name, bool required, const Json& type) {
+  Field field{.id = id, .name = std::move(name), .required = required};
+  if (type.is_string()) {
+    const auto text = type.get<std::string>();
+    const auto* found = std::ranges::find(kPrimitiveNames, text);
+    if (found != kPrimitiveNames.end()) {
+      field.kind = static_cast<Kind>(found - kPrimitiveNames.begin());
+    } else if (parse_decimal_type(text, field)) {
+      field.kind = Kind::kDecimal;
+    } else {
+      field.unsupported_type = text;
+    }
+    return field;
+  }
+  const Members in(type);
+  const std::string nested = in.text("type");
+  if (nested == "struct") {
+    field.kind = Kind::kStruct;
+    field.children = fields_from_json(in.array("fields"));
+  } else if (nested == "list") {
+    field.kind = Kind::kList;
+    field.children.push_back(field_from_json(in.int32("element-id"), "element",
+                                             in.boolean("element-required"), in.get("element")));
+  } else if (nested == "map") {
+    field.kind = Kind::kMap;
+    field.children.push_back(field_from_json(in.int32("key-id"), "key", true, in.get("key")));
+    field.children.push_back(
+        field_from_json(in.int32("value-id"), "value", in.boolean("value-required"), in.get("value")));
+  } else {
+    throw_malformed("type", "struct, list or map");
+  }
+  return field;
+}
+
+std::vector<Field> fields_from_json(const Json& array) {
+  std::vector<Field> fields;
+  for (const Json& json : array) {
+    const Members in(json);
+    fields.push_back(
+        field_from_json(in.int32("id"), in.text("name"), in.boolean("required"), in.get("type")));
+    fields.back().doc = in.optional_text("doc");
+  }
+  return fields;
+}
+
+Json struct_to_json(const std::vector<Field>& fields);
+
+Json type_to_json(const Field& field) {
+  if (!field.is_nested()) return field.type_text();
+  if (field.kind == Kind::kStruct) return struct_to_json(field.children);
+  const Field& first = field.children.front();
+  const Field& last = field.children.back();
+  if (field.kind == Kind::kList) {
+    return {{"type", "list"},
+            {"element-id", first.id},
+            {"element", type_to_json(first)},
+            {"element-required", first.required}};
+  }
+  return {{"type", "map"},       {"key-id", first.id},          {"key", type_to_json(first)},
+          {"value-id", last.id}, {"value", type_to_json(last)}, {"value-required", last.required}};
+}
+
+Json struct_to_json(const std::vector<Field>& fields) {
+  Json array = Json::array();
+  for (const Field& field : fields) {
+    array.push_back({{"id", field.id},
+                     {"name", field.name},
+                     {"required", field.required},
+                     {"type", type_to_json(field)}});
+    if (field.doc) array.back()["doc"] = *field.doc;
+  }
+  return {{"type", "struct"}, {"fields", std::move(array)}};
+}
+
+}  // namespace
+
+bool Field::is_supported() const {
+  return kind != Kind::kUnsupported && std::ranges::all_of(children, &Field::is_supported);
+}
+
+std::string Field::type_text() const {
+  if (kind == Kind::kUnsupported) return unsupported_type;
+  if (kind == Kind::kDecimal) return fmt::format("decimal({}, {})", precision, scale);
+  if (!is_nested()) return std::string(kPrimitiveNames[static_cast<size_t>(kind)]);
+  std::string text;
+  for (const Field& child : children) {
+    if (!text.empty()) text += ", ";
+    if (kind == Kind::kStruct) text += child.name + ": ";
+    text += (child.required ? "required " : "optional ") + child.type_text();
+  }
+  if (kind == Kind::kStruct) return fmt::format("struct<{}>", text);
+  return fmt::format("{}<{}>", kind == Kind::kList ? "list" : "map", text);
+}
+
+const Field* Schema::find(std::string_view name) const {
+  const auto found = std::ranges::find(columns, name, &Field::name);
+  return found == columns.end() ? nullptr : &*found;
+}
+
+const Field* Schema::find(int32_t field_id) const {
+  const auto found = std::ranges::find(columns, field_id, &Field::id);
+  return found == columns.end() ? nullptr : &*found;
+}
+
+Field to_field(const model::Column& column) { return field_of(column.name, column.type, column.comment); }
+
+void assign_ids(std::vector<Field>& fields, int32_t& last_id) {
+  for (Field& field : fields) field.id = ++last_id;
+  for (Field& field : fields) assign_ids(field.children, last_id);
+}
+
+Schema schema_from_json(const Json& json) {
+  const Members in(json);
+  Schema schema{.id = in.int32("schema-id"), .columns = fields_from_json(in.array("fields"))};
+  for (const Json& id : in.array("identifier-field-ids"))
+    schema.identifier_ids.push_back(as_int32(id, "identifier-field-ids"));
+  return schema;
+}
+
+Json schema_to_json(const Schema& schema) {
+  Json json = struct_to_json(schema.columns);
+  json["schema-id"] = schema.id;
+  if (!schema.identifier_ids.empty()) json["identifier-field-ids"] = schema.identifier_ids;
+  return json;
+}
+
+}  // namespace strom::iceberg

@@ -1,0 +1,129 @@
+#include "iceberg/table_handle.h"
+
+#include <algorithm>
+
+#include "iceberg/files.h"
+
+namespace strom::iceberg {
+namespace {
+
+constexpr size_t kManifestCacheBytes = size_t{32} << 20;
+constexpr size_t kCachedManifests = 256;
+
+size_t estimated_bytes(const std::vector<FilePtr>& files) {
+  constexpr size_t kPerColumn = sizeof(ColumnMetrics) + 64;
+  size_t bytes = 0;
+  for (const FilePtr& file : files)
+    bytes += sizeof(ContentFile) + 2 * file->path.size() + file->columns.size() * kPerColumn;
+  return bytes;
+}
+
+template <class T>
+Result<T> naming_file(Result<T> result, const std::string& path) {
+  if (result.ok()) return result;
+  return make_error(result.code(), "{}: {}", path, result.error().message);
+}
+
+void sort_by_offset(std::vector<FilePtr>& files, const Layout& layout) {
+  const Field offset{.kind = Kind::kLong};
+  const auto position = [&](const FilePtr& file) {
+    const Datum first =
+        layout.offset_id ? decode_bound(file->metrics(*layout.offset_id).lower, offset) : Datum();
+    return std::tuple(first, file->sequence, std::string_view(file->path));
+  };
+  std::ranges::sort(files, {}, position);
+}
+
+}  // namespace
+
+bool BucketFiles::is_normalized() const {
+  const auto has_one = [&](const FilePtr& file) { return position_deletes.count(file->path) == 1; };
+  return shared_deletes.empty() && std::ranges::count_if(data, has_one) == std::ssize(position_deletes);
+}
+
+int64_t BucketFiles::deleted_rows(const ContentFile& file) const {
+  int64_t rows = 0;
+  for (auto [entry, end] = position_deletes.equal_range(file.path); entry != end; ++entry)
+    rows += entry->second->rows;
+  return std::min(rows, file.rows);
+}
+
+bool is_transient(const Error& error) {
+  return error.code == ErrorCode::kStorage || error.code == ErrorCode::kNetwork ||
+         error.code == ErrorCode::kRequestTimeOut;
+}
+
+Result<MetadataPtr> TableHandle::reload() { return latest_ = STROM_TRY(metastore_.load(path_, latest_)); }
+
+Result<MetadataPtr> TableHandle::commit(const Metadata& base, const Updates& updates) {
+  MetadataPtr next = STROM_TRY(metastore_.commit(path_, base, updates));
+  if (next) latest_ = next;
+  return next;
+}
+
+Result<MetadataPtr> TableHandle::update(const std::function<Result<Updates>(const MetadataPtr&)>& plan) {
+  constexpr int kMaxFailures = 2;
+  for (int attempt = 0, failures = 0; attempt < kMaxCommitAttempts; ++attempt) {
+    const MetadataPtr base = STROM_TRY(reload());
+    const Updates updates = STROM_TRY(plan(base));
+    if (updates.empty()) return base;
+    auto next = commit(*base, updates);
+    if (next.ok() ? *next != nullptr : !is_transient(next.error()) || ++failures > kMaxFailures) return next;
+  }
+  return make_error(ErrorCode::kStorage,
+                    "failed to commit to Iceberg table {}: {} attempts met other commits", path_,
+                    kMaxCommitAttempts);
+}
+
+Result<std::vector<ManifestFile>> TableHandle::manifests(const Snapshot* snapshot) {
+  if (snapshot == nullptr) return std::vector<ManifestFile>();
+  const Buffer content = STROM_TRY(read_existing(store_, snapshot->manifest_list));
+  return naming_file(read_manifest_list(content), snapshot->manifest_list);
+}
+
+Result<TableHandle::Files> TableHandle::live_files(const ManifestFile& manifest) {
+  if (const auto found = cached_.find(manifest.path); found != cached_.end()) {
+    cache_.splice(cache_.begin(), cache_, found->second);
+    return cache_.front().files;
+  }
+  const Buffer content = STROM_TRY(read_existing(store_, manifest.path));
+  auto files = std::make_shared<const std::vector<FilePtr>>(
+      STROM_TRY(naming_file(read_manifest(content, manifest), manifest.path)));
+  cache_.push_front({manifest.path, files, estimated_bytes(*files)});
+  cached_.emplace(cache_.front().path, cache_.begin());
+  cached_bytes_ += cache_.front().bytes;
+  while (cached_bytes_ > kManifestCacheBytes || cache_.size() > kCachedManifests) {
+    cached_bytes_ -= cache_.back().bytes;
+    cached_.erase(cache_.back().path);
+    cache_.pop_back();
+  }
+  return files;
+}
+
+Result<Buckets> TableHandle::buckets(const std::vector<ManifestFile>& manifests, const Layout& layout) {
+  Buckets buckets;
+  for (const ManifestFile& manifest : manifests) {
+    if (manifest.live_files() == 0) continue;
+    const Files files = STROM_TRY(live_files(manifest));
+    for (const FilePtr& file : *files) {
+      if (manifest.spec_id != layout.spec_id || file->partition.size() != layout.spec.size()) {
+        return make_error(ErrorCode::kInvalidTable,
+                          "{} has partition spec {}, expected {}; rewrite the data files of Iceberg table {}",
+                          file->path, manifest.spec_id, layout.spec_id, path_);
+      }
+      BucketFiles& bucket = buckets[partition_key(file->partition)];
+      if (bucket.partition.empty()) bucket.partition = file->partition;
+      if (file->content == Content::kData) {
+        bucket.data.push_back(file);
+      } else if (file->referenced_file) {
+        bucket.position_deletes.emplace(*file->referenced_file, file);
+      } else {
+        bucket.shared_deletes.push_back(file);
+      }
+    }
+  }
+  for (auto& [key, bucket] : buckets) sort_by_offset(bucket.data, layout);
+  return buckets;
+}
+
+}  // namespace strom::iceberg

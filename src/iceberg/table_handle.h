@@ -1,0 +1,74 @@
+// TableHandle: one table in its catalog, with its latest known metadata and a cache of its manifests. Calls
+// block. One thread at a time.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "iceberg/manifest.h"
+#include "iceberg/metastore.h"
+
+namespace strom::iceberg {
+
+// The live files of one Iceberg partition, which is one bucket of the server's table.
+struct BucketFiles {
+  Partition partition;
+  std::vector<FilePtr> data;                             // in offset order
+  std::multimap<std::string, FilePtr> position_deletes;  // by the path of their data file
+  std::vector<FilePtr> shared_deletes;                   // equality deletes, and positions in several files
+
+  // Every delete file belongs to one live data file, which has no other.
+  bool is_normalized() const;
+  int64_t deleted_rows(const ContentFile& file) const;  // by its position deletes
+};
+// By partition_key().
+using Buckets = std::map<std::string, BucketFiles>;
+
+inline constexpr int kMaxCommitAttempts = 10;
+
+class TableHandle {
+ public:
+  using Files = std::shared_ptr<const std::vector<FilePtr>>;
+
+  TableHandle(Metastore& metastore, lake::Store& store, model::TablePath path)
+      : metastore_(metastore), store_(store), path_(std::move(path)) {}
+
+  lake::Store& store() const { return store_; }
+  const model::TablePath& path() const { return path_; }
+
+  Result<MetadataPtr> reload();
+  // As Metastore::commit.
+  Result<MetadataPtr> commit(const Metadata& base, const Updates& updates);
+  // Commits what `plan` asks for the current metadata, and retries until it succeeds or asks for nothing.
+  Result<MetadataPtr> update(const std::function<Result<Updates>(const MetadataPtr&)>& plan);
+
+  // Errors name the file. No snapshot has no manifests.
+  Result<std::vector<ManifestFile>> manifests(const Snapshot* snapshot);
+  Result<Files> live_files(const ManifestFile& manifest);
+  // kInvalidTable if a live file has another partition spec.
+  Result<Buckets> buckets(const std::vector<ManifestFile>& manifests, const Layout& layout);
+
+ private:
+  struct CachedManifest {
+    std::string path;
+    Files files;
+    size_t bytes = 0;
+  };
+
+  Metastore& metastore_;
+  lake::Store& store_;
+  model::TablePath path_;
+  MetadataPtr latest_;
+  std::list<CachedManifest> cache_;  // the most recently used first
+  std::unordered_map<std::string_view, std::list<CachedManifest>::iterator> cached_;
+  size_t cached_bytes_ = 0;
+};
+
+// The store or the catalog may respond next time.
+bool is_transient(const Error& error);
+
+}  // namespace strom::iceberg

@@ -1,0 +1,145 @@
+#include "iceberg/updates.h"
+
+#include <algorithm>
+
+namespace strom::iceberg {
+namespace {
+
+Json snapshot_to_json(const Snapshot& snapshot, int32_t schema_id) {
+  Json json = {{"snapshot-id", snapshot.id},
+               {"sequence-number", snapshot.sequence},
+               {"timestamp-ms", snapshot.timestamp_ms},
+               {"manifest-list", snapshot.manifest_list},
+               {"summary", snapshot.summary},
+               {"schema-id", schema_id}};
+  if (snapshot.parent) json["parent-snapshot-id"] = *snapshot.parent;
+  return json;
+}
+
+// The refs that the updates set. The main branch keeps its retention settings.
+std::map<std::string, Json> changed_refs(const Metadata& base, const Updates& updates) {
+  std::map<std::string, Json> refs;
+  for (const auto& [name, id] : updates.set_tags) refs[name] = {{"snapshot-id", id}, {"type", "tag"}};
+  if (!updates.snapshot) return refs;
+  Json& main = refs[kMainBranch] = {{"snapshot-id", updates.snapshot->id}, {"type", "branch"}};
+  if (const auto before = base.refs.find(kMainBranch); before != base.refs.end()) {
+    const Ref& ref = before->second;
+    if (ref.min_snapshots) main["min-snapshots-to-keep"] = *ref.min_snapshots;
+    if (ref.max_snapshot_age_ms) main["max-snapshot-age-ms"] = *ref.max_snapshot_age_ms;
+    if (ref.max_ref_age_ms) main["max-ref-age-ms"] = *ref.max_ref_age_ms;
+  }
+  return refs;
+}
+
+Json requirements_of(const Metadata& base, const Updates& updates) {
+  Json requirements = Json::array();
+  requirements.push_back({{"type", "assert-table-uuid"}, {"uuid", base.uuid}});
+  if (updates.schema || updates.snapshot) {
+    requirements.push_back({{"type", "assert-current-schema-id"}, {"current-schema-id", base.schema.id}});
+    requirements.push_back({{"type", "assert-default-spec-id"}, {"default-spec-id", base.spec_id}});
+  }
+  if (updates.schema) {
+    requirements.push_back(
+        {{"type", "assert-last-assigned-field-id"}, {"last-assigned-field-id", base.last_column_id}});
+  }
+  std::set<std::string> refs(updates.remove_refs.begin(), updates.remove_refs.end());
+  for (const auto& [name, ref] : changed_refs(base, updates)) refs.insert(name);
+  if (!updates.remove_snapshots.empty()) {
+    for (const auto& [name, ref] : base.refs) refs.insert(name);
+  }
+  for (const std::string& name : refs) {
+    const auto ref = base.refs.find(name);
+    requirements.push_back({{"type", "assert-ref-snapshot-id"},
+                            {"ref", name},
+                            {"snapshot-id", ref == base.refs.end() ? Json() : Json(ref->second.snapshot)}});
+  }
+  return requirements;
+}
+
+void remove_snapshots(Json& document, const std::set<int64_t>& ids) {
+  const auto is_removed = [&](const Json& entry) {
+    return ids.contains(Members(entry).int64("snapshot-id"));
+  };
+  for (const char* list : {"snapshots", "statistics", "partition-statistics"}) {
+    if (Members(document).find(list) != nullptr)
+      std::erase_if(document[list].get_ref<Json::array_t&>(), is_removed);
+  }
+  if (Members(document).find("snapshot-log") == nullptr) return;
+  // With a gap in the log, time travel would return a snapshot that was not current at that time.
+  auto& log = document["snapshot-log"].get_ref<Json::array_t&>();
+  log.erase(log.begin(), std::find_if(log.rbegin(), log.rend(), is_removed).base());
+}
+
+Json next_document(const Metadata& base, const Updates& updates, const MetadataLogOptions& log) {
+  Json document = base.document;
+  int64_t now_ms = std::max(log.now_ms, base.last_updated_ms);
+  if (updates.schema) {
+    document["schemas"].push_back(schema_to_json(*updates.schema));
+    document["current-schema-id"] = updates.schema->id;
+    document["last-column-id"] = updates.last_column_id;
+  }
+  StringMap properties = base.properties;
+  for (const auto& [key, value] : updates.set_properties) properties[key] = value;
+  for (const std::string& key : updates.remove_properties) properties.erase(key);
+  document["properties"] = properties;
+  if (const auto& snapshot = updates.snapshot) {
+    now_ms = std::max(now_ms, snapshot->timestamp_ms);
+    document["snapshots"].push_back(snapshot_to_json(*snapshot, base.schema.id));
+    document["snapshot-log"].push_back(
+        {{"timestamp-ms", snapshot->timestamp_ms}, {"snapshot-id", snapshot->id}});
+    document["current-snapshot-id"] = snapshot->id;
+    document["last-sequence-number"] = snapshot->sequence;
+  }
+  for (auto& [name, ref] : changed_refs(base, updates)) document["refs"][name] = std::move(ref);
+  for (const std::string& name : updates.remove_refs) document["refs"].erase(name);
+  if (!updates.remove_snapshots.empty()) remove_snapshots(document, updates.remove_snapshots);
+
+  document["metadata-log"].push_back(
+      {{"timestamp-ms", base.last_updated_ms}, {"metadata-file", log.base_file}});
+  auto& files = document["metadata-log"].get_ref<Json::array_t&>();
+  if (files.size() > log.max_entries)
+    files.erase(files.begin(), files.end() - static_cast<ptrdiff_t>(log.max_entries));
+  document["last-updated-ms"] = now_ms;
+  return document;
+}
+
+}  // namespace
+
+bool Updates::empty() const {
+  return !schema && set_properties.empty() && remove_properties.empty() && !snapshot && set_tags.empty() &&
+         remove_refs.empty() && remove_snapshots.empty();
+}
+
+Json commit_request(const Metadata& base, const Updates& updates) {
+  Json list = Json::array();
+  if (updates.schema) {
+    list.push_back({{"action", "add-schema"},
+                    {"schema", schema_to_json(*updates.schema)},
+                    {"last-column-id", updates.last_column_id}});
+    list.push_back({{"action", "set-current-schema"}, {"schema-id", -1}});  // the one just added
+  }
+  if (!updates.set_properties.empty())
+    list.push_back({{"action", "set-properties"}, {"updates", updates.set_properties}});
+  if (!updates.remove_properties.empty())
+    list.push_back({{"action", "remove-properties"}, {"removals", updates.remove_properties}});
+  if (updates.snapshot)
+    list.push_back(
+        {{"action", "add-snapshot"}, {"snapshot", snapshot_to_json(*updates.snapshot, base.schema.id)}});
+  for (auto& [name, ref] : changed_refs(base, updates)) {
+    ref["action"] = "set-snapshot-ref";
+    ref["ref-name"] = name;
+    list.push_back(std::move(ref));
+  }
+  for (const std::string& name : updates.remove_refs)
+    list.push_back({{"action", "remove-snapshot-ref"}, {"ref-name", name}});
+  // Catalogs built on Iceberg before 1.9 accept only one ID per update.
+  for (const int64_t id : updates.remove_snapshots)
+    list.push_back({{"action", "remove-snapshots"}, {"snapshot-ids", Json::array({id})}});
+  return {{"requirements", requirements_of(base, updates)}, {"updates", std::move(list)}};
+}
+
+Result<Json> apply_updates(const Metadata& base, const Updates& updates, const MetadataLogOptions& log) {
+  return guarded("Iceberg table metadata", [&] { return next_document(base, updates, log); });
+}
+
+}  // namespace strom::iceberg

@@ -1,0 +1,38 @@
+// Updates: the changes of one metadata commit. A REST catalog receives them; for a Hadoop catalog we apply
+// them to the metadata ourselves. Pure; any thread.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "iceberg/metadata.h"
+
+namespace strom::iceberg {
+
+struct Updates {
+  std::optional<Schema> schema;  // becomes the current one
+  int32_t last_column_id = 0;    // with `schema`
+  StringMap set_properties;
+  std::vector<std::string> remove_properties;
+  std::optional<Snapshot> snapshot;  // becomes the head of the main branch
+  std::map<std::string, int64_t> set_tags;
+  std::vector<std::string> remove_refs;
+  std::set<int64_t> remove_snapshots;
+
+  bool empty() const;
+};
+
+// The body of a REST commit request, with the requirements that make it a compare-and-swap.
+Json commit_request(const Metadata& base, const Updates& updates);
+
+struct MetadataLogOptions {
+  std::string base_file;
+  size_t max_entries = 0;
+  int64_t now_ms = 0;
+};
+// The document that follows `base`.
+Result<Json> apply_updates(const Metadata& base, const Updates& updates, const MetadataLogOptions& log);
+
+}  // namespace strom::iceberg
