@@ -64,6 +64,9 @@ class Metadata {
   async::Task<Result<Channel>> any_tablet_server(async::Deadline deadline);
   // Whoever can be reached.
   async::Task<Result<Channel>> any_server(async::Deadline deadline);
+  async::Task<Result<Channel>> bootstrap_server(async::Deadline deadline) {
+    return first_of(bootstrap_, deadline);
+  }
   // After a failure: who is the coordinator is asked again.
   void forget_coordinator() { coordinator_.reset(); }
   // The server with this id, from a placement. kLeaderNotAvailable when it is not known any more.
