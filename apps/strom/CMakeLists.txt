@@ -11,7 +11,7 @@ list(FILTER migrate INCLUDE REGEX "/migrate(/[^/]*|_command\\.cc)$")
 list(REMOVE_ITEM sources ${bench} ${migrate})
 
 add_library(strom_app STATIC ${sources})
-strom_unity(strom_app APART json_value.cc local_cluster.cc table_info.cc OWN Arguments Kind kBytesAtOnce kPause)
+strom_unity(strom_app APART json_value.cc local_cluster.cc report.cc table_info.cc OWN Arguments Kind kBytesAtOnce kPause)
 target_include_directories(strom_app PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(strom_app PUBLIC strom_server strom_client strom_http CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(strom_app PUBLIC STROM_VERSION="${PROJECT_VERSION}")

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "commands.h"
+#include "health_report.h"
 #include "listing.h"
 #include "local_cluster.h"
 #include "report.h"
@@ -20,45 +21,17 @@ struct Arguments {
   Output output = Output::kTable;
   std::vector<std::string> set;
   std::vector<std::string> unset;
+  bool check = false;
 };
 
 Status status(const Arguments& arguments, Session& session) {
-  const auto servers =
-      STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.servers(until); }));
-  Report report(arguments.output, stdout);
-  report.fact("coordinator", servers.coordinator ? Json(servers.coordinator->to_string()) : Json());
-  report.begin_list("tablet_servers", {"id", "address", "rack"});
-  for (const client::ServerNode& server : servers.tablet_servers)
-    report.entry({server.id.value, server.address.to_string(), server.rack ? Json(*server.rack) : Json()});
-  report.end_list();
-  report.finish();
-  return {};
-}
-
-std::string_view word_of(client::ClusterStatus status) {
-  switch (status) {
-    case client::ClusterStatus::kGreen:
-      return "green";
-    case client::ClusterStatus::kYellow:
-      return "yellow";
-    case client::ClusterStatus::kRed:
-      return "red";
-    case client::ClusterStatus::kUnknown:
-      break;
-  }
-  return "unknown";
+  return print_cluster_status(arguments.output, session);
 }
 
 Status health(const Arguments& arguments, Session& session) {
-  const auto found = STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.health(until); }));
-  Report report(arguments.output, stdout);
-  report.fact("status", word_of(found.status));
-  report.fact("buckets", found.buckets);
-  report.fact("led", found.led);
-  report.fact("replicas", found.replicas);
-  report.fact("in_sync", found.in_sync);
-  report.finish();
-  return {};
+  const std::string colour = STROM_TRY(print_cluster_health(arguments.output, session));
+  if (!arguments.check || colour == "green") return {};
+  return make_error(ErrorCode::kUnknownServerError, "the cluster is {}, expected green", colour);
 }
 
 Status config(const Arguments& arguments, Session& session) {
@@ -105,9 +78,11 @@ Command add_cluster_command(CLI::App& app) {
   CLI::App* group =
       app.add_subcommand("cluster", "Inspect and administer a cluster, or run a local one for testing.");
   group->require_subcommand(1);
-  CLI::App* status_app = add(*group, "status", "List the servers of the cluster.", *arguments);
+  CLI::App* status_app =
+      add(*group, "status", "List the servers of the cluster, missing ones included.", *arguments);
   CLI::App* health_app = add(
-      *group, "health", "Show whether every bucket has a leader and every replica is in sync.", *arguments);
+      *group, "health", "Show the cluster's health, with the reasons and the affected buckets.", *arguments);
+  health_app->add_flag("--check", arguments->check, "Exit with status 1 unless the cluster is green.");
   CLI::App* config_app =
       add(*group, "config",
           "Show configured options, or change the dynamic configuration with --set and --unset.", *arguments);
@@ -136,7 +111,7 @@ Command add_cluster_command(CLI::App& app) {
   CLI::App* stop_app = group->add_subcommand("stop", "Stop a local cluster and keep its data.");
   return choose({with_session(status_app, arguments, status), with_session(health_app, arguments, health),
                  with_session(config_app, arguments, config), add_rebalance_command(*group),
-                 add_tag_command(*group), add_elect_command(*group),
+                 add_tag_command(*group), add_elect_command(*group), add_drill_command(*group),
                  add_local(start_app, cluster, start_cluster), add_local(stop_app, cluster, stop_cluster)});
 }
 

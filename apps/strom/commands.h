@@ -19,6 +19,8 @@ Command add_config_command(CLI::App& app);
 Command add_dump_command(CLI::App& app);
 Command add_version_command(CLI::App& app);
 Command add_cluster_command(CLI::App& app);
+Command add_doctor_command(CLI::App& app);
+Command add_completion_command(CLI::App& app);
 Command add_metadata_command(CLI::App& app);
 Command add_migrate_command(CLI::App& app);
 Command add_database_command(CLI::App& app);
@@ -36,6 +38,7 @@ Command add_bench_command(CLI::App& app);
 std::pair<CLI::App*, Command> add_rebalance_command(CLI::App& cluster);
 std::pair<CLI::App*, Command> add_tag_command(CLI::App& cluster);
 std::pair<CLI::App*, Command> add_elect_command(CLI::App& cluster);
+std::pair<CLI::App*, Command> add_drill_command(CLI::App& cluster);
 
 // A command that only has commands below it: runs the one that was chosen.
 inline Command choose(std::vector<std::pair<CLI::App*, Command>> commands) {

@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <sstream>
 #include <thread>
 
 #include <fcntl.h>
@@ -15,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/logging.h"
+#include "base/options.h"
 #include "local_http.h"
 #include "metastore/local_zookeeper.h"
 #include "session.h"
@@ -71,6 +73,7 @@ Status start_process(const fs::path& home, Command command) {
   posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, (home / "log").c_str(),
                                    O_WRONLY | O_CREAT | O_APPEND, 0644);
   posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);  // it outlives the terminal
@@ -234,6 +237,48 @@ Status stop_cluster(const LocalCluster& cluster) {
     fs::remove(home / "pid", error);
   }
   return stopped;
+}
+
+Result<std::string> local_cluster_address(const std::string& directory) {
+  std::error_code error;
+  const fs::path home = fs::absolute(directory, error).lexically_normal() / "coordinator";
+  if (!process_in(home)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "no running cluster found in {}; start one with `strom cluster start 3 {}`", directory,
+                      directory);
+  }
+  const auto settings = STROM_TRY(read_option_file(home / "server.yaml"));
+  const HostPort address =
+      STROM_TRY(Options::from_settings(settings)).get(option::kBindListeners).front().address;
+  return async::Address{address.host, address.port}.to_string();
+}
+
+Result<KilledServer> kill_tablet_server(const std::string& directory, int id) {
+  std::error_code error;
+  const fs::path home = fs::absolute(directory, error).lexically_normal() / fmt::format("tablet-{}", id);
+  const auto process = process_in(home);
+  if (!process) return failure("was not started by `strom cluster start`, or has exited", home);
+  const fs::path facts = fs::path("/proc") / std::to_string(*process);
+  KilledServer server{home, fs::read_symlink(facts / "cwd", error), {}};
+  std::istringstream words(read_file(facts / "cmdline"));
+  for (std::string word; std::getline(words, word, '\0');) server.command.push_back(word);
+  if (server.command.empty() || ::access(server.command.front().c_str(), X_OK) != 0)
+    return failure("could not be restarted, because its executable is gone", home);
+  const int handle = static_cast<int>(::syscall(SYS_pidfd_open, *process, 0));
+  if (handle < 0) return failure("has exited", home);
+  const bool killed = ::kill(*process, SIGKILL) == 0;
+  pollfd ended{.fd = handle, .events = POLLIN, .revents = 0};
+  while (killed && ::poll(&ended, 1, std::chrono::milliseconds(kStopLimit).count()) < 0 && errno == EINTR) {
+  }
+  ::close(handle);
+  if (!killed) return failure("belongs to another user", home);
+  return server;
+}
+
+Status restart_tablet_server(const KilledServer& server) {
+  std::error_code gone;  // only relative paths in its options need the directory
+  fs::current_path(server.working_directory, gone);
+  return start_process(server.home, server.command);
 }
 
 }  // namespace strom::app

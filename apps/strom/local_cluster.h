@@ -24,4 +24,17 @@ Status start_cluster(const LocalCluster& cluster);
 // Ends the processes in order.
 Status stop_cluster(const LocalCluster& cluster);
 
+// host:port of the coordinator of the cluster that runs in `directory`.
+Result<std::string> local_cluster_address(const std::string& directory);
+
+struct KilledServer {
+  std::string home;
+  std::string working_directory;
+  std::vector<std::string> command;
+};
+// Sends SIGKILL, and returns when the process has exited.
+Result<KilledServer> kill_tablet_server(const std::string& directory, int id);
+// Runs its command again, after changing to its working directory. Does not wait for its startup.
+Status restart_tablet_server(const KilledServer& server);
+
 }  // namespace strom::app

@@ -26,6 +26,7 @@ int main(int argc, char** argv) {
       {"tablet", add_tablet_command(app)},
       {"config", add_config_command(app)},
       {"cluster", add_cluster_command(app)},
+      {"doctor", add_doctor_command(app)},
       {"database", add_database_command(app)},
       {"table", add_table_command(app)},
       {"partition", add_partition_command(app)},
@@ -41,6 +42,7 @@ int main(int argc, char** argv) {
       {"migrate", add_migrate_command(app)},
       {"tier",
        add_strom_lake_command(app, "tier", "Run a worker that tiers lake tables into Paimon or Iceberg.")},
+      {"completion", add_completion_command(app)},
       {"version", add_version_command(app)}};
   CLI11_PARSE(app, argc, argv);
   for (auto& [name, command] : commands) {

@@ -1,6 +1,7 @@
 // `strom table info --buckets`: the offsets, leader, replicas and ISR of each bucket.
 #include <fmt/format.h>
 
+#include "health_report.h"
 #include "row_sink.h"
 #include "table_info.h"
 #include "text_table.h"
@@ -63,6 +64,25 @@ Result<std::vector<BucketLine>> bucket_lines(const model::TableInfo& table, Sess
   return all;
 }
 
+// Strom servers also tell the offsets of the buckets that have a leader while others have none.
+Result<std::vector<BucketLine>> known_bucket_lines(const model::TableInfo& table, Session& session) {
+  const auto buckets = STROM_TRY(ask_status(session, [&](client::StatusClient& status, Deadline until) {
+    return status.buckets({.table = table.path, .with_leader_status = true}, until);
+  }));
+  std::vector<BucketLine> all;
+  for (const client::BucketStatus& bucket : buckets) {
+    all.push_back({bucket.path.partition.value_or(""),
+                   static_cast<size_t>(bucket.bucket.value),
+                   bucket.leader,
+                   {bucket.replicas, bucket.isr},
+                   std::nullopt});
+    const auto& leader = bucket.leader_status;
+    if (leader && leader->log_start)
+      all.back().offsets = OffsetRange{*leader->log_start, leader->high_watermark};
+  }
+  return all;
+}
+
 Json server_ids_json(const std::vector<model::ServerId>& servers) {
   Json json = Json::array();
   for (const model::ServerId server : servers) json.push_back(server.value);
@@ -104,8 +124,19 @@ Status print_bucket_table(const std::vector<BucketLine>& lines) {
 }  // namespace
 
 Status print_buckets(Output output, const model::TableInfo& table, Session& session) {
+  const auto unhealthy = warn_of_unhealthy_buckets(table.path, session);
+  const auto leaderless = std::ranges::count_if(unhealthy, [](const auto& bucket) { return !bucket.leader; });
   Status failure;
-  const auto lines = STROM_TRY(bucket_lines(table, session, failure));
+  std::vector<BucketLine> lines;
+  if (leaderless == 0) {
+    lines = STROM_TRY(bucket_lines(table, session, failure));
+  } else {
+    lines = STROM_TRY(known_bucket_lines(table, session));
+    failure = make_error(
+        ErrorCode::kLeaderNotAvailable,
+        "{} of {} buckets of {} have no leader, so their offsets are unknown; see `strom cluster health`",
+        leaderless, lines.size(), table.path);
+  }
   STROM_TRY(output == Output::kJson ? print_bucket_json(lines, table.is_partitioned())
                                     : print_bucket_table(lines));
   return failure;

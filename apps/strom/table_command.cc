@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "commands.h"
+#include "health_report.h"
 #include "lake_commands.h"
 #include "listing.h"
 #include "model/type_text.h"
@@ -57,6 +58,7 @@ Status info(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   const auto table =
       STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.table(path, until); }));
+  if (!arguments.show_buckets) warn_of_unhealthy_buckets(path, session);
   if (arguments.show_sizes) return print_sizes(arguments.output, table, session);
   return arguments.show_buckets ? print_buckets(arguments.output, table, session)
                                 : print_table(arguments.output, table);

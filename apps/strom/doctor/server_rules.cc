@@ -1,0 +1,181 @@
+// The rules of `strom doctor` about servers: health, resources, remote storage and addresses.
+#include <set>
+
+#include <fmt/ranges.h>
+
+#include "doctor/rules.h"
+#include "model/endpoint.h"
+
+namespace strom::app::doctor {
+
+namespace {
+
+constexpr double kDiskWarningMargin = 0.10;
+// Half of the descriptors are for log and KV files, of which a server keeps up to 8,192 open.
+constexpr int64_t kAdvisedFileDescriptors = 16'384;
+
+struct IssueRemedy {
+  std::string_view code;
+  std::string_view remedy;
+};
+// Full disks and remote storage have rules of their own.
+constexpr std::array<IssueRemedy, 7> kIssueRemedies = {{
+    {"no_coordinator", "Start a coordinator, and check that it reaches ZooKeeper."},
+    {"leaderless_buckets",
+     "Start a server that holds their replicas. If none can return, run `strom cluster elect` with "
+     "--accept-loss."},
+    {"under_replicated_buckets",
+     "Start the missing servers. If all are running, look for `replica fetch failed` in the followers' "
+     "logs."},
+    {"server_missing",
+     "Start the server. If it is gone permanently, tag it with `strom cluster tag` and run `strom cluster "
+     "rebalance`."},
+    {"server_unreachable",
+     "Check that the process runs, and that the coordinator reaches its internal listener."},
+    {"directory_offline", "Repair or replace the disk, then restart the server."},
+    {"lake_tiering_failing",
+     "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},
+}};
+
+bool is_loopback_host(std::string_view host) {
+  return host == "localhost" || host == "::1" || host.starts_with("127.");
+}
+
+std::string remote_storage_remedy(const client::RemoteStorageStatus& remote) {
+  if (remote.state == "misconfigured")
+    return fmt::format("Check {} against the store, and restart the server if you change it.",
+                       remote.config_key);
+  if (remote.state == "unshared") return "Mount the same storage at this path on all servers, or use S3.";
+  return "Restore access to the store, and check s3.endpoint if it is up. Uploads resume by themselves.";
+}
+
+void check_s3_settings(const client::ClusterMember& server, Findings& findings) {
+  const client::RemoteStorageStatus& remote = server.status->remote;
+  const std::string endpoint = option_of(server, "s3.endpoint");
+  const bool on_s3 = remote.root.starts_with("s3");
+  const bool has_other_use = std::ranges::any_of(server.status->config, [](const auto& option) {
+    return option.second.value.contains("s3://") || option.second.value.contains("s3a://");
+  });
+  if (!on_s3 && !has_other_use && !(endpoint + option_of(server, "s3.access-key")).empty()) {
+    findings.push_back({Level::kWarning, "remote-storage",
+                        fmt::format("{} has S3 settings, but its remote storage is the directory {}",
+                                    member_name(server), remote.root),
+                        "Set remote.data.dir to s3://bucket/prefix, or remove the s3.* options."});
+  }
+  if (on_s3 && remote.state == "disabled") {
+    findings.push_back(
+        {Level::kWarning, "remote-storage",
+         fmt::format("{} does not upload log segments to {}", member_name(server), remote.root),
+         "Set remote.log.task-interval-duration above 0."});
+  }
+  constexpr std::string_view kPlain = "http://";
+  if (!on_s3 || !endpoint.starts_with(kPlain)) return;
+  const std::string authority = endpoint.substr(kPlain.size());
+  if (authority.starts_with("[::1]") || is_loopback_host(authority.substr(0, authority.find_first_of(":/"))))
+    return;
+  findings.push_back({Level::kNote, "remote-storage",
+                      fmt::format("{} sends data to {} without TLS", member_name(server), endpoint),
+                      "Use an https:// URL in s3.endpoint, unless the network is trusted."});
+}
+
+void check_listeners(const client::ClusterMember& member, Findings& findings) {
+  const auto advertised = model::parse_endpoints(member.status->advertised_listeners);
+  const auto bound = model::parse_endpoints(member.status->bind_listeners);
+  if (!advertised.ok() || !bound.ok()) return;
+  for (const model::Endpoint& endpoint : *advertised) {
+    const model::Endpoint* socket = model::find_endpoint(*bound, endpoint.listener);
+    const bool hidden =
+        is_loopback_host(endpoint.host) && socket != nullptr && !is_loopback_host(socket->host);
+    if (!hidden && !is_wildcard_host(endpoint.host)) continue;
+    findings.push_back({hidden ? Level::kNote : Level::kWarning, "advertised-address",
+                        fmt::format("{} advertises {}, which clients on other machines cannot connect to",
+                                    member_name(member), endpoint.to_string()),
+                        "Set advertised.listeners to a host name or address that all clients reach."});
+  }
+}
+
+}  // namespace
+
+bool is_wildcard_host(std::string_view host) {
+  return host.find_first_not_of("0.:") == std::string_view::npos;
+}
+
+void check_health(const Evidence& evidence, Findings& findings) {
+  for (const client::HealthIssue& issue : evidence.cluster.issues) {
+    const auto* known = std::ranges::find(kIssueRemedies, issue.code, &IssueRemedy::code);
+    if (known == kIssueRemedies.end()) continue;
+    findings.push_back({issue.severity == "red" ? Level::kError : Level::kWarning, "health", issue.message,
+                        std::string(known->remedy)});
+  }
+}
+
+void check_disk_space(const Evidence& evidence, Findings& findings) {
+  for (const client::ClusterMember* server : reporting_members(evidence)) {
+    for (const client::DataDirectoryStatus& directory : server->status->directories) {
+      if (directory.total_bytes <= 0) continue;
+      const double used =
+          1 - static_cast<double>(directory.free_bytes) / static_cast<double>(directory.total_bytes);
+      if (!directory.write_locked && used < directory.write_limit_ratio - kDiskWarningMargin) continue;
+      findings.push_back(
+          {directory.write_locked ? Level::kError : Level::kWarning, "disk-space",
+           fmt::format("the disk of {} on {} is {:.0f} % full, with {} free; writes {} at {:.0f} %",
+                       directory.path, member_name(*server), used * 100, bytes_text(directory.free_bytes),
+                       directory.write_locked ? "have stopped" : "stop", directory.write_limit_ratio * 100),
+           "Add disk space or servers, lower table.log.ttl, or set remote.data.dir so that old segments "
+           "leave the "
+           "disk."});
+    }
+  }
+}
+
+void check_file_descriptors(const Evidence& evidence, Findings& findings) {
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    const client::ServerStatus& status = *member->status;
+    if (status.max_open_files <= 0) continue;
+    const bool exhausted = status.open_files >= status.max_open_files - status.max_open_files / 10;
+    const bool low = member->id != model::kNoServer && status.max_open_files < kAdvisedFileDescriptors;
+    if (!exhausted && !low) continue;
+    findings.push_back(
+        {exhausted ? Level::kError : Level::kWarning, "file-descriptors",
+         fmt::format("{} uses {} of its limit of {} file descriptors", member_name(*member),
+                     status.open_files, status.max_open_files),
+         fmt::format("Raise the hard limit to {} or more (`ulimit -Hn`, or LimitNOFILE in systemd), "
+                     "and restart the server.",
+                     std::max(kAdvisedFileDescriptors, 2 * status.open_files))});
+  }
+}
+
+void check_remote_storage(const Evidence& evidence, Findings& findings) {
+  std::set<std::string> roots;
+  for (const client::ClusterMember& server : evidence.cluster.tablet_servers) {
+    if (!server.status) continue;
+    const client::RemoteStorageStatus& remote = server.status->remote;
+    roots.insert(remote.root);
+    check_s3_settings(server, findings);
+    if (remote.error.empty()) continue;
+    findings.push_back({Level::kError, "remote-storage",
+                        fmt::format("{} cannot upload to {}, with a backlog of {}: {}", member_name(server),
+                                    remote.root, bytes_text(remote.backlog_bytes), remote.error),
+                        remote_storage_remedy(remote)});
+  }
+  if (roots.size() <= 1) return;
+  findings.push_back(
+      {Level::kError, "remote-storage",
+       fmt::format("the tablet servers use different remote storage: {}", fmt::join(roots, ", ")),
+       "Give remote.data.dir the same value on all servers."});
+}
+
+void check_addresses(const Evidence& evidence, Findings& findings) {
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    check_listeners(*member, findings);
+    const auto error = evidence.probe_errors.find(member->id);
+    if (error == evidence.probe_errors.end() || !member->address) continue;
+    findings.push_back(
+        {Level::kError, "advertised-address",
+         fmt::format("{} advertises {}, which does not lead to it from this machine: {}",
+                     member_name(*member), member->address->to_string(), error->second),
+         "Correct advertised.listeners, or the DNS entry, firewall or port mapping of that address."});
+  }
+}
+
+}  // namespace strom::app::doctor

@@ -1,0 +1,223 @@
+// The rules of `strom doctor` about tables: replication, bucket counts, skew, tiering and client faults.
+#include <algorithm>
+#include <numeric>
+
+#include "base/options_value.h"
+#include "base/quantity.h"
+#include "doctor/rules.h"
+#include "health_report.h"
+
+namespace strom::app::doctor {
+
+using client::TableStatus;
+
+namespace {
+
+constexpr int32_t kManyBuckets = 1000;
+constexpr int64_t kTinyBucketBytes = 1 << 20;
+constexpr int64_t kRowsToJudgeSkew = 10'000;
+constexpr int64_t kSkewFactor = 3;
+constexpr int32_t kLeadersToJudgeBalance = 8;
+
+template <class Predicate>
+std::vector<std::string> tables_where(const Evidence& evidence, Predicate holds) {
+  std::vector<std::string> names;
+  for (const TableStatus& table : evidence.tables) {
+    if (holds(table)) names.push_back(table.path.to_string());
+  }
+  return names;
+}
+
+// One finding for all tables that it applies to; their names end the message.
+template <class Predicate>
+void report_tables(const Evidence& evidence, Finding finding, Predicate holds, Findings& findings) {
+  const std::vector<std::string> names = tables_where(evidence, holds);
+  if (names.empty()) return;
+  finding.message += ": " + abridged_list(names);
+  findings.push_back(std::move(finding));
+}
+
+void check_min_isr(const Evidence& evidence, int32_t lowest, int32_t highest, Findings& findings) {
+  if (lowest == 1) {
+    report_tables(
+        evidence,
+        {Level::kWarning, "replication",
+         "the minimum ISR is 1, so after an ISR shrink one replica acknowledges writes alone",
+         "Use replication factor 3, and run `strom cluster config --set "
+         "log.replica.min-in-sync-replicas-number=2`."},
+        [](const TableStatus& table) { return table.replication_factor > 1; }, findings);
+  }
+  report_tables(
+      evidence,
+      {Level::kError, "replication",
+       fmt::format("the minimum ISR of {} is above the replication factor, so writes with acks=-1 fail",
+                   highest),
+       "Lower log.replica.min-in-sync-replicas-number, or recreate the tables with more replicas."},
+      [&](const TableStatus& table) { return table.replication_factor < highest; }, findings);
+  if (highest <= 1) return;
+  report_tables(
+      evidence,
+      {Level::kWarning, "replication",
+       fmt::format("the minimum ISR of {} equals the replication factor, so one stopped server stops writes",
+                   highest),
+       "Recreate the tables with a replication factor above the minimum ISR."},
+      [&](const TableStatus& table) { return table.replication_factor == highest; }, findings);
+}
+
+void check_leader_balance(const Evidence& evidence, Findings& findings) {
+  std::vector<const client::ClusterMember*> servers;
+  for (const client::ClusterMember& server : evidence.cluster.tablet_servers) {
+    if (server.state == "live" && !server.tag) servers.push_back(&server);
+  }
+  if (servers.size() < 2) return;
+  const auto [idlest, busiest] = std::ranges::minmax(servers, {}, &client::ClusterMember::leaders);
+  if (busiest->leaders < kLeadersToJudgeBalance || busiest->leaders <= kSkewFactor * idlest->leaders) return;
+  findings.push_back({Level::kWarning, "bucket-skew",
+                      fmt::format("{} leads {} buckets and {} leads {}", member_name(*busiest),
+                                  busiest->leaders, member_name(*idlest), idlest->leaders),
+                      "Run `strom cluster rebalance`."});
+}
+
+void check_lake_lag(const client::LakeStatus& lake, const TableStatus& table, Millis limit,
+                    Findings& findings) {
+  const auto tiering = std::ranges::find(lake.tables, table.path, &client::LakeTableStatus::path);
+  if (tiering == lake.tables.end() || table.usage.lake_pending_records == 0) return;
+  const model::Timestamp last = tiering->round_time.value_or(tiering->commit_time.value_or(table.created));
+  const Millis age(lake.now.value - last.value);
+  if (age <= tiering->freshness + limit) return;
+  findings.push_back(
+      {Level::kWarning, "tiering-lag",
+       fmt::format(
+           "the lake lacks {} records of {}, and no tiering round has finished for {} s; the freshness is {}",
+           table.usage.lake_pending_records, table.path, age.count() / 1000,
+           format_duration(tiering->freshness)),
+       lake.worker_seen ? "See `strom lake status` for errors; add `strom tier` workers if they are all busy."
+                        : "No tiering worker is connected: start `strom tier` or the Flink tiering job."});
+}
+
+}  // namespace
+
+void check_replication(const Evidence& evidence, Findings& findings) {
+  std::vector<int32_t> min_isrs;
+  bool fsyncs = true;
+  for (const client::ClusterMember& server : evidence.cluster.tablet_servers) {
+    const std::string min_isr = option_of(server, "log.replica.min-in-sync-replicas-number");
+    if (min_isr.empty()) continue;
+    min_isrs.push_back(static_cast<int32_t>(std::strtol(min_isr.c_str(), nullptr, 10)));
+    fsyncs = fsyncs && to_lower(option_of(server, "strom.log.sync-before-ack")) == "true";
+  }
+  if (!min_isrs.empty())
+    check_min_isr(evidence, std::ranges::min(min_isrs), std::ranges::max(min_isrs), findings);
+  const auto unreplicated = [](const TableStatus& table) { return table.replication_factor == 1; };
+  if (evidence.cluster.tablet_servers.size() > 1) {
+    report_tables(
+        evidence,
+        {Level::kWarning, "replication", "tables with one replica lose their rows with one disk",
+         "Set default.replication.factor to 3, and recreate the tables: their factor cannot be altered."},
+        unreplicated, findings);
+  }
+  if (fsyncs) return;
+  report_tables(
+      evidence,
+      {Level::kWarning, "replication",
+       "tables with one replica and no fsync before the ack lose their newest rows in a power failure",
+       "Set strom.log.sync-before-ack to true, or replicate the tables."},
+      unreplicated, findings);
+}
+
+void check_bucket_counts(const Evidence& evidence, const Thresholds& limits, Findings& findings) {
+  report_tables(
+      evidence,
+      {Level::kWarning, "too-few-buckets",
+       fmt::format("a bucket is larger than {}, and one CPU core serves each bucket",
+                   bytes_text(limits.bucket_bytes)),
+       "Recreate the tables with more buckets or with partitions, or lower table.log.ttl."},
+      [&](const TableStatus& table) { return table.max_bucket_bytes > limits.bucket_bytes; }, findings);
+  report_tables(
+      evidence,
+      {Level::kWarning, "too-many-buckets",
+       fmt::format("tables have {} or more buckets of less than {} on average", kManyBuckets,
+                   bytes_text(kTinyBucketBytes)),
+       "Unless they will grow, use fewer buckets or coarser partitions: small buckets mean small batches."},
+      [](const TableStatus& table) {
+        const client::StorageUsage& usage = table.usage;
+        const int64_t bytes = usage.local_log_bytes + usage.remote_log_bytes + usage.kv_bytes;
+        return table.counts.buckets >= kManyBuckets && bytes < table.counts.buckets * kTinyBucketBytes;
+      },
+      findings);
+  for (const client::ClusterMember& server : evidence.cluster.tablet_servers) {
+    if (server.replicas <= limits.replicas_per_server) continue;
+    findings.push_back(
+        {Level::kWarning, "too-many-buckets",
+         fmt::format("{} holds {} replicas, more than {}, which slows its startup and failover",
+                     member_name(server), server.replicas, limits.replicas_per_server),
+         "Drop old partitions, or add servers and run `strom cluster rebalance`."});
+  }
+}
+
+// Without a bucket key, writers choose a bucket per batch, and a few large batches look like skew.
+bool may_be_skewed(const TableStatus& table) {
+  return table.has_bucket_key && table.bucket_count > 1 && table.usage.rows >= kRowsToJudgeSkew;
+}
+
+void check_skew(const Evidence& evidence, Findings& findings) {
+  for (const auto& [table, rows] : evidence.bucket_rows) {
+    if (rows.size() < 2) continue;
+    const auto largest = std::ranges::max_element(rows);
+    const int64_t total = std::accumulate(rows.begin(), rows.end(), int64_t{0});
+    const int64_t others = (total - *largest) / static_cast<int64_t>(rows.size() - 1);
+    // With few rows per bucket, an even hash gives uneven counts.
+    if (*largest < kRowsToJudgeSkew / 2 || *largest <= kSkewFactor * others) continue;
+    findings.push_back(
+        {Level::kWarning, "bucket-skew",
+         fmt::format("bucket {} of {} has {} rows, and the other buckets have {} on average",
+                     largest - rows.begin(), table, *largest, others),
+         "Recreate the table with a bucket key that has more distinct and evenly used values."});
+  }
+  check_leader_balance(evidence, findings);
+}
+
+void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findings& findings) {
+  for (const TableStatus& table : evidence.tables) {
+    if (evidence.lake) check_lake_lag(*evidence.lake, table, limits.lake_lag, findings);
+    if (table.usage.upload_backlog_bytes <= limits.upload_backlog_bytes) continue;
+    findings.push_back(
+        {Level::kWarning, "tiering-lag",
+         fmt::format("{} has an upload backlog of {}", table.path,
+                     bytes_text(table.usage.upload_backlog_bytes)),
+         "Check the store's availability and bandwidth, or lower remote.log.task-interval-duration."});
+  }
+}
+
+// The faults are described under "Known client issues" in docs/compat.md.
+void check_clients(const Evidence& evidence, Findings& findings) {
+  std::optional<std::string> rust_address;
+  std::optional<std::string> java_address;
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    for (const client::ClientSoftware& software : member->status->clients) {
+      if (software.name == "fluss-rust" && software.version == "1.0.0") rust_address = software.last_address;
+      if (software.name == "fluss") java_address = software.last_address;
+    }
+  }
+  if (rust_address) {
+    report_tables(
+        evidence,
+        {Level::kWarning, "client-version",
+         fmt::format("a Python or Rust client 1.0.0 connected from {}; it assigns some keys to other buckets "
+                     "than Java does",
+                     *rust_address),
+         "Access each of these tables either only from Python and Rust, or only from Java, Flink and strom."},
+        [](const TableStatus& table) { return table.has_bucket_key && table.bucket_count > 1; }, findings);
+  }
+  if (!java_address) return;
+  report_tables(
+      evidence,
+      {Level::kNote, "client-version",
+       fmt::format("a Java client, which does not report its release, connected from {}; release 1.0.0 can "
+                   "return corrupt rows from INDEXED and COMPACTED logs",
+                   *java_address),
+       "Use the ARROW log format, client 0.9.1, or client.scanner.log.max-poll-records=1."},
+      [](const TableStatus& table) { return table.log_format != "ARROW"; }, findings);
+}
+
+}  // namespace strom::app::doctor

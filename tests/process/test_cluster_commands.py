@@ -1,0 +1,114 @@
+"""What the command line says in an outage, the failure drill, and shell completion."""
+
+import json
+import shutil
+import signal
+import subprocess
+
+import pytest
+
+from cli import failure, run, strom, write
+from cluster import SAFE, runs
+from harness import expect, poll
+from server import BINARY, command
+
+COLUMNS = ["--column", "k INT"]
+
+
+def drill(cluster, *arguments):
+    return subprocess.Popen([BINARY, "cluster", "drill", cluster.home, *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+
+
+def test_outage_names_the_server_and_the_buckets(make_cluster):
+    cluster = make_cluster(servers=2)
+    strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 2, "--bucket-by", "k")
+    write(cluster, "append", "t", [{"k": number} for number in range(20)])
+    poll(lambda: run(cluster, "cluster", "health", "--check").returncode == 0, "the cluster is not green")
+    before = json.loads(strom(cluster, "table", "info", "t", "--buckets", "--output", "json"))
+    [lost], [kept] = ([one for one in before if one["leader"] == server] for server in (1, 0))
+    cluster.end("tablet-1")
+    poll(lambda: cluster.ask("health")["missing_servers"], "the server is not missed")
+
+    address = f"localhost:{cluster.port_of('tablet-1')}"
+    for found in (cluster.ask("health"), cluster.ask("status")):
+        assert found["missing_servers"] == [{"id": 1, "address": address, "rack": None, "replicas": 1}]
+        assert [(one["table"], one["bucket"], one["state"]) for one in found["affected_buckets"]] == [("fluss.t", lost["bucket"], "leaderless")]
+    assert [one["id"] for one in cluster.ask("status")["tablet_servers"]] == [0]
+    text = strom(cluster, "cluster", "health")
+    expect(text, r"^status +red\nbuckets +2\nled +1\nreplicas +2\n", f"no active leader: fluss.t bucket {lost['bucket']}", address)
+    assert "the cluster is red, expected green" in failure(cluster, "cluster", "health", "--check")
+
+    info = run(cluster, "table", "info", "t")
+    assert info.returncode == 0
+    expect(info.stderr, f"leaderless buckets of fluss.t: {lost['bucket']}", "missing .*: 1")
+    listed = run(cluster, "table", "info", "t", "--buckets", "--output", "json")
+    assert listed.returncode == 1
+    assert kept in json.loads(listed.stdout)
+    assert json.loads(listed.stdout)[lost["bucket"]]["end"] is None
+    assert "the cluster is red, expected green" in drill(cluster).communicate(timeout=60)[1]
+
+
+def test_drill_verifies_every_row_and_leaves_the_cluster_green(make_cluster):
+    cluster = make_cluster(SAFE)
+    before = {name: cluster.pid(name) for name in cluster.tablet_servers()}
+    output, errors = drill(cluster, "--output", "json").communicate(timeout=120)
+    assert errors == ""
+    report = json.loads(output)
+    assert (report["result"], report["lost"], report["duplicated"]) == ("passed", 0, 0)
+    assert report["acknowledged"] > 1000
+    assert report["failover_ms"] > 0 < report["heal_ms"]
+    assert report["new_leader"] not in (None, report["killed_server"])
+    assert [name for name, pid in before.items() if not runs(pid)] == [f"tablet-{report['killed_server']}"]
+    strom(cluster, "cluster", "health", "--check")
+    assert strom(cluster, "database", "list") == "fluss\n"
+    cluster.stop()
+    assert "no running cluster found" in drill(cluster).communicate(timeout=60)[1]
+
+
+@pytest.mark.full
+def test_interrupted_drill_restarts_the_server(make_cluster):
+    cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
+    before = [cluster.pid(name) for name in cluster.tablet_servers()]
+    process = drill(cluster)
+    poll(lambda: not all(map(runs, before)), "no server was killed")
+    process.send_signal(signal.SIGINT)
+    expect(process.communicate(timeout=60)[1], "restarting tablet server", "interrupted")
+    assert process.returncode == 1
+    assert all(runs(cluster.pid(name)) for name in cluster.tablet_servers())
+    poll(lambda: run(cluster, "cluster", "health", "--check").returncode == 0, "the cluster is not green")
+    assert strom(cluster, "database", "list") == "fluss\n"
+
+    strom(cluster, "cluster", "config", "--set", "log.replica.min-in-sync-replicas-number=2")
+    assert "needs 3 untagged tablet servers, found 2" in drill(cluster).communicate(timeout=60)[1]
+
+
+# Each prints the candidates for the line in $LINE, with the script in $SCRIPT. For zsh, which completes only
+# in a terminal, a function stands in for the one that would show them.
+COMPLETERS = {
+    "bash": 'source "$SCRIPT"; read -ra COMP_WORDS <<<"$LINE"; [[ $LINE == *" " ]] && COMP_WORDS+=(""); '
+    'COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _strom; printf "%s\\n" "${COMPREPLY[@]}"',
+    "zsh": 'compdef() {}; _files() {}; source $SCRIPT; '
+    '_describe() { for one in "${(@P)2}"; do [[ $one != $words[CURRENT]* ]] || print -- ${one%%:*}; done }; '
+    'words=("${(@s: :)LINE}"); CURRENT=$#words; _strom',
+    "fish": 'function strom; end; source $SCRIPT; complete -C "$LINE" | cut -f1',
+}
+
+
+@pytest.mark.parametrize("shell", COMPLETERS)
+def test_completion(shell, tmp_path):
+    if shutil.which(shell) is None:
+        pytest.skip(f"{shell} is not installed")
+    script = tmp_path / "script"
+    script.write_text(command("completion", shell)[1])
+
+    def candidates(line):
+        variables = {"SCRIPT": str(script), "LINE": line, "HOME": str(tmp_path), "PATH": "/usr/bin:/bin"}
+        done = subprocess.run([shutil.which(shell), "-c", COMPLETERS[shell]], env=variables, capture_output=True, text=True, check=True)
+        assert done.stderr == ""
+        return sorted(done.stdout.split())
+
+    assert candidates("strom doc") == ["doctor"]
+    assert candidates("strom cluster st") == ["start", "status", "stop"]
+    assert candidates("strom cluster health --server x --ch") == ["--check"]
+    assert candidates("strom table list --output ") == ["json", "table"]
+    assert candidates("strom completion ") == ["bash", "fish", "zsh"]
