@@ -257,6 +257,9 @@ def test_storage_shows_the_remote_log(make_server, tmp_path):
     storage = api.get("tables/fluss/tiered/storage")
     local, remote = int(storage["local"]["records"]), int(storage["remote"]["records"])
     assert (storage["records"], local + remote, storage["lake"]) == ("60", 60, None)
+    assert (storage["expired_records"], storage["remote"]["enabled"]) == ("0", True)
+    [listed] = api.get("tables", usage="true", database="fluss")["tables"]
+    assert (listed["state"], listed["rows"], listed["size_bytes"]) == ("ok", "60", storage["local"]["log_bytes"])
     assert 0 < local < remote and storage["remote"]["log_bytes"] > storage["local"]["log_bytes"] > 0
     assert [int(row["offset"]) for row in api.get("tables/fluss/tiered/rows")["rows"]] == list(range(60))
 

@@ -12,10 +12,11 @@ using async::Task;
 
 namespace {
 
-constexpr async::Duration kLakeTimeout = std::chrono::seconds(1);
+constexpr async::Duration kStepTimeout = std::chrono::seconds(1);
 
 struct TierTotals {
   int64_t records = 0;
+  int64_t expired_records = 0;
   int64_t local_log_bytes = 0;
   int64_t kv_bytes = 0;
   int64_t local_records = 0;
@@ -27,6 +28,7 @@ struct TierTotals {
 
   void add(const proto::PbReplicaStatus& leader) {
     records += leader.high_watermark();
+    expired_records += first_offset(leader);
     local_log_bytes += leader.local_log_bytes();
     kv_bytes += leader.kv_bytes();
     local_records += std::max<int64_t>(leader.high_watermark() - leader.local_start_offset(), 0);
@@ -39,7 +41,7 @@ struct TierTotals {
 };
 
 Task<Result<client::LakeStatus>> read_lake_status(ApiCall& call, model::TablePath path) {
-  const async::Deadline deadline = call.within(kLakeTimeout);
+  const async::Deadline deadline = call.within(kStepTimeout);
   client::LakeClient lake(*STROM_CO_TRY(co_await call.session.connection(deadline)));
   auto status = STROM_CO_TRY(co_await lake.status(path, deadline));
   if (status.tables.empty()) co_return make_error(ErrorCode::kTableNotExist, "{} is not a lake table", path);
@@ -47,7 +49,7 @@ Task<Result<client::LakeStatus>> read_lake_status(ApiCall& call, model::TablePat
 }
 
 Task<Result<Millis>> read_lake_age(ApiCall& call, model::TablePath path) {
-  const async::Deadline deadline = call.within(kLakeTimeout);
+  const async::Deadline deadline = call.within(kStepTimeout);
   client::LakeClient lake(*STROM_CO_TRY(co_await call.session.connection(deadline)));
   const auto lags = STROM_CO_TRY(co_await lake.lag(std::move(path), deadline));
   Millis oldest{0};
@@ -90,6 +92,20 @@ Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTot
                  {"last_error_time", error == lake.error ? time_json(lake.error_time) : Json()}};
 }
 
+// One leader speaks for all, because the servers share the remote directory.
+Task<std::optional<proto::PbRemoteStorageStatus>> read_remote_status(
+    ApiCall& call, const std::vector<BucketStatus>& buckets) {
+  const auto led = std::ranges::find(buckets, true, &BucketStatus::has_leader_status);
+  if (led == buckets.end()) co_return std::nullopt;
+  proto::GetServerStatusRequest request;
+  request.set_server_id(led->leader());
+  const auto found = co_await call.session.call<rpc::ApiKey::kGetServerStatus>(std::move(request),
+                                                                               call.within(kStepTimeout));
+  if (found.ok()) co_return found->status().remote();
+  call.missing.push_back(fmt::format("No remote storage state: {}.", found.error().message));
+  co_return std::nullopt;
+}
+
 }  // namespace
 
 ApiTask get_storage(ApiCall& call) {
@@ -99,13 +115,17 @@ ApiTask get_storage(ApiCall& call) {
   for (const BucketStatus& bucket : buckets) totals.add(bucket.leader_status());
   Json lake;
   if (table.options.lake_enabled) lake = co_await lake_json(call, table, totals);
+  const auto remote = co_await read_remote_status(call, buckets);
+  if (remote && remote->has_error() && !totals.upload_error) totals.upload_error = remote->error();
   co_return Json{{"records", std::to_string(totals.records)},
+                 {"expired_records", std::to_string(totals.expired_records)},
                  {"local",
                   {{"log_bytes", totals.local_log_bytes},
                    {"kv_bytes", totals.kv_bytes},
                    {"records", std::to_string(totals.local_records)}}},
                  {"remote",
-                  {{"location", or_null(table.remote_data_dir)},
+                  {{"enabled", remote ? Json(remote->state() != "disabled") : Json()},
+                   {"location", or_null(table.remote_data_dir)},
                    {"log_bytes", totals.remote_bytes},
                    {"records", std::to_string(totals.remote_records)},
                    {"backlog_bytes", totals.backlog_bytes},

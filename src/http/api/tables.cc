@@ -1,5 +1,5 @@
 // GET /api/v1/databases, /api/v1/tables, and a table's definition, schemas and partitions. They need only the
-// metadata store.
+// metadata store, unless the list includes usage.
 #include <nlohmann/json.hpp>
 
 #include "async/join.h"
@@ -7,6 +7,7 @@
 #include "http/api/json.h"
 #include "http/api/routes.h"
 #include "rpc/proto/database.pb.h"
+#include "rpc/proto/status.pb.h"
 #include "rpc/proto/table.pb.h"
 
 namespace strom::http {
@@ -77,6 +78,45 @@ Json list_entry_json(const model::TablePath& path, const Result<model::TableInfo
   return entry;
 }
 
+using TableStatuses = std::map<model::TablePath, proto::PbTableStatus>;
+
+// Covers the tables of the page. The status API has no database filter, so that case asks for all matches.
+Task<TableStatuses> read_table_statuses(ApiCall& call, Page page) {
+  constexpr int32_t kMaxTables = 10'000;
+  constexpr async::Duration kUsageTimeout = std::chrono::seconds(3);
+  const auto database = call.text("database");
+  proto::GetTableStatusRequest request;
+  request.set_search(call.text("search").value_or(database ? *database + "." : ""));
+  request.set_offset(database ? 0 : static_cast<int32_t>(page.offset));
+  request.set_limit(database ? kMaxTables : static_cast<int32_t>(page.limit));
+  request.set_with_usage(true);
+  const auto found =
+      co_await call.session.call<ApiKey::kGetTableStatus>(std::move(request), call.within(kUsageTimeout));
+  TableStatuses statuses;
+  if (!found.ok()) {
+    call.missing.push_back(fmt::format("No table states and sizes: {}.", found.error().message));
+    co_return statuses;
+  }
+  for (const int32_t server : found->unreachable_servers())
+    call.missing.push_back(fmt::format("No sizes from tablet server {}: it did not respond.", server));
+  for (const proto::PbTableStatus& table : found->tables())
+    statuses[{table.path().database_name(), table.path().table_name()}] = table;
+  co_return statuses;
+}
+
+// A sum that lacks a bucket would mislead, so it is null.
+Json table_usage_json(const TableStatuses& statuses, const model::TablePath& path) {
+  const auto found = statuses.find(path);
+  if (found == statuses.end()) return {{"state", nullptr}, {"rows", nullptr}, {"size_bytes", nullptr}};
+  const proto::PbBucketCounts& counts = found->second.counts();
+  const proto::PbTableUsage& usage = found->second.usage();
+  const bool complete = usage.leaders() == counts.buckets();
+  const std::string_view led_state = counts.under_replicated() > 0 ? "under_replicated" : "ok";
+  return {{"state", counts.active_leaders() < counts.buckets() ? "leaderless" : led_state},
+          {"rows", json_if(complete, std::to_string(usage.rows()))},
+          {"size_bytes", json_if(complete, usage.local_log_bytes() + usage.kv_bytes())}};
+}
+
 Json columns_json(const model::Schema& schema) {
   Json list = Json::array();
   for (const model::Column& column : schema.columns()) {
@@ -108,6 +148,7 @@ ApiTask list_databases(ApiCall& call) {
 
 ApiTask list_tables(ApiCall& call) {
   const Page page = STROM_CO_TRY(call.page());
+  const bool with_usage = STROM_CO_TRY(call.choice("usage", {"false", "true"})) == "true";
   const auto all = STROM_CO_TRY(co_await find_tables(call));
   const std::vector<model::TablePath> paths(page.of(all).begin(), page.of(all).end());
   const auto tables =
@@ -120,6 +161,9 @@ ApiTask list_tables(ApiCall& call) {
     if (!tables[i].ok() && call.missing.empty())
       call.missing.push_back(fmt::format("No details for some tables: {}.", tables[i].error().message));
   }
+  TableStatuses statuses;
+  if (with_usage) statuses = co_await read_table_statuses(call, page);
+  for (size_t i = 0; i < paths.size(); ++i) list[i].update(table_usage_json(statuses, paths[i]));
   body["missing"] = call.missing;
   co_return body;
 }
