@@ -125,7 +125,7 @@ export function App() {
     if (section === "tables") return <TablesPage query={query} />;
     if (section === "sql") return <SqlPage query={query} limits={cluster.data?.sql} />;
     if (section === "rebalance") return <RebalancePage query={query} />;
-    return section === "config" ? <ConfigPage query={query} /> : <NotFoundPage />;
+    return section === "config" ? <ConfigPage query={query} cluster={cluster.data} /> : <NotFoundPage />;
   };
   return (
     <div class="app">

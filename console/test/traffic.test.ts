@@ -13,7 +13,8 @@ function server(id: number, time: number, bytes: number, writes: Record<number, 
     bytes_in: bytes,
     bytes_out: 0,
     rows_in: 0,
-    requests: [{ request: "produceLog", count, errors: 0, latency }],
+    rows_out: 0,
+    requests: [{ request: "write", count, errors: 0, latency }],
   };
 }
 
@@ -34,6 +35,12 @@ test("a server that restarts, joins or leaves causes no spike", () => {
 test("latency covers only the interval", () => {
   const rates = ratesBetween(reading(server(0, 0, 0, { 1: 1000 })), reading(server(0, 1000, 0, { 1: 1000, 10: 0, 20: 4 })));
   assert.equal(rates?.writeP50, 15);
+});
+
+test("observations beyond the last bound count", () => {
+  const slow = server(0, 1000, 0, { 10: 1 });
+  slow.requests[0]?.latency.counts.push(99);
+  assert.equal(ratesBetween(reading(server(0, 0, 0, { 10: 0 })), reading(slow))?.writeP50, 10);
 });
 
 test("a quantile is in the histogram bucket of the exact one", () => {

@@ -61,7 +61,7 @@ export interface Health {
 }
 
 export interface Cluster extends Incomplete {
-  cluster_id: string | null;
+  standalone: boolean;
   version: string;
   answered_by: string;
   time: number;
@@ -74,9 +74,10 @@ export interface Cluster extends Incomplete {
 }
 
 export interface RequestTraffic {
-  request: string;
+  request: "write" | "fetch" | "lookup";
   count: number;
-  errors: number;
+  errors: number | null;
+  /** The last count has no bound. */
   latency: { bounds_ms: number[]; counts: number[] };
 }
 
@@ -86,6 +87,7 @@ export interface ServerTraffic {
   bytes_in: number;
   bytes_out: number;
   rows_in: number;
+  rows_out: number;
   requests: RequestTraffic[];
 }
 
@@ -106,6 +108,9 @@ export interface TableSummary extends TablePath {
   replication_factor: number | null;
   lake_format: string | null;
   created: number | null;
+  state: BucketState | null;
+  rows: Int64 | null;
+  size_bytes: number | null;
 }
 
 export interface Tables extends Page, Incomplete {
@@ -192,9 +197,16 @@ export interface Lake {
 
 export interface Storage extends Incomplete {
   records: Int64;
-  expired_records?: Int64;
+  expired_records: Int64;
   local: { log_bytes: number; kv_bytes: number; records: Int64 };
-  remote: { location: string | null; log_bytes: number; records: Int64; backlog_bytes: number; last_error: string | null };
+  remote: {
+    enabled: boolean | null;
+    location: string | null;
+    log_bytes: number;
+    records: Int64;
+    backlog_bytes: number;
+    last_error: string | null;
+  };
   lake: Lake | null;
 }
 

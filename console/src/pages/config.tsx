@@ -1,10 +1,10 @@
-// The effective configuration of the server that serves the console. The server hides secrets.
+// The effective configuration of any server. The API hides secrets.
 import { apiUrl } from "../api/client";
-import type { Config, Option } from "../api/types";
+import type { Cluster, Config, Option } from "../api/types";
 import { useApi } from "../api/use_api";
 import { plural, sentenceCase } from "../lib/format";
 import { Badge, Card, Empty, PageHeader } from "../ui/basics";
-import { CheckFilter, SearchFilter } from "../ui/filters";
+import { CheckFilter, SearchFilter, SelectFilter } from "../ui/filters";
 import { Grid, type GridColumn } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
 
@@ -38,18 +38,25 @@ const COLUMNS: GridColumn<Option>[] = [
   },
 ];
 
-export function ConfigPage({ query }: { query: URLSearchParams }) {
-  const config = useApi<Config>(apiUrl(["config"]), 10_000);
+function serverChoices({ answered_by, servers }: Cluster): [string, string][] {
+  const tabletServers = servers.map(({ id }): [string, string] => [String(id), `Tablet server ${id}`]);
+  return [["", `This one (${answered_by})`], ["-1", "Active coordinator"], ...tabletServers];
+}
+
+export function ConfigPage({ query, cluster }: { query: URLSearchParams; cluster?: Cluster }) {
+  const config = useApi<Config>(apiUrl(["config"], { server: query.get("server") }), 10_000);
   const search = (query.get("search") ?? "").toLowerCase();
   const options = (config.data?.options ?? [])
     .filter(({ source }) => query.get("changed") !== "true" || source !== "default")
     .filter(({ key, value, description }) => [key, value, description].some((text) => text?.toLowerCase().includes(search)));
-  const subtitle = `Effective options of the ${config.data?.answered_by ?? "server"} that serves this console. Secrets are hidden.`;
   return (
     <>
-      <PageHeader title="Configuration" subtitle={subtitle} />
+      <PageHeader title="Configuration" subtitle="The options in effect. Secrets are hidden." />
       <div class="row toolbar">
         <SearchFilter query={query} name="search" label="Search options" />
+        {cluster && !cluster.standalone && (
+          <SelectFilter query={query} name="server" label="Server" choices={serverChoices(cluster)} />
+        )}
         <CheckFilter query={query} name="changed" value="true" label="Hide defaults" />
         {config.data && <span class="muted end">{plural(options.length, "option")}</span>}
       </div>

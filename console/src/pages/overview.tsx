@@ -14,8 +14,8 @@ import { PLACEMENT_COLUMNS } from "../ui/placement";
 export const HEALTH = {
   green: { tone: "good", label: "Healthy", summary: "Green: every bucket has a leader and all replicas are in sync" },
   yellow: { tone: "warn", label: "Degraded", summary: "Yellow: the cluster is available, but degraded" },
-  red: { tone: "bad", label: "Unavailable", summary: "Red: some reads or writes fail" },
-  unknown: { tone: "bad", label: "No coordinator", summary: "Unknown: no coordinator responds" },
+  red: { tone: "bad", label: "Critical", summary: "Red: some requests fail" },
+  unknown: { tone: "bad", label: "Unknown", summary: "The cluster's health is unknown" },
 } as const;
 
 const DISK_WARNING_RATIO = 0.8;
@@ -35,13 +35,14 @@ const CHARTS: ChartSpec[] = [
     idle: "No client traffic",
   },
   {
-    title: "Writes",
+    title: "Rows",
     series: [
-      { label: "Rows", rate: "rowsIn", color: "blue" },
-      { label: "Errors", rate: "errors", color: "red" },
+      { label: "In", rate: "rowsIn", color: "blue" },
+      { label: "Out", rate: "rowsOut", color: "teal" },
+      { label: "Failed writes", rate: "errors", color: "red" },
     ],
     format: perSecond(compact),
-    idle: "No writes",
+    idle: "No client traffic",
   },
   {
     title: "Write latency",
@@ -100,8 +101,9 @@ function ServerState({ server: { state, tag } }: { server: Server }) {
   );
 }
 
-function Servers({ cluster: { servers, coordinator, time } }: { cluster: Cluster }) {
-  const aside = <span class="muted">{coordinator ? `Coordinator: ${coordinator.address}` : "No active coordinator"}</span>;
+function Servers({ cluster: { servers, coordinator, standalone, time } }: { cluster: Cluster }) {
+  const coordination = coordinator ? `Coordinator: ${coordinator.address}` : "No active coordinator";
+  const aside = <span class="muted">{standalone ? "Standalone: also the coordinator" : coordination}</span>;
   return (
     <Card title="Tablet servers" aside={aside}>
       {servers.length === 0 ? (
@@ -158,10 +160,8 @@ function AffectedBuckets({ health }: { health: Health }) {
 export function OverviewPage({ cluster, samples, theme }: { cluster: Resource<Cluster>; samples: Sample[]; theme: Theme }) {
   return (
     <>
-      <PageHeader title="Overview">
-        {cluster.data?.cluster_id && <span class="muted end">{`Cluster ${cluster.data.cluster_id}`}</span>}
-      </PageHeader>
-      <Loaded resource={cluster}>
+      <PageHeader title="Overview" />
+      <Loaded resource={cluster} hideMissing={cluster.data?.health.status !== "green"}>
         {(data) => (
           <>
             <Notice tone={HEALTH[data.health.status].tone} title={HEALTH[data.health.status].summary}>
@@ -169,12 +169,12 @@ export function OverviewPage({ cluster, samples, theme }: { cluster: Resource<Cl
             </Notice>
             <Totals cluster={data} />
             <Servers cluster={data} />
+            <AffectedBuckets health={data.health} />
             <div class="charts">
               {CHARTS.map((spec) => (
                 <Chart key={spec.title} spec={spec} samples={samples} theme={theme} />
               ))}
             </div>
-            <AffectedBuckets health={data.health} />
           </>
         )}
       </Loaded>

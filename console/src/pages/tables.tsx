@@ -2,12 +2,13 @@
 import { apiUrl } from "../api/client";
 import type { Databases, TableSummary, Tables } from "../api/types";
 import { useApi } from "../api/use_api";
-import { count, plural, timestamp } from "../lib/format";
+import { bytes, count, plural, UNKNOWN } from "../lib/format";
 import { paging, tableHref } from "../lib/router";
 import { Badge, Card, Empty, PageHeader } from "../ui/basics";
 import { SearchFilter, SelectFilter } from "../ui/filters";
 import { Grid, type GridColumn, Pager } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
+import { BucketBadge } from "../ui/placement";
 
 export function TableBadges({ table }: { table: Pick<TableSummary, "kind" | "partitioned" | "lake_format"> }) {
   return (
@@ -31,6 +32,9 @@ const COLUMNS: GridColumn<TableSummary>[] = [
     ),
   },
   { title: "Type", cell: (table) => <TableBadges table={table} /> },
+  { title: "State", hint: "Of its worst bucket", cell: ({ state }) => (state ? <BucketBadge state={state} /> : UNKNOWN) },
+  { title: "Rows", class: "number", cell: ({ rows }) => count(rows) },
+  { title: "Size", hint: "The leaders' local logs and KV stores", class: "number", cell: (table) => bytes(table.size_bytes) },
   {
     title: "Buckets",
     hint: "Per partition, if the table is partitioned",
@@ -38,7 +42,6 @@ const COLUMNS: GridColumn<TableSummary>[] = [
     cell: (row) => count(row.bucket_count),
   },
   { title: "Replicas", class: "number", cell: (table) => count(table.replication_factor) },
-  { title: "Created", class: "muted", cell: ({ created }) => timestamp(created) },
 ];
 
 function NoTables({ filtered }: { filtered: boolean }) {
@@ -52,7 +55,7 @@ function NoTables({ filtered }: { filtered: boolean }) {
 
 export function TablesPage({ query }: { query: URLSearchParams }) {
   const filter = { search: query.get("search"), database: query.get("database") };
-  const tables = useApi<Tables>(apiUrl(["tables"], { ...filter, ...paging(query) }), 5000);
+  const tables = useApi<Tables>(apiUrl(["tables"], { ...filter, usage: "true", ...paging(query) }), 5000);
   const databases = useApi<Databases>(apiUrl(["databases"]), 30_000).data?.databases ?? [];
   return (
     <>

@@ -5,6 +5,8 @@ import { Notice, Sentences } from "./basics";
 
 interface Props<T> {
   resource: Resource<T>;
+  /** For a view that explains the gaps itself. */
+  hideMissing?: boolean;
   children: (data: T) => ComponentChildren;
 }
 
@@ -14,8 +16,8 @@ function errorTitle(status: number, hasData: boolean): string {
   return status === 400 ? "Invalid request" : "Failed to load";
 }
 
-export function Loaded<T extends object>({ resource: { data, error, loading, reload }, children }: Props<T>) {
-  const missing = data && "missing" in data ? (data.missing as string[]) : [];
+export function Loaded<T extends object>({ resource: { data, error, loading, reload }, hideMissing, children }: Props<T>) {
+  const missing = data && !hideMissing && "missing" in data ? (data.missing as string[]) : [];
   return (
     <div class="stack" aria-busy={loading}>
       {error && (

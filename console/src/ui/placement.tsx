@@ -4,7 +4,7 @@ import { UNKNOWN } from "../lib/format";
 import { Badge, type Tone } from "./basics";
 import type { GridColumn } from "./grid";
 
-export const BUCKET_STATES: Record<BucketState, [Tone, string]> = {
+const BUCKET_STATES: Record<BucketState, [Tone, string]> = {
   ok: ["good", "Healthy"],
   under_replicated: ["warn", "Under-replicated"],
   leaderless: ["bad", "Leaderless"],

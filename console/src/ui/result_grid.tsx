@@ -10,7 +10,9 @@ const PREVIEW_CHARACTERS = 200;
 
 function Value({ cell, whole }: { cell?: Cell; whole?: boolean }) {
   if (cell === null || cell === undefined) return <i class="null">NULL</i>;
-  return <bdi>{whole || cell.length <= PREVIEW_CHARACTERS ? cell : `${cell.slice(0, PREVIEW_CHARACTERS)}…`}</bdi>;
+  if (whole) return <bdi>{cell}</bdi>;
+  const preview = cell.slice(0, PREVIEW_CHARACTERS).replace(/\r?\n/g, "↵");
+  return <bdi>{cell.length > PREVIEW_CHARACTERS ? `${preview}…` : preview}</bdi>;
 }
 
 function RowDialog({ columns, values, onClose }: { columns: ResultColumn[]; values: Cell[]; onClose: () => void }) {

@@ -19,6 +19,15 @@ const CHANGES: Record<LogRecord["change"], [Tone, string]> = {
   delete: ["bad", "-D delete"],
 };
 
+/** In log order, and with the change type in front, like `strom scan --changelog`. */
+function exported(table: Table, { columns, rows }: Rows) {
+  if (table.kind === "log") return { columns, rows: rows.map(({ values }) => values) };
+  return {
+    columns: [{ name: "_change_type", type: "STRING" }, ...columns],
+    rows: rows.map(({ change, values }) => [change, ...values]),
+  };
+}
+
 function Records({ table, log, live }: { table: Table; log: Rows; live: boolean }) {
   if (log.rows.length === 0) {
     const command = `strom ${table.kind === "log" ? "append" : "upsert"} ${table.database}.${table.table} rows.csv`;
@@ -37,7 +46,7 @@ function Records({ table, log, live }: { table: Table; log: Rows; live: boolean 
     <div class="row">
       {live && <Badge tone="good">Live</Badge>}
       <span class="muted">{`${plural(records.length, "record")}, newest first`}</span>
-      <CsvButton name={table.table} columns={log.columns} rows={records.map(({ values }) => values)} />
+      <CsvButton name={table.table} {...exported(table, log)} />
     </div>
   );
   return (

@@ -17,6 +17,15 @@ const LAKE_STATES: Record<Lake["state"], [Tone, string]> = {
   unknown: ["neutral", "Unknown"],
 };
 
+const isInUse = (remote: Storage["remote"]) => remote.enabled !== false || remote.records !== "0";
+
+function remoteState({ enabled, last_error, backlog_bytes }: Storage["remote"]): [Tone, string] | undefined {
+  if (last_error) return ["bad", "Failing"];
+  if (enabled === null) return undefined;
+  if (!enabled) return ["warn", "Uploads disabled"];
+  return backlog_bytes > 0 ? ["info", "Upload pending"] : ["good", "Up to date"];
+}
+
 interface TierBarProps {
   name: string;
   icon: IconName;
@@ -66,9 +75,9 @@ function Coverage({ storage: { records, expired_records, local, remote, lake } }
           icon="cloud"
           color="teal"
           total={total}
-          start={Number(expired_records ?? 0)}
+          start={Number(expired_records)}
           records={remote.records}
-          enabled={remote.location !== null || remote.records !== "0"}
+          enabled={isInUse(remote)}
         />
         <TierBar
           name="Lake"
@@ -99,16 +108,15 @@ function TierCard({ title, state, children }: { title: string; state?: [Tone, st
 }
 
 function RemoteCard({ remote }: Pick<Storage, "remote">) {
-  if (remote.location === null && remote.records === "0") {
+  if (!isInUse(remote)) {
     return (
       <Card title="Remote storage">
         <Empty title="Not enabled">Set remote.data.dir to upload closed log segments.</Empty>
       </Card>
     );
   }
-  const working: [Tone, string] = remote.backlog_bytes > 0 ? ["info", "Upload pending"] : ["good", "Up to date"];
   return (
-    <TierCard title="Remote storage" state={remote.last_error ? ["bad", "Failing"] : working}>
+    <TierCard title="Remote storage" state={remoteState(remote)}>
       <Fact label="Log segments">{bytes(remote.log_bytes)}</Fact>
       <Fact label="Upload backlog">{bytes(remote.backlog_bytes)}</Fact>
       <Fact label="Location">{remote.location ?? UNKNOWN}</Fact>
@@ -151,8 +159,9 @@ function Errors({ storage: { remote, lake } }: { storage: Storage }) {
         </Notice>
       )}
       {lake?.last_error && (
-        <Notice tone={failing ? "bad" : "warn"} title={failing || "Lake tiering has recovered from an error"}>
-          <p class="text">{`${timestamp(lake.last_error_time)}: ${lake.last_error}`}</p>
+        <Notice tone={failing ? "bad" : "warn"} title={failing || "Last error of lake tiering"}>
+          <p class="text">{lake.last_error}</p>
+          {lake.last_error_time !== null && <p class="muted">{timestamp(lake.last_error_time)}</p>}
         </Notice>
       )}
     </>
