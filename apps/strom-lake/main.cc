@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "arrow_input.h"
 #include "columnar/batch.h"
 #include "crash_report.h"
 #include "lake_commands.h"
@@ -14,12 +15,14 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   report_fatal_signals();
   // One allocator, jemalloc, rather than Arrow's own beside it.
   setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 0);
+  set_arrow_readers(arrow_input_readers());
   CLI::App app{"Strom's lakehouse commands.", "strom"};
   app.set_version_flag("--version", "strom-lake " STROM_VERSION);
   app.require_subcommand(0, 1);
   const std::vector<std::pair<std::string, Command>> commands{
-      {"catalog", add_catalog_command(app)},
-      {"tier", add_tier_command(app)},
+      {"catalog", add_catalog_command(app)}, {"tier", add_tier_command(app)},
+      {"append", add_append_command(app)},   {"upsert", add_upsert_command(app)},
+      {"delete", add_delete_command(app)},   {"table", add_table_command(app)},
   };
   CLI11_PARSE(app, argc, argv);
   if (const strom::Status ready = strom::columnar::initialize_arrow(); !ready.ok()) {

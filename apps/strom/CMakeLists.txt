@@ -10,7 +10,16 @@ set(migrate ${sources})
 list(FILTER migrate INCLUDE REGEX "/migrate(/[^/]*|_command\\.cc)$")
 list(REMOVE_ITEM sources ${bench} ${migrate})
 
-add_library(strom_app STATIC ${sources})
+# Compiled together, so that a change of file input rebuilds only these.
+set(load ${sources})
+list(FILTER load INCLUDE REGEX "/load/[^/]*$")
+list(REMOVE_ITEM sources ${load})
+add_library(strom_app_load OBJECT ${load})
+strom_unity(strom_app_load)
+target_include_directories(strom_app_load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+target_link_libraries(strom_app_load PRIVATE strom_client CLI11::CLI11 nlohmann_json::nlohmann_json)
+
+add_library(strom_app STATIC ${sources} $<TARGET_OBJECTS:strom_app_load>)
 strom_unity(strom_app APART json_value.cc local_cluster.cc report.cc table_info.cc OWN Arguments Kind kBytesAtOnce kPause)
 target_include_directories(strom_app PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(strom_app PUBLIC strom_server strom_client strom_http CLI11::CLI11 nlohmann_json::nlohmann_json)

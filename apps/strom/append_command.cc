@@ -1,13 +1,9 @@
 // strom append: rows of a file, or of standard input, into a log table.
-#include "client/append_writer.h"
 #include "commands.h"
-#include "row_file.h"
+#include "load/load_file.h"
 #include "session.h"
 
 namespace strom::app {
-
-using async::Deadline;
-using client::AppendWriter;
 
 namespace {
 
@@ -15,24 +11,17 @@ struct Arguments {
   ServerArguments server;
   std::string table;
   FileArguments file;
+  std::vector<std::string> columns;
 };
 
 Status append(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
-  const auto file = STROM_TRY(RowFile::open(arguments.file));
+  const auto file = STROM_TRY(InputFile::open(arguments.file));
   const auto table = STROM_TRY(table_of(session, path));
   if (table.has_primary_key()) {
     return make_error(ErrorCode::kInvalidTable, "table {} has a primary key: use `strom upsert`", path);
   }
-  auto writer = STROM_TRY(
-      session.run([&](Deadline until) { return AppendWriter::open(session.connection(), path, {}, until); }));
-  const RowWriter rows{.write = [&](std::vector<format::RowValue> some,
-                                    Deadline until) { return writer->append_rows(std::move(some), until); },
-                       .flush = [&](Deadline until) { return writer->flush(until); },
-                       .close = [&] { return writer->close(); },
-                       .done = "appended",
-                       .where = fmt::format("to {}", path)};
-  return file->copy(writer->table().schema, {}, rows, session);
+  return append_file(file, table, arguments.columns, session);
 }
 
 }  // namespace
@@ -42,7 +31,13 @@ Command add_append_command(CLI::App& app) {
   CLI::App* command = app.add_subcommand("append", "Append the rows of a file to a log table.");
   add_table_argument(*command, arguments->table);
   command->add_option("FILE", arguments->file.file, "Input file. Reads standard input if omitted or -.");
-  add_file_options(*command, arguments->file, "the table's columns");
+  command
+      ->add_option("--columns", arguments->columns,
+                   "Comma-separated list of the columns to read. The file's others are ignored, and the "
+                   "table's others become null.")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  add_file_options(*command, arguments->file, "those of --columns, or else the table's columns");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, append).second;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/display_text.h"
 #include "value_text.h"
 
 namespace strom::app {
@@ -39,34 +40,32 @@ Json object_of(const format::RowValue& row, const std::vector<DataField>& fields
 std::string dumped(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 Error expected(std::string_view what, const Json& json) {
-  std::string found = dumped(json);
-  constexpr size_t kShown = 60;
-  if (found.size() > kShown) found = found.substr(0, kShown) + "…";
-  return make_error(ErrorCode::kCorruptRecord, "expected {}, found {}", what, found);
+  return make_error(ErrorCode::kCorruptRecord, "expected {}, found {}", what,
+                    excerpt(json_source_text(json)));
 }
 
 Error inside(const Error& error, std::string_view field) {
   return make_error(error.code, "{}: {}", field, error.message);
 }
 
-Result<Value> array_from(const Json& json, const DataType& element) {
+Result<Value> array_from(const Json& json, const DataType& element, const LeafParser& leaves) {
   if (!json.is_array()) return expected("a JSON array", json);
   format::ArrayValue array;
-  for (const Json& one : json) array.elements.push_back(STROM_TRY(value_from(one, element)));
+  for (const Json& one : json) array.elements.push_back(STROM_TRY(value_from(one, element, leaves)));
   return Value(std::move(array));
 }
 
-Result<Value> map_from(const Json& json, const DataType& type) {
+Result<Value> map_from(const Json& json, const DataType& type, const LeafParser& leaves) {
   if (!json.is_object()) return expected("a JSON object", json);
   format::MapValue map;
   for (const auto& [key, value] : json.items()) {
     map.keys.push_back(STROM_TRY(parse_value(key, type.key())));
-    map.values.push_back(STROM_TRY(value_from(value, type.value())));
+    map.values.push_back(STROM_TRY(value_from(value, type.value(), leaves)));
   }
   return Value(std::move(map));
 }
 
-Result<Value> row_from(const Json& json, const std::vector<DataField>& fields) {
+Result<Value> row_from(const Json& json, const std::vector<DataField>& fields, const LeafParser& leaves) {
   if (!json.is_object()) return expected("a JSON object", json);
   format::RowValue row;
   size_t used = 0;
@@ -74,7 +73,7 @@ Result<Value> row_from(const Json& json, const std::vector<DataField>& fields) {
     const auto found = json.find(field.name);
     if (found != json.end()) ++used;
     Result<Value> value =
-        found != json.end() ? value_from(*found, field.type) : value_from(Json(), field.type);
+        found != json.end() ? value_from(*found, field.type, leaves) : value_from(Json(), field.type, leaves);
     if (!value.ok()) return inside(value.error(), field.name);
     row.fields.push_back(std::move(*value));
   }
@@ -84,7 +83,7 @@ Result<Value> row_from(const Json& json, const std::vector<DataField>& fields) {
     if (known) continue;
     std::vector<std::string_view> names;
     for (const DataField& field : fields) names.push_back(field.name);
-    return make_error(ErrorCode::kCorruptRecord, "unknown column '{}'; valid columns: {}", key,
+    return make_error(ErrorCode::kCorruptRecord, "unknown column '{}'; valid columns: {}", excerpt(key),
                       fmt::join(names, ", "));
   }
   return expected("no duplicate fields", json);
@@ -94,6 +93,13 @@ bool is_number(TypeRoot root) {
   return root == TypeRoot::kTinyInt || root == TypeRoot::kSmallInt || root == TypeRoot::kInteger ||
          root == TypeRoot::kBigInt || root == TypeRoot::kFloat || root == TypeRoot::kDouble ||
          root == TypeRoot::kDecimal;
+}
+
+Result<Value> parse_strict_leaf(std::string_view text, const DataType& type, bool is_string) {
+  const bool is_boolean = text == "true" || text == "false";
+  if (is_string || (is_boolean ? type.root == TypeRoot::kBoolean : is_number(type.root)))
+    return parse_value(text, type);
+  return make_error(ErrorCode::kCorruptRecord, "expected {}, found {}", type, excerpt(text));
 }
 
 }  // namespace
@@ -131,26 +137,20 @@ Json json_of(const Value& value, const DataType& type) {
 
 std::string json_text(const Value& value, const DataType& type) { return dumped(json_of(value, type)); }
 
-Result<Value> value_from(const Json& json, const DataType& type) {
+Result<Value> value_from(const Json& json, const DataType& type, const LeafParser& leaves) {
   if (json.is_null()) {
     if (type.nullable) return Value();
     return make_error(ErrorCode::kCorruptRecord, "expected {}, found null or no value", type);
   }
-  if (type.root == TypeRoot::kArray) return array_from(json, type.element());
-  if (type.root == TypeRoot::kMap) return map_from(json, type);
-  if (type.root == TypeRoot::kRow) return row_from(json, type.fields);
-  if (json.is_string()) return parse_value(json.get_ref<const std::string&>(), type);
-  if (type.root == TypeRoot::kBoolean && json.is_boolean()) return Value(json.get<bool>());
-  if (type.root == TypeRoot::kDouble && json.is_number()) return Value(json.get<double>());
-  if (is_number(type.root) && json.is_number()) return parse_value(json.dump(), type);
-  return expected(type.to_string(), json);
+  if (type.root == TypeRoot::kArray) return array_from(json, type.element(), leaves);
+  if (type.root == TypeRoot::kMap) return map_from(json, type, leaves);
+  if (type.root == TypeRoot::kRow) return row_from(json, type.fields, leaves);
+  if (json.is_string()) return leaves(json.get_ref<const std::string&>(), type, true);
+  return leaves(json_source_text(json), type, false);
 }
 
 Result<Value> parse_json_text(std::string_view text, const DataType& type) {
-  const Json json = Json::parse(text, nullptr, false);
-  if (json.is_discarded())
-    return make_error(ErrorCode::kCorruptRecord, "expected {} as JSON, found '{}'", type, text);
-  return value_from(json, type);
+  return value_from(STROM_TRY(parse_json(text, type)), type, parse_strict_leaf);
 }
 
 }  // namespace strom::app

@@ -1,10 +1,8 @@
 #include "key_text.h"
 
-#include <sstream>
-
 #include <fmt/ranges.h>
 
-#include "csv.h"
+#include "load/csv_reader.h"
 #include "value_text.h"
 
 namespace strom::app {
@@ -13,10 +11,10 @@ namespace {
 
 Result<std::vector<std::string>> split_key(const std::string& text, size_t columns) {
   if (columns == 1) return std::vector{text};
-  std::istringstream in(text);
-  const auto cells = STROM_TRY(CsvReader(in, ',').next());
+  const auto bytes = bytes_of(text);
+  CsvReader reader(*bytes);
   std::vector<std::string> values;
-  for (const CsvCell& cell : cells.value_or(std::vector<CsvCell>())) values.push_back(cell.text);
+  for (const CsvCell& cell : STROM_TRY(reader.peek({}))) values.emplace_back(cell.text);
   return values;
 }
 

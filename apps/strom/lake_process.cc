@@ -20,11 +20,10 @@ Result<std::string> find_strom_lake() {
     std::string path = fmt::format("{}/strom-lake", directory);
     if (!directory.empty() && access(path.c_str(), X_OK) == 0) return path;
   }
-  return make_error(
-      ErrorCode::kLakeStorageNotConfigured,
-      "this needs the executable strom-lake, which is neither in {} nor on PATH; install the package "
-      "strom-lake",
-      own);
+  return make_error(ErrorCode::kLakeStorageNotConfigured,
+                    "this needs the executable strom-lake, which is neither in {} nor on PATH; copy it from "
+                    "Strom's package",
+                    own);
 }
 
 Error exec_strom_lake(const std::vector<std::string>& arguments) {

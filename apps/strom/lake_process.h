@@ -9,7 +9,7 @@
 
 namespace strom::app {
 
-// Beside this executable, else on PATH. The error names the package to install.
+// Beside this executable, else on PATH. The error says where it was looked for.
 Result<std::string> find_strom_lake();
 // Replaces this process with `strom-lake ARGUMENTS`. Returns only if that fails.
 Error exec_strom_lake(const std::vector<std::string>& arguments);

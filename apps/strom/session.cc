@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/display_text.h"
 #include "base/logging.h"
 #include "base/options_value.h"
 #include "base/quantity.h"
@@ -14,6 +15,7 @@ namespace strom::app {
 namespace {
 
 constexpr int kDefaultPort = 9123;
+constexpr size_t kLongestError = 1500;  // errors may quote input of any size
 
 Result<std::vector<async::Address>> parse_servers(std::string_view text) {
   std::vector<async::Address> servers;
@@ -84,7 +86,7 @@ int run_command(const CLI::App& command, const std::function<Status()>& work) {
   for (const CLI::App* above = command.get_parent(); above != nullptr; above = above->get_parent()) {
     name = above->get_name() + " " + name;
   }
-  fmt::print(stderr, "{}: {}\n", name, status.error().message);
+  fmt::print(stderr, "{}: {}\n", name, excerpt(status.error().message, kLongestError, "\n"));
   return 1;
 }
 

@@ -7,6 +7,7 @@
 #include "health_report.h"
 #include "lake_commands.h"
 #include "listing.h"
+#include "load/load_file.h"
 #include "model/type_text.h"
 #include "session.h"
 #include "table_info.h"
@@ -35,6 +36,7 @@ struct Arguments {
   bool ignore = false;  // --if-exists, --if-not-exists
   bool show_buckets = false;
   bool show_sizes = false;
+  FileArguments from{.file = ""};
 };
 
 Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>& texts) {
@@ -77,8 +79,7 @@ Status set_aggregates(std::vector<model::Column>& columns, const std::vector<std
   return {};
 }
 
-Result<model::Schema> schema_of(const Arguments& arguments) {
-  auto columns = STROM_TRY(parse_columns(arguments.columns));
+Result<model::Schema> schema_of(const Arguments& arguments, std::vector<model::Column> columns) {
   STROM_TRY(set_aggregates(columns, arguments.aggregates));
   model::SchemaBuilder schema;
   for (model::Column& column : columns) {
@@ -90,8 +91,8 @@ Result<model::Schema> schema_of(const Arguments& arguments) {
   return schema.build();
 }
 
-Result<model::TableDescriptor> descriptor_of(const Arguments& arguments) {
-  model::TableDescriptor table{.schema = STROM_TRY(schema_of(arguments))};
+Result<model::TableDescriptor> descriptor_of(const Arguments& arguments, std::vector<model::Column> columns) {
+  model::TableDescriptor table{.schema = STROM_TRY(schema_of(arguments, std::move(columns)))};
   if (!arguments.comment.empty()) table.comment = arguments.comment;
   table.partition_keys = arguments.partition_keys;
   if (arguments.buckets != 0 || !arguments.bucket_keys.empty()) {
@@ -105,9 +106,23 @@ Result<model::TableDescriptor> descriptor_of(const Arguments& arguments) {
   return model::normalize(std::move(table));
 }
 
+Status create_from_file(const Arguments& arguments, const model::TablePath& path, Session& session) {
+  InputFile file = STROM_TRY(InputFile::open(arguments.from));
+  // A second run must not load the rows again.
+  if (table_of(session, path).ok()) {
+    if (arguments.ignore) return {};
+    return make_error(ErrorCode::kTableAlreadyExist,
+                      "table {} already exists: use `strom append` or `strom upsert`", path);
+  }
+  auto columns = STROM_TRY(columns_for_file(file, STROM_TRY(parse_columns(arguments.columns))));
+  return create_and_load(path, STROM_TRY(descriptor_of(arguments, std::move(columns))), file, session);
+}
+
 Status create(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
-  const auto descriptor = STROM_TRY(descriptor_of(arguments));
+  if (!arguments.from.file.empty()) return create_from_file(arguments, path, session);
+  if (arguments.from.dry_run) return make_error(ErrorCode::kInvalidConfig, "--dry-run needs --from");
+  const auto descriptor = STROM_TRY(descriptor_of(arguments, STROM_TRY(parse_columns(arguments.columns))));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
   STROM_TRY(session.ask(
       [&](Admin& admin, Deadline until) { return admin.create_table(path, descriptor, if_exists, until); }));
@@ -162,8 +177,15 @@ void add_create_options(CLI::App& command, Arguments& arguments) {
                   "order. Types: BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), "
                   "CHAR(n), STRING, BINARY(n), BYTES, DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), "
                   "ARRAY<t>, MAP<k, v>, ROW<name t, …>.")
-      ->allow_extra_args(false)
-      ->required();
+      ->allow_extra_args(false);
+  command.add_option(
+      "--from", arguments.from.file,
+      "Infer the columns from this file, and load it. --column then overrides single columns.");
+  command.callback([&arguments] {
+    if (arguments.columns.empty() && arguments.from.file.empty())
+      throw CLI::RequiredError("--column or --from");
+  });
+  add_file_options(command, arguments.from, "named column1, column2 and so on");
   command
       .add_option("--primary-key", arguments.primary_key,
                   "Comma-separated list of primary key columns. Enables upserts, deletes and lookups.")

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/display_text.h"
 
 namespace strom::app {
 namespace {
@@ -23,6 +24,7 @@ void TextTable::add(std::vector<std::string> cells) {
     for (char& c : cells[i]) {
       if (static_cast<unsigned char>(c) < ' ' || c == '\x7f') c = ' ';
     }
+    cells[i] = printable(cells[i]);
     widths_[i] = std::max(widths_[i], width_of(cells[i]));
   }
   rows_.push_back(std::move(cells));

@@ -4,8 +4,7 @@
 #include "client/upsert_writer.h"
 #include "commands.h"
 #include "key_text.h"
-#include "model/names.h"
-#include "row_file.h"
+#include "load/load_file.h"
 #include "session.h"
 
 namespace strom::app {
@@ -31,37 +30,9 @@ Result<model::TableInfo> keyed_table_of(Session& session, const std::string& nam
                     "table {} has no primary key and is append-only: use `strom append`", path);
 }
 
-Result<std::unique_ptr<UpsertWriter>> open_writer(Session& session, const model::TablePath& path,
-                                                  std::vector<std::string> columns) {
-  return session.run([&](Deadline until) {
-    return UpsertWriter::open(session.connection(), path, {.columns = std::move(columns)}, until);
-  });
-}
-
-// What a file must have: the columns that are written, but for those whose values the servers give.
-std::vector<std::string> written_columns(const model::Schema& schema,
-                                         const std::vector<std::string>& chosen) {
-  if (!chosen.empty()) return chosen;
-  std::vector<std::string> columns;
-  for (const model::Column& column : schema.columns()) {
-    if (!model::contains(schema.auto_increment_columns(), column.name)) columns.push_back(column.name);
-  }
-  return columns;
-}
-
 Status upsert(const Arguments& arguments, Session& session) {
-  const auto file = STROM_TRY(RowFile::open(arguments.file));
-  const auto table = STROM_TRY(keyed_table_of(session, arguments.table));
-  const auto columns = written_columns(table.schema, arguments.columns);
-  const auto schema = STROM_TRY(with_optional_columns(table.schema, columns));
-  auto writer = STROM_TRY(open_writer(session, table.path, arguments.columns));
-  const RowWriter rows{.write = [&](std::vector<format::RowValue> some,
-                                    Deadline until) { return writer->upsert_rows(std::move(some), until); },
-                       .flush = [&](Deadline until) { return writer->flush(until); },
-                       .close = [&] { return writer->close(); },
-                       .done = "upserted",
-                       .where = fmt::format("into {}", table.path)};
-  return file->copy(schema, columns, rows, session);
+  const auto file = STROM_TRY(InputFile::open(arguments.file));
+  return upsert_file(file, STROM_TRY(keyed_table_of(session, arguments.table)), arguments.columns, session);
 }
 
 // Rows of the table that have values in the key's columns only.
@@ -87,26 +58,19 @@ async::Task<Status> remove_all(UpsertWriter* writer, std::vector<format::RowValu
 Status delete_keys(const Arguments& arguments, const model::TableInfo& table, Session& session) {
   const auto columns = STROM_TRY(client::TableKeys::whole(table)).columns();
   auto rows = rows_of_keys(STROM_TRY(parse_keys(arguments.keys, columns)), table.schema);
-  auto writer = STROM_TRY(open_writer(session, table.path, {}));
+  auto writer = STROM_TRY(session.run(
+      [&](Deadline until) { return UpsertWriter::open(session.connection(), table.path, {}, until); }));
   return session.run([&](Deadline until) { return remove_all(writer.get(), std::move(rows), until); });
 }
 
 Status delete_rows(const Arguments& arguments, Session& session) {
   if (!arguments.keys.empty()) {
+    if (arguments.file.dry_run)
+      return make_error(ErrorCode::kInvalidConfig, "--dry-run checks a file: use --file");
     return delete_keys(arguments, STROM_TRY(keyed_table_of(session, arguments.table)), session);
   }
-  const auto file = STROM_TRY(RowFile::open(arguments.file));
-  const auto table = STROM_TRY(keyed_table_of(session, arguments.table));
-  const auto& key = table.schema.primary_key();
-  const auto schema = STROM_TRY(with_optional_columns(table.schema, key));
-  auto writer = STROM_TRY(open_writer(session, table.path, {}));
-  const RowWriter rows{.write = [&](std::vector<format::RowValue> some,
-                                    Deadline until) { return writer->remove_rows(std::move(some), until); },
-                       .flush = [&](Deadline until) { return writer->flush(until); },
-                       .close = [&] { return writer->close(); },
-                       .done = "deleted",
-                       .where = fmt::format("from {}", table.path)};
-  return file->copy(schema, key, rows, session);
+  const auto file = STROM_TRY(InputFile::open(arguments.file));
+  return delete_file(file, STROM_TRY(keyed_table_of(session, arguments.table)), session);
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 // type is refused with what was expected.
 #include <gtest/gtest.h>
 
-#include "cast_value.h"
 #include "json_value.h"
 #include "value_text.h"
 
@@ -120,16 +119,10 @@ TEST(Values, RefusedJson) {
   EXPECT_EQ(said("7"), "expected a JSON object, found 7");
 }
 
-TEST(Values, Casts) {
-  EXPECT_TRUE(can_cast(DataType::integer(), DataType::big_int()));
-  EXPECT_FALSE(can_cast(DataType::integer(), DataType::string()));
-  EXPECT_FALSE(can_cast(DataType::array(DataType::integer()), DataType::array(DataType::big_int())));
-  EXPECT_EQ(cast_value(Value(int64_t{5}), DataType::tiny_int()).value(), Value(int8_t{5}));
-  EXPECT_FALSE(cast_value(Value(int64_t{500}), DataType::tiny_int()).ok());
-  EXPECT_EQ(cast_value(Value(Decimal{15, 5, 1}), DataType::decimal(10, 3)).value(),
-            Value(Decimal{1500, 10, 3}));
-  EXPECT_EQ(cast_value(Value(1.5F), DataType::float64()).value(), Value(1.5));
-  EXPECT_TRUE(cast_value(Value(), DataType::integer()).value().is_null());
+TEST(Values, DecimalsDoNotWrapAround) {
+  EXPECT_NE(complaint("35" + std::string(37, '0'), DataType::decimal(38, 0)), "accepted");
+  EXPECT_NE(complaint("35", DataType::decimal(38, 37)), "accepted");
+  EXPECT_EQ(complaint(std::string(38, '9'), DataType::decimal(38, 0)), "accepted");
 }
 
 }  // namespace

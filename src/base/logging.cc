@@ -3,6 +3,8 @@
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
+#include "base/display_text.h"
+
 namespace strom {
 namespace {
 
@@ -44,7 +46,7 @@ void set_log_level(std::string_view name) {
 bool log_enabled(LogLevel level) { return logger().should_log(to_spdlog(level)); }
 
 void write_log(LogLevel level, std::string_view module, std::string_view message) {
-  logger().log(to_spdlog(level), "{} {}", module, message);
+  logger().log(to_spdlog(level), "{} {}", module, printable(message));
 }
 
 void flush_log() { logger().flush(); }

@@ -1,18 +1,16 @@
 #include "columnar/parquet_writer.h"
 
 #include <cmath>
-#include <cstdlib>
-#include <system_error>
 
 #include <arrow/api.h>
 #include <arrow/io/file.h>
 #include <arrow/util/byte_size.h>
 #include <parquet/arrow/writer.h>
 #include <parquet/metadata.h>
-#include <unistd.h>
 
 #include "columnar/arrow_status.h"
 #include "columnar/parquet_statistics.h"
+#include "columnar/temporary_file.h"
 
 namespace strom::columnar {
 
@@ -24,21 +22,6 @@ constexpr int64_t kWriteSliceRows = 65'536;
 constexpr int kZstdLevel = 1;
 // A column with more distinct values gains little from a dictionary, and hashing them dominates the CPU time.
 constexpr int64_t kDictionaryBytes = int64_t{256} << 10;
-
-// Unlinked at once, so that a crash leaves nothing behind.
-Result<int> open_temporary_file() {
-  const char* named = std::getenv("TMPDIR");
-  const std::string directory = named != nullptr && *named != '\0' ? named : "/tmp";
-  std::string path = directory + "/strom-lake-XXXXXX";
-  const int fd = mkstemp(path.data());
-  if (fd < 0) {
-    return make_error(ErrorCode::kStorage,
-                      "cannot create a temporary file in {}: {}; set TMPDIR to a writable directory",
-                      directory, std::generic_category().message(errno));
-  }
-  unlink(path.c_str());
-  return fd;
-}
 
 std::shared_ptr<parquet::WriterProperties> writer_properties() {
   parquet::WriterProperties::Builder builder;

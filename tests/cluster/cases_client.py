@@ -280,9 +280,9 @@ def says_what_is_wrong(directory):
         expect(said, r"^strom append: .*line 4: column id: expected INT NOT NULL, found 'x'\. The 2 rows before it were appended\n$")
         assert len(strom.rows("t")) == 2
         expect(strom("append", "t", "--format", "csv", text="id,color\n", status=1), r"no column 'color'; valid columns: id, name")
-        expect(strom("append", "t", "--format", "json", text='{"name": "a"}', status=1), r"line 1: id: expected INT NOT NULL")
+        expect(strom("append", "t", "--format", "json", text='{"name": "a"}', status=1), r"line 1: column id: expected INT NOT NULL")
         expect(strom("append", "t", str(pathlib.Path(directory) / "absent.csv"), status=1), r"failed to read .*absent\.csv")
-        expect(strom("append", "t", status=1), r"specify --format csv, json or arrow")
+        expect(strom("append", "t", status=1), r"specify --format csv, tsv, json, parquet or arrow")
         expect(strom("append", "nowhere", "--format", "csv", status=1), r"fluss\.nowhere")
         expect(strom("scan", "nowhere.t", status=1), r"nowhere\.t")
         server.stop()

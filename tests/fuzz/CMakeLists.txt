@@ -20,6 +20,11 @@ fuzz_sources(http http_requests.cc src/http/api/cursor.cc src/http/message.cc sr
 fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.cc src/iceberg/layout.cc
              src/iceberg/manifest_reader.cc src/iceberg/manifest_schema.cc src/iceberg/manifest_writer.cc
              src/iceberg/metadata.cc src/iceberg/options.cc src/iceberg/pruning.cc src/iceberg/schema.cc src/iceberg/updates.cc)
+set(input_sources byte_stream cell_text csv_header csv_reader csv_source infer_schema json_parse json_reader json_source
+                  number_cell row_source time_cell type_guess ../time_text ../value_text)
+list(TRANSFORM input_sources REPLACE ".+" "${PROJECT_SOURCE_DIR}/apps/strom/load/\\0.cc")
+fuzz_sources(input input_files.cc ${input_sources})
+fuzz_sources(input_json ${PROJECT_SOURCE_DIR}/apps/strom/json_value.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
 fuzz_sources(migrate ${PROJECT_SOURCE_DIR}/apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
@@ -38,7 +43,7 @@ fuzz_sources(log src/async/disk.cc src/async/sim.cc src/async/sim_disk.cc src/as
              src/log/choosing_reader.cc src/log/segment.cc src/log/segment_io.cc src/log/segment_loader.cc
              src/log/segment_scan.cc src/log/writer_state.cc src/rpc/messages/produce_log.cc)
 
-target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR})
+target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/apps/strom)
 target_link_libraries(strom_fuzz PRIVATE strom_format strom_model strom_base_testing strom_rpc_proto
                                          nlohmann_json::nlohmann_json roaring::roaring z snappy)
 target_link_options(strom_fuzz PRIVATE -fsanitize=fuzzer)

@@ -5,6 +5,7 @@
 #include "tests/fuzz/filters.h"
 #include "tests/fuzz/http_requests.h"
 #include "tests/fuzz/iceberg_metadata.h"
+#include "tests/fuzz/input_files.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/puts.h"
@@ -37,6 +38,7 @@ std::span<const Target> targets() {
       {"avro_files", avro_files, avro_file_seeds},
       {"http_requests", http_requests, http_request_seeds},
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
+      {"input_files", input_files, input_file_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };

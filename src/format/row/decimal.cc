@@ -68,13 +68,13 @@ Result<Decimal> parse_decimal(std::string_view text, int precision, int scale) {
     any_digit = true;
     if (fraction_digits >= 0 && ++fraction_digits > scale)
       return not_decimal(text, precision, scale, "too many digits after the point");
+    if (value >= limit / 10) return not_decimal(text, precision, scale, "too many digits");
     value = value * 10 + static_cast<UInt128>(c - '0');
-    if (value >= limit) return not_decimal(text, precision, scale, "too many digits");
   }
   if (!any_digit) return not_decimal(text, precision, scale, "not a number");
   for (int i = std::max(fraction_digits, 0); i < scale; ++i) {
+    if (value >= limit / 10) return not_decimal(text, precision, scale, "too many digits");
     value *= 10;
-    if (value >= limit) return not_decimal(text, precision, scale, "too many digits");
   }
   const Int128 unscaled = static_cast<Int128>(value);
   return Decimal{.unscaled = negative ? -unscaled : unscaled, .precision = precision, .scale = scale};

@@ -1,0 +1,180 @@
+#include "arrow_input.h"
+
+#include <arrow/api.h>
+#include <arrow/io/file.h>
+#include <arrow/ipc/reader.h>
+#include <parquet/arrow/reader.h>
+#include <parquet/file_reader.h>
+
+#include "arrow_streams.h"
+#include "arrow_values.h"
+#include "base/display_text.h"
+#include "columnar/arrow_status.h"
+#include "columnar/batch.h"
+
+namespace strom::app {
+
+namespace {
+
+constexpr int64_t kInputSliceRows = 2048;
+
+struct ColumnarInput {
+  columnar::SchemaPtr schema;
+  columnar::BatchStream batches;
+  int64_t rows = 0;  // 0 if unknown
+};
+
+Result<ColumnarInput> open_parquet_input(const std::shared_ptr<arrow::io::RandomAccessFile>& file) {
+  parquet::ReaderProperties properties;
+  properties.enable_buffered_stream();
+  properties.set_page_checksum_verification(true);
+  parquet::ArrowReaderProperties arrow_properties(false);
+  arrow_properties.set_pre_buffer(false);
+  arrow_properties.set_batch_size(kInputSliceRows);
+  // What Spark and Hive store, and the years after 2262 do not overflow.
+  arrow_properties.set_coerce_int96_timestamp_unit(arrow::TimeUnit::MICRO);
+  parquet::arrow::FileReaderBuilder builder;
+  STROM_TRY(columnar::from_arrow(builder.Open(file, properties)));
+  const int64_t rows = builder.raw_reader()->metadata()->num_rows();
+  auto reader = STROM_TRY(columnar::from_arrow(builder.properties(arrow_properties)->Build()));
+  auto batches = STROM_TRY(columnar::from_arrow(reader->GetRecordBatchReader()));
+  const columnar::SchemaPtr schema = batches->schema();
+  return ColumnarInput{schema,
+                       [owned = std::pair(std::move(reader), std::move(batches))] {
+                         return columnar::from_arrow(owned.second->Next());
+                       },
+                       rows};
+}
+
+Result<ColumnarInput> open_columnar_input(const InputFile& file) {
+  const auto stream = arrow_stream_of(STROM_TRY(file.bytes()));
+  const bool parquet = file.arguments().format == FileFormat::kParquet;
+  auto options = arrow::ipc::IpcReadOptions::Defaults();
+  options.use_threads = false;
+  if (!parquet && STROM_TRY(columnar::from_arrow(stream->Peek(6))) != "ARROW1") {
+    const auto reader =
+        STROM_TRY(columnar::from_arrow(arrow::ipc::RecordBatchStreamReader::Open(stream, options)));
+    return ColumnarInput{reader->schema(), [reader] { return columnar::from_arrow(reader->Next()); }};
+  }
+  std::shared_ptr<arrow::io::RandomAccessFile> whole;
+  if (file.is_seekable())
+    whole = STROM_TRY(columnar::from_arrow(arrow::io::ReadableFile::Open(file.arguments().file)));
+  if (whole == nullptr) whole = STROM_TRY(spool_to_file(*stream));
+  if (parquet) return open_parquet_input(whole);
+  const auto reader =
+      STROM_TRY(columnar::from_arrow(arrow::ipc::RecordBatchFileReader::Open(whole, options)));
+  return ColumnarInput{reader->schema(), [reader, next = 0]() mutable -> Result<columnar::Batch> {
+                         if (next == reader->num_record_batches()) return columnar::Batch();
+                         return columnar::from_arrow(reader->ReadRecordBatch(next++));
+                       }};
+}
+
+// Parquet reports some corruption by exceptions.
+template <class F, class R = std::invoke_result_t<F>>
+R guarding_input(F work) {
+  std::string reason;
+  try {
+    R result = work();
+    if (result.ok() || interrupted()) return result;
+    reason = result.error().message;
+  } catch (const std::exception& thrown) {
+    reason = thrown.what();
+  }
+  return make_error(ErrorCode::kCorruptRecord, "the file is truncated, corrupt or of another format: {}",
+                    excerpt(reason, 200));
+}
+
+// Converts a slice of rows column by column, and row by row only to find which rows of a slice are bad.
+class ColumnarSource final : public RowSource {
+ public:
+  ColumnarSource(ColumnarInput input, std::vector<std::optional<size_t>> positions, ReadContext context)
+      : input_(std::move(input)), positions_(std::move(positions)), context_(context) {}
+
+  Result<bool> advance() override {
+    ++row_;
+    ++in_batch_;
+    while (batch_ == nullptr || in_batch_ >= batch_->num_rows()) {
+      batch_ = STROM_TRY(guarding_input([&] { return input_.batches(); }));
+      if (batch_ == nullptr) return false;
+      STROM_TRY(guarding_input([&] { return columnar::from_arrow(batch_->ValidateFull()); }));
+      in_batch_ = 0;
+      slice_end_ = 0;
+    }
+    return true;
+  }
+
+  Result<format::RowValue> row() override {
+    if (in_batch_ >= slice_end_) {
+      slice_start_ = in_batch_;
+      slice_end_ = in_batch_ + kInputSliceRows;
+      slice_ = convert(*batch_->Slice(in_batch_, kInputSliceRows));
+    }
+    if (slice_.ok()) return std::move((*slice_)[static_cast<size_t>(in_batch_ - slice_start_)]);
+    return std::move(STROM_TRY(convert(*batch_->Slice(in_batch_, 1))).front());
+  }
+
+  uint64_t position() const override { return row_; }
+  std::string_view unit() const override { return "row"; }
+  bool ready() const override { return in_batch_ + 1 < batch_->num_rows(); }
+  std::optional<double> progress() const override {
+    return input_.rows > 0 ? std::optional(static_cast<double>(row_) / static_cast<double>(input_.rows))
+                           : std::nullopt;
+  }
+
+ private:
+  Result<std::vector<format::RowValue>> convert(const arrow::RecordBatch& slice) {
+    const auto& columns = context_.columns.schema().columns();
+    std::vector<format::RowValue> rows(static_cast<size_t>(slice.num_rows()),
+                                       {std::vector<format::Value>(columns.size())});
+    for (size_t i = 0; i < positions_.size(); ++i) {
+      const std::optional<size_t> at = positions_[i];
+      if (!at) continue;
+      auto values =
+          arrow_values(slice.columns()[i], columns[*at].type, context_.options.cells, context_.notices);
+      if (!values.ok())
+        return make_error(values.code(), "column {}: {}", columns[*at].name, values.error().message);
+      for (size_t row = 0; row < rows.size(); ++row) rows[row].fields[*at] = std::move((*values)[row]);
+    }
+    return rows;
+  }
+
+  ColumnarInput input_;
+  const std::vector<std::optional<size_t>> positions_;
+  const ReadContext context_;
+  columnar::Batch batch_;
+  Result<std::vector<format::RowValue>> slice_ = std::vector<format::RowValue>();
+  int64_t in_batch_ = 0;
+  int64_t slice_start_ = 0;
+  int64_t slice_end_ = 0;
+  uint64_t row_ = 0;
+};
+
+Result<std::unique_ptr<RowSource>> read_columnar_input(const InputFile& file, ReadContext context) {
+  ColumnarInput input = STROM_TRY(guarding_input([&] { return open_columnar_input(file); }));
+  auto positions = STROM_TRY(context.columns.match(input.schema->field_names(), context.notices));
+  return std::unique_ptr<RowSource>(
+      std::make_unique<ColumnarSource>(std::move(input), std::move(positions), context));
+}
+
+Result<std::vector<model::Column>> columns_of_input(const InputFile& file) {
+  const ColumnarInput input = STROM_TRY(guarding_input([&] { return open_columnar_input(file); }));
+  std::vector<model::Column> columns;
+  size_t position = 0;
+  for (const auto& field : input.schema->fields()) {
+    if (is_index_column(field->name(), position++)) continue;
+    auto type = column_type_of(*field->type());
+    if (!type.ok())
+      return make_error(type.code(), "column {}: {}", excerpt(field->name()), type.error().message);
+    columns.push_back({field->name(), *std::move(type)});
+  }
+  return columns;
+}
+
+}  // namespace
+
+const ArrowReaders& arrow_input_readers() {
+  static constexpr ArrowReaders kReaders{decompress_bytes, read_columnar_input, columns_of_input};
+  return kReaders;
+}
+
+}  // namespace strom::app

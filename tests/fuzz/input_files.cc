@@ -1,0 +1,60 @@
+#include "tests/fuzz/input_files.h"
+
+#include "load/infer_schema.h"
+
+namespace strom::fuzz {
+
+namespace {
+
+void read_input_rows(app::RowSource& source, const model::Schema& schema) {
+  for (auto more = source.advance(); more.ok() && *more; more = source.advance()) {
+    const auto row = source.row();
+    STROM_CHECK(!row.ok() || row->fields.size() == schema.columns().size(), "a row has the wrong width");
+  }
+}
+
+}  // namespace
+
+// The first byte chooses the options.
+void input_files(ByteView input) {
+  if (input.empty()) return;
+  const auto chosen = [&](int bit) { return (input[0] >> bit & 1) != 0; };
+  const auto text = [&] {
+    return app::decode_text(app::bytes_of(to_string(input.subspan(1)), chosen(0) ? 3 : SIZE_MAX), "");
+  };
+  if (!text().ok()) return;
+  const app::ReadOptions options{.cells = {.decimal_comma = chosen(1),
+                                           .date_format = chosen(2) ? "%d/%m/%Y" : "",
+                                           .epoch_unit = chosen(3) ? "ms" : ""}};
+  app::LoadNotices notices;
+  (void)app::infer_csv_layout(**text(), options);
+  (void)app::infer_csv_columns(**text(), options, notices);
+  (void)app::infer_json_columns(**text(), options, notices);
+  using model::DataType;
+  const model::Schema schema =
+      model::SchemaBuilder()
+          .column("i", DataType::integer())
+          .column("d", DataType::decimal(38, 2))
+          .column("t", DataType::time(3))
+          .column("z", DataType::timestamp_ltz(9))
+          .column("b", DataType::bytes())
+          .column("m", DataType::map(DataType::date(), DataType::array(DataType::float32())))
+          .build()
+          .value();
+  const app::ColumnMatcher columns(schema, {"i", "d", "t", "z", "b", "m"}, app::ColumnMatcher::Use::kAppend);
+  read_input_rows(*app::read_csv(*text(), {columns, options, notices}), schema);
+  read_input_rows(*app::read_json(*text(), {columns, options, notices}), schema);
+}
+
+std::vector<Buffer> input_file_seeds() {
+  std::vector<Buffer> seeds;
+  for (const std::string_view text : std::initializer_list<std::string_view>{
+           "0title\ni;d;t;z;b\n1.0;\"1,234.5\";1:05 PM;29 Feb 2024 13:00:00+01;\\x00\n",
+           "=i,z,m\r\n1,01/02/2024,\"{\"\"2024-01-01\"\":[1e3]}\"\r\n2,1700000000000,\r\n",
+           R"(0[{"i": 1, "d": 1.5e2, "m": {"2024-01-01": [null, 2]}}, {"z": "2024-02-29T13:00:00Z"}])"}) {
+    seeds.emplace_back(text.begin(), text.end());
+  }
+  return seeds;
+}
+
+}  // namespace strom::fuzz
