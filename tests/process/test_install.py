@@ -35,13 +35,17 @@ def assert_serves(binary, directory, *arguments):
         strom(server, "table", "create", "t", "--column", "k INT", binary=binary)
         write(server, "append", "t", [{"k": 1}, {"k": 2}])
         assert scan(server, "t") == [{"k": 1}, {"k": 2}]
+        strom(server, "table", "create", "l", "--column", "k INT", "--set", "table.datalake.enabled=true", binary=binary)
+        write(server, "append", "l", [{"k": 1}, {"k": 2}])
+        strom(server, "lake", "sync", "l", binary=binary)
+        assert strom(server, "sql", "SELECT sum(k) AS n FROM l", "--output", "csv", binary=binary) == "n\n3\n"
         assert "unknown configuration keys" not in server.text()
 
 
 def test_the_archive_needs_only_glibc(packages, outside):
     output_of("tar", "--extract", "--file", packages[".gz"], "--directory", outside)
     [binary] = outside.glob("strom-*/bin/strom")
-    libraries = re.findall(r"=> (\S+)", output_of("ldd", binary))
+    libraries = re.findall(r"=> (\S+)", output_of("ldd", binary, f"{binary}-lake"))
     system = {pathlib.Path(path).name.split(".")[0] for path in libraries if not path.startswith(str(outside))}
     assert "libc" in system
     assert system <= {"libc", "libm", "libdl", "libpthread", "librt", "libresolv"}
@@ -75,6 +79,10 @@ def test_a_clone_builds_and_serves(outside):
     assert "--config" in output_of("./dev", "run", "--help", cwd=outside / "clone")
     assert not list(outside.glob("clone/build/release/**/*_test"))
     assert_serves(outside / "clone/build/release/strom", outside)
+
+
+def test_the_server_does_not_load_the_lake_libraries():
+    assert not re.findall(r"libarrow|libparquet|libduckdb|libcurl", output_of("ldd", ROOT / "build/release/strom"))
 
 
 def test_the_binary_has_no_simulator():
