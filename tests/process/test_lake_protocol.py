@@ -22,6 +22,17 @@ def lake(tmp_path):
     return FakeLake(tmp_path)
 
 
+def test_a_late_commit_does_not_displace_a_later_compaction(make_server, lake):
+    with make_server(lake.options).start().client() as client:
+        table = client.new_table("fluss.t", properties=LAKE)
+        first = tier(client, table, 1, {0: 5})
+        content = first.read_bytes()
+        compacted = tier(client, table, 2, {0: 5})
+        first.write_bytes(content)  # as if the coordinator had died before deleting it
+        assert error_of(commit, client, table, 1, str(first)).code == fake.INVALID_UPDATE_VERSION
+        assert compacted.exists()
+
+
 def test_commits_are_idempotent_never_go_back_and_survive_a_crash(make_server, lake):
     server = make_server(lake.options).start()
     with server.client() as client:

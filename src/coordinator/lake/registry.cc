@@ -45,6 +45,27 @@ LakeOffsets changed_lake_offsets(const std::optional<LakeSnapshot>& before, Lake
   return offsets;
 }
 
+// The name of an offsets file says which snapshot was registered when it was prepared.
+constexpr std::string_view kPreparedAfter = "after-";
+std::string offsets_file_prefix(const std::optional<LakeSnapshot>& registered) {
+  return registered ? fmt::format("{}{}-", kPreparedAfter, registered->id)
+                    : fmt::format("{}none-", kPreparedAfter);
+}
+
+// A compaction has the offsets of the snapshot before it, so offsets alone do not reveal that a late commit
+// names the older of the two. Registering it would delete the offsets file of the lake's newest snapshot.
+bool is_superseded(const State& state, const std::optional<LakeSnapshot>& registered,
+                   const model::LakeSnapshotEntry& entry, const LakeOffsets& offsets) {
+  const std::string_view name = std::string_view(entry.tiered_file).substr(entry.tiered_file.rfind('/') + 1);
+  if (!registered || registered->id == entry.id || !name.starts_with(kPreparedAfter) ||
+      name.starts_with(offsets_file_prefix(registered))) {
+    return false;
+  }
+  return std::ranges::none_of(changed_lake_offsets(registered, offsets), [&](const auto& changed) {
+    return state.find_bucket(changed.first).has_value();
+  });
+}
+
 }  // namespace
 
 Result<const TableState*> LakeRegistry::find(TableId table) const {
@@ -117,7 +138,8 @@ Task<Result<std::string>> LakeRegistry::prepare(TableId table, LakeOffsets offse
   if (stop_.stop_requested())
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
   const uint64_t high = runtime_.random();
-  co_return co_await files.write(make_uuid(high, runtime_.random()), std::move(offsets));
+  co_return co_await files.write(offsets_file_prefix(registered) + make_uuid(high, runtime_.random()),
+                                 std::move(offsets));
 }
 
 Task<Result<LakeOffsets>> LakeRegistry::read_prepared(TableId table, std::string uri) {
@@ -139,6 +161,13 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
   const std::optional<LakeSnapshot> registered = STROM_CO_TRY(co_await tiered(table));
   LakeOffsets offsets = STROM_CO_TRY(co_await read_prepared(table, entry.tiered_file));
   STROM_CO_TRY(check_not_lower(table, registered, offsets, true));
+  const bool same_file = before.latest() != nullptr && before.latest()->tiered_file == entry.tiered_file;
+  if (!same_file && !has_deletion_vectors(*STROM_CO_TRY(find(table))) &&
+      is_superseded(coordinator_.state(), registered, entry, offsets)) {
+    co_return make_error(ErrorCode::kInvalidUpdateVersion,
+                         "lake snapshot {} is older than the registered snapshot {}", entry.id,
+                         registered->id);
+  }
   LakeNotice notice{.snapshot_id = entry.id};
   if (entry.readable_file == entry.tiered_file) {
     notice.offsets = offsets;
