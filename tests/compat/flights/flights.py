@@ -80,13 +80,14 @@ def in_order(table, month):
     return pa.concat_tables(parts(table, month))
 
 
-def descriptor():
+def descriptor(properties=None):
     return fluss.TableDescriptor(
         fluss.Schema(SCHEMA),
         partition_keys=["month"],
         bucket_keys=["carrier"],
         bucket_count=BUCKETS,
         comment="flights that left New York City in 2013",
+        properties=properties or {},
     )
 
 

@@ -10,6 +10,7 @@ import flights
 import orders
 
 BATCH_ROWS = 16_384
+LAKE = {"table.datalake.enabled": "true", "table.datalake.freshness": "1min"}
 
 
 async def loaded_rows(admin, path):
@@ -23,9 +24,9 @@ async def loaded_rows(admin, path):
     return rows
 
 
-async def create(admin, path):
+async def create(admin, path, lake=None):
     await admin.create_database(path.database_name, ignore_if_exists=True)
-    await admin.create_table(path, flights.descriptor())
+    await admin.create_table(path, flights.descriptor(lake))
     for month in flights.MONTHS:
         await admin.create_partition(path, {"month": str(month)})
 
@@ -50,7 +51,7 @@ async def write(table, source):
     progress.done()
 
 
-async def load(bootstrap, database, replace=False):
+async def load(bootstrap, database, replace=False, lake=None):
     """Returns the number of rows written; 0 if they are all there already."""
     connection = await flights.connect(bootstrap)
     try:
@@ -63,28 +64,29 @@ async def load(bootstrap, database, replace=False):
         elif there is not None:
             sys.exit(f"{path} exists with {there:,} of {flights.ROWS:,} rows; --replace drops it and starts again")
         source = flights.source()
-        await create(admin, path)
+        await create(admin, path, lake)
         await write(await connection.get_table(path), source)
         return source.num_rows
     finally:
         await connection.close()
 
 
-async def load_order(bootstrap, database):
+async def load_order(bootstrap, database, lake=None):
     connection = await flights.connect(bootstrap)
-    await orders.write(connection, database)
+    await orders.write(connection, database, lake)
     await connection.close()
 
 
 def main():
     parser = flights.arguments(__doc__)
     parser.add_argument("--replace", action="store_true", help="drop the table first if it exists")
+    parser.add_argument("--lake", action="store_const", const=LAKE, help="create lake tables")
     options = parser.parse_args()
     flights.limit_time(flights.DEADLINE_S, "load")
-    rows = asyncio.run(load(options.bootstrap, options.database, options.replace))
+    rows = asyncio.run(load(options.bootstrap, options.database, options.replace, options.lake))
     where = f"{options.database}.{flights.TABLE}"
     print(f"wrote {rows:,} flights into {where}" if rows else f"{where} already holds all {flights.ROWS:,} flights")
-    asyncio.run(load_order(options.bootstrap, options.database))
+    asyncio.run(load_order(options.bootstrap, options.database, options.lake))
     print(f"wrote an order into {options.database}.{orders.TABLE}: {', then '.join(orders.STATES)}")
     flights.leave(True)
 

@@ -14,12 +14,14 @@ SCHEMA = pa.schema(
 STATES = ["placed", "paid", "shipped"]
 
 
-async def write(connection, database):
-    """Writes the order into a new table, whatever there was."""
+async def write(connection, database, lake=None):
+    """Writes the order into a new table, whatever there was. With `lake` properties, an existing table is kept."""
     admin, path = connection.get_admin(), fluss.TablePath(database, TABLE)
+    if lake and await admin.table_exists(path):
+        return
     await admin.drop_table(path, ignore_if_not_exists=True)
     schema = fluss.Schema(SCHEMA, primary_keys=["order_id"])
-    await admin.create_table(path, fluss.TableDescriptor(schema, bucket_count=1))
+    await admin.create_table(path, fluss.TableDescriptor(schema, bucket_count=1, properties=lake or {}))
     writer = (await connection.get_table(path)).new_upsert().create_writer()
     for state in STATES:
         await writer.upsert({"order_id": 1, "item": "model aeroplane", "state": state}).wait()
