@@ -1,9 +1,9 @@
 # In the order of src/MODULES. A directory that does not exist yet is a module that no one has needed yet.
 if(STROM_WITH_LAKE)
-  set(lake_modules lake columnar iceberg paimon tier query)
+  set(lake_modules columnar iceberg paimon tier query)
 endif()
 foreach(module IN ITEMS base async model format fs s3 rpc client http metastore log kv remote replica coordinator server
-                        ${lake_modules})
+                        lake ${lake_modules})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

@@ -39,6 +39,7 @@ Options options_of(const ServerSettings& settings) {
     lines.push_back({"strom.remote.cache-size", "16kb", "test"});
     lines.push_back({"kv.snapshot.interval", "1 s", "test"});
   }
+  if (settings.lake != nullptr) lines.push_back({"datalake.format", "paimon", "test"});
   return Options::from_settings(lines).value();
 }
 
@@ -56,6 +57,7 @@ SimServer::SimServer(async::SimWorld& world, const ServerSettings& settings,
       state_faults_(settings.state_faults),
       roles_(settings.roles),
       object_store_(settings.object_store),
+      lake_(settings.lake),
       machine_(world.add_machine(settings.machine, settings.shards)),
       own_store_(cluster == nullptr ? std::make_unique<metastore::SimMetastoreService>(world) : nullptr),
       store_(cluster == nullptr ? *own_store_ : *cluster) {}
@@ -79,7 +81,8 @@ Task<SimServer::Started> SimServer::begin() {
                                     [this](async::Runtime& runtime, const std::string& root) {
                                       return object_store_ != nullptr ? object_store_->open(*runtime_)
                                                                       : fs::open_file_system(runtime, root);
-                                    }},
+                                    },
+                                .lake = lake_},
                                roles_);
 }
 

@@ -30,6 +30,7 @@ struct ServerSettings {
   std::string snapshot_interval = "";      // if set, KV snapshots go to the directory "remote"
   SimObjectStore* object_store = nullptr;  // if set, log segments and KV snapshots go there
   bool read_through = true;
+  coordinator::LakePort* lake = nullptr;  // if set, tables can enable the lake
 };
 
 // How often the server syncs its logs and writes the recovery points down, unless told otherwise.
@@ -79,6 +80,7 @@ class SimServer {
   kv::MemoryFaults state_faults_;
   server::Roles roles_;
   SimObjectStore* object_store_;
+  coordinator::LakePort* lake_;
   async::SimMachine& machine_;
   std::unique_ptr<metastore::SimMetastoreService> own_store_;  // null in a cluster
   metastore::SimMetastoreService& store_;

@@ -1,0 +1,313 @@
+// Real tiering workers and a real cluster, with a lake in memory: the lake has every acknowledged row exactly
+// once, although workers, the coordinator and leaders are killed and paused at every step of a round.
+#include <numeric>
+#include <set>
+
+#include <gtest/gtest.h>
+
+#include "client/admin.h"
+#include "client/append_writer.h"
+#include "client/log_scanner.h"
+#include "coordinator/lake/ports.h"
+#include "lake/worker.h"
+#include "tests/sim/object_store.h"
+#include "tests/sim/seeds.h"
+#include "tests/sim/sim_cluster.h"
+
+namespace strom::sim {
+namespace {
+
+using async::Deadline;
+using async::Task;
+using namespace std::chrono_literals;
+
+const model::TablePath kLakeTable{"fluss", "tiered"};
+constexpr int64_t kLakeRows = 400;
+constexpr int32_t kLakeBuckets = 2;
+
+Deadline lake_deadline(client::Connection& connection) { return Deadline::after(connection.loop(), 5min); }
+
+struct AcceptingCatalog final : coordinator::LakePort {
+  Task<Status> apply(coordinator::LakeDdl, model::Properties, Deadline) override { co_return Status(); }
+  Task<std::string> run_worker(std::string, model::Properties, async::StopSource&) override {
+    co_return "no built-in worker";
+  }
+};
+
+using LakeRows = std::map<model::TableBucket, std::vector<int64_t>>;
+
+struct ModelLake {
+  std::optional<lake::TieringSnapshot> newest;
+  LakeRows rows;
+  // Called at each step of a round, which then lasts a while.
+  std::function<void(size_t worker, std::string_view step)> on_step;
+};
+
+class ModelTiering final : public lake::TableTiering {
+ public:
+  ModelTiering(ModelLake& lake, size_t worker, async::SimRuntime& process, client::Connection& connection,
+               model::TableInfo table)
+      : lake_(lake), worker_(worker), process_(process), connection_(connection), table_(std::move(table)) {}
+
+  Task<Result<std::optional<lake::TieringSnapshot>>> refresh() override {
+    STROM_CO_TRY(co_await step("refresh"));
+    base_ = lake_.newest;
+    co_return base_;
+  }
+  Task<Result<lake::Written>> write(model::LakeOffsets tiered) override {
+    const auto ends = STROM_CO_TRY(
+        co_await client::Admin(connection_)
+            .offsets({table_.path, std::nullopt}, client::Position::latest(), lake_deadline(connection_)));
+    lake::Written written;
+    for (int32_t i = 0; i < kLakeBuckets; ++i) {
+      const model::TableBucket bucket{table_.table_id, std::nullopt, model::BucketId(i)};
+      const model::Offset from = tiered.try_emplace(bucket, 0).first->second;
+      const model::Offset to = ends[static_cast<size_t>(i)];
+      if (to <= from) continue;
+      STROM_CO_TRY(co_await step("write"));
+      STROM_CO_TRY(co_await read({bucket, std::nullopt, from, to}));
+      written.offsets[bucket] = to;
+    }
+    if (!written.offsets.empty()) STROM_CO_TRY(co_await step("prepare"));
+    co_return written;
+  }
+  Task<Result<bool>> compact() override {
+    STROM_CO_TRY(co_await step("compact"));
+    co_return process_.world().chance(0.3);
+  }
+  Task<Result<int64_t>> commit(std::string offsets_path) override {
+    STROM_CO_TRY(co_await step("commit"));
+    if (lake_.newest != base_) co_return Error{ErrorCode::kFencedTieringEpoch, "another snapshot came first"};
+    const auto id = static_cast<int64_t>(process_.random() >> 1);
+    lake_.newest = lake::TieringSnapshot{id, std::move(offsets_path)};
+    for (const auto& [bucket, ids] : std::exchange(uncommitted_, {}))
+      std::ranges::copy(ids, std::back_inserter(lake_.rows[bucket]));
+    STROM_CO_TRY(co_await step("register"));
+    co_return id;
+  }
+  Task<void> abort() override {
+    uncommitted_.clear();
+    co_return;
+  }
+  Task<Status> clean_up(int64_t) override { return step("clean up"); }
+  // A cancelled round may still commit, as a real one does that was paused inside the call.
+  void cancel() override {}
+
+ private:
+  Task<Status> step(std::string_view name) {
+    lake_.on_step(worker_, name);
+    co_await async::sleep_for(connection_.loop(), std::chrono::milliseconds(process_.world().random(1, 20)));
+    if (process_.crashed() || process_.world().chance(0.02))
+      co_return Error{ErrorCode::kRequestTimeOut, "the store did not respond"};
+    co_return Status();
+  }
+
+  Task<Status> read(client::BucketRange range) {
+    auto scanner = STROM_CO_TRY(
+        co_await client::LogScanner::open_range(connection_, table_, {}, range, lake_deadline(connection_)));
+    Status status;
+    while (status.ok() && !scanner->finished()) {
+      const auto batches = co_await scanner->poll(lake_deadline(connection_));
+      if (!batches.ok()) status = batches.error();
+      for (size_t i = 0; batches.ok() && i < batches->size(); ++i) {
+        const auto rows = (*batches)[i].decode();
+        for (const format::RowValue& row : rows.value())
+          uncommitted_[range.bucket].push_back(row.fields[0].get<int64_t>());
+      }
+    }
+    co_await scanner->close();
+    co_return status;
+  }
+
+  ModelLake& lake_;
+  const size_t worker_;
+  async::SimRuntime& process_;
+  client::Connection& connection_;
+  const model::TableInfo table_;
+  std::optional<lake::TieringSnapshot> base_;
+  LakeRows uncommitted_;
+};
+
+// A client process on a machine of its own, optionally with a tiering worker.
+class LakeProcess {
+ public:
+  LakeProcess(async::SimWorld& world, const std::string& name)
+      : world_(world), machine_(world.add_machine(name)) {}
+  async::SimMachine& machine() { return machine_; }
+  client::Connection& connection() { return *connection_; }
+
+  void start() {
+    runtime_ = machine_.boot();
+    const client::ConnectionOptions options{
+        .servers = {{"server-0", 9123}, {"server-1", 9123}, {"server-2", 9123}}, .request_timeout = 5s};
+    connection_ = await(client::Connection::open(*runtime_, runtime_->loop(0), options,
+                                                 Deadline::after(runtime_->loop(0), 5min)))
+                      .value();
+  }
+  void start_worker(ModelLake& lake, size_t number) {
+    start();
+    await(then_true(open_worker(lake, number)));
+  }
+  void stop() {
+    if (worker_ != nullptr) await(then_true(worker_->stop()));
+    worker_.reset();
+    await(then_true(connection_->close()));
+    connection_.reset();
+    runtime_.reset();
+  }
+  template <class T>
+  T await(Task<T> task) {
+    return run(world_, runtime_->loop(0), std::move(task));
+  }
+
+ private:
+  Task<void> open_worker(ModelLake& lake, size_t number) {
+    worker_ = std::make_unique<lake::Worker>(*connection_, lake::WorkerOptions{.name = machine_.name()},
+                                             [this, &lake, number](const model::TableInfo& table) {
+                                               return std::make_unique<ModelTiering>(lake, number, *runtime_,
+                                                                                     *connection_, table);
+                                             });
+    co_return;
+  }
+
+  async::SimWorld& world_;
+  async::SimMachine& machine_;
+  std::unique_ptr<async::SimRuntime> runtime_;
+  std::unique_ptr<client::Connection> connection_;
+  std::unique_ptr<lake::Worker> worker_;
+};
+
+Task<Status> append_lake_rows(client::Connection* connection, int64_t first, int64_t end) {
+  auto writer = STROM_CO_TRY(
+      co_await client::AppendWriter::open(*connection, kLakeTable, {}, lake_deadline(*connection)));
+  Status status;
+  for (int64_t id = first; id < end && status.ok(); ++id)
+    status = co_await writer->append({{id}}, lake_deadline(*connection));
+  if (status.ok()) status = co_await writer->flush(lake_deadline(*connection));
+  co_await writer->close();
+  co_return status;
+}
+
+class LakeScenario {
+ public:
+  explicit LakeScenario(uint64_t seed)
+      : world_(seed),
+        store_(world_),
+        cluster_(world_, 3, {.replication_factor = 3, .object_store = &store_, .lake = &catalog_}),
+        client_(world_, "client"),
+        workers_{LakeProcess(world_, "worker-0"), LakeProcess(world_, "worker-1")} {}
+
+  void play(std::set<std::string>& faults) {
+    lake_.on_step = [this](size_t worker, std::string_view step) {
+      if (step == wanted_step_) reached_by_ = worker;
+    };
+    ASSERT_TRUE(cluster_.start().ok());
+    client_.start();
+    create_table();
+    for (size_t i = 0; i < workers_.size(); ++i) workers_[i].start_worker(lake_, i);
+    constexpr int64_t kRowsPerFault = 20;
+    for (int64_t first = 0; first < kLakeRows; first += kRowsPerFault) {
+      EXPECT_TRUE(client_.await(append_lake_rows(&client_.connection(), first, first + kRowsPerFault)).ok());
+      constexpr std::array kSteps{"refresh", "write", "prepare", "commit", "register", "compact", "clean up"};
+      wanted_step_ = kSteps[world_.random(0, kSteps.size() - 1)];
+      reached_by_.reset();
+      if (world_.run_until([&] { return reached_by_.has_value(); }, 5s))
+        faults.insert(fmt::format("{} at {}", inject_fault(), wanted_step_));
+    }
+    check_lake();
+    client_.stop();
+    EXPECT_TRUE(cluster_.stop().ok());
+  }
+
+ private:
+  void create_table() {
+    const model::TableDescriptor table{
+        .schema = model::SchemaBuilder().column("id", model::DataType::big_int()).build().value(),
+        .distribution = model::Distribution{kLakeBuckets, {"id"}},
+        .properties = {{"table.datalake.enabled", "true"},
+                       {"table.datalake.freshness", "500ms"},
+                       {"table.datalake.auto-compaction", "true"}}};
+    client::Admin admin(client_.connection());
+    const Status created = client_.await(
+        admin.create_table(kLakeTable, table, client::IfExists::kFail, lake_deadline(client_.connection())));
+    EXPECT_TRUE(created.ok()) << created.error().message;
+    table_ = client_.await(admin.table(kLakeTable, lake_deadline(client_.connection()))).value().table_id;
+  }
+
+  // An outage is often longer than the timeouts of sessions and workers.
+  std::string inject_fault() {
+    const size_t worker = *reached_by_;
+    world_.run_for(std::chrono::microseconds(world_.chance(0.5) ? 0 : world_.random(0, 30'000)));
+    const auto outage = std::chrono::milliseconds(world_.random(0, 25'000));
+    const bool kill = world_.chance(0.5);
+    const uint64_t victim = world_.random(0, 2);
+    const auto leader = cluster_.leadership({table_, std::nullopt, model::BucketId(0)}).value().leader;
+    SimServer& server =
+        victim == 1 ? cluster_.coordinator() : cluster_.tablet_server(std::max(leader.value, 0));
+    async::SimMachine& machine = victim == 0 ? workers_[worker].machine() : server.machine();
+    if (!kill) {
+      machine.pause();
+      world_.run_for(outage);
+      machine.resume();
+    } else if (victim == 0) {
+      machine.crash(async::Crash::kProcess);
+      workers_[worker].stop();
+      workers_[worker].start_worker(lake_, worker);
+    } else {
+      server.crash(async::Crash::kProcess);
+      world_.run_for(outage);
+      EXPECT_TRUE(server.start().ok());
+    }
+    return fmt::format("{} {}",
+                       victim == 0   ? "worker"
+                       : victim == 1 ? "coordinator"
+                                     : "leader",
+                       kill ? "killed" : "paused");
+  }
+
+  void check_lake() {
+    client::LakeClient coordinator(client_.connection());
+    int64_t registered_rows = 0;
+    for (int attempt = 0; attempt < 60 && registered_rows != kLakeRows; ++attempt) {
+      world_.run_for(5s);
+      const auto snapshot =
+          client_.await(coordinator.readable_snapshot(kLakeTable, lake_deadline(client_.connection())));
+      if (!snapshot.ok() || !*snapshot) continue;
+      registered_rows = 0;
+      for (const auto& [bucket, offset] : (*snapshot)->offsets) registered_rows += offset.value;
+    }
+    for (LakeProcess& worker : workers_) worker.stop();
+    EXPECT_EQ(registered_rows, kLakeRows);
+    EXPECT_NE(store_.find(lake_.newest.value().offsets_path), nullptr);
+    std::vector<int64_t> ids;
+    for (const auto& [bucket, rows] : lake_.rows) std::ranges::copy(rows, std::back_inserter(ids));
+    std::ranges::sort(ids);
+    std::vector<int64_t> expected(kLakeRows);
+    std::iota(expected.begin(), expected.end(), 0);
+    EXPECT_EQ(ids, expected);
+  }
+
+  async::SimWorld world_;
+  AcceptingCatalog catalog_;
+  SimObjectStore store_;
+  SimCluster cluster_;
+  ModelLake lake_;
+  LakeProcess client_;
+  std::array<LakeProcess, 2> workers_;
+  model::TableId table_;
+  std::string_view wanted_step_;
+  std::optional<size_t> reached_by_;
+};
+
+TEST(LakeTiering, EveryRowIsInTheLakeOnceOverManySeeds) {
+  set_up_logging();
+  std::set<std::string> faults;
+  for (const uint64_t seed : seeds(10, 300)) {
+    SCOPED_TRACE(run_again(seed));
+    LakeScenario(seed).play(faults);
+  }
+  if (many_seeds()) EXPECT_GE(faults.size(), 36);  // of 42 combinations of victim, fault and step
+}
+
+}  // namespace
+}  // namespace strom::sim
