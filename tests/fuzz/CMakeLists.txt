@@ -25,6 +25,9 @@ set(input_sources byte_stream cell_text csv_header csv_reader csv_source infer_s
 list(TRANSFORM input_sources REPLACE ".+" "${PROJECT_SOURCE_DIR}/apps/strom/load/\\0.cc")
 fuzz_sources(input input_files.cc ${input_sources})
 fuzz_sources(input_json ${PROJECT_SOURCE_DIR}/apps/strom/json_value.cc)
+fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fields.cc src/paimon/manifest.cc
+             src/paimon/partition_path.cc src/paimon/snapshot.cc src/paimon/table_options.cc src/paimon/table_schema.cc
+             src/paimon/types.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
 fuzz_sources(migrate ${PROJECT_SOURCE_DIR}/apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)

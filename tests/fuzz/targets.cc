@@ -8,6 +8,7 @@
 #include "tests/fuzz/input_files.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
+#include "tests/fuzz/paimon_files.h"
 #include "tests/fuzz/puts.h"
 #include "tests/fuzz/rows.h"
 #include "tests/fuzz/s3_responses.h"
@@ -39,6 +40,7 @@ std::span<const Target> targets() {
       {"http_requests", http_requests, http_request_seeds},
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"input_files", input_files, input_file_seeds},
+      {"paimon_files", paimon_files, paimon_file_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };

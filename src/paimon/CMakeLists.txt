@@ -1,0 +1,1 @@
+strom_module(paimon DEPS base model format fs lake columnar)

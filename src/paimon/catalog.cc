@@ -1,0 +1,132 @@
+#include "paimon/catalog.h"
+
+#include "paimon/table.h"
+#include "paimon/table_layout.h"
+
+namespace strom::paimon {
+namespace {
+
+constexpr int kMaxSchemaAttempts = 10;
+
+// Paimon's `filesystem` catalog: a table is the directory WAREHOUSE/DATABASE.db/TABLE.
+class FileCatalog final : public columnar::Catalog {
+ public:
+  FileCatalog(lake::Store& store, std::string warehouse, OptionMap table_defaults)
+      : store_(store), warehouse_(std::move(warehouse)), table_defaults_(std::move(table_defaults)) {}
+
+  Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                      bool allow_data) override {
+    TableSchema wanted = STROM_TRY(schema_for(descriptor));
+    wanted.options.insert(table_defaults_.begin(), table_defaults_.end());
+    STROM_TRY(parse_options(wanted));
+    TableDirectory directory(store_, root_of(path));
+    const Result<TableSchemaPtr> existing = directory.latest_schema();
+    if (!existing && existing.code() != ErrorCode::kTableNotExist) return existing.error();
+    if (!existing && STROM_TRY(store_.create(directory.schema_path(0), wanted.serialize(store_.now_ms()))))
+      return {};
+
+    const bool has_data = !STROM_TRY(directory.snapshot_ids()).empty();
+    const auto exists = [&](std::string_view reason) {
+      return make_error(
+          ErrorCode::kLakeTableAlreadyExist,
+          "Paimon table {} already exists and cannot be reused: {}. Delete it, or use another table name",
+          directory.root(), reason);
+    };
+    if (has_data && !allow_data) return exists("it has snapshots");
+    return update_schema(directory, [&](TableSchema& schema) -> Status {
+      if (allow_data) add_missing_columns(schema, descriptor);
+      if (const Status fits = check_layout(schema, descriptor, ExtraColumns::kRefuse); !fits)
+        return exists(fits.error().message);
+      if (const auto option = changed_immutable_option(schema, wanted))
+        return exists(fmt::format("its option {} differs", *option));
+      add_missing_columns(schema, descriptor);  // only reorders them by now
+      for (const auto& [key, value] : wanted.options) schema.options[key] = value;
+      return {};
+    });
+  }
+
+  Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
+                     const model::TableDescriptor& descriptor) override {
+    const TableSchema before = STROM_TRY(schema_for(previous));
+    const TableSchema after = STROM_TRY(schema_for(descriptor));
+    TableDirectory directory(store_, root_of(path));
+    if (const auto option = changed_immutable_option(before, after);
+        option && !STROM_TRY(directory.snapshot_ids()).empty()) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "Paimon option {} cannot be changed once table {} has snapshots", *option, path);
+    }
+    return update_schema(directory, [&](TableSchema& schema) -> Status {
+      add_missing_columns(schema, descriptor);
+      // A column of another engine must not block other changes, such as disabling the lake.
+      if (previous.schema != descriptor.schema)
+        STROM_TRY(check_layout(schema, descriptor, ExtraColumns::kAllow));
+      for (const auto& [key, value] : before.options) {
+        if (!after.options.contains(key)) schema.options.erase(key);
+      }
+      for (const auto& [key, value] : after.options) {
+        if (!before.options.contains(key) || before.option(key) != value) schema.options[key] = value;
+      }
+      STROM_TRY(parse_options(schema));
+      return {};
+    });
+  }
+
+  Result<std::unique_ptr<columnar::LakeTable>> open_table(const model::TableInfo& table) override {
+    auto directory = std::make_shared<TableDirectory>(store_, root_of(table.path));
+    TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
+    return std::unique_ptr<columnar::LakeTable>(
+        std::make_unique<Table>(std::move(directory), std::move(schema), table.descriptor()));
+  }
+
+ private:
+  std::string root_of(const model::TablePath& path) const {
+    return fmt::format("{}/{}.db/{}", warehouse_, path.database, path.table);
+  }
+
+  // Writes the next schema unless `change` changes nothing, which makes a retry harmless.
+  Status update_schema(TableDirectory& directory, const std::function<Status(TableSchema&)>& change) {
+    for (int attempt = 0; attempt < kMaxSchemaAttempts; ++attempt) {
+      const TableSchemaPtr current = STROM_TRY(directory.latest_schema());
+      TableSchema next = *current;
+      STROM_TRY(change(next));
+      if (next.serialize(0) == current->serialize(0)) return {};
+      ++next.id;
+      if (STROM_TRY(store_.create(directory.schema_path(next.id), next.serialize(store_.now_ms()))))
+        return {};
+    }
+    return make_error(ErrorCode::kRequestTimeOut,
+                      "failed to alter Paimon table {}: its schema keeps changing", directory.root());
+  }
+
+  lake::Store& store_;
+  std::string warehouse_;
+  OptionMap table_defaults_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<columnar::Catalog>> open_catalog(const model::Properties& options,
+                                                        lake::Store& store) {
+  if (const std::string* metastore = options.find("metastore");
+      metastore != nullptr && *metastore != "filesystem") {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "datalake.paimon.metastore '{}' is not supported; valid values: filesystem",
+                      *metastore);
+  }
+  if (const std::string* lock = options.find("lock.enabled"); lock != nullptr && *lock != "false")
+    return make_error(ErrorCode::kInvalidConfig,
+                      "datalake.paimon.lock.enabled={} is not supported; remove it", *lock);
+  const std::string* warehouse = options.find("warehouse");
+  if (warehouse == nullptr || warehouse->empty())
+    return Error{ErrorCode::kInvalidConfig,
+                 "datalake.paimon.warehouse is not set; set it to a directory or an s3:// URI"};
+  constexpr std::string_view kDefaultPrefix = "table-default.";
+  OptionMap defaults;
+  for (const auto& [key, value] : options) {
+    if (key.starts_with(kDefaultPrefix)) defaults[key.substr(kDefaultPrefix.size())] = value;
+  }
+  return std::unique_ptr<columnar::Catalog>(
+      std::make_unique<FileCatalog>(store, lake::normalize_path(*warehouse), std::move(defaults)));
+}
+
+}  // namespace strom::paimon

@@ -1,0 +1,213 @@
+#include "paimon/commit.h"
+
+#include <algorithm>
+
+#include "base/logging.h"
+#include "paimon/manifest_writer.h"
+
+namespace strom::paimon {
+namespace {
+
+constexpr int kMaxCommitAttempts = 20;
+constexpr int kMaxCreateRequests = 3;
+
+using FileIds = std::set<std::pair<std::string_view, int32_t>>;
+
+FileIds file_ids(const LiveFiles& files, const BucketKey& bucket) {
+  FileIds ids;
+  if (const auto found = files.find(bucket); found != files.end()) {
+    for (const DataFilePtr& file : found->second) ids.emplace(file->name, file->level);
+  }
+  return ids;
+}
+
+// Another engine must not have removed a file that we delete. Nor may it have added a sorted run to a bucket
+// that we compact, since the files of one level must not overlap.
+Status check_conflicts(const TableVersion& base, const Changes& changes, const LiveFiles& current) {
+  std::map<BucketKey, FileIds> live;
+  for (const auto& [added, file] : changes.data) {
+    if (added) continue;
+    const auto [bucket, first] = live.try_emplace(file->location);
+    if (first) bucket->second = file_ids(current, file->location);
+    bool conflict = !bucket->second.contains({file->name, file->level});
+    if (first && changes.compaction) {
+      const FileIds before = file_ids(*base.files, file->location);
+      conflict |= std::ranges::any_of(bucket->second,
+                                      [&](const auto& id) { return id.second > 0 && !before.contains(id); });
+    }
+    if (conflict) {
+      return make_error(ErrorCode::kFencedTieringEpoch,
+                        "another engine rewrote bucket {} of {} during this round", file->location.bucket,
+                        base.directory->root());
+    }
+  }
+  return {};
+}
+
+int64_t net_rows(const ManifestEntries& entries) {
+  int64_t rows = 0;
+  for (const auto& [added, file] : entries) rows += added ? file->rows : -file->rows;
+  return rows;
+}
+
+int64_t total_rows(const LiveFiles& files) {
+  int64_t rows = 0;
+  for (const auto& [bucket, in_bucket] : files) {
+    for (const DataFilePtr& file : in_bucket) rows += file->rows;
+  }
+  return rows;
+}
+
+void set_list(Json& snapshot, const std::string& field, const ManifestList& list) {
+  snapshot[field] = list.name;
+  snapshot[field + "Size"] = list.bytes;
+}
+
+class Committer {
+ public:
+  Committer(const TableVersion& base, const Changes& changes, NewFiles& files)
+      : base_(base), directory_(*base.directory), changes_(changes), files_(files), head_(base.head) {}
+
+  Result<int64_t> commit(const std::string& offsets_path) {
+    const Json delta = STROM_TRY(write_delta(offsets_path));
+    for (int attempt = 0; attempt < kMaxCommitAttempts; ++attempt) {
+      STROM_TRY(head_.refresh(directory_));
+      if (head_.tiering != base_.head.tiering) {
+        return make_error(ErrorCode::kFencedTieringEpoch,
+                          "another tiering service committed to {} during this round", directory_.root());
+      }
+      NewFiles base_files(directory_.store());
+      const Result<Json> snapshot = rebase(delta, base_files);
+      if (snapshot.code() == ErrorCode::kLakeSnapshotNotExist && attempt + 1 < kMaxCommitAttempts) continue;
+      if (!snapshot) return snapshot.error();
+      const int64_t id = head_.latest ? head_.latest->id + 1 : 1;
+      const Result<bool> won = swap(id, json_bytes(*snapshot));
+      if (won && !*won) continue;
+      base_files.keep();
+      files_.keep();
+      if (!won) return won.error();
+      STROM_TRY(check_not_expired(id));
+      write_hint(id);
+      return id;
+    }
+    return make_error(ErrorCode::kRequestTimeOut,
+                      "failed to commit to {}: other engines won {} attempts in a row", directory_.root(),
+                      kMaxCommitAttempts);
+  }
+
+ private:
+  // The part of the snapshot that is the same in every attempt.
+  Result<Json> write_delta(const std::string& offsets_path) {
+    const bool deletes = !std::ranges::all_of(changes_.data, &ManifestEntry::added);
+    Json snapshot = {{"version", 3},
+                     {"commitUser", lake::kTieringUser},
+                     {"commitIdentifier", std::numeric_limits<int64_t>::max()},
+                     {"commitKind", changes_.compaction ? "COMPACT"
+                                    : deletes           ? "OVERWRITE"
+                                                        : "APPEND"},
+                     {"logOffsets", Json::object()},
+                     {"deltaRecordCount", net_rows(changes_.data)},
+                     {"changelogRecordCount", net_rows(changes_.changelog)},
+                     {"changelogManifestList", nullptr},
+                     {"properties", {{lake::kOffsetsProperty, offsets_path}}}};
+    ManifestWriter writer(directory_, *base_.schema, files_);
+    const Manifests data = STROM_TRY(writer.write(changes_.data));
+    set_list(snapshot, "deltaManifestList", STROM_TRY(writer.write_list(data)));
+    if (changes_.changelog.empty()) return snapshot;
+    const Manifests changelog = STROM_TRY(writer.write(changes_.changelog));
+    set_list(snapshot, "changelogManifestList", STROM_TRY(writer.write_list(changelog)));
+    return snapshot;
+  }
+
+  // Completes the snapshot as the successor of the head.
+  Result<Json> rebase(Json snapshot, NewFiles& base_files) {
+    Manifests manifests = STROM_TRY(head_.manifests(directory_));
+    const auto live = STROM_TRY(directory_.live_files(manifests));
+    STROM_TRY(check_conflicts(base_, changes_, *live));
+    ManifestWriter writer(directory_, *base_.schema, base_files);
+    manifests = STROM_TRY(writer.merge(std::move(manifests), base_.options.manifest_merge_count));
+    directory_.replace_live_manifests(manifests);
+    set_list(snapshot, "baseManifestList", STROM_TRY(writer.write_list(manifests)));
+
+    const Snapshot previous = head_.latest.value_or(Snapshot());
+    const int64_t schema_id = std::max(base_.schema->id, previous.schema_id);
+    snapshot["id"] = previous.id + 1;
+    snapshot["schemaId"] = schema_id;
+    snapshot["timeMillis"] = std::max(directory_.store().now_ms(), previous.time_ms);
+    snapshot["totalRecordCount"] = total_rows(*live) + net_rows(changes_.data);
+    for (const std::string field : {"indexManifest", "watermark", "nextRowId", "statistics"}) {
+      if (previous.stored.contains(field) && (field != "statistics" || schema_id == previous.schema_id))
+        snapshot[field] = previous.stored[field];
+    }
+    return snapshot;
+  }
+
+  // False if another commit took the ID. After an error, the request may still take effect.
+  Result<bool> swap(int64_t id, const Buffer& content) {
+    const std::string path = directory_.snapshot_path(id);
+    Result<bool> created = false;
+    for (int request = 0; request < kMaxCreateRequests; ++request) {
+      created = directory_.store().create(path, content);
+      if ((created && *created) || created.code() == ErrorCode::kLakeStorageNotConfigured) return created;
+      const std::optional<Buffer> found = STROM_TRY(directory_.store().read(path));
+      if (found) return *found == content;
+    }
+    return make_error(created ? ErrorCode::kRequestTimeOut : created.code(),
+                      "the outcome of committing {} is unknown: {}", path,
+                      created ? "the file expired" : created.error().message);
+  }
+
+  // A worker that was paused before the swap can recreate a snapshot that has expired meanwhile. The
+  // predecessor is then gone too, and later snapshots exist.
+  Status check_not_expired(int64_t id) {
+    if (id > 1 && STROM_TRY(directory_.snapshot(id - 1))) return {};
+    const std::vector<int64_t> ids = STROM_TRY(directory_.snapshot_ids());
+    const auto next = std::ranges::upper_bound(ids, id);
+    if (next == ids.end()) return {};
+    if (*next == id + 1 && STROM_TRY(continues_our_commit(*next))) return {};
+    if (*next > id + 1 || !changes_.data.empty())
+      STROM_TRY(directory_.store().remove(directory_.snapshot_path(id)));
+    return make_error(ErrorCode::kFencedTieringEpoch, "snapshot {} of {} expired during this round", id,
+                      directory_.root());
+  }
+
+  Result<bool> continues_our_commit(int64_t id) {
+    const auto added = std::ranges::find_if(changes_.data, &ManifestEntry::added);
+    const std::optional<Snapshot> snapshot = STROM_TRY(directory_.snapshot(id));
+    if (!snapshot || changes_.data.empty()) return false;
+    const Manifests manifests = STROM_TRY(directory_.manifest_list(snapshot->base_list));
+    const LiveFiles files = STROM_TRY(directory_.read_live_files(manifests));
+    const ManifestEntry& entry = added != changes_.data.end() ? *added : changes_.data.front();
+    return file_ids(files, entry.file->location).contains({entry.file->name, entry.file->level}) ==
+           entry.added;
+  }
+
+  // Readers verify the hint, so the commit stands without it.
+  void write_hint(int64_t id) {
+    const std::string text = std::to_string(id);
+    const Status written =
+        directory_.store().write(directory_.path("snapshot/LATEST"), {text.begin(), text.end()});
+    if (!written) log_debug("paimon", "failed to write the snapshot hint reason={}", written.error().message);
+  }
+
+  const TableVersion& base_;
+  TableDirectory& directory_;
+  const Changes& changes_;
+  NewFiles& files_;
+  TableHead head_;
+};
+
+}  // namespace
+
+const DataFiles& TableVersion::files_of(const BucketKey& bucket) const {
+  static const DataFiles kNone;
+  const auto found = files->find(bucket);
+  return found == files->end() ? kNone : found->second;
+}
+
+Result<int64_t> commit_changes(const TableVersion& base, const Changes& changes,
+                               const std::string& offsets_path, NewFiles& files) {
+  return Committer(base, changes, files).commit(offsets_path);
+}
+
+}  // namespace strom::paimon

@@ -1,0 +1,194 @@
+#include "paimon/expiry.h"
+
+#include <algorithm>
+#include <set>
+
+namespace strom::paimon {
+namespace {
+
+constexpr const char* kOwnConsumer = "consumer-strom";
+
+Status add_paths(lake::Store& store, const std::string& root, const std::string& kind,
+                 std::vector<std::string>& paths) {
+  const std::vector<fs::FileEntry> files = STROM_TRY(store.list(fmt::format("{}/{}", root, kind)));
+  for (const fs::FileEntry& file : files) {
+    if (file.name.starts_with(kind + "-")) paths.push_back(fmt::format("{}/{}/{}", root, kind, file.name));
+  }
+  return {};
+}
+
+// The oldest snapshot that a consumer has yet to read.
+Result<int64_t> first_unconsumed(const TableDirectory& directory, const TableOptions& options) {
+  const std::vector<fs::FileEntry> files = STROM_TRY(directory.store().list(directory.path("consumer")));
+  int64_t first = kMaxId;
+  for (const fs::FileEntry& file : files) {
+    const bool abandoned = options.consumer_retention_ms && file.name != kOwnConsumer &&
+                           directory.store().now_ms() - file.modified_ms > *options.consumer_retention_ms;
+    if (abandoned || !file.name.starts_with("consumer-")) continue;
+    const std::string path = directory.path("consumer/" + file.name);
+    const std::optional<Buffer> bytes = STROM_TRY(directory.store().read(path));
+    const Result<int64_t> next = bytes ? parse_consumer(*bytes) : kMaxId;
+    if (!next) return make_error(next.code(), "cannot read {}: {}", path, next.error().message);
+    first = std::min(first, *next);
+  }
+  return first;
+}
+
+// Deletes one snapshot at a time, the oldest first, and leaves all later ones intact at every step. Files go
+// before what refers to them, so a missing file means that an earlier run got that far.
+class Expiry {
+ public:
+  Expiry(TableDirectory& directory, const TableSchema& schema) : directory_(directory), schema_(schema) {}
+
+  Status load_tags() {
+    const std::vector<std::string> paths = STROM_TRY(tag_and_branch_paths(directory_));
+    for (const std::string& path : paths) {
+      const std::optional<Snapshot> tag = STROM_TRY(directory_.snapshot_at(path));
+      if (!tag) continue;
+      tagged_.insert({tag->base_list, tag->delta_list});
+      unread_tags_.push_back(STROM_TRY(directory_.manifests(*tag)));
+      for (const Manifest& manifest : unread_tags_.back()) tagged_.insert(manifest.name);
+    }
+    return {};
+  }
+
+  Status expire(const Snapshot& snapshot, const Snapshot& next) {
+    std::set<std::string> needed;
+    const Manifests retained = STROM_TRY(directory_.manifests(next));
+    for (const Manifest& manifest : retained) needed.insert(manifest.name);
+    STROM_TRY(remove_replaced_files(next));
+    if (snapshot.changelog_list) STROM_TRY(remove_changelog(*snapshot.changelog_list));
+    for (const std::string& list : {snapshot.base_list, snapshot.delta_list}) {
+      const Manifests manifests = STROM_TRY(remaining_manifests(list));
+      for (const Manifest& manifest : manifests) {
+        if (!needed.contains(manifest.name)) STROM_TRY(remove_manifest(manifest.name));
+      }
+      if (list != next.base_list && list != next.delta_list) STROM_TRY(remove_manifest(list));
+    }
+    return directory_.store().remove(directory_.snapshot_path(snapshot.id));
+  }
+
+ private:
+  Result<Manifests> remaining_manifests(const std::string& list) {
+    Result<Manifests> manifests = directory_.manifest_list(list);
+    return manifests.code() == ErrorCode::kLakeSnapshotNotExist ? Manifests() : std::move(manifests);
+  }
+
+  Status remove_manifest(const std::string& name) {
+    return tagged_.contains(name) ? Status() : directory_.store().remove(directory_.manifest_path(name));
+  }
+
+  Status remove_data(const DataFile& file) {
+    if (file.is_external() || tagged_.contains(file.name)) return {};
+    const std::string path = STROM_TRY(directory_.data_path(schema_, file));
+    for (const std::string& extra : file.extra_files)
+      STROM_TRY(directory_.store().remove(path.substr(0, path.rfind('/') + 1) + extra));
+    return directory_.store().remove(path);
+  }
+
+  // The files that `next` deletes, unless it only moves them to another level.
+  Status remove_replaced_files(const Snapshot& next) {
+    const Manifests delta = STROM_TRY(directory_.manifest_list(next.delta_list));
+    if (std::ranges::none_of(delta, [](const Manifest& manifest) { return manifest.deleted > 0; })) return {};
+    STROM_TRY(load_tagged_files());
+    std::set<std::string> added;
+    DataFiles deleted;
+    for (const Manifest& manifest : delta) {
+      const auto entries = STROM_TRY(directory_.entries(manifest));
+      for (const ManifestEntry& entry : *entries) {
+        if (entry.added) added.insert(entry.file->name);
+        if (!entry.added) deleted.push_back(entry.file);
+      }
+    }
+    for (const DataFilePtr& file : deleted) {
+      if (!added.contains(file->name)) STROM_TRY(remove_data(*file));
+    }
+    return {};
+  }
+
+  Status load_tagged_files() {
+    for (; !unread_tags_.empty(); unread_tags_.pop_back()) {
+      const LiveFiles live = STROM_TRY(directory_.read_live_files(unread_tags_.back()));
+      for (const auto& [bucket, files] : live) {
+        for (const DataFilePtr& file : files) tagged_.insert(file->name);
+      }
+    }
+    return {};
+  }
+
+  Status remove_changelog(const std::string& list) {
+    const Manifests manifests = STROM_TRY(remaining_manifests(list));
+    for (const Manifest& manifest : manifests) {
+      const auto entries = directory_.entries(manifest);
+      if (entries.code() == ErrorCode::kLakeSnapshotNotExist) continue;
+      if (!entries) return entries.error();
+      for (const ManifestEntry& entry : **entries) STROM_TRY(remove_data(*entry.file));
+      STROM_TRY(remove_manifest(manifest.name));
+    }
+    return remove_manifest(list);
+  }
+
+  TableDirectory& directory_;
+  const TableSchema& schema_;
+  std::set<std::string> tagged_;  // names of lists, manifests and data files
+  std::vector<Manifests> unread_tags_;
+};
+
+// The snapshots to expire, followed by the first one to retain.
+Result<std::vector<Snapshot>> select_expired(const TableDirectory& directory, const TableOptions& options,
+                                             int64_t registered) {
+  const std::vector<int64_t> ids = STROM_TRY(directory.snapshot_ids());
+  std::vector<Snapshot> chain;
+  if (std::ssize(ids) <= options.min_snapshots) return chain;
+  const int64_t end = std::min(
+      {registered, ids.back() - options.min_snapshots + 1, STROM_TRY(first_unconsumed(directory, options))});
+  for (const int64_t id : ids) {
+    if (id > end || std::ssize(chain) > options.expire_limit) break;
+    std::optional<Snapshot> snapshot = STROM_TRY(directory.snapshot(id));
+    if (!snapshot) continue;
+    // A snapshot's age counts from the commit that replaced it, since a reader may have started just before.
+    const bool young = directory.store().now_ms() - snapshot->time_ms < options.snapshot_retention_ms;
+    if (!chain.empty() && young && ids.back() - chain.back().id < options.max_snapshots) break;
+    chain.push_back(*std::move(snapshot));
+  }
+  return chain;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> tag_and_branch_paths(const TableDirectory& directory) {
+  std::vector<std::string> paths;
+  STROM_TRY(add_paths(directory.store(), directory.root(), "tag", paths));
+  std::vector<std::string> branches;
+  STROM_TRY(add_paths(directory.store(), directory.root(), "branch", branches));
+  for (const std::string& branch : branches) {
+    STROM_TRY(add_paths(directory.store(), branch, "tag", paths));
+    STROM_TRY(add_paths(directory.store(), branch, "snapshot", paths));
+  }
+  return paths;
+}
+
+Status expire_snapshots(TableDirectory& directory, const TableSchema& schema, const TableOptions& options,
+                        int64_t registered) {
+  const std::vector<Snapshot> chain = STROM_TRY(select_expired(directory, options, registered));
+  if (chain.size() < 2) return {};
+  Expiry expiry(directory, schema);
+  STROM_TRY(expiry.load_tags());
+  for (size_t i = 0; i + 1 < chain.size(); ++i) {
+    const Status expired = expiry.expire(chain[i], chain[i + 1]);
+    // Another engine may be expiring the same snapshots.
+    if (expired.code() == ErrorCode::kLakeSnapshotNotExist && !STROM_TRY(directory.snapshot(chain[i + 1].id)))
+      return {};
+    STROM_TRY(expired);
+  }
+  const std::string earliest = std::to_string(chain.back().id);
+  return directory.store().write(directory.path("snapshot/EARLIEST"), {earliest.begin(), earliest.end()});
+}
+
+Status pin_snapshot(const TableDirectory& directory, std::optional<int64_t> snapshot) {
+  const std::string path = directory.path(fmt::format("consumer/{}", kOwnConsumer));
+  return snapshot ? directory.store().write(path, serialize_consumer(*snapshot))
+                  : directory.store().remove(path);
+}
+
+}  // namespace strom::paimon

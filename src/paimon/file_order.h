@@ -1,0 +1,21 @@
+// Arranges the files of a bucket for reading and compaction. One thread at a time.
+#pragma once
+
+#include "paimon/table_directory.h"
+
+namespace strom::paimon {
+
+// Files of a primary-key table with ascending, disjoint key ranges.
+using SortedRun = DataFiles;
+// The fewest sorted runs that hold a set of files with overlapping key ranges.
+using Section = std::vector<SortedRun>;
+
+// In key order; sections have disjoint key ranges.
+Result<std::vector<Section>> key_sections(const TableSchema& schema, const DataFiles& files);
+
+// The files of a log table by the server's bucket, each in offset order. Files whose bucket is unknown are
+// under -1.
+Result<std::map<int32_t, DataFiles>> log_order(TableDirectory& directory, const TableSchema& schema,
+                                               const DataFiles& files);
+
+}  // namespace strom::paimon

@@ -1,0 +1,191 @@
+#include "paimon/scan.h"
+
+#include <algorithm>
+
+#include <arrow/api.h>
+
+#include "format/bucketing.h"
+#include "paimon/data_reader.h"
+#include "paimon/statistics.h"
+#include "paimon/table_options.h"
+
+namespace strom::paimon {
+namespace {
+
+using columnar::Batch;
+using columnar::BatchStream;
+using columnar::ColumnRange;
+
+bool excludes(const ColumnRange& range, const Bounds& bounds) {
+  return bounds.all_null || compare_values(bounds.max, range.min) < 0 ||
+         compare_values(bounds.min, range.max) > 0;
+}
+
+// The bucket key, if the ranges fix all of it. Floats are left out, since 0.0 and -0.0 hash differently.
+std::optional<Buffer> fixed_bucket_key(const TableSchema& schema, const std::vector<ColumnRange>& ranges) {
+  std::vector<std::string> names;
+  const std::string option = schema.option("bucket-key");
+  for (size_t from = 0; from < option.size(); from += names.back().size() + 1)
+    names.push_back(option.substr(from, option.find(',', from) - from));
+  if (names.empty()) names = schema.sort_keys();
+  Values key;
+  for (const std::string& name : names) {
+    const auto point = std::ranges::find_if(ranges, [&](const ColumnRange& range) {
+      return range.column == name && !range.min.is_null() && range.min == range.max &&
+             !range.min.is<float>() && !range.min.is<double>();
+    });
+    const Field* field = schema.find(name);
+    // Only milliseconds of a TIME are stored, and readers may see fewer digits still.
+    if (point == ranges.end() || field == nullptr || !field->type ||
+        field->type->root == model::TypeRoot::kTime)
+      return std::nullopt;
+    key.push_back(point->min);
+  }
+  const Result<Buffer> row = encode_binary_row(schema.row_type(names), key);
+  if (names.empty() || !row) return std::nullopt;
+  return Buffer(row->begin() + 4, row->end());
+}
+
+Result<BatchStream> open_split(const TableDirectory& directory, const FileLayout& layout, const Section& runs,
+                               const columnar::SchemaPtr& wanted) {
+  const auto has_tombstones = [](const DataFilePtr& file) { return file->deleted_rows != 0; };
+  const bool merge =
+      !layout.keys.empty() && (runs.size() > 1 || std::ranges::any_of(runs[0], has_tombstones));
+  arrow::FieldVector stored;
+  for (const auto& field : layout.records->fields()) {
+    const std::string& name = field->name();
+    const bool for_merge =
+        name == kSequenceColumn || name == kKindColumn || std::ranges::count(layout.keys, name) > 0;
+    if ((merge && for_merge) || wanted->GetFieldIndex(name) >= 0) stored.push_back(field);
+  }
+  arrow::FieldVector nullable;
+  for (const auto& field : wanted->fields()) {
+    const Field* column = layout.schema->find(field->name());
+    if (column != nullptr && !column->type)
+      return make_error(ErrorCode::kInvalidTable, "column {} has an unsupported type in {}", column->name,
+                        directory.root());
+    nullable.push_back(field->WithNullable(true));
+  }
+  BatchStream rows =
+      STROM_TRY(merge ? read_merged(directory, *layout.schema, runs, arrow::schema(stored), Tombstones::kDrop)
+                      : read_files(directory, *layout.schema, runs[0], arrow::schema(stored)));
+  return BatchStream(
+      [rows = std::move(rows), wanted, lenient = arrow::schema(nullable)]() mutable -> Result<Batch> {
+        Batch batch = STROM_TRY(rows());
+        if (batch == nullptr) return batch;
+        batch = STROM_TRY(columnar::conform(batch, lenient));
+        return arrow::RecordBatch::Make(wanted, batch->num_rows(), batch->columns());
+      });
+}
+
+class ScanPlanner {
+ public:
+  ScanPlanner(std::shared_ptr<TableDirectory> directory, const TableSchemaPtr& schema,
+              const std::vector<ColumnRange>& ranges)
+      : directory_(std::move(directory)),
+        layout_(std::make_shared<const FileLayout>(schema)),
+        schema_(*schema),
+        ranges_(ranges),
+        bucket_key_(fixed_bucket_key(*schema, ranges)) {}
+
+  Status add_bucket(const BucketKey& bucket, const DataFiles& files) {
+    const Values partition =
+        STROM_TRY(decode_binary_row(schema_.row_type(schema_.partition_keys), bucket.partition));
+    if (excludes_partition(partition)) return {};
+    // A file can be dropped on its own by its keys, but by its other columns only if it overrides nothing.
+    DataFiles wanted;
+    for (const DataFilePtr& file : files) {
+      if (!excludes_bucket(*file) && !STROM_TRY(excludes_file(*file, schema_.has_primary_key())))
+        wanted.push_back(file);
+    }
+    if (!schema_.has_primary_key()) {
+      const auto ordered = STROM_TRY(log_order(*directory_, schema_, wanted));
+      for (const auto& [server_bucket, in_order] : ordered) {
+        for (const DataFilePtr& file : in_order) add_split(partition, server_bucket, {SortedRun{file}});
+      }
+      return {};
+    }
+    std::vector<Section> sections = STROM_TRY(key_sections(schema_, wanted));
+    for (Section& section : sections) {
+      if (!STROM_TRY(excludes_section(section))) add_split(partition, bucket.bucket, std::move(section));
+    }
+    return {};
+  }
+
+  std::vector<columnar::Split> take_splits() { return std::move(splits_); }
+
+ private:
+  bool excludes_partition(const Values& partition) const {
+    for (const ColumnRange& range : ranges_) {
+      for (size_t i = 0; i < partition.size(); ++i) {
+        if (range.column == schema_.partition_keys[i] &&
+            excludes(range, {partition[i], partition[i], partition[i].is_null()}))
+          return true;
+      }
+    }
+    return false;
+  }
+
+  bool excludes_bucket(const DataFile& file) const {
+    if (!bucket_key_) return false;
+    const Result<model::BucketId> bucket = format::paimon_bucket(*bucket_key_, file.total_buckets);
+    return bucket && *bucket != model::BucketId(file.location.bucket);
+  }
+
+  Result<bool> excludes_file(const DataFile& file, bool by_keys_only) {
+    for (const ColumnRange& range : ranges_) {
+      if (by_keys_only && std::ranges::count(layout_->keys, range.column) == 0) continue;
+      if (excludes(range, STROM_TRY(column_bounds(*directory_, file, schema_.find(range.column)))))
+        return true;
+    }
+    return false;
+  }
+
+  Result<bool> excludes_section(const Section& section) {
+    for (const SortedRun& run : section) {
+      for (const DataFilePtr& file : run) {
+        if (!STROM_TRY(excludes_file(*file, false))) return false;
+      }
+    }
+    return true;
+  }
+
+  void add_split(const Values& partition, int32_t bucket, Section runs) {
+    columnar::Split split{.partition = partition, .bucket = bucket};
+    for (const SortedRun& run : runs) {
+      for (const DataFilePtr& file : run) split.rows += file->rows;
+    }
+    split.open = [directory = directory_, layout = layout_,
+                  runs = std::move(runs)](const columnar::SchemaPtr& wanted) {
+      return open_split(*directory, *layout, runs, wanted);
+    };
+    splits_.push_back(std::move(split));
+  }
+
+  std::shared_ptr<TableDirectory> directory_;
+  std::shared_ptr<const FileLayout> layout_;
+  const TableSchema& schema_;
+  const std::vector<ColumnRange>& ranges_;
+  std::optional<Buffer> bucket_key_;
+  std::vector<columnar::Split> splits_;
+};
+
+}  // namespace
+
+Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
+                                               int64_t snapshot_id, const std::vector<ColumnRange>& ranges) {
+  const std::optional<Snapshot> snapshot = STROM_TRY(directory->snapshot(snapshot_id));
+  if (!snapshot) {
+    return make_error(ErrorCode::kLakeSnapshotNotExist,
+                      "snapshot {} of Paimon table {} not found; it may have expired", snapshot_id,
+                      directory->root());
+  }
+  const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
+  STROM_TRY(check_readable(*schema));
+  const auto live = STROM_TRY(directory->live_files(STROM_TRY(directory->manifests(*snapshot))));
+  ScanPlanner planner(directory, schema, ranges);
+  for (const auto& [bucket, files] : *live) STROM_TRY(planner.add_bucket(bucket, files));
+  return planner.take_splits();
+}
+
+}  // namespace strom::paimon

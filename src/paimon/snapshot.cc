@@ -1,0 +1,38 @@
+#include "paimon/snapshot.h"
+
+#include "lake/bounded_json.h"
+#include "lake/tiering_snapshot.h"
+
+namespace strom::paimon {
+
+Result<Snapshot> Snapshot::parse(ByteView bytes) {
+  Snapshot snapshot;
+  snapshot.stored = STROM_TRY(lake::parse_bounded_json(as_text(bytes)));
+  Status status;
+  const JsonFields members(snapshot.stored, status);
+  if (members.has("version")) members.integer("version", 1, 3);
+  snapshot.id = members.integer("id", 1);
+  snapshot.schema_id = members.integer("schemaId", 0);
+  snapshot.base_list = members.file_name("baseManifestList");
+  snapshot.delta_list = members.file_name("deltaManifestList");
+  if (members.has("changelogManifestList"))
+    snapshot.changelog_list = members.file_name("changelogManifestList");
+  snapshot.time_ms = members.integer("timeMillis");
+  const JsonFields properties = members.object("properties");
+  if (members.text("commitUser") == lake::kTieringUser && properties.has(lake::kOffsetsProperty))
+    snapshot.offsets_path = properties.text(lake::kOffsetsProperty);
+  STROM_TRY(status);
+  return snapshot;
+}
+
+Result<int64_t> parse_consumer(ByteView bytes) {
+  const Json json = STROM_TRY(lake::parse_bounded_json(as_text(bytes)));
+  Status status;
+  const int64_t next = JsonFields(json, status).integer("nextSnapshot");
+  STROM_TRY(status);
+  return next;
+}
+
+Buffer serialize_consumer(int64_t next_snapshot) { return json_bytes({{"nextSnapshot", next_snapshot}}); }
+
+}  // namespace strom::paimon

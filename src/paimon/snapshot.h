@@ -1,0 +1,27 @@
+// Snapshot: one `snapshot/snapshot-N` or `tag/tag-NAME` file. Format: docs/formats/paimon.md. Values only;
+// any thread.
+#pragma once
+
+#include "paimon/json_fields.h"
+
+namespace strom::paimon {
+
+struct Snapshot {
+  int64_t id = 0;
+  int64_t schema_id = 0;
+  std::string base_list;   // the manifests of the previous snapshot
+  std::string delta_list;  // those that this one adds
+  std::optional<std::string> changelog_list;
+  int64_t time_ms = 0;
+  std::optional<std::string> offsets_path;  // set if a tiering service committed it
+  Json stored;
+
+  // kCorruptRecord.
+  static Result<Snapshot> parse(ByteView bytes);
+};
+
+// The snapshot that a `consumer/consumer-NAME` file retains. kCorruptRecord.
+Result<int64_t> parse_consumer(ByteView bytes);
+Buffer serialize_consumer(int64_t next_snapshot);
+
+}  // namespace strom::paimon

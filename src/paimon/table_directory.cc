@@ -1,0 +1,171 @@
+#include "paimon/table_directory.h"
+
+#include <algorithm>
+#include <charconv>
+#include <set>
+
+#include "paimon/partition_path.h"
+
+namespace strom::paimon {
+namespace {
+
+constexpr size_t kMaxCachedSchemas = 64;
+constexpr size_t kMaxCachedLists = 16;
+constexpr size_t kMaxCachedEntries = 20'000;
+
+template <class T>
+Result<std::optional<T>> read_if_present(lake::Store& store, const std::string& path,
+                                         Result<T> (*parse)(ByteView)) {
+  const std::optional<Buffer> bytes = STROM_TRY(store.read(path));
+  if (!bytes) return std::optional<T>();
+  Result<T> parsed = parse(*bytes);
+  if (!parsed) return make_error(parsed.code(), "cannot read {}: {}", path, parsed.error().message);
+  return std::optional<T>(*std::move(parsed));
+}
+
+template <class T>
+Result<T> read_required(lake::Store& store, const std::string& path, Result<T> (*parse)(ByteView),
+                        ErrorCode missing) {
+  std::optional<T> parsed = STROM_TRY(read_if_present(store, path, parse));
+  if (!parsed) return make_error(missing, "Paimon file {} not found", path);
+  return *std::move(parsed);
+}
+
+}  // namespace
+
+Result<std::string> TableDirectory::data_path(const TableSchema& schema, const DataFile& file) const {
+  const std::string bucket = STROM_TRY(bucket_path(schema, file.location));
+  return fmt::format("{}/{}/{}", root_, bucket, file.name);
+}
+
+Result<std::vector<int64_t>> TableDirectory::list_ids(const std::string& kind) const {
+  const std::vector<fs::FileEntry> files = STROM_TRY(store_.list(path(kind)));
+  const std::string prefix = kind + "-";
+  std::vector<int64_t> ids;
+  for (const fs::FileEntry& file : files) {
+    if (!file.name.starts_with(prefix)) continue;
+    const char* end = file.name.data() + file.name.size();
+    int64_t id = 0;
+    const auto parsed = std::from_chars(file.name.data() + prefix.size(), end, id);
+    if (parsed.ec == std::errc() && parsed.ptr == end && id >= 0 && id < kMaxId) ids.push_back(id);
+  }
+  std::ranges::sort(ids);
+  return ids;
+}
+
+Result<TableSchemaPtr> TableDirectory::latest_schema() {
+  const std::vector<int64_t> ids = STROM_TRY(list_ids("schema"));
+  if (ids.empty()) return make_error(ErrorCode::kTableNotExist, "Paimon table {} not found", root_);
+  schemas_.erase(ids.back());  // the table may have been recreated
+  return schema(ids.back());
+}
+
+Result<TableSchemaPtr> TableDirectory::schema(int64_t id) {
+  if (const auto found = schemas_.find(id); found != schemas_.end()) return found->second;
+  TableSchema schema =
+      STROM_TRY(read_required(store_, schema_path(id), TableSchema::parse, ErrorCode::kStorage));
+  if (schema.id != id)
+    return make_error(ErrorCode::kCorruptRecord, "{} contains schema ID {}", schema_path(id), schema.id);
+  if (schemas_.size() >= kMaxCachedSchemas) schemas_.erase(schemas_.begin());
+  return schemas_[id] = std::make_shared<const TableSchema>(std::move(schema));
+}
+
+Result<std::optional<Snapshot>> TableDirectory::snapshot_at(const std::string& file) const {
+  return read_if_present(store_, file, Snapshot::parse);
+}
+
+Result<std::optional<Snapshot>> TableDirectory::snapshot(int64_t id) const {
+  std::optional<Snapshot> found = STROM_TRY(snapshot_at(snapshot_path(id)));
+  if (found && found->id != id)
+    return make_error(ErrorCode::kCorruptRecord, "{} contains snapshot ID {}", snapshot_path(id), found->id);
+  return found;
+}
+
+Result<Manifests> TableDirectory::manifest_list(const std::string& name) {
+  for (const auto& [cached, list] : lists_) {
+    if (cached == name) return list;
+  }
+  Manifests list = STROM_TRY(
+      read_required(store_, manifest_path(name), parse_manifest_list, ErrorCode::kLakeSnapshotNotExist));
+  remember(name, list);
+  return list;
+}
+
+Result<Manifests> TableDirectory::manifests(const Snapshot& snapshot) {
+  Manifests all = STROM_TRY(manifest_list(snapshot.base_list));
+  Manifests delta = STROM_TRY(manifest_list(snapshot.delta_list));
+  std::ranges::move(delta, std::back_inserter(all));
+  return all;
+}
+
+Result<std::shared_ptr<const ManifestEntries>> TableDirectory::entries(const Manifest& manifest) {
+  if (!manifests_.contains(manifest.name)) {
+    ManifestEntries read = STROM_TRY(read_required(store_, manifest_path(manifest.name), parse_manifest,
+                                                   ErrorCode::kLakeSnapshotNotExist));
+    // An Avro file that is truncated between blocks is well-formed.
+    if (std::ssize(read) != manifest.added + manifest.deleted) {
+      return make_error(ErrorCode::kCorruptRecord, "{} has {} entries; its manifest list says {}",
+                        manifest_path(manifest.name), read.size(), manifest.added + manifest.deleted);
+    }
+    remember(manifest.name, std::move(read));
+  }
+  return manifests_.at(manifest.name);
+}
+
+void TableDirectory::remember(const std::string& name, ManifestEntries entries) {
+  while (!manifest_order_.empty() && cached_entries_ + entries.size() > kMaxCachedEntries) {
+    cached_entries_ -= manifests_.extract(manifest_order_.front()).mapped()->size() + 1;
+    manifest_order_.pop_front();
+  }
+  cached_entries_ += entries.size() + 1;
+  manifest_order_.push_back(name);
+  manifests_[name] = std::make_shared<const ManifestEntries>(std::move(entries));
+}
+
+void TableDirectory::remember(const std::string& name, Manifests list) {
+  if (lists_.size() >= kMaxCachedLists) lists_.pop_front();
+  lists_.emplace_back(name, std::move(list));
+}
+
+Status TableDirectory::apply(const Manifest& manifest, LiveFiles& files) {
+  const auto changes = STROM_TRY(entries(manifest));
+  std::map<BucketKey, std::set<std::pair<std::string_view, int32_t>>> deleted;
+  for (const auto& [added, file] : *changes) {
+    if (added) files[file->location].push_back(file);
+    if (!added) deleted[file->location].emplace(file->name, file->level);
+  }
+  for (const auto& [bucket, names] : deleted) {
+    std::erase_if(files[bucket],
+                  [&](const DataFilePtr& file) { return names.contains({file->name, file->level}); });
+    if (files[bucket].empty()) files.erase(bucket);
+  }
+  return {};
+}
+
+Result<LiveFiles> TableDirectory::read_live_files(const Manifests& manifests) {
+  LiveFiles files;
+  for (const Manifest& manifest : manifests) STROM_TRY(apply(manifest, files));
+  return files;
+}
+
+Result<std::shared_ptr<const LiveFiles>> TableDirectory::live_files(const Manifests& manifests) {
+  const auto common = std::ranges::mismatch(live_manifests_, manifests, {}, {}, &Manifest::name);
+  if (live_ == nullptr || common.in1 != live_manifests_.end()) {
+    live_manifests_.clear();
+    live_ = std::make_shared<LiveFiles>();
+  }
+  while (live_manifests_.size() < manifests.size()) {
+    if (live_.use_count() > 1) live_ = std::make_shared<LiveFiles>(*live_);
+    const Manifest& next = manifests[live_manifests_.size()];
+    STROM_TRY(apply(next, *live_));
+    live_manifests_.push_back(next.name);
+  }
+  return std::shared_ptr<const LiveFiles>(live_);
+}
+
+void TableDirectory::replace_live_manifests(const Manifests& merged) {
+  live_manifests_.clear();
+  for (const Manifest& manifest : merged) live_manifests_.push_back(manifest.name);
+}
+
+}  // namespace strom::paimon

@@ -1,0 +1,69 @@
+// TableDirectory: reads the metadata files of one table, and caches the immutable ones. One thread at a time;
+// the const methods, any thread. Errors name the file.
+#pragma once
+
+#include <deque>
+
+#include "lake/store.h"
+#include "paimon/manifest.h"
+#include "paimon/snapshot.h"
+#include "paimon/table_schema.h"
+
+namespace strom::paimon {
+
+// The data files of a snapshot. Those of a bucket are in the order in which they were added.
+using LiveFiles = std::map<BucketKey, DataFiles>;
+
+class TableDirectory {
+ public:
+  TableDirectory(lake::Store& store, std::string root) : store_(store), root_(std::move(root)) {}
+
+  lake::Store& store() const { return store_; }
+  const std::string& root() const { return root_; }
+  std::string path(std::string_view relative) const { return fmt::format("{}/{}", root_, relative); }
+  std::string schema_path(int64_t id) const { return path(fmt::format("schema/schema-{}", id)); }
+  std::string snapshot_path(int64_t id) const { return path(fmt::format("snapshot/snapshot-{}", id)); }
+  std::string manifest_path(std::string_view name) const { return path(fmt::format("manifest/{}", name)); }
+  Result<std::string> data_path(const TableSchema& schema, const DataFile& file) const;
+
+  // kTableNotExist.
+  Result<TableSchemaPtr> latest_schema();
+  Result<TableSchemaPtr> schema(int64_t id);
+
+  // In ascending order. The hint files may be stale, so they are never read.
+  Result<std::vector<int64_t>> snapshot_ids() const { return list_ids("snapshot"); }
+  Result<std::optional<Snapshot>> snapshot(int64_t id) const;
+  Result<std::optional<Snapshot>> snapshot_at(const std::string& file) const;
+
+  // These return kLakeSnapshotNotExist if a file is missing.
+  Result<Manifests> manifest_list(const std::string& name);
+  // Base, then delta.
+  Result<Manifests> manifests(const Snapshot& snapshot);
+  Result<std::shared_ptr<const ManifestEntries>> entries(const Manifest& manifest);
+  // Applies only the new manifests if the previous call's are a prefix of these.
+  Result<std::shared_ptr<const LiveFiles>> live_files(const Manifests& manifests);
+  // The same without disturbing that state, for old snapshots.
+  Result<LiveFiles> read_live_files(const Manifests& manifests);
+
+  // What a commit wrote need not be read back.
+  void remember(const std::string& name, ManifestEntries entries);
+  void remember(const std::string& name, Manifests list);
+  // `merged` has the same files as the manifests of the last live_files().
+  void replace_live_manifests(const Manifests& merged);
+
+ private:
+  Result<std::vector<int64_t>> list_ids(const std::string& kind) const;
+  Status apply(const Manifest& manifest, LiveFiles& files);
+
+  lake::Store& store_;
+  const std::string root_;
+  std::map<int64_t, TableSchemaPtr> schemas_;
+  std::deque<std::pair<std::string, Manifests>> lists_;
+  std::map<std::string, std::shared_ptr<const ManifestEntries>> manifests_;
+  std::deque<std::string> manifest_order_;  // oldest first
+  size_t cached_entries_ = 0;
+  std::vector<std::string> live_manifests_;
+  std::shared_ptr<LiveFiles> live_;
+};
+
+}  // namespace strom::paimon

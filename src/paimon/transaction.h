@@ -1,0 +1,28 @@
+// Transaction: the files of one snapshot in the making. See columnar::Transaction for the threading rules.
+#pragma once
+
+#include "columnar/lake_table.h"
+#include "paimon/data_writer.h"
+
+namespace strom::paimon {
+
+class Transaction final : public columnar::Transaction {
+ public:
+  Transaction(TableVersion base, bool compaction)
+      : context_(std::move(base)), changes_{.compaction = compaction} {}
+
+  Result<std::unique_ptr<columnar::BucketWriter>> write_bucket(const columnar::LakeBucket& bucket,
+                                                               columnar::WriteMode mode) override;
+  Result<int64_t> commit(const std::string& offsets_path) override;
+
+  WriteContext& context() { return context_; }
+  void record(const DataFiles& deleted, const DataFiles& added, const DataFiles& changelog = {});
+  bool empty() const { return changes_.data.empty(); }
+
+ private:
+  WriteContext context_;
+  std::mutex mutex_;
+  Changes changes_;
+};
+
+}  // namespace strom::paimon
