@@ -23,13 +23,17 @@ constexpr int kZstdLevel = 1;
 // A column with more distinct values gains little from a dictionary, and hashing them dominates the CPU time.
 constexpr int64_t kDictionaryBytes = int64_t{256} << 10;
 
-std::shared_ptr<parquet::WriterProperties> writer_properties() {
+std::shared_ptr<parquet::WriterProperties> writer_properties(const ParquetOptions& options) {
   parquet::WriterProperties::Builder builder;
   builder.compression(parquet::Compression::ZSTD)
       ->compression_level(kZstdLevel)
       ->dictionary_pagesize_limit(kDictionaryBytes)
       ->enable_store_decimal_as_integer()
+      ->data_page_version(parquet::ParquetDataPageVersion::V1)  // what Java writes, and every engine reads
       ->disable_dictionary(kOffsetColumn);
+  // With a page index, a filtered read skips rows within pages, and Paimon 1.3 skips INT96 values
+  // incorrectly.
+  if (options.int96_timestamps) builder.disable_write_page_index();
   return builder.build();
 }
 
@@ -64,8 +68,9 @@ Status ParquetWriter::open() {
   file->sink = STROM_TRY(from_arrow(arrow::io::FileOutputStream::Open(file->fd)));
   parquet::ArrowWriterProperties::Builder arrow_properties;
   if (options_.int96_timestamps) arrow_properties.enable_deprecated_int96_timestamps();
-  file->writer = STROM_TRY(from_arrow(parquet::arrow::FileWriter::Open(
-      *schema_, arrow::default_memory_pool(), file->sink, writer_properties(), arrow_properties.build())));
+  file->writer = STROM_TRY(
+      from_arrow(parquet::arrow::FileWriter::Open(*schema_, arrow::default_memory_pool(), file->sink,
+                                                  writer_properties(options_), arrow_properties.build())));
   file->nan_counts.resize(static_cast<size_t>(schema_->num_fields()));
   open_ = std::move(file);
   return {};
