@@ -149,6 +149,15 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_or_insert_all(std::vector<R
   co_return co_await decode(std::move(values), deadline);
 }
 
+Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(std::vector<RowValue> keys,
+                                                                     Deadline deadline) {
+  std::vector<RowValue> copies;
+  for (const RowValue& key : keys) copies.insert(copies.end(), static_cast<size_t>(table_.bucket_count), key);
+  const Values found =
+      STROM_CO_TRY(co_await find(&keys_, &whole_, std::move(copies), deadline, Routing::kByPosition));
+  co_return co_await decode(joined(found), deadline);
+}
+
 Task<Result<std::vector<RowValue>>> Lookuper::prefix_lookup(RowValue prefix, Deadline deadline) {
   if (!prefixes_.ok()) co_return prefixes_.error();
   std::vector<RowValue> one;
@@ -159,12 +168,13 @@ Task<Result<std::vector<RowValue>>> Lookuper::prefix_lookup(RowValue prefix, Dea
 
 // The values of each key. Asks again for those whose bucket gave none for a reason that may pass.
 Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSender* sender,
-                                              std::vector<RowValue> rows, Deadline deadline) {
+                                              std::vector<RowValue> rows, Deadline deadline,
+                                              Routing routing) {
   auto round = std::make_shared<LookupRound>(connection_.loop(), rows.size());
   Backoff backoff(connection_.options().retry);
   while (true) {
     round->failure.reset();
-    Status asked = co_await ask(keys, sender, &rows, round, deadline);
+    Status asked = co_await ask(keys, sender, &rows, round, deadline, routing);
     if (!asked.ok()) co_return std::move(asked).error();
     while (round->open > 0) {
       if (co_await round->answered.wait(deadline) == async::WaitResult::kReady) continue;
@@ -185,7 +195,7 @@ Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSende
 // Gives the sender all keys without values whose bucket has a leader; the failure of the round tells of
 // others.
 Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const std::vector<RowValue>* rows,
-                           std::shared_ptr<LookupRound> round, Deadline deadline) {
+                           std::shared_ptr<LookupRound> round, Deadline deadline, Routing routing) {
   for (size_t i = 0; i < rows->size(); ++i) {
     if (round->values[i]) continue;
     const RowValue& row = (*rows)[i];
@@ -198,7 +208,8 @@ Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const st
       continue;
     }
     const auto placement = STROM_CO_TRY(std::move(place_found));
-    const model::BucketId bucket = STROM_CO_TRY(keys->bucket(row, placement->bucket_count()));
+    model::BucketId bucket(static_cast<int32_t>(i) % placement->bucket_count());
+    if (routing == Routing::kByHash) bucket = STROM_CO_TRY(keys->bucket(row, placement->bucket_count()));
     Slice key = Slice::own(STROM_CO_TRY(keys->encode(row)));
     const auto leader = placement->leader(bucket);
     if (!leader) {

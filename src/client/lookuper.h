@@ -53,6 +53,9 @@ class Lookuper {
   async::Task<Result<format::RowValue>> lookup_or_insert(format::RowValue key, async::Deadline deadline);
   async::Task<Result<std::vector<format::RowValue>>> lookup_or_insert_all(std::vector<format::RowValue> keys,
                                                                           async::Deadline deadline);
+  // The rows with these keys in any bucket, including those that a client with another hash function wrote.
+  async::Task<Result<std::vector<format::RowValue>>> lookup_in_every_bucket(
+      std::vector<format::RowValue> keys, async::Deadline deadline);
   // All rows whose keys begin so, in the order of their encoded keys.
   async::Task<Result<std::vector<format::RowValue>>> prefix_lookup(format::RowValue prefix,
                                                                    async::Deadline deadline);
@@ -62,14 +65,16 @@ class Lookuper {
 
  private:
   using Values = std::vector<std::vector<Slice>>;
+  enum class Routing : uint8_t { kByHash, kByPosition };  // kByPosition: key i goes to bucket i % count
   Lookuper(Connection& connection, model::TableInfo table, std::vector<model::Column> columns, TableKeys keys,
            const LookupOptions& options);
 
   async::Task<Result<Values>> find(const TableKeys* keys, LookupSender* sender,
-                                   std::vector<format::RowValue> rows, async::Deadline deadline);
+                                   std::vector<format::RowValue> rows, async::Deadline deadline,
+                                   Routing routing = Routing::kByHash);
   async::Task<Status> ask(const TableKeys* keys, LookupSender* sender,
                           const std::vector<format::RowValue>* rows, std::shared_ptr<LookupRound> round,
-                          async::Deadline deadline);
+                          async::Deadline deadline, Routing routing);
   async::Task<Result<std::shared_ptr<const Placement>>> place(std::string partition,
                                                               async::Deadline deadline);
   void forget_places();
