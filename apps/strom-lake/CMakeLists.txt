@@ -1,16 +1,17 @@
 # The second executable: build/<preset>/strom-lake. It links Arrow and Parquet, which the server never loads.
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
+pkg_check_modules(strom_pc_libedit REQUIRED IMPORTED_TARGET libedit)
 add_executable(strom-lake ${sources})
 strom_unity(strom-lake)
-target_link_libraries(strom-lake PRIVATE strom_app strom_tier $<TARGET_NAME_IF_EXISTS:strom_query>)
+target_link_libraries(strom-lake PRIVATE strom_app strom_tier strom_query PkgConfig::strom_pc_libedit)
 if(NOT STROM_SANITIZE)
   target_link_libraries(strom-lake PRIVATE PkgConfig::strom_pc_jemalloc)
 endif()
 set_target_properties(strom-lake PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}
-                      INSTALL_RPATH "$ORIGIN/../lib/strom")
+                      INSTALL_RPATH "$ORIGIN/../lib/strom" BUILD_RPATH ${STROM_DUCKDB_DIR}/lib)
 target_link_options(strom-lake PRIVATE -Wl,--disable-new-dtags)
 
 # Shared libraries that no distribution has; they are installed with the executable.
-set(STROM_LAKE_LIBRARIES ${STROM_ARROW_LIBRARIES})
+set(STROM_LAKE_LIBRARIES ${STROM_ARROW_LIBRARIES} ${STROM_DUCKDB_LIBRARY})
 install(TARGETS strom-lake COMPONENT lake)
 install(FILES ${STROM_LAKE_LIBRARIES} DESTINATION lib/strom COMPONENT lake)

@@ -36,6 +36,8 @@ int main(int argc, char** argv) {
       {"delete", add_delete_command(app)},
       {"lookup", add_lookup_command(app)},
       {"scan", add_scan_command(app)},
+      {"sql", add_strom_lake_command(app, "sql", "Query tables with SQL, or start an interactive shell.")},
+      {"flight", add_strom_lake_command(app, "flight", "Serve read-only SQL over Arrow Flight SQL.")},
       {"bench", add_bench_command(app)},
       {"dump", add_dump_command(app)},
       {"metadata", add_metadata_command(app)},

@@ -2,15 +2,27 @@
 
 namespace strom::app {
 
-void add_row_output_option(CLI::App& command, RowOutput& output) {
-  command.add_option("--output", output, "Output format. Use arrow for a file and arrow-stream for a pipe.")
-      ->transform(CLI::CheckedTransformer(
-          std::vector<std::pair<std::string, RowOutput>>{{"table", RowOutput::kTable},
+namespace {
+
+void add_output_formats(CLI::App& command, RowOutput& output, bool parquet) {
+  std::vector<std::pair<std::string, RowOutput>> formats{{"table", RowOutput::kTable},
                                                          {"csv", RowOutput::kCsv},
                                                          {"json", RowOutput::kJson},
                                                          {"arrow", RowOutput::kArrow},
-                                                         {"arrow-stream", RowOutput::kArrowStream}}))
-      ->option_text("table|csv|json|arrow|arrow-stream");
+                                                         {"arrow-stream", RowOutput::kArrowStream}};
+  if (parquet) formats.emplace_back("parquet", RowOutput::kParquet);
+  command.add_option("--output", output, "Output format. Use arrow for a file and arrow-stream for a pipe.")
+      ->transform(CLI::CheckedTransformer(formats))
+      ->option_text(std::string("table|csv|json|arrow|arrow-stream") + (parquet ? "|parquet" : ""));
+}
+
+}  // namespace
+
+void add_row_output_option(CLI::App& command, RowOutput& output) {
+  add_output_formats(command, output, false);
+}
+void add_query_output_option(CLI::App& command, RowOutput& output) {
+  add_output_formats(command, output, true);
 }
 
 std::unique_ptr<RowSink> open_sink(RowOutput output, const std::vector<model::Column>& columns) {
@@ -25,6 +37,8 @@ std::unique_ptr<RowSink> open_sink(RowOutput output, const std::vector<model::Co
       return write_arrow(stdout, columns, format::arrow::IpcKind::kFile);
     case RowOutput::kArrowStream:
       return write_arrow(stdout, columns, format::arrow::IpcKind::kStream);
+    case RowOutput::kParquet:
+      break;
   }
   return nullptr;
 }

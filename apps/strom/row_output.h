@@ -10,11 +10,13 @@
 
 namespace strom::app {
 
-enum class RowOutput { kTable, kCsv, kJson, kArrow, kArrowStream };
+enum class RowOutput { kTable, kCsv, kJson, kArrow, kArrowStream, kParquet };
 
 void add_row_output_option(CLI::App& command, RowOutput& output);
+// The same with Parquet, which only strom-lake writes.
+void add_query_output_option(CLI::App& command, RowOutput& output);
 
-// On standard output.
+// On standard output. Null for Parquet.
 std::unique_ptr<RowSink> open_sink(RowOutput output, const std::vector<model::Column>& columns);
 
 }  // namespace strom::app

@@ -1,13 +1,11 @@
 // strom scan: the rows of a log table, from anywhere to its end or as they come; those of a table with a
 // primary key as they are, or the log of their changes.
 #include <algorithm>
-#include <optional>
+#include <fstream>
 
 #include "commands.h"
-#include "condition.h"
-#include "scan_rows.h"
-#include "session.h"
-#include "time_text.h"
+#include "lake_process.h"
+#include "scan_arguments.h"
 
 namespace strom::app {
 
@@ -17,53 +15,20 @@ using client::LogScanner;
 
 namespace {
 
-struct Arguments {
-  ServerArguments server;
-  std::string table;
-  PrintOptions print;
-  std::vector<std::string> columns;
-  std::vector<int32_t> buckets;
-  std::vector<std::string> partition;
-  std::optional<std::string> from;
-  std::optional<std::string> where;
-};
-
-Result<client::Position> parse_position(const std::string& text) {
-  if (text == "earliest") return client::Position::earliest();
-  if (text == "latest") return client::Position::latest();
-  if (!text.empty() && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; }) &&
-      text.size() < 19) {
-    return client::Position::offset(model::Offset(std::stoll(text)));
-  }
-  const auto time = parse_timestamp(text, true);
-  if (time.ok()) return client::Position::time(model::Timestamp(time->millis));
-  return make_error(
-      ErrorCode::kInvalidConfig,
-      "--from: expected earliest, latest, an offset, or a time such as 2024-02-29T13:45:07Z, found '{}'",
-      text);
-}
-
 // What both kinds of scans have.
 template <class Options>
-Result<Options> options_of(const Arguments& arguments, const model::TableInfo& table) {
+Result<Options> options_of(const ScanArguments& arguments, const model::TableInfo& table) {
   Options options{.columns = arguments.columns};
   for (const int32_t bucket : arguments.buckets) options.buckets.emplace_back(bucket);
   options.partitions = STROM_TRY(parse_partition(arguments.partition));
-  if (!arguments.where) return options;
-  auto condition = parse_condition(*arguments.where, table.schema);
-  if (!condition.ok()) return make_error(condition.code(), "--where: {}", condition.error().message);
-  options.filter = *std::move(condition);
+  options.filter = STROM_TRY(scan_filter(arguments, table));
   return options;
 }
 
-Status scan_log(const Arguments& arguments, const model::TableInfo& table, Session& session) {
+Status scan_log(const ScanArguments& arguments, const model::TableInfo& table, Session& session) {
   auto options = STROM_TRY(options_of<client::ScanOptions>(arguments, table));
-  options.from = STROM_TRY(parse_position(arguments.from.value_or("earliest")));
+  options.from = STROM_TRY(scan_position(arguments));
   options.follow = arguments.print.follow;
-  if (options.follow && arguments.print.output == RowOutput::kArrow && arguments.print.limit == 0) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "--follow cannot write the Arrow file format: use arrow-stream");
-  }
   auto scanner = STROM_TRY(session.run(
       [&](Deadline until) { return LogScanner::open(session.connection(), table.path, options, until); }));
   const Status printed = print_rows(*scanner, arguments.print, session);
@@ -71,13 +36,7 @@ Status scan_log(const Arguments& arguments, const model::TableInfo& table, Sessi
   return printed;
 }
 
-Status scan_state(const Arguments& arguments, const model::TableInfo& table, Session& session) {
-  if (arguments.from || arguments.print.follow) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "table {} has a primary key, so a scan returns its current rows; to use --from or "
-                      "--follow, add --changelog",
-                      table.path);
-  }
+Status scan_state(const ScanArguments& arguments, const model::TableInfo& table, Session& session) {
   auto options = STROM_TRY(options_of<client::KvScanOptions>(arguments, table));
   // An offline bucket fails the scan with its reason, before the timeout does without one.
   const async::Duration timeout = STROM_TRY(parse_timeout(arguments.server));
@@ -93,51 +52,42 @@ Status scan_state(const Arguments& arguments, const model::TableInfo& table, Ses
   return printed;
 }
 
-Status scan(const Arguments& arguments, Session& session) {
-  const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
-  const bool log = !table.has_primary_key() || arguments.print.changes;
-  return log ? scan_log(arguments, table, session) : scan_state(arguments, table, session);
+bool needs_strom_lake(const ScanArguments& arguments, const model::TableInfo& table) {
+  const bool changelog = table.has_primary_key() && arguments.print.changes;
+  const auto is_metadata = [&](const std::string& name) {
+    return (name == "__bucket" || name == "__offset" || name == "__timestamp") &&
+           table.schema.find(name) == nullptr;
+  };
+  const std::string from = arguments.from.value_or("");
+  return (table.options.lake_enabled && !arguments.no_lake && !changelog) ||
+         arguments.print.output == RowOutput::kParquet || arguments.last > 0 || arguments.metadata ||
+         std::ranges::any_of(arguments.columns, is_metadata) || from == kFromSnapshot ||
+         from.starts_with('-');
 }
 
-void add_choice_options(CLI::App& command, Arguments& arguments) {
-  command.add_option("--columns", arguments.columns, "Comma-separated list of columns to print, in order.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
-  command
-      .add_option("--where", arguments.where,
-                  "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
-                  "LIKE, IS NULL, AND, OR, NOT and parentheses.")
-      ->option_text("CONDITION");
-  command.add_option("--limit", arguments.print.limit, "Maximum number of rows to print.")
-      ->check(CLI::PositiveNumber);
-  command
-      .add_option("--bucket", arguments.buckets,
-                  "ID of a bucket to scan; may be repeated. Default: all buckets.")
-      ->allow_extra_args(false);
-  command
-      .add_option("--partition", arguments.partition,
-                  "Scan only partitions that match key=value; may be repeated.")
-      ->allow_extra_args(false);
+// Without the program's name.
+std::vector<std::string> own_command_line() {
+  std::ifstream file("/proc/self/cmdline", std::ios::binary);
+  std::vector<std::string> words;
+  std::string word;
+  std::getline(file, word, '\0');
+  while (std::getline(file, word, '\0')) words.push_back(word);
+  return words;
+}
+
+Status scan(const ScanArguments& arguments, Session& session) {
+  const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
+  STROM_TRY(validate_scan(arguments, table));
+  if (needs_strom_lake(arguments, table)) return exec_strom_lake(own_command_line());
+  const bool log = !table.has_primary_key() || arguments.print.changes;
+  return log ? scan_log(arguments, table, session) : scan_state(arguments, table, session);
 }
 
 }  // namespace
 
 Command add_scan_command(CLI::App& app) {
-  auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = app.add_subcommand("scan", "Print the rows or the changelog of a table.");
-  add_table_argument(*command, arguments->table);
-  add_row_output_option(*command, arguments->print.output);
-  add_choice_options(*command, *arguments);
-  command->add_flag("--changelog", arguments->print.changes,
-                    "Print the changelog: inserts, updates (before and after images) and deletes.");
-  command
-      ->add_option("--from", arguments->from,
-                   "Start position in the log: earliest, latest, an offset (applied to each bucket), or a "
-                   "commit timestamp such as 2024-02-29T13:45:07Z. Default: earliest.")
-      ->option_text("POSITION");
-  command->add_flag("--follow", arguments->print.follow, "Keep printing new records until interrupted.");
-  add_server_options(*command, arguments->server);
-  return with_session(command, arguments, scan).second;
+  auto arguments = std::make_shared<ScanArguments>();
+  return with_session(add_scan_options(app, *arguments), arguments, scan).second;
 }
 
 }  // namespace strom::app

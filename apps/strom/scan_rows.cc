@@ -12,11 +12,6 @@ using client::KvScanner;
 using client::LogScanner;
 using format::RowValue;
 
-namespace {
-
-// The column of the same name and values that Fluss's Flink connector has in the table `name$changelog`.
-constexpr std::string_view kChangeColumn = "_change_type";
-
 const char* change_text(format::ChangeType change) {
   switch (change) {
     case format::ChangeType::kAppendOnly:
@@ -31,6 +26,11 @@ const char* change_text(format::ChangeType change) {
   }
   return "";
 }
+
+namespace {
+
+// The column of the same name and values that Fluss's Flink connector has in the table `name$changelog`.
+constexpr std::string_view kChangeColumn = "_change_type";
 
 // What is known after a poll; asked on the loop, where the scanner lives.
 template <class Batch>

@@ -15,6 +15,9 @@ struct PrintOptions {
   bool changes = false;  // of a log: with a first column that says what happened to the row
 };
 
+// The value of the column _change_type.
+const char* change_text(format::ChangeType change);
+
 Status print_rows(client::LogScanner& scanner, const PrintOptions& options, Session& session);
 Status print_rows(client::KvScanner& scanner, const PrintOptions& options, Session& session);
 

@@ -10,6 +10,7 @@
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/paimon_files.h"
 #include "tests/fuzz/puts.h"
+#include "tests/fuzz/query_requests.h"
 #include "tests/fuzz/rows.h"
 #include "tests/fuzz/s3_responses.h"
 
@@ -41,6 +42,7 @@ std::span<const Target> targets() {
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"input_files", input_files, input_file_seeds},
       {"paimon_files", paimon_files, paimon_file_seeds},
+      {"query_requests", query_requests, query_request_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };

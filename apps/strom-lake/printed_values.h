@@ -1,0 +1,16 @@
+// Arrow arrays of any type as the types and values that the text formats print. A type that tables do not
+// have, such as an interval, becomes a string. Pure; any thread.
+#pragma once
+
+#include <arrow/type_fwd.h>
+
+#include "format/row/value.h"
+#include "model/data_type.h"
+
+namespace strom::app {
+
+model::DataType printed_type(const arrow::DataType& type);
+// A value of printed_type(*array.type()).
+format::Value printed_value(const arrow::Array& array, int64_t row);
+
+}  // namespace strom::app

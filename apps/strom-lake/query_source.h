@@ -1,0 +1,27 @@
+// What the commands that query tables share.
+#pragma once
+
+#include "base/quantity.h"
+#include "lake_options.h"
+#include "query/source.h"
+#include "session.h"
+
+namespace strom::app {
+
+// Warnings go to standard error. The session outlives the source.
+inline Result<query::Source> query_source(Session& session, const ServerArguments& server,
+                                          const LakeArguments& lake) {
+  return query::Source{.runtime = session.runtime(),
+                       .connection = session.connection(),
+                       .options = STROM_TRY(load_lake_options(lake)),
+                       .timeout = STROM_TRY(parse_timeout(server)),
+                       .warn = [](const std::string& text) { fmt::print(stderr, "warning: {}\n", text); }};
+}
+
+inline Result<int64_t> parse_size_option(std::string_view option, const std::string& text) {
+  auto bytes = parse_memory_size(text);
+  if (!bytes.ok()) return make_error(bytes.code(), "{}: {}", option, bytes.error().message);
+  return bytes;
+}
+
+}  // namespace strom::app

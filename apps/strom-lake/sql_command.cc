@@ -1,0 +1,65 @@
+// strom sql: SQL on embedded DuckDB.
+#include <iostream>
+#include <iterator>
+
+#include <unistd.h>
+
+#include "lake_commands.h"
+#include "query_source.h"
+#include "sql_shell.h"
+
+namespace strom::app {
+
+namespace {
+
+struct SqlArguments {
+  ServerArguments server;
+  LakeArguments lake;
+  std::optional<std::string> sql;
+  RowOutput output = RowOutput::kTable;
+  std::string database = "fluss";
+  std::optional<std::string> memory;
+  std::string merge_memory = "64mb";
+  bool no_lake = false;
+};
+
+Status run_sql(const SqlArguments& arguments, Session& session) {
+  query::Source source = STROM_TRY(query_source(session, arguments.server, arguments.lake));
+  source.use_lake = !arguments.no_lake;
+  source.merge_bytes =
+      static_cast<size_t>(STROM_TRY(parse_size_option("--merge-memory", arguments.merge_memory)));
+  query::SqlOptions options{.database = arguments.database};
+  if (arguments.memory)
+    options.memory_bytes = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory));
+  const auto engine = STROM_TRY(query::SqlEngine::open(source, options));
+  if (arguments.sql) return run_sql_script(*engine, *arguments.sql, arguments.output);
+  if (isatty(STDIN_FILENO) == 1) return run_sql_shell(*engine, arguments.output);
+  return run_sql_script(*engine, std::string(std::istreambuf_iterator<char>(std::cin), {}), arguments.output);
+}
+
+}  // namespace
+
+Command add_sql_command(CLI::App& app) {
+  auto arguments = std::make_shared<SqlArguments>();
+  CLI::App* command = app.add_subcommand("sql", "Query tables with SQL, or start an interactive shell.");
+  command->add_option("SQL", arguments->sql,
+                      "Statements in DuckDB's dialect. Default: standard input, or a shell on a terminal.");
+  add_query_output_option(*command, arguments->output);
+  command->add_option("--database", arguments->database, "Database of unqualified table names.")
+      ->capture_default_str();
+  command->add_option("--memory-limit", arguments->memory,
+                      "Memory for joins, sorts and aggregations, such as 2gb; more spills to the temporary "
+                      "directory. Default: 80% of the machine's.");
+  command
+      ->add_option(
+          "--merge-memory", arguments->merge_memory,
+          "Memory per thread for the changes of a primary-key bucket that are not in the lake yet; a "
+          "bucket with more is read from its KV store.")
+      ->capture_default_str();
+  command->add_flag("--no-lake", arguments->no_lake, "Read only the rows that the servers hold.");
+  add_lake_options(*command, arguments->lake);
+  add_server_options(*command, arguments->server);
+  return with_session(command, arguments, run_sql).second;
+}
+
+}  // namespace strom::app

@@ -1,0 +1,16 @@
+// Runs SQL statements and prints their results: from a script, or interactively. One thread.
+#pragma once
+
+#include <string>
+
+#include "query/sql_engine.h"
+#include "row_output.h"
+
+namespace strom::app {
+
+// Stops at the first error.
+Status run_sql_script(query::SqlEngine& engine, const std::string& text, RowOutput output);
+// Reads statements from the terminal until the end of input. Ctrl-C cancels the running statement.
+Status run_sql_shell(query::SqlEngine& engine, RowOutput output);
+
+}  // namespace strom::app

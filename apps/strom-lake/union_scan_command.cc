@@ -1,0 +1,188 @@
+// strom scan, for lake tables and for the options that need Arrow.
+#include <thread>
+
+#include <arrow/builder.h>
+#include <arrow/record_batch.h>
+#include <unistd.h>
+
+#include "async/resource_limits.h"
+#include "batch_sink.h"
+#include "client/row_mapping.h"
+#include "columnar/arrow_status.h"
+#include "format/change_type.h"
+#include "lake_commands.h"
+#include "last_rows.h"
+#include "progress.h"
+#include "query/union_scan.h"
+#include "query_source.h"
+#include "scan_arguments.h"
+
+namespace strom::app {
+
+namespace {
+
+constexpr size_t kMaxScanThreads = 8;  // the output is written by one at a time
+constexpr Millis kFollowPause{100};
+constexpr std::array kMetadataColumns{columnar::kBucketColumn, columnar::kOffsetColumn,
+                                      columnar::kTimestampColumn};
+
+Result<std::shared_ptr<arrow::Array>> change_names(const arrow::Array& changes) {
+  arrow::StringBuilder names;
+  for (int64_t row = 0; row < changes.length(); ++row) {
+    const auto change = static_cast<format::ChangeType>(changes.data()->GetValues<int8_t>(1)[row]);
+    STROM_TRY(columnar::from_arrow(names.Append(std::string_view(change_text(change)))));
+  }
+  return columnar::from_arrow(names.Finish());
+}
+
+// The scan returns the printed columns first, then those that only --where and --last need.
+class ScanPrinter {
+ public:
+  ScanPrinter(const ScanArguments& arguments, const query::Source& source, model::TableInfo table)
+      : arguments_(arguments),
+        source_(source),
+        request_{.table = std::move(table), .ordered = true, .resumable = arguments.print.follow},
+        left_(arguments.print.limit == 0 ? INT64_MAX : std::min<uint64_t>(arguments.print.limit, INT64_MAX)) {
+  }
+
+  Status run() {
+    STROM_TRY(make_request());
+    scan_ = STROM_TRY(query::UnionScan::open(source_, request_));
+    arrow::FieldVector fields = scan_->schema()->fields();
+    fields.resize(printed_columns_);
+    if (arguments_.print.changes) fields[0] = fields[0]->WithType(arrow::utf8());
+    schema_ = arrow::schema(std::move(fields));
+    sink_ = STROM_TRY(open_batch_sink(arguments_.print.output, schema_));
+    STROM_TRY(arguments_.last > 0 ? print_last() : print_all());
+    while (arguments_.print.follow && left_ > 0) {
+      const auto begin = std::chrono::steady_clock::now();
+      const bool more = STROM_TRY(scan_->resume());
+      const auto listing = std::chrono::steady_clock::now() - begin;  // long with many partitions
+      if (more) STROM_TRY(print_all());
+      if (!more) std::this_thread::sleep_for(kFollowPause + listing);
+    }
+    return sink_->finish();
+  }
+
+ private:
+  size_t position_of(const std::string& column) {
+    std::vector<std::string>& columns = request_.columns;
+    const auto position = static_cast<size_t>(std::ranges::find(columns, column) - columns.begin());
+    if (position == columns.size()) columns.push_back(column);
+    return position;
+  }
+
+  Status make_request() {
+    const model::TableInfo& table = request_.table;
+    request_.columns = arguments_.columns;
+    if (request_.columns.empty()) {
+      for (const model::Column& column : table.schema.columns()) request_.columns.push_back(column.name);
+    }
+    if (arguments_.print.changes) request_.columns.insert(request_.columns.begin(), columnar::kChangeColumn);
+    if (arguments_.metadata)
+      std::ranges::for_each(kMetadataColumns, [&](const char* name) { position_of(name); });
+    printed_columns_ = request_.columns.size();
+    if (arguments_.last > 0)
+      std::ranges::for_each(kMetadataColumns, [&](const char* name) { position_of(name); });
+    request_.filter = STROM_TRY(scan_filter(arguments_, table)).value_or(request_.filter);
+    for (const int32_t column : STROM_TRY(client::compared_columns(request_.filter, table))) {
+      compared_[column] = static_cast<int>(position_of(table.schema.columns()[column].name));
+    }
+    request_.buckets.insert(arguments_.buckets.begin(), arguments_.buckets.end());
+    request_.partitions = STROM_TRY(parse_partition(arguments_.partition));
+    request_.changelog = arguments_.print.changes && arguments_.from != kFromSnapshot;
+    request_.from = STROM_TRY(scan_position(arguments_));
+    if (arguments_.last > 0 && compared_.empty()) {
+      request_.from = client::Position::offset(model::Offset(-static_cast<int64_t>(arguments_.last)));
+    }
+    return {};
+  }
+
+  Result<columnar::Batch> matching(const columnar::Batch& batch) const {
+    if (compared_.empty()) return batch;
+    format::RowValue values;
+    values.fields.resize(request_.table.schema.columns().size());
+    const arrow::ArrayVector& columns = batch->columns();
+    std::vector<int32_t> kept;
+    for (int32_t row = 0; row < batch->num_rows(); ++row) {
+      for (const auto& [column, position] : compared_) {
+        values.fields[column] = columnar::value_at(*columns[position], row);
+      }
+      if (request_.filter.matches(values)) kept.push_back(row);
+    }
+    return columnar::take(batch, kept);
+  }
+
+  // False once the limit is reached.
+  Result<bool> print(const columnar::Batch& all) {
+    const columnar::Batch batch = all->Slice(0, static_cast<int64_t>(left_));
+    if (batch->num_rows() == 0) return left_ > 0;
+    arrow::ArrayVector columns = batch->columns();
+    columns.resize(printed_columns_);
+    if (arguments_.print.changes) columns[0] = STROM_TRY(change_names(*columns[0]));
+    STROM_TRY(sink_->write(*arrow::RecordBatch::Make(schema_, batch->num_rows(), std::move(columns))));
+    left_ -= static_cast<uint64_t>(batch->num_rows());
+    printed_rows_ += static_cast<uint64_t>(batch->num_rows());
+    if (isatty(STDOUT_FILENO) != 1) progress_.show(printed_rows_, std::nullopt);
+    return left_ > 0;
+  }
+
+  Status print_all() {
+    return scan_->read(threads_, [&](const columnar::Batch& batch) -> Result<bool> {
+      return print(STROM_TRY(matching(batch)));
+    });
+  }
+
+  Result<LastRows> collect_last() {
+    LastRows last(arguments_.last);
+    STROM_TRY(scan_->read(threads_, [&](const columnar::Batch& batch) -> Result<bool> {
+      STROM_TRY(last.add(STROM_TRY(matching(batch))));
+      return true;
+    }));
+    return last;
+  }
+
+  Status print_last() {
+    LastRows last = STROM_TRY(collect_last());
+    // Counting back from the end skips the partitions that only the lake holds.
+    const model::TableInfo& table = request_.table;
+    if (!last.full() && compared_.empty() && table.is_partitioned() && table.options.lake_enabled) {
+      request_.from = client::Position::earliest();
+      scan_ = STROM_TRY(query::UnionScan::open(source_, request_));
+      last = STROM_TRY(collect_last());
+    }
+    if (const columnar::Batch rows = STROM_TRY(last.take())) STROM_TRY(print(rows));
+    return {};
+  }
+
+  const ScanArguments& arguments_;
+  const query::Source& source_;
+  const size_t threads_ = std::min(async::read_resource_limits().cpu_cores, kMaxScanThreads);
+  query::ScanRequest request_;
+  size_t printed_columns_ = 0;
+  std::map<int32_t, int> compared_;  // position in the table -> position in the scan
+  uint64_t left_;
+  uint64_t printed_rows_ = 0;
+  std::unique_ptr<query::UnionScan> scan_;
+  columnar::SchemaPtr schema_;
+  std::unique_ptr<BatchSink> sink_;
+  Progress progress_{"read"};
+};
+
+Status run_union_scan(const ScanArguments& arguments, Session& session) {
+  model::TableInfo table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
+  STROM_TRY(validate_scan(arguments, table));
+  query::Source source =
+      STROM_TRY(query_source(session, arguments.server, {arguments.config, arguments.settings}));
+  source.use_lake = !arguments.no_lake;
+  return ScanPrinter(arguments, source, std::move(table)).run();
+}
+
+}  // namespace
+
+Command add_union_scan_command(CLI::App& app) {
+  auto arguments = std::make_shared<ScanArguments>();
+  return with_session(add_scan_options(app, *arguments), arguments, run_union_scan).second;
+}
+
+}  // namespace strom::app

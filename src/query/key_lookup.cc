@@ -1,0 +1,57 @@
+#include "query/key_lookup.h"
+
+#include <arrow/buffer.h>
+#include <arrow/io/memory.h>
+#include <arrow/ipc/dictionary.h>
+#include <arrow/ipc/reader.h>
+#include <arrow/record_batch.h>
+
+#include "client/lookuper.h"
+#include "columnar/arrow_status.h"
+#include "format/arrow/writer.h"
+
+namespace strom::query {
+
+namespace {
+
+async::Task<Result<std::vector<format::RowValue>>> find_rows(client::Connection* connection,
+                                                             const model::TableInfo* table,
+                                                             client::LookupOptions options,
+                                                             std::vector<format::RowValue> keys,
+                                                             async::Deadline deadline) {
+  auto lookuper =
+      STROM_CO_TRY(co_await client::Lookuper::open(*connection, table->path, std::move(options), deadline));
+  Result<std::vector<format::RowValue>> rows =
+      make_error(ErrorCode::kTableNotExist, "table {} was recreated during the query", table->path);
+  if (lookuper->table().table_id == table->table_id) {
+    rows = co_await lookuper->lookup_in_every_bucket(std::move(keys), deadline);
+  }
+  co_await lookuper->close();
+  co_return rows;
+}
+
+}  // namespace
+
+Result<columnar::Batch> look_up(const Source& source, const model::TableInfo& table,
+                                const std::vector<model::Column>& columns,
+                                const std::vector<format::RowValue>& keys) {
+  client::LookupOptions options;
+  std::vector<model::DataField> fields;
+  for (const model::Column& column : columns) {
+    options.columns.push_back(column.name);
+    fields.push_back({column.name, column.type});
+  }
+  const std::vector<format::RowValue> rows = STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
+    return find_rows(&source.connection, &table, options, keys, until);
+  }));
+  const columnar::SchemaPtr schema = columnar::row_schema(columns);
+  if (rows.empty()) return columnar::from_arrow(arrow::RecordBatch::MakeEmpty(schema));
+  format::arrow::ArrowWriter writer(model::DataType::row(std::move(fields)));
+  for (const format::RowValue& row : rows) STROM_TRY(writer.add(row));
+  arrow::io::BufferReader message(arrow::Buffer::FromString(std::string(as_text(writer.finish()))));
+  const arrow::ipc::DictionaryMemo no_dictionaries;
+  return columnar::from_arrow(arrow::ipc::ReadRecordBatch(schema, &no_dictionaries,
+                                                          arrow::ipc::IpcReadOptions::Defaults(), &message));
+}
+
+}  // namespace strom::query

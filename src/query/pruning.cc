@@ -1,0 +1,226 @@
+#include "query/pruning.h"
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+
+#include "format/key/key_encoder.h"
+#include "model/partition.h"
+
+namespace strom::query {
+
+using format::Operator;
+using format::Predicate;
+using format::RowValue;
+using format::Value;
+using model::TypeRoot;
+
+namespace {
+
+constexpr size_t kMaxBucketKeys = 1024;
+
+// What a filter implies about one column. A null bound is open.
+struct Constraint {
+  std::optional<std::vector<Value>> values;
+  Value min;
+  Value max;
+};
+
+bool less(const Value& a, const Value& b) { return !b.is_null() && format::sql_order(a, b) < 0; }
+
+Constraint constraint_of(const format::Comparison& test) {
+  std::vector<Value> literals = test.literals;
+  std::erase_if(literals, [](const Value& value) { return value.is_null(); });
+  if (literals.empty()) return {};
+  const auto [min, max] = std::ranges::minmax(literals, less);
+  switch (test.op) {
+    case Operator::kEqual:
+    case Operator::kIn:
+      return {std::move(literals), min, max};
+    case Operator::kLess:
+    case Operator::kLessOrEqual:
+      return {.max = max};
+    case Operator::kGreater:
+    case Operator::kGreaterOrEqual:
+      return {.min = min};
+    default:
+      return {};
+  }
+}
+
+void intersect(Constraint& into, Constraint other) {
+  if (other.values && (!into.values || other.values->size() < into.values->size())) {
+    into.values = std::move(other.values);
+  }
+  if (into.min.is_null() || less(into.min, other.min)) into.min = std::move(other.min);
+  if (into.max.is_null() || less(other.max, into.max)) into.max = std::move(other.max);
+}
+
+void unite(Constraint& into, Constraint other) {
+  if (into.values && other.values) {
+    std::ranges::move(*other.values, std::back_inserter(*into.values));
+  } else {
+    into.values.reset();
+  }
+  if (other.min.is_null() || less(other.min, into.min)) into.min = std::move(other.min);
+  if (other.max.is_null() || less(into.max, other.max)) into.max = std::move(other.max);
+}
+
+Constraint constraint_on(const Predicate& filter, size_t column) {
+  if (const auto* test = std::get_if<format::Comparison>(&filter.node)) {
+    return test->column == column ? constraint_of(*test) : Constraint();
+  }
+  if (const auto* all = std::get_if<format::AllOf>(&filter.node)) {
+    Constraint result;
+    for (const Predicate& part : all->parts) intersect(result, constraint_on(part, column));
+    return result;
+  }
+  const std::vector<Predicate>& parts = std::get<format::AnyOf>(filter.node).parts;
+  if (parts.empty()) return {};
+  Constraint result = constraint_on(parts.front(), column);
+  for (size_t i = 1; i < parts.size(); ++i) unite(result, constraint_on(parts[i], column));
+  return result;
+}
+
+bool is_floating_point(const model::DataType& type) {
+  return type.root == TypeRoot::kFloat || type.root == TypeRoot::kDouble;
+}
+
+// Whether values that a reader sees as equal always have the same key bytes. That fails for -0.0, and for
+// times that a key stores more or less precisely than an Arrow batch.
+bool has_exact_keys(const model::DataType& type) {
+  if (type.root == TypeRoot::kTimestamp || type.root == TypeRoot::kTimestampLtz) {
+    return type.precision == 3 || type.precision == 6;
+  }
+  return type.root != TypeRoot::kTime && !is_floating_point(type);
+}
+
+template <class T>
+Value integer_in(std::string_view text) {
+  T number{};
+  const char* end = text.data() + text.size();
+  const auto [stopped, error] = std::from_chars(text.data(), end, number);
+  return error == std::errc() && stopped == end ? Value(number) : Value();
+}
+
+Value date_in(std::string_view text) {
+  if (text.size() != std::string_view("2024-02-29").size()) return {};
+  const Value year = integer_in<int32_t>(text.substr(0, 4));
+  const Value month = integer_in<int8_t>(text.substr(5, 2));
+  const Value day = integer_in<int8_t>(text.substr(8, 2));
+  if (year.is_null() || month.is_null() || day.is_null()) return {};
+  const auto date = std::chrono::year(year.get<int32_t>()) / month.get<int8_t>() / day.get<int8_t>();
+  if (!date.ok()) return {};
+  return static_cast<int32_t>(std::chrono::sys_days(date).time_since_epoch().count());
+}
+
+// Null if the value cannot be derived from the name.
+Value partition_value(std::string_view text, const model::DataType& type) {
+  switch (type.root) {
+    case TypeRoot::kString:
+      return std::string(text);
+    case TypeRoot::kBoolean:
+      return text == model::partition_value_of_bool(true);
+    case TypeRoot::kTinyInt:
+      return integer_in<int8_t>(text);
+    case TypeRoot::kSmallInt:
+      return integer_in<int16_t>(text);
+    case TypeRoot::kInteger:
+      return integer_in<int32_t>(text);
+    case TypeRoot::kBigInt:
+      return integer_in<int64_t>(text);
+    case TypeRoot::kDate:
+      return date_in(text);
+    default:
+      return {};
+  }
+}
+
+// A null in `known` stands for any value.
+bool may_match(const Predicate& filter, const RowValue& known) {
+  if (const auto* test = std::get_if<format::Comparison>(&filter.node)) {
+    return !test->column || known.fields[*test->column].is_null() || filter.matches(known);
+  }
+  const auto part_may_match = [&](const Predicate& part) { return may_match(part, known); };
+  if (const auto* all = std::get_if<format::AllOf>(&filter.node)) {
+    return std::ranges::all_of(all->parts, part_may_match);
+  }
+  return std::ranges::any_of(std::get<format::AnyOf>(filter.node).parts, part_may_match);
+}
+
+// Java sign-extends the bytes after the last full group of four; Python and Rust 1.0.0 do not.
+bool all_clients_hash_alike(const Buffer& key) {
+  const auto tail = static_cast<ptrdiff_t>(key.size() % 4);
+  return std::all_of(key.end() - tail, key.end(), [](uint8_t byte) { return byte < 128; });
+}
+
+}  // namespace
+
+bool partition_may_match(const model::TableInfo& table, const Predicate& filter, std::string_view partition) {
+  const auto resolved = model::ResolvedPartition::from_name(table.partition_keys, partition);
+  if (!resolved.ok()) return true;
+  RowValue known;
+  known.fields.resize(table.schema.columns().size());
+  for (size_t i = 0; i < table.partition_keys.size(); ++i) {
+    const size_t column = table.schema.index_of(table.partition_keys[i]).value();
+    known.fields[column] = partition_value(resolved->values[i], table.schema.columns()[column].type);
+  }
+  return may_match(filter, known);
+}
+
+std::vector<columnar::ColumnRange> column_ranges(const model::TableInfo& table, const Predicate& filter) {
+  std::vector<columnar::ColumnRange> ranges;
+  const std::vector<model::Column>& columns = table.schema.columns();
+  for (size_t i = 0; i < columns.size(); ++i) {
+    if (is_floating_point(columns[i].type)) continue;
+    Constraint constraint = constraint_on(filter, i);
+    if (constraint.min.is_null() && constraint.max.is_null()) continue;
+    ranges.push_back({columns[i].name, std::move(constraint.min), std::move(constraint.max)});
+  }
+  return ranges;
+}
+
+std::optional<std::vector<RowValue>> candidate_keys(const model::TableInfo& table, const Predicate& filter,
+                                                    const std::vector<std::string>& columns, size_t limit) {
+  std::vector<RowValue> keys(1);
+  for (const std::string& name : columns) {
+    const size_t column = table.schema.index_of(name).value();
+    if (!has_exact_keys(table.schema.columns()[column].type)) return std::nullopt;
+    auto values = constraint_on(filter, column).values;
+    if (!values) return std::nullopt;
+    std::ranges::sort(*values, less);
+    values->erase(std::unique(values->begin(), values->end()), values->end());
+    if (keys.size() * values->size() > limit) return std::nullopt;
+    std::vector<RowValue> longer;
+    for (const RowValue& key : keys) {
+      for (const Value& value : *values) longer.emplace_back(key).fields.push_back(value);
+    }
+    keys = std::move(longer);
+  }
+  return keys;
+}
+
+std::optional<std::set<int32_t>> candidate_buckets(const model::TableInfo& table, const Predicate& filter) {
+  if (!table.has_bucket_key()) return std::nullopt;
+  const auto keys = candidate_keys(table, filter, table.bucket_keys, kMaxBucketKeys);
+  if (!keys) return std::nullopt;
+  std::vector<model::DataField> fields;
+  fields.reserve(table.bucket_keys.size());
+  for (const std::string& name : table.bucket_keys) fields.push_back({name, table.schema.find(name)->type});
+  const format::KeyEncoding encoding = format::bucket_key_encoding(table.options.lake_format);
+  const auto encoder =
+      format::KeyEncoder::make(encoding, model::DataType::row(std::move(fields)), table.bucket_keys);
+  if (!encoder.ok()) return std::nullopt;
+  std::set<int32_t> buckets;
+  for (const RowValue& key : *keys) {
+    const auto bytes = encoder->encode(key);
+    if (!bytes.ok()) return std::nullopt;
+    if (encoding != format::KeyEncoding::kIceberg && !all_clients_hash_alike(*bytes)) return std::nullopt;
+    const auto bucket = format::bucket_of(encoding, *bytes, table.bucket_count);
+    if (!bucket.ok()) return std::nullopt;
+    buckets.insert(bucket->value);
+  }
+  return buckets;
+}
+
+}  // namespace strom::query

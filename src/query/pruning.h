@@ -1,0 +1,33 @@
+// What a filter rules out before any row is read: partitions, buckets and lake files. Every answer is
+// conservative: no matching row is excluded. Pure; any thread.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "columnar/lake_table.h"
+#include "format/predicate.h"
+#include "model/table_info.h"
+
+namespace strom::query {
+
+bool partition_may_match(const model::TableInfo& table, const format::Predicate& filter,
+                         std::string_view partition);
+
+std::vector<columnar::ColumnRange> column_ranges(const model::TableInfo& table,
+                                                 const format::Predicate& filter);
+
+// The values that `columns` can have in a matching row, as rows of these columns. nullopt if the filter does
+// not restrict each of them to a list, or if there are more than `limit` combinations.
+std::optional<std::vector<format::RowValue>> candidate_keys(const model::TableInfo& table,
+                                                            const format::Predicate& filter,
+                                                            const std::vector<std::string>& columns,
+                                                            size_t limit);
+
+// The buckets that can hold a matching row, whichever client wrote it; nullopt means all.
+std::optional<std::set<int32_t>> candidate_buckets(const model::TableInfo& table,
+                                                   const format::Predicate& filter);
+
+}  // namespace strom::query

@@ -1,0 +1,37 @@
+// The messages between `strom-lake query` and the process that starts it; README.md has their format. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "model/properties.h"
+
+namespace strom::query {
+
+inline constexpr size_t kMaxSandboxRequestBytes = size_t{1} << 20;
+inline constexpr int64_t kMinSandboxMemoryBytes = int64_t{16} << 20;
+inline constexpr Millis kMaxSandboxTime = std::chrono::hours(24 * 7);
+
+struct SandboxRequest {
+  std::string sql;
+  std::string server;
+  std::string database = "fluss";
+  int64_t row_limit = 1000;  // not for Arrow
+  Millis time_limit{30'000};
+  int64_t memory_limit_bytes = int64_t{1} << 30;
+  bool arrow = false;  // an Arrow stream instead of JSON
+  model::Properties options = {};
+
+  std::string to_json() const;
+  // kQueryInvalid names the member.
+  static Result<SandboxRequest> parse_json(std::string_view json);
+};
+
+// `error` has a code of query_errors.h.
+std::string sandbox_error_json(const Error& error);
+std::optional<Error> parse_sandbox_error(std::string_view json);
+
+}  // namespace strom::query

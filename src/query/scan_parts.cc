@@ -1,0 +1,299 @@
+#include "query/scan_parts.h"
+
+#include <algorithm>
+
+#include <arrow/array.h>
+#include <arrow/array/util.h>
+#include <arrow/builder.h>
+#include <arrow/record_batch.h>
+#include <arrow/scalar.h>
+
+#include "client/row_mapping.h"
+#include "columnar/arrow_status.h"
+#include "format/change_type.h"
+#include "query/changelog_tail.h"
+#include "query/key_lookup.h"
+
+namespace strom::query {
+
+using columnar::Batch;
+using columnar::BatchStream;
+using columnar::from_arrow;
+using columnar::kBucketColumn;
+using columnar::kChangeColumn;
+using columnar::kOffsetColumn;
+using columnar::kTimestampColumn;
+using model::Offset;
+using ArrayPtr = std::shared_ptr<arrow::Array>;
+
+namespace {
+
+bool is_system_column(const model::TableInfo& table, std::string_view name) {
+  const bool system =
+      name == kBucketColumn || name == kOffsetColumn || name == kTimestampColumn || name == kChangeColumn;
+  return system && table.schema.find(name) == nullptr;
+}
+
+void add_once(std::vector<std::string>& names, const std::string& name) {
+  if (std::ranges::find(names, name) == names.end()) names.push_back(name);
+}
+
+// The columns that identify a row within its bucket.
+std::vector<std::string> bucket_local_key(const model::TableInfo& table) {
+  std::vector<std::string> key = table.schema.primary_key();
+  std::erase_if(key,
+                [&](const std::string& name) { return std::ranges::count(table.partition_keys, name) > 0; });
+  return key;
+}
+
+// System columns are nullable here, unlike in a change batch.
+columnar::SchemaPtr schema_of(const model::TableInfo& table, const std::vector<std::string>& names) {
+  const columnar::SchemaPtr own = columnar::row_schema(table.schema.columns());
+  const columnar::SchemaPtr system = columnar::change_schema({});
+  arrow::FieldVector fields;
+  for (const std::string& name : names) {
+    fields.push_back(is_system_column(table, name)
+                         ? system->GetFieldByName(name)->WithNullable(name != kChangeColumn)
+                         : own->GetFieldByName(name));
+  }
+  return arrow::schema(std::move(fields));
+}
+
+Status validate_selection(const ScanRequest& request) {
+  const model::TableInfo& table = request.table;
+  for (const int32_t bucket : request.buckets) {
+    if (bucket >= 0 && bucket < table.bucket_count) continue;
+    return make_error(ErrorCode::kUnknownTableOrBucket, "{} has buckets 0 to {}, found {}", table.path,
+                      table.bucket_count - 1, bucket);
+  }
+  if (request.partitions.entries.empty()) return {};
+  if (!table.is_partitioned()) {
+    return make_error(ErrorCode::kTableNotPartitioned, "table {} is not partitioned", table.path);
+  }
+  return model::validate_partition_filter(table.path, table.partition_keys, request.partitions);
+}
+
+// Offsets and timestamps of rows from a KV store are -1.
+Result<ArrayPtr> null_if_negative(const ArrayPtr& array) {
+  const auto* values = array->data()->GetValues<int64_t>(1);
+  if (std::none_of(values, values + array->length(), [](int64_t value) { return value < 0; })) return array;
+  arrow::Int64Builder builder;
+  for (int64_t row = 0; row < array->length(); ++row) {
+    const bool known = array->IsValid(row) && values[row] >= 0;
+    STROM_TRY(from_arrow(known ? builder.Append(values[row]) : builder.AppendNull()));
+  }
+  return from_arrow(STROM_TRY(from_arrow(builder.Finish()))->View(array->type()));
+}
+
+std::vector<std::string> columns_of_filter(const LakeRowFilter& filter, int32_t bucket) {
+  std::vector<std::string> names;
+  const bool by_bucket = !filter.first_offset_by_bucket.empty();
+  if (bucket < 0 && (by_bucket || !filter.buckets.empty())) names.emplace_back(kBucketColumn);
+  if (by_bucket || filter.first_offset) names.emplace_back(kOffsetColumn);
+  if (filter.first_timestamp) names.emplace_back(kTimestampColumn);
+  return names;
+}
+
+Result<Batch> filter_lake_rows(const Batch& batch, const LakeRowFilter& filter, int32_t split_bucket) {
+  const int32_t* buckets = nullptr;
+  const int64_t* offsets = nullptr;
+  const int64_t* timestamps = nullptr;
+  for (const std::string& name : columns_of_filter(filter, split_bucket)) {
+    const ArrayPtr column = batch->GetColumnByName(name);
+    if (column->null_count() > 0) {
+      return make_error(ErrorCode::kInvalidTable,
+                        "the lake table has no column {}, which this bucket or start position requires; "
+                        "use --no-lake to read only what the servers hold",
+                        name);
+    }
+    if (name == kBucketColumn) buckets = column->data()->GetValues<int32_t>(1);
+    if (name == kOffsetColumn) offsets = column->data()->GetValues<int64_t>(1);
+    if (name == kTimestampColumn) timestamps = column->data()->GetValues<int64_t>(1);
+  }
+  std::vector<int32_t> kept;
+  for (int32_t row = 0; row < batch->num_rows(); ++row) {
+    const int32_t bucket = buckets != nullptr ? buckets[row] : split_bucket;
+    if (!filter.buckets.empty() && !filter.buckets.contains(bucket)) continue;
+    if (timestamps != nullptr && timestamps[row] < *filter.first_timestamp) continue;
+    const auto own = filter.first_offset_by_bucket.find(bucket);
+    const int64_t first =
+        own != filter.first_offset_by_bucket.end() ? own->second : filter.first_offset.value_or(0);
+    if (offsets == nullptr || offsets[row] >= first) kept.push_back(row);
+  }
+  return columnar::take(batch, kept);
+}
+
+template <class F>
+BatchStream transformed(BatchStream stream, F transform) {
+  return [stream = std::move(stream), transform = std::move(transform)]() mutable -> Result<Batch> {
+    Batch batch = STROM_TRY(stream());
+    if (batch == nullptr) return batch;
+    return transform(batch);
+  };
+}
+
+}  // namespace
+
+Part chain(std::vector<Part> parts) {
+  return [parts = std::make_shared<const std::vector<Part>>(std::move(parts))]() -> Result<BatchStream> {
+    return BatchStream([parts, next = size_t{0}, open = BatchStream()]() mutable -> Result<Batch> {
+      while (open || next < parts->size()) {
+        if (!open) open = STROM_TRY((*parts)[next++]());
+        if (Batch batch = STROM_TRY(open())) return batch;
+        open = nullptr;
+      }
+      return Batch();
+    });
+  };
+}
+
+Result<std::unique_ptr<ScanParts>> ScanParts::make(const Source& source, ScanRequest request,
+                                                   const std::atomic<bool>* cancelled) {
+  STROM_TRY(validate_selection(request));
+  const model::TableInfo& table = request.table;
+  std::vector<std::string> names;
+  for (const std::string& name : request.columns) {
+    if (!is_system_column(table, name)) add_once(names, name);
+  }
+  if (table.has_primary_key() && !request.changelog) {
+    for (const std::string& name : bucket_local_key(table)) add_once(names, name);
+  }
+  if (names.empty()) names.push_back(table.schema.columns().front().name);
+  std::vector<model::Column> read = STROM_TRY(client::columns_of(table, names));
+  columnar::SchemaPtr schema = schema_of(table, request.columns);
+  return std::unique_ptr<ScanParts>(
+      new ScanParts(source, std::move(request), std::move(read), std::move(schema), cancelled));
+}
+
+ScanParts::ScanParts(const Source& source, ScanRequest request, std::vector<model::Column> read,
+                     columnar::SchemaPtr schema, const std::atomic<bool>* cancelled)
+    : source_(source),
+      request_(std::move(request)),
+      read_(std::move(read)),
+      reader_(source.connection, request_.table, read_),
+      schema_(std::move(schema)),
+      cancelled_(cancelled) {}
+
+bool ScanParts::table_columns_only() const {
+  return std::ranges::none_of(
+      request_.columns, [&](const std::string& name) { return is_system_column(request_.table, name); });
+}
+
+Status ScanParts::check_running() const {
+  if (!stopped_ && (cancelled_ == nullptr || !*cancelled_)) return {};
+  return make_error(ErrorCode::kRequestTimeOut, "the scan of {} was cancelled", request_.table.path);
+}
+
+columnar::SchemaPtr ScanParts::lake_schema(std::vector<std::string> extra) const {
+  for (const std::string& name : request_.columns) {
+    if (name != kChangeColumn || !is_system_column(request_.table, name)) add_once(extra, name);
+  }
+  return schema_of(request_.table, extra);
+}
+
+Result<Batch> ScanParts::project(const Batch& batch, int32_t bucket) const {
+  const int64_t rows = batch->num_rows();
+  arrow::ArrayVector columns;
+  for (const std::string& name : request_.columns) {
+    // The first match: a table's own column precedes a system column of the same name.
+    ArrayPtr column;
+    for (int i = 0; i < batch->num_columns() && column == nullptr; ++i) {
+      if (batch->column_name(i) == name) column = batch->column(i);
+    }
+    if (!is_system_column(request_.table, name)) {
+      columns.push_back(std::move(column));
+    } else if (name == kChangeColumn && column == nullptr) {
+      const arrow::Int8Scalar insert(static_cast<int8_t>(format::ChangeType::kInsert));
+      columns.push_back(STROM_TRY(from_arrow(arrow::MakeArrayFromScalar(insert, rows))));
+    } else if (name == kBucketColumn && bucket >= 0) {
+      columns.push_back(STROM_TRY(from_arrow(arrow::MakeArrayFromScalar(arrow::Int32Scalar(bucket), rows))));
+    } else if (name == kOffsetColumn || name == kTimestampColumn) {
+      columns.push_back(STROM_TRY(null_if_negative(column)));
+    } else {
+      columns.push_back(std::move(column));
+    }
+  }
+  return arrow::RecordBatch::Make(schema_, rows, std::move(columns));
+}
+
+BatchStream ScanParts::projected(BatchStream stream, int32_t bucket) const {
+  return transformed(std::move(stream),
+                     [this, bucket](const Batch& batch) { return project(batch, bucket); });
+}
+
+Part ScanParts::log(const tier::SourceBucket& bucket, Offset from) const {
+  return [this, bucket, from]() -> Result<BatchStream> {
+    return projected(STROM_TRY(reader_.read_log(bucket, from, bucket.end)), bucket.id.bucket.value);
+  };
+}
+
+Part ScanParts::split(columnar::Split split, LakeRowFilter filter) const {
+  return [this, split = std::move(split), filter = std::move(filter)]() -> Result<BatchStream> {
+    const std::vector<std::string> compared = columns_of_filter(filter, split.bucket);
+    BatchStream rows = STROM_TRY(split.open(lake_schema(compared)));
+    if (!compared.empty()) {
+      rows = transformed(std::move(rows), [filter, bucket = split.bucket](const Batch& batch) {
+        return filter_lake_rows(batch, filter, bucket);
+      });
+    }
+    return projected(std::move(rows), split.bucket);
+  };
+}
+
+Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
+  return [this, bucket, end]() -> Result<BatchStream> {
+    tier::BucketState state = STROM_TRY(reader_.read_state(bucket));
+    *end = state.offset;
+    return projected(std::move(state.rows), bucket.id.bucket.value);
+  };
+}
+
+Part ScanParts::merge(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, Offset from,
+                      Offset* end) const {
+  return
+      [this, bucket, splits = std::move(splits), from, end] { return open_merge(bucket, splits, from, end); };
+}
+
+Result<BatchStream> ScanParts::open_merge(const tier::SourceBucket& bucket,
+                                          const std::vector<columnar::Split>& splits, Offset from,
+                                          Offset* end) const {
+  const std::vector<std::string> key = bucket_local_key(request_.table);
+  const auto tail = std::make_shared<ChangelogTail>(key);
+  BatchStream changes = STROM_TRY(reader_.read_log(bucket, from, bucket.end));
+  while (true) {
+    STROM_TRY(check_running());
+    Result<Batch> batch = changes();
+    if (batch.code() == ErrorCode::kLogOffsetOutOfRange) return state(bucket, end)();
+    if (!batch.ok()) return batch.error();
+    if (*batch == nullptr) break;
+    STROM_TRY(tail->add(*std::move(batch)));
+    if (tail->memory_bytes() > source_.merge_bytes) return state(bucket, end)();
+  }
+  std::vector<Part> parts;
+  parts.reserve(splits.size() + 1);
+  for (const columnar::Split& split : splits) {
+    parts.emplace_back([open = split.open, schema = lake_schema(key), tail]() -> Result<BatchStream> {
+      return transformed(STROM_TRY(open(schema)),
+                         [tail](const Batch& rows) { return tail->unchanged(rows); });
+    });
+  }
+  parts.emplace_back([tail]() -> Result<BatchStream> {
+    return BatchStream([tail, next = size_t{0}]() mutable -> Result<Batch> {
+      if (next == tail->batch_count()) return Batch();
+      // Current rows are inserts, whichever change wrote them.
+      const Batch rows = STROM_TRY(tail->current(next++));
+      return from_arrow(rows->RemoveColumn(rows->num_columns() - 1));
+    });
+  });
+  return projected(STROM_TRY(chain(std::move(parts))()), bucket.id.bucket.value);
+}
+
+Part ScanParts::lookup(std::vector<format::RowValue> keys) const {
+  return [this, keys = std::move(keys)]() -> Result<BatchStream> {
+    Batch rows = STROM_TRY(look_up(source_, request_.table, read_, keys));
+    return projected([rows = std::move(rows)]() mutable -> Result<Batch> { return std::exchange(rows, {}); },
+                     -1);
+  };
+}
+
+}  // namespace strom::query

@@ -1,0 +1,297 @@
+#include "query/scan_plan.h"
+
+#include <algorithm>
+
+#include "client/lake.h"
+#include "client/table_keys.h"
+#include "query/pruning.h"
+
+namespace strom::query {
+
+using client::Position;
+using columnar::Split;
+using model::Offset;
+using tier::SourceBucket;
+
+namespace {
+
+constexpr size_t kMaxLookups = 16'384;  // keys times buckets
+
+// A partition, or an unpartitioned table. One that only the lake holds has no buckets.
+struct PartitionContent {
+  std::vector<SourceBucket> buckets;
+  std::map<int32_t, std::vector<Split>> splits;  // by bucket; -1 mixes buckets
+};
+
+class Planner {
+ public:
+  explicit Planner(const ScanParts& parts)
+      : parts_(parts),
+        request_(parts.request()),
+        table_(request_.table),
+        candidates_(candidate_buckets(table_, request_.filter)) {}
+
+  Result<std::shared_ptr<ScanPlan>> plan() {
+    // In this order, the snapshot holds whatever retention removed from the listing. It may also be ahead of
+    // the listed end offsets, which only adds rows that were written after the scan began.
+    STROM_TRY(list_buckets());
+    snapshot_ = STROM_TRY(usable_snapshot(parts_));
+    const auto keys = lookup_keys();
+    if (keys) plan_->parts.push_back(parts_.lookup(*keys));
+    if (snapshot_ && needs_lake(keys)) STROM_TRY(add_lake());
+    for (auto& [name, partition] : partitions_) {
+      if (!merges()) {
+        STROM_TRY(plan_log(name, partition));
+      } else if (!keys || partition.buckets.empty()) {
+        plan_current_rows(partition);
+      }
+    }
+    return plan_;
+  }
+
+  Result<std::shared_ptr<ScanPlan>> plan_after(const ScanPlan& previous) {
+    STROM_TRY(list_buckets());
+    for (const auto& [name, partition] : partitions_) {
+      for (const SourceBucket& bucket : partition.buckets) {
+        const auto known = previous.ends.find(bucket.id);
+        add_log(plan_->parts, bucket, known != previous.ends.end() ? known->second : bucket.start);
+      }
+    }
+    return plan_;
+  }
+
+ private:
+  bool merges() const { return table_.has_primary_key() && !request_.changelog; }
+
+  bool wants_partition(const std::string& name) const {
+    const auto resolved = model::ResolvedPartition::from_name(table_.partition_keys, name);
+    return resolved.ok() && resolved->matches(request_.partitions) &&
+           partition_may_match(table_, request_.filter, name);
+  }
+
+  bool wants_bucket(int32_t bucket) const {
+    return (request_.buckets.empty() || request_.buckets.contains(bucket)) &&
+           (!candidates_ || candidates_->contains(bucket));
+  }
+
+  Status list_buckets() {
+    const auto wanted = [this](const std::string& name) { return wants_partition(name); };
+    for (SourceBucket& bucket : STROM_TRY(parts_.reader().buckets(wanted))) {
+      PartitionContent& partition = partitions_[bucket.partition.value_or("")];
+      if (wants_bucket(bucket.id.bucket.value)) partition.buckets.push_back(std::move(bucket));
+    }
+    return {};
+  }
+
+  std::optional<Offset> lake_end(const SourceBucket& bucket) const {
+    if (!plan_->snapshot) return std::nullopt;
+    const auto found = snapshot_->offsets.find(bucket.id);
+    return found != snapshot_->offsets.end() ? std::optional(found->second) : std::nullopt;
+  }
+
+  // The keys to look up instead of scanning the servers' buckets.
+  std::optional<std::vector<format::RowValue>> lookup_keys() const {
+    if (!merges() || request_.resumable || !parts_.table_columns_only()) return std::nullopt;
+    if (!request_.buckets.empty() || !request_.partitions.entries.empty()) return std::nullopt;
+    const size_t limit = std::max<size_t>(kMaxLookups / static_cast<size_t>(table_.bucket_count), 1);
+    auto keys = candidate_keys(table_, request_.filter, table_.schema.primary_key(), limit);
+    const auto encoder = client::TableKeys::whole(table_);
+    if (!keys || !encoder.ok()) return std::nullopt;
+    const auto valid = [&](const format::RowValue& key) {
+      return encoder->encode(key).ok() && encoder->partition(key).ok();
+    };
+    return std::ranges::all_of(*keys, valid) ? keys : std::nullopt;
+  }
+
+  bool needs_lake(const std::optional<std::vector<format::RowValue>>& keys) const {
+    if (!keys) return request_.from.kind != Position::Kind::kLatest;
+    const auto encoder = client::TableKeys::whole(table_);
+    return std::ranges::any_of(
+        *keys, [&](const format::RowValue& key) { return !partitions_.contains(*encoder->partition(key)); });
+  }
+
+  bool servers_hold_everything() const {
+    if (table_.is_partitioned()) return false;
+    return table_.has_primary_key() ||
+           std::ranges::all_of(partitions_.at("").buckets,
+                               [](const SourceBucket& bucket) { return bucket.start.value == 0; });
+  }
+
+  Result<std::vector<Split>> read_splits() {
+    const Source& source = parts_.source();
+    plan_->warehouse = STROM_TRY(tier::open_warehouse(source.runtime, table_, source.options));
+    plan_->lake = STROM_TRY(plan_->warehouse.catalog->open_table(table_));
+    STROM_TRY(plan_->lake->refresh());
+    return plan_->lake->plan(snapshot_->id, column_ranges(table_, request_.filter));
+  }
+
+  Status add_lake() {
+    auto splits = read_splits();
+    if (!splits.ok()) {
+      const auto latest = usable_snapshot(parts_);
+      const bool replaced = latest.ok() && *latest && (*latest)->id != snapshot_->id;
+      const std::string reason = fmt::format("cannot read snapshot {} of lake table {}: {}", snapshot_->id,
+                                             table_.path, splits.error().message);
+      if (replaced) return Error{ErrorCode::kLakeSnapshotNotExist, reason};
+      if (!servers_hold_everything()) {
+        return make_error(splits.code(), "{}. Use --no-lake to read only what the servers hold", reason);
+      }
+      if (parts_.source().warn) parts_.source().warn(reason + ". Reading all rows from the servers instead");
+      return {};
+    }
+    plan_->snapshot = snapshot_->id;
+    for (Split& split : *splits) {
+      const std::string name = STROM_TRY(tier::partition_name(table_, split.partition));
+      if (table_.is_partitioned() && !wants_partition(name)) continue;
+      if (split.bucket >= 0 && !wants_bucket(split.bucket)) continue;
+      partitions_[name].splits[split.bucket].push_back(std::move(split));
+    }
+    return {};
+  }
+
+  void plan_current_rows(PartitionContent& partition) {
+    for (const SourceBucket& bucket : partition.buckets) {
+      std::vector<Split>& splits = partition.splits[bucket.id.bucket.value];
+      std::optional<Offset> tiered = lake_end(bucket);
+      // The lake keeps the rows of an earlier partition with this name.
+      if (!tiered && !splits.empty()) tiered = Offset(0);
+      Offset& end = plan_->ends[bucket.id] = std::max(bucket.end, tiered.value_or(bucket.end));
+      if (tiered && *tiered >= bucket.end) continue;
+      if (!tiered || *tiered < bucket.start) {
+        if (bucket.end.value > 0) plan_->parts.push_back(parts_.state(bucket, &end));
+      } else {
+        plan_->parts.push_back(parts_.merge(bucket, splits, *tiered, &end));
+      }
+      splits.clear();
+    }
+    for (auto& [bucket, splits] : partition.splits) {
+      for (Split& split : splits) plan_->parts.push_back(parts_.split(std::move(split)));
+    }
+  }
+
+  // The first wanted offset of each bucket. It is below the bucket's start if the lake may have wanted rows.
+  Result<std::map<int32_t, int64_t>> first_offsets(const std::string& name,
+                                                   const PartitionContent& partition) const {
+    const Position from = request_.from;
+    std::vector<Offset> by_time;
+    if (from.kind == Position::Kind::kTime && !partition.buckets.empty()) {
+      const model::PhysicalTablePath path{table_.path,
+                                          table_.is_partitioned() ? std::optional(name) : std::nullopt};
+      by_time = STROM_TRY(parts_.source().ask(
+          [&](client::Admin& admin, async::Deadline until) { return admin.offsets(path, from, until); }));
+    }
+    std::map<int32_t, int64_t> firsts;
+    for (const SourceBucket& bucket : partition.buckets) {
+      int64_t& first = firsts[bucket.id.bucket.value];
+      if (from.kind == Position::Kind::kLatest) {
+        first = bucket.end.value;
+      } else if (from.kind == Position::Kind::kOffset) {
+        first = from.value >= 0 ? from.value : std::max<int64_t>(bucket.end.value + from.value, 0);
+      } else if (from.kind == Position::Kind::kTime) {
+        const Offset found = by_time.at(static_cast<size_t>(bucket.id.bucket.value));
+        first = found > bucket.start ? found.value : 0;
+      }
+    }
+    return firsts;
+  }
+
+  // nullopt if the servers hold all wanted records of the partition and the scan does not want them all.
+  std::optional<LakeRowFilter> lake_row_filter(const PartitionContent& partition,
+                                               const std::map<int32_t, int64_t>& firsts) const {
+    const Position from = request_.from;
+    LakeRowFilter filter{.buckets = request_.buckets};
+    if (from.kind == Position::Kind::kEarliest) return filter;
+    const auto on_server = [&](const SourceBucket& bucket) {
+      return firsts.at(bucket.id.bucket.value) >= bucket.start.value;
+    };
+    if (!partition.buckets.empty() && std::ranges::all_of(partition.buckets, on_server)) return std::nullopt;
+    if (from.kind == Position::Kind::kTime) {
+      filter.first_timestamp = from.value;
+    } else if (from.value >= 0) {
+      filter.first_offset = from.value;
+    } else if (partition.buckets.empty()) {
+      return std::nullopt;  // only the servers know where a bucket ends
+    } else {
+      filter.first_offset_by_bucket = firsts;
+    }
+    return filter;
+  }
+
+  Status plan_log(const std::string& name, PartitionContent& partition) {
+    const std::map<int32_t, int64_t> firsts = STROM_TRY(first_offsets(name, partition));
+    const auto filter = plan_->snapshot ? lake_row_filter(partition, firsts) : std::nullopt;
+    const bool absolute = request_.from.kind == Position::Kind::kOffset && request_.from.value >= 0;
+    std::map<int32_t, std::vector<Part>> by_bucket;
+    if (filter) {
+      for (auto& [bucket, splits] : partition.splits) {
+        for (Split& split : splits) by_bucket[bucket].push_back(parts_.split(std::move(split), *filter));
+      }
+    }
+    for (const SourceBucket& bucket : partition.buckets) {
+      const std::optional<Offset> tiered = filter ? lake_end(bucket) : std::nullopt;
+      const Offset first(firsts.at(bucket.id.bucket.value));
+      const Offset from = std::max(first, tiered.value_or(absolute ? first : bucket.start));
+      if (tiered && from < bucket.start) {
+        return make_error(ErrorCode::kLogOffsetOutOfRange,
+                          "offsets {} to {} of bucket {} of {} are neither in the lake nor in the log; use "
+                          "--no-lake to read only what the servers hold",
+                          from, bucket.start.value - 1, bucket.id, table_.path);
+      }
+      add_log(by_bucket[bucket.id.bucket.value], bucket, from);
+    }
+    add_in_order(std::move(by_bucket));
+    return {};
+  }
+
+  void add_log(std::vector<Part>& to, const SourceBucket& bucket, Offset from) {
+    plan_->ends[bucket.id] = std::max(from, bucket.end);
+    if (from < bucket.end) to.push_back(parts_.log(bucket, from));
+  }
+
+  void add_in_order(std::map<int32_t, std::vector<Part>> by_bucket) {
+    const bool mixed = by_bucket.contains(-1);
+    std::vector<Part> all;
+    for (auto& [bucket, parts] : by_bucket) {
+      if (request_.ordered && !parts.empty()) {
+        all.push_back(chain(std::move(parts)));
+      } else {
+        std::ranges::move(parts, std::back_inserter(all));
+      }
+    }
+    if (request_.ordered && mixed) all = {chain(all)};
+    std::ranges::move(all, std::back_inserter(plan_->parts));
+  }
+
+  const ScanParts& parts_;
+  const ScanRequest& request_;
+  const model::TableInfo& table_;
+  const std::optional<std::set<int32_t>> candidates_;
+  std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
+  std::optional<model::LakeSnapshot> snapshot_;
+  std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
+};
+
+}  // namespace
+
+Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts) { return Planner(parts).plan(); }
+
+Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, const ScanPlan& previous) {
+  return Planner(parts).plan_after(previous);
+}
+
+Result<std::optional<model::LakeSnapshot>> usable_snapshot(const ScanParts& parts) {
+  const Source& source = parts.source();
+  const model::TableInfo& table = parts.request().table;
+  const bool changelog = table.has_primary_key() && parts.request().changelog;
+  if (!source.use_lake || !table.options.lake_enabled || changelog)
+    return std::optional<model::LakeSnapshot>();
+  client::LakeClient lake(source.connection);
+  auto snapshot = STROM_TRY(source.ask(
+      [&](client::Admin&, async::Deadline until) { return lake.readable_snapshot(table.path, until); }));
+  if (snapshot && snapshot->table != table.table_id) {
+    return make_error(ErrorCode::kTableNotExist, "table {} was recreated during the query", table.path);
+  }
+  return snapshot;
+}
+
+}  // namespace strom::query

@@ -1,0 +1,34 @@
+// ScanPlan: one lake snapshot, the end offsets that follow it, and the parts that together return each row
+// once. Planning blocks; any thread except the connection's loop.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "model/lake_snapshot.h"
+#include "query/scan_parts.h"
+#include "tier/warehouse.h"
+
+namespace strom::query {
+
+struct ScanPlan {
+  std::optional<int64_t> snapshot;
+  tier::Warehouse warehouse;
+  std::unique_ptr<columnar::LakeTable> lake;
+  std::vector<Part> parts;
+  // The offset after the scan's records, by bucket; final once all parts are read.
+  std::map<model::TableBucket, model::Offset> ends;
+};
+
+// kLakeSnapshotNotExist if the snapshot expired meanwhile; kLogOffsetOutOfRange if a log has lost records
+// that the lake lacks.
+Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts);
+// The records that were appended after `previous` was read, in new partitions too.
+Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, const ScanPlan& previous);
+
+// The snapshot that a scan would use now, if any.
+Result<std::optional<model::LakeSnapshot>> usable_snapshot(const ScanParts& parts);
+
+}  // namespace strom::query

@@ -1,0 +1,32 @@
+// Source: the cluster and warehouse that queries read. Calls block; any thread except the connection's loop.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "async/run_blocking.h"
+#include "async/runtime.h"
+#include "client/admin.h"
+#include "model/properties.h"
+
+namespace strom::query {
+
+struct Source {
+  async::Runtime& runtime;
+  client::Connection& connection;
+  model::Properties options = {};  // `datalake.*` and `s3.*` keys, which supply the warehouse's secrets
+  Millis timeout{60'000};          // of one metadata request or lookup
+  bool use_lake = true;            // false: read only what the servers hold
+  size_t merge_bytes = size_t{64} << 20;  // per thread, for the changelog tail of a primary-key bucket
+  std::function<void(const std::string&)> warn = {};
+
+  // Runs the task that `make(admin, deadline)` returns on the connection's loop.
+  template <class F>
+  auto ask(F make) const {
+    client::Admin admin(connection);
+    async::EventLoop& loop = connection.loop();
+    return async::run_blocking(loop, [&] { return make(admin, async::Deadline::after(loop, timeout)); });
+  }
+};
+
+}  // namespace strom::query

@@ -1,0 +1,109 @@
+#include "query/sql_catalog.h"
+
+#include <algorithm>
+
+#include <strings.h>
+
+#include "query/query_errors.h"
+#include "tier/table_reader.h"
+
+namespace strom::query {
+
+using async::Deadline;
+using client::Admin;
+using model::TableInfo;
+using model::TablePath;
+
+namespace {
+
+// The exact name, else the first that differs only in case.
+std::optional<std::string> closest_name(const std::vector<std::string>& names, const std::string& wanted) {
+  if (std::ranges::count(names, wanted) > 0) return wanted;
+  const auto found = std::ranges::find_if(
+      names, [&](const std::string& name) { return strcasecmp(name.c_str(), wanted.c_str()) == 0; });
+  return found != names.end() ? std::optional(*found) : std::nullopt;
+}
+
+Result<std::vector<std::string>> database_names(const Source& source) {
+  return source.ask([](Admin& admin, Deadline until) { return admin.list_databases(until); });
+}
+
+Result<std::vector<std::string>> table_names(const Source& source, const std::string& database) {
+  return source.ask([&](Admin& admin, Deadline until) { return admin.list_tables(database, until); });
+}
+
+}  // namespace
+
+void SqlCatalog::begin_statement() {
+  const std::lock_guard lock(mutex_);
+  tables_.clear();
+  missing_.reset();
+  failure_.reset();
+  cancelled_ = false;
+}
+
+Result<std::optional<TableInfo>> SqlCatalog::fetch(const TablePath& path) const {
+  const auto get = [&](const TablePath& exact) {
+    return source_.ask([&](Admin& admin, Deadline until) { return admin.table(exact, until); });
+  };
+  auto table = get(path);
+  if (table.code() != ErrorCode::kTableNotExist && table.code() != ErrorCode::kDatabaseNotExist) {
+    return std::optional(STROM_TRY(std::move(table)));
+  }
+  const auto database = closest_name(STROM_TRY(database_names(source_)), path.database);
+  if (!database) return std::optional<TableInfo>();
+  const auto name = closest_name(STROM_TRY(table_names(source_, *database)), path.table);
+  if (!name) return std::optional<TableInfo>();
+  return std::optional(STROM_TRY(get({*database, *name})));
+}
+
+Result<std::optional<TableInfo>> SqlCatalog::find(const TablePath& path) {
+  if (!path.validate().ok()) return std::optional<TableInfo>();
+  const std::lock_guard lock(mutex_);
+  if (const auto known = tables_.find(path); known != tables_.end()) return std::optional(known->second);
+  std::optional<TableInfo> table = STROM_TRY(fetch(path));
+  if (table) {
+    tables_.emplace(table->path, *table);
+  } else {
+    missing_ = path;
+  }
+  return table;
+}
+
+Result<std::optional<int64_t>> SqlCatalog::estimate_rows(const TableInfo& table) {
+  if (const std::lock_guard lock(mutex_); tables_.size() < 2) return std::optional<int64_t>();
+  const tier::TableReader reader(source_.connection, table, table.schema.columns());
+  const auto buckets = reader.buckets();
+  if (!buckets.ok()) return std::optional<int64_t>();  // the scan reports it, unless it prunes that partition
+  int64_t records = 0;
+  for (const tier::SourceBucket& bucket : *buckets) records += bucket.end.value;
+  return std::optional(records);
+}
+
+Result<std::vector<TablePath>> SqlCatalog::list(const std::optional<std::string>& database) const {
+  std::vector<std::string> databases = STROM_TRY(database_names(source_));
+  if (database) databases = {closest_name(databases, *database).value_or(*database)};
+  std::vector<TablePath> paths;
+  for (const std::string& name : databases) {
+    for (std::string& table : STROM_TRY(table_names(source_, name)))
+      paths.push_back({name, std::move(table)});
+  }
+  return paths;
+}
+
+void SqlCatalog::fail(const Error& error) {
+  const std::lock_guard lock(mutex_);
+  if (!failure_) failure_ = Error{kQueryFailed, error.message};
+}
+
+Error SqlCatalog::explain(Error error) {
+  const std::lock_guard lock(mutex_);
+  if (cancelled_) return {kQueryInterrupted, "the query was cancelled"};
+  if (failure_) return *failure_;
+  if (missing_ && error.message.starts_with("Catalog Error") && error.message.contains(missing_->table)) {
+    return make_error(kQueryInvalid, "table {} does not exist; SHOW ALL TABLES lists the tables", *missing_);
+  }
+  return error;
+}
+
+}  // namespace strom::query

@@ -1,0 +1,134 @@
+#include "query/union_scan.h"
+
+#include <arrow/record_batch.h>
+
+#include "async/thread_worker.h"
+#include "query/scan_plan.h"
+
+namespace strom::query {
+
+using columnar::Batch;
+
+namespace {
+
+constexpr int kMaxPlans = 8;
+
+}  // namespace
+
+Result<std::unique_ptr<UnionScan>> UnionScan::open(const Source& source, ScanRequest request,
+                                                   const std::atomic<bool>* cancelled) {
+  std::unique_ptr<UnionScan> scan(
+      new UnionScan(STROM_TRY(ScanParts::make(source, std::move(request), cancelled))));
+  STROM_TRY(scan->plan());
+  return scan;
+}
+
+UnionScan::UnionScan(std::unique_ptr<ScanParts> parts) : parts_(std::move(parts)) {}
+UnionScan::~UnionScan() = default;
+
+const columnar::SchemaPtr& UnionScan::schema() const { return parts_->schema(); }
+
+size_t UnionScan::parallelism() const {
+  const std::lock_guard lock(mutex_);
+  return std::max<size_t>(plan_->parts.size(), 1);
+}
+
+Status UnionScan::plan() {
+  while (true) {
+    STROM_TRY(parts_->check_running());
+    auto planned = plan_scan(*parts_);
+    const bool raced = planned.code() == ErrorCode::kLakeSnapshotNotExist ||
+                       planned.code() == ErrorCode::kPartitionNotExists;
+    if (++attempts_ < kMaxPlans && raced) continue;
+    plan_ = STROM_TRY(std::move(planned));
+    next_part_ = 0;
+    return {};
+  }
+}
+
+Result<Batch> UnionScan::pull(Cursor& cursor) {
+  while (true) {
+    STROM_TRY(parts_->check_running());
+    if (!cursor.stream_) {
+      std::unique_lock lock(mutex_);
+      cursor.plan_ = plan_;
+      if (next_part_ == plan_->parts.size()) return Batch();
+      const Part& part = plan_->parts[next_part_++];
+      lock.unlock();
+      cursor.stream_ = STROM_TRY(part());
+    }
+    Batch batch = STROM_TRY(cursor.stream_());
+    if (batch == nullptr) {
+      cursor.stream_ = nullptr;
+    } else if (batch->num_rows() > 0) {
+      return batch;
+    }
+  }
+}
+
+// A later lake commit lets expiry delete the plan's files, and retention its log records and partitions.
+Status UnionScan::recover(const Error& error) {
+  STROM_TRY(parts_->check_running());
+  const auto latest = usable_snapshot(*parts_);
+  const bool replaced = latest.ok() && *latest && plan_->snapshot != (*latest)->id;
+  if (!returned_rows_ && attempts_ < kMaxPlans &&
+      (replaced || error.code == ErrorCode::kPartitionNotExists)) {
+    return plan();
+  }
+  if (!replaced || !plan_->snapshot) return error;
+  return make_error(error.code, "{}. Lake snapshot {} of {} may have expired during the scan; run it again",
+                    error.message, *plan_->snapshot, parts_->request().table.path);
+}
+
+Result<Batch> UnionScan::next(Cursor& cursor) {
+  while (true) {
+    Result<Batch> batch = pull(cursor);
+    STROM_TRY(parts_->check_running());
+    const std::lock_guard lock(mutex_);
+    if (cursor.plan_ == plan_) {
+      if (batch.ok()) {
+        returned_rows_ |= *batch != nullptr;
+        return batch;
+      }
+      STROM_TRY(recover(batch.error()));
+    }
+    cursor.stream_ = nullptr;
+  }
+}
+
+Status UnionScan::read(size_t threads, const std::function<Result<bool>(const Batch&)>& consume) {
+  std::mutex consuming;
+  std::optional<Status> outcome;
+  const auto work = [&] {
+    Cursor cursor;
+    while (true) {
+      const Result<Batch> batch = next(cursor);
+      const std::lock_guard lock(consuming);
+      if (outcome || (batch.ok() && *batch == nullptr)) return;
+      const Result<bool> more = batch.ok() ? consume(*batch) : batch.error();
+      if (more.ok() && *more) continue;
+      outcome = more.ok() ? Status() : Status(more.error());
+      parts_->stop();
+    }
+  };
+  {
+    const size_t others = std::clamp<size_t>(threads, 1, parallelism()) - 1;
+    std::optional<async::ThreadWorker> pool;
+    if (others > 0) pool.emplace(others, "scan");
+    for (size_t i = 0; i < others; ++i) pool->submit(work);
+    work();
+  }
+  return outcome.value_or(Status());
+}
+
+Result<bool> UnionScan::resume() {
+  const std::lock_guard lock(mutex_);
+  auto planned = plan_continuation(*parts_, *plan_);
+  if (planned.code() == ErrorCode::kPartitionNotExists) return false;
+  plan_ = STROM_TRY(std::move(planned));
+  next_part_ = 0;
+  returned_rows_ = true;
+  return !plan_->parts.empty();
+}
+
+}  // namespace strom::query
