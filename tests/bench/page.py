@@ -155,7 +155,7 @@ round, and `--write` updates this section.
 {table}
 
 - **Configuration:** three tables of one bucket and about 32 segments each, with uncompressed batches, a tiering interval of 200 ms and plain HTTP.
-- **Memory:** 5 s after a table has been tiered, at a tenth of its size and at its full size. This also warms up the JVM.
+- **Memory:** 2 s after a table has been tiered, at a tenth of its size and at its full size. This also warms up the JVM.
 - **Upload:** MinIO is paused while a table is written. CPU time and throughput count from its resumption until two local segments are left.
   They include verifying and deleting segments, and exclude MinIO's own CPU time.
 - **Append latency:** one client appends single rows synchronously to another table. The figure is the median p99 of one-second runs, first

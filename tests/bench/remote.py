@@ -25,7 +25,7 @@ sys.path.insert(0, str(servers.ROOT / "tests/process"))
 from fluss_s3 import s3_plugin
 from minio_server import Minio
 
-IDLE_S, PROBES, MAX_UPLOAD_S = 5, 3, 900
+IDLE_S, SETTLE_S, PROBES, MAX_UPLOAD_S = 5, 2, 3, 900
 APPEND = "append bench.{table} --bytes {mb}mb --set table.log.arrow.compression.type=none"
 PROBE = "connections bench.probe --connections 1 --active 1 --seconds 1"
 # Name, title, unit, whether more is better, target.
@@ -89,10 +89,10 @@ class Tiering:
 
     def memory(self, mb):
         self.tier("grown", mb // 10)
-        time.sleep(IDLE_S)
+        time.sleep(SETTLE_S)
         small = self.server.memory_mb()
         self.tier("grown", mb - mb // 10)
-        time.sleep(IDLE_S)
+        time.sleep(SETTLE_S)
         large = self.server.memory_mb()
         return {"small_mb": small, "large_mb": large, "memory_factor": large / small}
 
@@ -108,13 +108,14 @@ class Tiering:
         for _ in range(PROBES):  # warm-up
             self.server.bench(PROBE)
         idle = statistics.median(self.server.bench(PROBE)["p99_ms"] for _ in range(PROBES))
-        self.build_backlog("busy", mb)
         probes = []
-        while self.has_backlog("busy"):
-            probes.append(self.server.bench(PROBE)["p99_ms"])
-        if len(probes) < 2:
-            sys.exit("the uploads ended before one latency probe did; raise --mb")
-        busy = statistics.median(probes[:-1])  # the last one has outlasted the uploads
+        while not probes:  # a larger backlog, if it was uploaded within one probe
+            self.build_backlog("busy", mb)
+            while self.has_backlog("busy"):
+                probes.append(self.server.bench(PROBE)["p99_ms"])
+            del probes[-1:]  # it has outlasted the uploads
+            mb *= 2
+        busy = statistics.median(probes)
         return {"idle_p99_ms": idle, "busy_p99_ms": busy, "p99_factor": busy / idle}
 
 
@@ -153,11 +154,11 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mb", type=int, default=4000, help="size of each of the three tables (default: %(default)s)")
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--short", action="store_true", help="one round of 600 MB")
+    parser.add_argument("--short", action="store_true", help="one round of 400 MB")
     parser.add_argument("--write", action="store_true", help="also put the table into docs/performance.md")
     arguments = parser.parse_args()
     if arguments.short:
-        arguments.mb, arguments.rounds = 600, 1
+        arguments.mb, arguments.rounds = 400, 1
     subprocess.run([servers.ORACLE, "fetch"], check=True)
     kinds = (servers.Strom, servers.Fluss)
     rounds = [{kind.__name__: measure(kind, arguments.mb) for kind in kinds} for _ in range(arguments.rounds)]
