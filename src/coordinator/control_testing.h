@@ -66,9 +66,8 @@ class RecordingControl final : public ControlClient {
     co_return co_await arrive(to.server, epoch, fmt::format("snapshot {}:{}", bucket, min_retained),
                               deadline);
   }
-  async::Task<Result<std::vector<TableBucket>>> notify_lake(Receiver to, CoordinatorEpoch epoch,
-                                                            LakeNotice notice,
-                                                            async::Deadline deadline) override {
+  async::Task<Result<std::vector<TableBucket>>> notify_lake(  // seals nothing
+      Receiver to, CoordinatorEpoch epoch, LakeNotice notice, async::Deadline deadline) override {
     std::string text = notice.flush ? "flush" : notice.seal ? "seal" : "lake";
     for (const auto& [bucket, offset] : notice.offsets) text += fmt::format(" {}:{}", bucket, offset);
     STROM_CO_TRY(co_await arrive(to.server, epoch, std::move(text), deadline));

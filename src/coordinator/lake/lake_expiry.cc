@@ -62,9 +62,9 @@ Task<void> Lake::expire_partition(DropPartition event) {
     seal.leaders[name] = bucket.leadership.leader_epoch;
     notice.offsets[name] = model::Offset(0);
   }
-  const auto sealed = co_await notify_lake_replicas(loop_, state, control_, LakeAudience::kLeaders, notice,
-                                                    scope_.deadline_after(kSealTimeout));
-  if (sealed.size() == seal.leaders.size()) {
+  const LakeDelivery delivery = co_await notify_lake_replicas(loop_, state, control_, LakeAudience::kLeaders,
+                                                              notice, scope_.deadline_after(kSealTimeout));
+  if (delivery.sealed.size() == seal.leaders.size()) {
     event.expiry = std::move(seal);
     (void)co_await coordinator_.submit(std::move(event));  // if it fails, the next check tries again
   } else {

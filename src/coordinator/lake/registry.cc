@@ -123,20 +123,32 @@ Status LakeRegistry::check_not_lower(TableId table, const std::optional<LakeSnap
   return {};
 }
 
+// A power loss must not take offsets from a log that the lake has: the rows that reuse them would be skipped.
+Task<Status> LakeRegistry::flush_logs(LakeOffsets offsets) {
+  const State& state = coordinator_.state();
+  const LakeDelivery delivery = co_await notify_lake_replicas(
+      loop_, state, control_, LakeAudience::kInSyncReplicas, {.offsets = offsets, .flush = true},
+      async::Deadline::after(loop_, kLakeFlushTimeout, &stop_));
+  if (stop_.stop_requested())
+    co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
+  for (const auto& [bucket, offset] : offsets) {
+    if (delivery.reached.contains(bucket) || !state.find_bucket(bucket)) continue;
+    co_return make_error(ErrorCode::kLeaderNotAvailable,
+                         "no in-sync replica of bucket {} has fsynced its log; retry when one is available",
+                         bucket);
+  }
+  co_return Status();
+}
+
 Task<Result<std::string>> LakeRegistry::prepare(TableId table, LakeOffsets offsets, bool merge_previous) {
   const LakeOffsetsFiles files = STROM_CO_TRY(files_of(table));
   const std::optional<LakeSnapshot> registered = STROM_CO_TRY(co_await tiered(table));
   STROM_CO_TRY(check_not_lower(table, registered, offsets, false));
-  LakeNotice flush{.offsets = changed_lake_offsets(registered, offsets), .flush = true};
+  LakeOffsets advanced = changed_lake_offsets(registered, offsets);
   if (merge_previous && registered) offsets.insert(registered->offsets.begin(), registered->offsets.end());
   const TableState* found = STROM_CO_TRY(find(table));
   STROM_CO_TRY(keep_existing_buckets(coordinator_.state(), *found, offsets));
-  // A power loss must not take offsets from a log that the lake has: the rows that reuse them would be
-  // skipped.
-  co_await notify_lake_replicas(loop_, coordinator_.state(), control_, LakeAudience::kInSyncReplicas,
-                                std::move(flush), async::Deadline::after(loop_, kLakeFlushTimeout, &stop_));
-  if (stop_.stop_requested())
-    co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
+  STROM_CO_TRY(co_await flush_logs(std::move(advanced)));
   const uint64_t high = runtime_.random();
   co_return co_await files.write(offsets_file_prefix(registered) + make_uuid(high, runtime_.random()),
                                  std::move(offsets));

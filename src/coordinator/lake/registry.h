@@ -21,7 +21,7 @@ class LakeRegistry {
         stop_(stop) {}
 
   // Returns the URI of the new offsets file. kTableNotExist, kUnknownTableOrBucket; kInvalidUpdateVersion if
-  // an offset is lower than the registered one.
+  // an offset is lower than the registered one; kLeaderNotAvailable if a log cannot be fsynced.
   async::Task<Result<std::string>> prepare(TableId table, model::LakeOffsets offsets, bool merge_previous);
   // Errors as for prepare(). A repeated commit changes nothing.
   async::Task<Status> commit(TableId table, model::LakeSnapshotEntry entry,
@@ -42,6 +42,7 @@ class LakeRegistry {
   Result<LakeOffsetsFiles> files_of(TableId table) const;
   Status check_not_lower(TableId table, const std::optional<model::LakeSnapshot>& registered,
                          const model::LakeOffsets& offsets, bool is_complete) const;
+  async::Task<Status> flush_logs(model::LakeOffsets offsets);
   async::Task<Result<model::LakeOffsets>> read_prepared(TableId table, std::string uri);
 
   async::Runtime& runtime_;

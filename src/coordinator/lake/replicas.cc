@@ -17,9 +17,8 @@ std::vector<ServerId> lake_audience_of(const BucketState& bucket, LakeAudience a
 
 }  // namespace
 
-Task<std::set<TableBucket>> notify_lake_replicas(async::EventLoop& loop, const State& state,
-                                                 ControlClient& control, LakeAudience audience,
-                                                 LakeNotice notice, async::Deadline deadline) {
+Task<LakeDelivery> notify_lake_replicas(async::EventLoop& loop, const State& state, ControlClient& control,
+                                        LakeAudience audience, LakeNotice notice, async::Deadline deadline) {
   const model::LakeOffsets offsets = std::exchange(notice.offsets, {});
   std::map<ServerId, LakeNotice> notices;
   for (const auto& [bucket, offset] : offsets) {
@@ -32,20 +31,21 @@ Task<std::set<TableBucket>> notify_lake_replicas(async::EventLoop& loop, const S
   }
   std::vector<Task<Result<std::vector<TableBucket>>>> calls;
   calls.reserve(notices.size());
-  for (auto& [server, one] : notices)
-    calls.push_back(control.notify_lake({server}, state.epoch, std::move(one), deadline));
-  std::set<TableBucket> sealed;
+  for (const auto& [server, one] : notices)
+    calls.push_back(control.notify_lake({server}, state.epoch, one, deadline));
+  LakeDelivery delivery;
   auto server = notices.begin();
   for (const auto& response : co_await async::when_all(loop, std::move(calls))) {
     if (response.ok()) {
-      sealed.insert(response->begin(), response->end());
+      delivery.sealed.insert(response->begin(), response->end());
+      for (const auto& [bucket, offset] : server->second.offsets) delivery.reached.insert(bucket);
     } else if (!deadline.stopped()) {
       log_warn("coordinator", "failed to send lake offsets server={} reason={}", server->first,
                response.error().message);
     }
     ++server;
   }
-  co_return sealed;
+  co_return delivery;
 }
 
 }  // namespace strom::coordinator

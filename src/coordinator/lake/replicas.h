@@ -9,10 +9,15 @@ namespace strom::coordinator {
 
 enum class LakeAudience { kAllReplicas, kInSyncReplicas, kLeaders };
 
-// Sends each live server the part of `notice` that concerns it, all at once, and returns the buckets that
-// were sealed. A server that fails is logged and skipped: it reads the offsets from the metadata store later.
-async::Task<std::set<TableBucket>> notify_lake_replicas(async::EventLoop& loop, const State& state,
-                                                        ControlClient& control, LakeAudience audience,
-                                                        LakeNotice notice, async::Deadline deadline);
+struct LakeDelivery {
+  std::set<TableBucket> reached;  // at least one of the bucket's servers has carried out the notice
+  std::set<TableBucket> sealed;
+};
+
+// Sends each live server the part of `notice` that concerns it, all at once. A server that fails is logged
+// and skipped.
+async::Task<LakeDelivery> notify_lake_replicas(async::EventLoop& loop, const State& state,
+                                               ControlClient& control, LakeAudience audience,
+                                               LakeNotice notice, async::Deadline deadline);
 
 }  // namespace strom::coordinator
