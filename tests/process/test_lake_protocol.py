@@ -13,6 +13,8 @@ import wire
 from cluster import runs
 from fake_lake import FENCED, LAKE, FakeLake, alter, commit, error_of, heartbeat, prepare, request_sync, snapshot, take, tier
 from harness import find, poll
+from server import free_port
+from status_api import Metrics
 
 ROW = wire.indexed_batch([(1, "x")])
 
@@ -237,3 +239,21 @@ def test_a_cluster_keeps_its_lake_state_across_failovers(make_cluster, lake):
     cluster.revive(leader)  # it has missed that commit
     poll(lambda: starts() == [4, 4], "the restarted replica did not load the offsets")
     assert lake.calls("tier") == []
+
+
+@pytest.mark.full
+def test_the_lag_is_a_metric(make_server, lake):
+    port = free_port()
+    server = make_server({**lake.options, "strom.http.listen": f"localhost:{port}"}).start()
+
+    def lag():
+        metrics = Metrics(port)
+        return [metrics.sum(f"fluss_tabletserver_table_{name}", table="t") for name in ("lakePendingRecords", "lakeLagSeconds")]
+
+    with server.client() as client:
+        table = client.new_table("fluss.t", buckets=2, properties=LAKE)
+        for bucket in (0, 0, 1):
+            client.produce(table, ROW, bucket)
+        poll(lambda: (now := lag())[0] == 3 and now[1] > 0, "the metrics show no lag", 60)
+        tier(client, table, 1, {0: 2, 1: 1})
+        poll(lambda: lag() == [0, 0], "the metrics still show a lag", 60)
