@@ -35,6 +35,46 @@ constexpr const char* kRoot = "/lake/db.db/t";
     ASSERT_TRUE(result_.ok()) << result_.error().message; \
   } while (false)
 
+// Fails one read or listing: the one after `reads_left` successful ones.
+class FailingReads final : public lake::Store {
+ public:
+  explicit FailingReads(lake::Store& store) : store_(store) {}
+  int reads_left = -1;
+
+  Result<std::optional<Buffer>> read(const std::string& path) override {
+    STROM_TRY(count_read());
+    return store_.read(path);
+  }
+  Result<Buffer> read_range(const std::string& path, uint64_t offset, uint64_t length) override {
+    STROM_TRY(count_read());
+    return store_.read_range(path, offset, length);
+  }
+  Result<std::vector<fs::FileEntry>> list(const std::string& directory) override {
+    STROM_TRY(count_read());
+    return store_.list(directory);
+  }
+  Status write(const std::string& path, Buffer content) override {
+    return store_.write(path, std::move(content));
+  }
+  Result<bool> create(const std::string& path, Buffer content) override {
+    return store_.create(path, std::move(content));
+  }
+  Status upload(const std::string& local_path, const std::string& path) override {
+    return store_.upload(local_path, path);
+  }
+  Status remove(const std::string& path) override { return store_.remove(path); }
+  int64_t now_ms() override { return store_.now_ms(); }
+  uint64_t random() override { return store_.random(); }
+
+ private:
+  Status count_read() {
+    if (reads_left-- == 0) return Error{ErrorCode::kRequestTimeOut, "injected timeout"};
+    return {};
+  }
+
+  lake::Store& store_;
+};
+
 class PaimonTable : public testing::Test {
  protected:
   enum class Kind : uint8_t { kPrimaryKey, kBucketedLog, kLog };
@@ -264,6 +304,35 @@ TEST_F(PaimonTable, AFaultAtEachStepOfARoundLosesNothing) {
       ASSERT_TRUE(failing < 39 || calls < 39) << "a round has more steps than this test covers";
     }
   }
+}
+
+TEST_F(PaimonTable, AFailureOfEachReadOfARoundLosesNothing) {
+  FailingReads failing(store);
+  const auto failing_catalog = open_catalog({{"warehouse", "/lake"}}, failing).value();
+  create(Kind::kPrimaryKey,
+         {{"paimon.snapshot.num-retained.min", "1"},
+          {"paimon.snapshot.num-retained.max", "1"},
+          {"paimon.num-sorted-run.compaction-trigger", "2"}},
+         1);
+  round_with_faults(-1);
+  for (int successful = 0, unused = -1; unused < 0; ++successful) {
+    table = failing_catalog->open_table(info).value();
+    const std::vector<Change> changes = random_changes(12, 40);
+    const std::string offsets = std::to_string(successful);
+    failing.reads_left = successful;
+    const bool committed = write(changes, offsets).ok();
+    if (committed && maintain(offsets).ok()) (void)table->remove_orphans(store.clock_ms + 1);
+    unused = std::exchange(failing.reads_left, -1);
+    // The same object carries on, with whatever it has cached.
+    if (table->refresh().value()->offsets_path != offsets) {
+      ASSERT_FALSE(committed);
+      ASSERT_DONE(write(changes, offsets));
+    }
+    apply(changes);
+    ASSERT_DONE(maintain(offsets));
+    ASSERT_EQ(read(), expected) << successful;
+  }
+  table.reset();
 }
 
 TEST_P(PaimonKinds, RangesNeverLoseOrReviveARow) {

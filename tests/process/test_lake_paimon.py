@@ -56,6 +56,11 @@ def check(readers, location, expected, row_filter=None):
         assert in_order(reader.read(location, row_filter)) == in_order(expected), f"{reader.name}, filter {row_filter}"
 
 
+def exact_readers(readers, columns):
+    """For primary-key tables: pypaimon drops nanoseconds when it merges files."""
+    return [reader for reader in readers if reader.name == "java" or NANOSECONDS.keys().isdisjoint(columns)]
+
+
 def numbered(directory):
     """The contents of the schema or snapshot files, oldest first."""
     files = sorted(directory.glob(f"{directory.name}-*"), key=lambda path: int(path.name.split("-")[1]))
@@ -122,12 +127,13 @@ def test_every_type_with_filters(server, location, readers, primary_key, int96):
         cli.write(server, "upsert" if primary_key else "append", "t", paimon_values.rows_at(columns, indexes)[0])
         sync(server, "t")
     expected = paimon_values.rows_at(columns, range(8))[1]
+    readers = exact_readers(readers, columns) if primary_key else readers
     check(readers, location("t"), expected)
     for row_filter, selected in paimon_values.filters(columns):
         column, operator, _ = row_filter
         for reader in readers:
-            if reader.name == "pypaimon" and column in NANOSECONDS and operator != "null":
-                continue  # its literals have microseconds
+            if reader.name == "pypaimon" and int96 and operator != "null" and column.startswith(("ts9", "ltz")):
+                continue  # its literals have microseconds, and it cannot compare INT96 with an instant
             # Whether NaN is greater than a number depends on the engine.
             found = [row for row in reader.read(location("t"), row_filter) if operator != "ge" or row[column] != "NaN"]
             assert in_order(found) == in_order(row for row in expected if row[column] in selected), (reader.name, row_filter)
@@ -144,7 +150,7 @@ def test_every_type_survives_compaction_by_java_and_by_strom(server, location, j
             java.ask("compact", location("t"))
     assert [snapshot["commitUser"] == "__fluss_lake_tiering" for snapshot in numbered(location("t") / "snapshot")
             if snapshot["commitKind"] == "COMPACT"] == [False, True]
-    check([java, pypaimon], location("t"), paimon_values.rows_at(columns, range(8))[1])
+    check(exact_readers([java, pypaimon], columns), location("t"), paimon_values.rows_at(columns, range(8))[1])
     if "ts9" not in columns:
         fields = {"strom" in path.name: pypaimon.ask("parquet_fields", path) for path in location("t").glob("*/data-*")}
         assert fields[True] == fields[False]
@@ -153,14 +159,14 @@ def test_every_type_survives_compaction_by_java_and_by_strom(server, location, j
 @pytest.mark.full
 def test_every_type_of_key(server, location, readers):
     """A reader merges files only if both sort keys alike, and looks for a key only in the bucket that Paimon's hash gives."""
-    for name, (sql, pairs) in (PRIMITIVE | NANOSECONDS).items():
-        pairs = [pair for pair in pairs if pair[0] != "NaN"]
+    for name, (sql, values) in (PRIMITIVE | NANOSECONDS).items():
+        pairs = [pair for pair in values if pair[0] != "NaN"]
         create_lake_table(server, name, [f"k {sql}", "v INT"], "--primary-key", "k", "--buckets", 2)
         for version in range(2):
             cli.write(server, "upsert", name, [{"k": key, "v": version} for key, _ in reversed(pairs[version:])])
             sync(server, name)
         expected = [{"k": key, "v": min(index, 1)} for index, (_, key) in enumerate(pairs)]
-        check(readers, location(name), expected)
+        check(exact_readers(readers, [name]), location(name), expected)
         for row in expected:
             check(readers[:1], location(name), [row], ["k", "eq", row["k"]])
 
@@ -168,15 +174,17 @@ def test_every_type_of_key(server, location, readers):
 @pytest.mark.full
 def test_every_type_of_partition(server, location, readers):
     """A reader derives the directory from the partition's typed value."""
-    for name, (sql, pairs) in (PRIMITIVE | NANOSECONDS).items():
+    for name, (sql, values) in (PRIMITIVE | NANOSECONDS).items():
         if sql.startswith("DECIMAL"):
             continue  # not a partition type
-        pairs = {"string": paimon_values.same("a-b", "C_1"), "char": pairs[:2], "bytes": pairs[1:]}.get(name, pairs)
+        pairs = {"string": paimon_values.same("a-b", "C_1"), "char": values[:2], "bytes": values[1:]}.get(name, values)
         create_lake_table(server, name, ["id INT", f"p {sql}"], "--partition-by", "p", "--buckets", 1)
         cli.write(server, "append", name, [{"id": index, "p": value} for index, (value, _) in enumerate(pairs)])
         sync(server, name)
         expected = [{"id": index, "p": value} for index, (_, value) in enumerate(pairs)]
-        check(readers, location(name), expected)
+        # pypaimon spells the other types as Python does, and so misses Java's directories too.
+        spelled_alike = name in ("flag", "tiny", "small", "int", "big", "char", "string", "date")
+        check(readers if spelled_alike else readers[:1], location(name), expected)
         check(readers[:1], location(name), expected[1:2], ["p", "eq", pairs[1][1]])
         if name in ("date", "int", "ts6"):
             cli.write(server, "append", name, [{"id": -1, "p": pairs[0][0]}])
@@ -193,7 +201,8 @@ def test_every_type_of_partition(server, location, readers):
 ], ids=["default", "first_row", "versioned", "aggregation", "wal"])
 def test_merge_engines(server, location, readers, properties, value):
     aggregate = ["--aggregate", "v=sum"] if "aggregation" in properties.values() else []
-    create_lake_table(server, "t", ["id INT", "v BIGINT"], "--primary-key", "id", "--buckets", 2, *aggregate, properties=properties)
+    create_lake_table(server, "t", ["id INT", "v BIGINT"], "--primary-key", "id", "--buckets", 2, *aggregate,
+                      properties=properties)
     for written in (5, 9, 2):
         cli.write(server, "upsert", "t", [{"id": key, "v": written} for key in range(6)])
         sync(server, "t")
@@ -202,7 +211,8 @@ def test_merge_engines(server, location, readers, properties, value):
 
 @pytest.mark.full
 def test_offsets_advance_in_a_bucket_with_only_ignored_rows(server, location, readers):
-    create_lake_table(server, "t", KEY_VALUE, "--primary-key", "id", "--buckets", 2, properties={"table.merge-engine": "first_row"})
+    create_lake_table(server, "t", KEY_VALUE, "--primary-key", "id", "--buckets", 2,
+                      properties={"table.merge-engine": "first_row"})
 
     def upsert_and_tier(rows):
         cli.write(server, "upsert", "t", rows)
@@ -280,3 +290,22 @@ def test_rows_of_several_schemas_and_many_pages(server, location, readers):
     check(readers, location("t"), last, ["note", "eq", "new"])
     tail = [{"id": i, "at": base + i, "flag": i % 3 == 0, "note": None} for i in range(count - 50, count)]
     check(readers, location("t"), tail + last, ["id", "ge", count - 50])
+
+
+@pytest.mark.full
+def test_escaped_partition_directories_on_s3(make_server, minio, tmp_path, java):
+    """Java reads a copy of the objects, so their keys must be the directory names, escapes and spaces included."""
+    server = make_server(minio.options() | lake_options("paimon", minio.root("lake"))).start()
+    create_lake_table(server, "t", ["id INT", "at TIMESTAMP(3)"], "--primary-key", "id,at", "--partition-by", "at",
+                      "--buckets", 1, properties={f"paimon.{key}": value for key, value in SHORT_HISTORY.items()})
+    at = "2024-02-29 13:45:07.120"
+    for key in range(8):
+        cli.write(server, "upsert", "t", [{"id": key, "at": at}])
+        sync(server, "t")
+    server.kill()
+    objects = minio.objects("lake/")
+    assert sum("/at=2024-02-29 13%3A45%3A07.120/bucket-0/data-" in key for key in objects) == 4, "compacted and expired"
+    for key in objects:
+        (tmp_path / "copy" / key).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "copy" / key).write_bytes(minio.request("GET", f"/{minio.bucket}/{key}")[1])
+    check([java], tmp_path / "copy/lake/fluss.db/t", [{"id": key, "at": paimon_values.nanos(at)} for key in range(8)])
