@@ -154,8 +154,6 @@ READERS = {
 @pytest.mark.parametrize("client", READERS)
 def test_flights_on_s3_read_back_equal(flights, client, tmp_path):
     read, downloader = READERS[client]
-    flights.server.stop()
-    flights.server.with_options({"strom.remote.read-through": "true" if downloader == "server" else "auto"}).start()
     flights.relay.take_readers()
     scans = [(ROWS, 0, []), (ROWS, 0, PROJECTION), (ROWS - FIRST_LATE, flights.between, [])]
     for (count, _, columns), lines in zip(scans, read(flights.server, scans, tmp_path), strict=True):

@@ -96,7 +96,7 @@ class ModelTiering final : public lake::TableTiering {
  private:
   Task<Status> step(std::string_view name) {
     lake_.on_step(worker_, name);
-    co_await async::sleep_for(connection_.loop(), std::chrono::milliseconds(process_.world().random(1, 20)));
+    co_await connection_.pause(std::chrono::milliseconds(process_.world().random(1, 20)), {});
     if (process_.crashed() || process_.world().chance(0.02))
       co_return Error{ErrorCode::kRequestTimeOut, "the store did not respond"};
     co_return Status();

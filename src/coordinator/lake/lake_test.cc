@@ -18,12 +18,12 @@ class FakeLakePort final : public LakePort {
   explicit FakeLakePort(async::EventLoop& loop) : loop_(loop) {}
   Task<Status> apply(LakeDdl ddl, model::Properties, async::Deadline) override {
     applied.push_back(std::move(ddl));
-    co_await async::sleep_for(loop_, 1s);
+    co_await async::sleep_until(loop_, async::Deadline::after(loop_, 1s));
     co_return Status();
   }
   Task<std::string> run_worker(std::string, model::Properties, async::StopSource& stop) override {
     ++starts;
-    co_await async::sleep_for(loop_, lifetime, &stop);
+    co_await async::sleep_until(loop_, async::Deadline::after(loop_, lifetime, &stop));
     co_return "crashed";
   }
 

@@ -40,6 +40,10 @@ class FetchLogHandler {
         next_wait_(uint64_t{services.shard()} << 48) {}
 
   Task<Result<FetchLogResponse>> fetch(rpc::RequestContext context, FetchLogRequest request) {
+    // The Rust and Python clients drop the session token, so their downloads from S3 would never succeed.
+    if (context.connection->client_software == "fluss-rust" &&
+        services_.facts().remote_data_dir.starts_with("s3"))
+      request.read_through = true;
     const std::vector<FetchFilters::Filter> filters = STROM_CO_TRY(co_await filters_.of(request));
     const async::Instant until = wait_until(context, request);
     // More than fits is never there.
