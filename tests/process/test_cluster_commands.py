@@ -4,19 +4,22 @@ import json
 import shutil
 import signal
 import subprocess
+import types
 
 import pytest
 
 from cli import failure, run, strom, write
 from cluster import SAFE, runs
 from harness import expect, poll
-from server import BINARY, command
+from server import BINARY, ROOT, command
 
 COLUMNS = ["--column", "k INT"]
 
 
 def drill(cluster, *arguments):
-    return subprocess.Popen([BINARY, "cluster", "drill", cluster.home, *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    return subprocess.Popen(
+        [BINARY, "cluster", "drill", cluster.home, *arguments], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+    )
 
 
 def test_outage_names_the_server_and_the_buckets(make_cluster):
@@ -32,10 +35,14 @@ def test_outage_names_the_server_and_the_buckets(make_cluster):
     address = f"localhost:{cluster.port_of('tablet-1')}"
     for found in (cluster.ask("health"), cluster.ask("status")):
         assert found["missing_servers"] == [{"id": 1, "address": address, "rack": None, "replicas": 1}]
-        assert [(one["table"], one["bucket"], one["state"]) for one in found["affected_buckets"]] == [("fluss.t", lost["bucket"], "leaderless")]
+        assert [(one["table"], one["bucket"], one["state"]) for one in found["affected_buckets"]] == [
+            ("fluss.t", lost["bucket"], "leaderless")
+        ]
     assert [one["id"] for one in cluster.ask("status")["tablet_servers"]] == [0]
     text = strom(cluster, "cluster", "health")
-    expect(text, r"^status +red\nbuckets +2\nled +1\nreplicas +2\n", f"no active leader: fluss.t bucket {lost['bucket']}", address)
+    expect(
+        text, r"^status +red\nbuckets +2\nled +1\nreplicas +2\n", f"no active leader: fluss.t bucket {lost['bucket']}", address
+    )
     assert "the cluster is red, expected green" in failure(cluster, "cluster", "health", "--check")
 
     info = run(cluster, "table", "info", "t")
@@ -46,6 +53,22 @@ def test_outage_names_the_server_and_the_buckets(make_cluster):
     assert kept in json.loads(listed.stdout)
     assert json.loads(listed.stdout)[lost["bucket"]]["end"] is None
     assert "the cluster is red, expected green" in drill(cluster).communicate(timeout=60)[1]
+
+
+@pytest.mark.full
+def test_commands_work_against_fluss(tmp_path):
+    oracle, home = ROOT / "tests/compat/oracle/oracle", tmp_path / "fluss"
+    try:
+        bootstrap = subprocess.run([oracle, "start", home], capture_output=True, text=True, check=True).stdout
+        fluss = types.SimpleNamespace(port=int(bootstrap.rpartition(":")[2]))
+        strom(fluss, "table", "create", "t", *COLUMNS)
+        assert list(json.loads(strom(fluss, "cluster", "status", "--output", "json"))) == ["coordinator", "tablet_servers"]
+        assert run(fluss, "table", "info", "t").stderr == ""
+        assert json.loads(strom(fluss, "table", "info", "t", "--buckets", "--output", "json"))[0]["end"] == 0
+        assert "GET_CLUSTER_HEALTH" in failure(fluss, "cluster", "health")  # Fluss has it since 1.0
+        assert "lacks Strom's status APIs" in failure(fluss, "doctor")
+    finally:
+        subprocess.run([oracle, "stop", home], check=True)
 
 
 def test_drill_verifies_every_row_and_leaves_the_cluster_green(make_cluster):
@@ -87,7 +110,7 @@ def test_interrupted_drill_restarts_the_server(make_cluster):
 COMPLETERS = {
     "bash": 'source "$SCRIPT"; read -ra COMP_WORDS <<<"$LINE"; [[ $LINE == *" " ]] && COMP_WORDS+=(""); '
     'COMP_CWORD=$((${#COMP_WORDS[@]} - 1)); _strom; printf "%s\\n" "${COMPREPLY[@]}"',
-    "zsh": 'compdef() {}; _files() {}; source $SCRIPT; '
+    "zsh": "compdef() {}; _files() {}; source $SCRIPT; "
     '_describe() { for one in "${(@P)2}"; do [[ $one != $words[CURRENT]* ]] || print -- ${one%%:*}; done }; '
     'words=("${(@s: :)LINE}"); CURRENT=$#words; _strom',
     "fish": 'function strom; end; source $SCRIPT; complete -C "$LINE" | cut -f1',
@@ -103,7 +126,9 @@ def test_completion(shell, tmp_path):
 
     def candidates(line):
         variables = {"SCRIPT": str(script), "LINE": line, "HOME": str(tmp_path), "PATH": "/usr/bin:/bin"}
-        done = subprocess.run([shutil.which(shell), "-c", COMPLETERS[shell]], env=variables, capture_output=True, text=True, check=True)
+        done = subprocess.run(
+            [shutil.which(shell), "-c", COMPLETERS[shell]], env=variables, capture_output=True, text=True, check=True
+        )
         assert done.stderr == ""
         return sorted(done.stdout.split())
 

@@ -101,7 +101,9 @@ def test_upload_backlog(make_server, tmp_path):
     with server.client() as client:
         append(client, client.new_table("fluss.t"), range(30))
     assert findings(server, "tiering-lag") == ""
-    expect(findings(server, "tiering-lag", "--max-upload-backlog", "4kb"), r"^warning fluss.t has an upload backlog of [\d.]+ KiB")
+    expect(
+        findings(server, "tiering-lag", "--max-upload-backlog", "4kb"), r"^warning fluss.t has an upload backlog of [\d.]+ KiB"
+    )
 
 
 def test_lagging_and_failing_lake_table(make_server, tmp_path):
@@ -130,7 +132,9 @@ def test_lagging_and_failing_lake_table(make_server, tmp_path):
 def test_unreachable_advertised_address(make_server):
     nowhere = f"127.0.0.1:{free_port()}"
     server = make_server({"advertised.listeners": f"FLUSS://{nowhere}"}).start()
-    expect(findings(server, "advertised-address"), f"^error tablet server 0 advertises {nowhere}, .* Correct advertised.listeners")
+    expect(
+        findings(server, "advertised-address"), f"^error tablet server 0 advertises {nowhere}, .* Correct advertised.listeners"
+    )
 
 
 def test_advertised_address_of_another_server(make_server):
@@ -150,7 +154,9 @@ def test_bucket_counts_and_skew(server):
     strom(server, "table", "create", "hot", *COLUMNS, "--bucket-by", "v", "--buckets", 4)
     write(server, "append", "hot", [{"k": number, "v": "same" if number % 10 else str(number)} for number in range(12_000)])
     expect(findings(server, "bucket-skew"), r"^warning bucket \d of fluss.hot has 1\d{4} rows, and the other buckets have \d{3} ")
-    expect(findings(server, "too-few-buckets", "--max-bucket-size", "1kb"), "^warning a bucket is larger than 1.0 KiB.*: fluss.hot")
+    expect(
+        findings(server, "too-few-buckets", "--max-bucket-size", "1kb"), "^warning a bucket is larger than 1.0 KiB.*: fluss.hot"
+    )
     expect(findings(server, "too-many-buckets", "--max-replicas", 3), "^warning tablet server 0 holds 4 replicas, more than 3")
     assert findings(server, "too-few-buckets") + findings(server, "too-many-buckets") == ""
     assert "--max-bucket-size" in failure(server, "doctor", "--max-bucket-size", "large")
@@ -174,7 +180,11 @@ def test_clients_with_known_faults(server):
     assert findings(server, "client-version") == ""
     connect("fluss-rust", "1.0.0")  # as pyfluss 1.0.0 names itself
     connect("fluss", "0.1.0")  # as every Java client does
-    expect(findings(server, "client-version"), "warning a Python or Rust client 1.0.0 .*: fluss.keyed ", "note a Java .*: fluss.rows ")
+    expect(
+        findings(server, "client-version"),
+        "warning a Python or Rust client 1.0.0 .*: fluss.keyed ",
+        "note a Java .*: fluss.rows ",
+    )
 
 
 @pytest.mark.full
@@ -188,7 +198,11 @@ def test_cluster_with_risky_replication_and_an_unshared_directory(make_cluster):
     poll(lambda: [one["code"] for one in health(cluster)["issues"]] == ["remote_storage_unshared"] * 2, "health does not say so")
     strom(cluster, "table", "create", "double", *COLUMNS, "--set", "table.replication.factor=2")
 
-    expect(findings(cluster, "remote-storage"), "not shared with tablet servers 1.* Mount the same storage", "use different remote storage")
+    expect(
+        findings(cluster, "remote-storage"),
+        "not shared with tablet servers 1.* Mount the same storage",
+        "use different remote storage",
+    )
     expect(findings(cluster, "replication"), "lose their rows with one disk: fluss.single ", "minimum ISR is 1.*: fluss.double ")
     expect(findings(cluster, "bucket-skew"), r"tablet server 0 leads 1\d buckets .* `strom cluster rebalance`")
     cluster.end("tablet-0")

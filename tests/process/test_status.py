@@ -8,7 +8,7 @@ import pytest
 import wire
 from cli import scan, strom, write
 from harness import expect, poll
-from server import free_port
+from server import BINARY, free_port
 from status_api import Metrics, status, table_path
 from tiering import ONE_LOCAL, TIERING, append, wait_until_tiered
 
@@ -108,7 +108,10 @@ def test_metrics_per_table_and_bucket(make_server, tmp_path):
     assert metrics.sum("table_bucket_writeTimeMs", quantile="0.99", **log) > 0
     assert math.isnan(metrics.sum("table_bucket_writeTimeMs", quantile="0.99", table="late"))
     assert [labels["table"] for labels, _ in metrics.all("table_logSize")] == ["log", "wide"]
-    assert sorted(labels["table"] for labels, _ in metrics.all("table_bucket_log_endOffset")) == ["late"] * 2 + ["log"] + ["wide"] * 2
+    assert (
+        sorted(labels["table"] for labels, _ in metrics.all("table_bucket_log_endOffset"))
+        == ["late"] * 2 + ["log"] + ["wide"] * 2
+    )
     assert (metrics.sum("metricsOmittedTables"), metrics.sum("metricsOmittedBuckets")) == (1, 8)
     assert [labels for labels, _ in metrics.all("table_totalPutKvRequestsPerSecond")] == [{"server_id": "0"}]
     assert 0 < metrics.sum("process_open_fds") < metrics.sum("process_max_fds")
@@ -174,3 +177,25 @@ def test_any_server_reports_an_outage(cluster):
     found = status(tablet, "Cluster")
     assert (found["health"], found["issues"][0]["code"]) == ("red", "no_coordinator")
     assert [one["state"] for one in found["servers"]] == ["live", "live"]
+
+
+@pytest.mark.full
+def test_standby_coordinator_reports_a_server_that_hangs(make_cluster):
+    cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
+    port = free_port()
+    config = cluster.home / "coordinator/server.yaml"
+    cluster.launch("standby", [BINARY, "coordinator", "--config", config, "-D", f"bind.listeners=FLUSS://localhost:{port}"])
+    poll(lambda: "serves Fluss clients" in cluster.log("standby"), "the standby has not started")
+    strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 2)
+    cluster.pause("tablet-1")
+
+    found = status(port, "Cluster")
+    assert (found["coordinator"]["port"], [one["state"] for one in found["servers"]]) == (cluster.port, ["live", "unreachable"])
+    assert [issue["code"] for issue in found["issues"]] == ["server_unreachable"]
+    buckets = status(port, "Bucket", with_leader_status=True)
+    assert buckets["unreachable_servers"] == [1]
+    assert {one["leader"]: "leader_status" in one for one in buckets["buckets"]} == {0: True, 1: False}
+    with pytest.raises(wire.ServerError, match="not the active coordinator"):
+        status(port, "Cluster", forwarded=True)
+    cluster.resume("tablet-1")
+    poll(lambda: status(port, "Cluster")["health"] == "green", "the cluster is not green")

@@ -55,7 +55,7 @@ TEST(DoctorRules, SkewHasNoFalseAlarms) {
     Evidence evidence = sound_cluster();
     std::vector<int64_t>& rows = evidence.bucket_rows[{"db", "t"}];
     rows.resize(2 + random() % (round % 2 == 0 ? 8 : 4000));
-    const int64_t total = 10'000 + random() % 20'000;
+    const int64_t total = 10'000 + static_cast<int64_t>(random() % 20'000);
     for (int64_t row = 0; row < total; ++row) ++rows[random() % rows.size()];
     EXPECT_EQ(summary(evidence), "") << round;
     rows[random() % rows.size()] += 2 * total;

@@ -18,7 +18,8 @@ TEST(TableMetrics, TablesShareTheBucketLimit) {
     std::map<model::TableId, size_t> led;
     int32_t next = 0;
     for (ReplicaSample& replica : replicas) {
-      replica.bucket = {model::TableId(random() % 5), std::nullopt, model::BucketId(next++)};
+      replica.bucket = {model::TableId(static_cast<int64_t>(random() % 5)), std::nullopt,
+                        model::BucketId(next++)};
       replica.leader = random() % 3 != 0;
       led[replica.bucket.table] += replica.leader ? 1 : 0;
     }
