@@ -24,6 +24,13 @@ std::vector<std::string> connector_warnings(const TableDescriptor& table) {
         "mode, "
         "the table's $lake view, or Paimon");
   }
+  const AutoPartitionOptions& automatic = options->auto_partition;
+  if (!table.has_primary_key() && automatic.enabled && automatic.num_precreate > 0) {
+    warnings.push_back(fmt::format(
+        "batch union reads of a log table with Flink connector 0.9.1 do not end while it has an empty "
+        "partition; set {}=0, or use streaming mode or the table's $lake view",
+        kAutoPartitionNumPrecreateKey));
+  }
   return warnings;
 }
 

@@ -52,7 +52,7 @@ class FlinkLake:
         self.log = pathlib.Path(directory) / "flink.log"
         opens = [f"--add-opens=java.base/{package}=ALL-UNNAMED"
                  for package in ("java.lang", "java.net", "java.nio", "java.time", "java.util", "java.util.concurrent")]
-        command = ["java", *jvm, *opens, "-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+        command = ["java", *jvm, *opens, "-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
                    f"-Djava.io.tmpdir={directory}", "-cp", class_path(formats), "LakeFlink", str(directory), str(parallelism)]
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8")

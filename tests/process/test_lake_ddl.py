@@ -160,4 +160,5 @@ def test_tables_exposed_to_connector_faults_get_a_warning(make_server, lake):
     assert create("fine", "--partition-by", "region") == ""
     assert "return tiered rows twice" in create("numbered", "--partition-by", "id")
     assert "batch union reads" in create("keyed", "--primary-key", "id", "--set", "table.datalake.format=iceberg")
-    server.wait_for(lambda: server.text().count("exposed to a connector fault") == 2, "did not warn")
+    assert "empty partition" in create("daily", "--partition-by", "region", "--set", "table.auto-partition.enabled=true")
+    server.wait_for(lambda: server.text().count("exposed to a connector fault") == 3, "did not warn")
