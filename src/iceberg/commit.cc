@@ -14,6 +14,12 @@ std::optional<int64_t> id_of(const Snapshot* snapshot) {
   return snapshot == nullptr ? std::nullopt : std::optional(snapshot->id);
 }
 
+// The catalog responded, so the request cannot take effect later.
+bool is_rejection(const Error& error) {
+  return error.code == ErrorCode::kAuthenticate || error.code == ErrorCode::kAuthorization ||
+         error.code == ErrorCode::kInvalidConfig;
+}
+
 Error fenced(const TableHandle& table, std::string_view reason) {
   return make_error(ErrorCode::kFencedTieringEpoch, "abandoned the commit to Iceberg table {}: {}",
                     table.path(), reason);
@@ -106,7 +112,7 @@ Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pen
     const auto next = table.commit(*latest, {.snapshot = std::move(snapshot)});
     if (!next.ok()) {
       failure = next.error();
-      ++unknown_outcomes;
+      if (!is_rejection(*failure)) ++unknown_outcomes;
     }
     // Even a conflict can be with our own request, if a proxy repeated it.
     latest = next.ok() && *next ? *next : STROM_TRY(table.reload());

@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 
 #include "iceberg/catalog.h"
+#include "iceberg/commit.h"
 #include "iceberg/compaction_policy.h"
 #include "iceberg/metastore.h"
 #include "iceberg/pruning.h"
@@ -208,6 +209,23 @@ TEST(IcebergRest, TellsConflictsFromUnknownOutcomesAndHidesSecrets) {
     EXPECT_THAT(error.message, Not(HasSubstr("hunter")));
   }
   EXPECT_EQ(catalog.requests.size(), 5U) << "a commit must not be sent twice";
+}
+
+TEST(IcebergRest, FilesAreDeletedAfterARejectionButNotAfterAnUnknownOutcome) {
+  for (const int status : {403, 502}) {
+    ScriptedCatalog catalog(model::Properties{{"uri", "http://localhost"}});
+    const MetadataPtr base = new_metadata();
+    catalog.store.write(base->current()->manifest_list, write_manifest_list({}, {}).value()).value();
+    const HttpResponse table{200, dump_json({{"metadata", base->document}})};
+    catalog.responses = {{200, "{}"}, table, {status, ""}, table, {403, ""}, table};
+    TableHandle handle(*catalog.metastore, catalog.store, {"db", "t"});
+    {
+      StagedFiles staged(catalog.store, "strom-");
+      const PendingSnapshot pending{base, Layout::of(*base, keyed_by(DataType::string())).value()};
+      EXPECT_EQ(commit_snapshot(handle, pending, staged, "offsets").code(), ErrorCode::kAuthorization);
+    }
+    EXPECT_EQ(catalog.store.paths().size() > 1, status == 502);
+  }
 }
 
 }  // namespace
