@@ -1,0 +1,76 @@
+"""Independent readers of Iceberg tables, as processes that take one JSON request per line (iceberg_tools/).
+
+A filter is [column, "eq" | "lt" | "ge" | "null" | "nan", value or None]. Values, in filters and rows, are canonical:
+dates are days, times and timestamps microseconds, decimals and non-finite numbers strings, bytes hexadecimal, structs lists
+of their fields, and maps lists of pairs.
+"""
+
+import json
+import os
+import pathlib
+import select
+import subprocess
+
+from server import ROOT
+
+TOOLS = ROOT / "tests/process/iceberg_tools"
+SPARK_RUNTIME = "org.apache.iceberg:iceberg-spark-runtime-4.0_2.13:1.10.1"
+RESPONSE_LIMIT_S = 120
+
+
+def tool_output(*command):
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+
+
+def python_in(requirements):
+    return f"{tool_output(ROOT / 'tools/python_env', TOOLS / requirements)}/bin/python"
+
+
+def metadata_file(location):
+    """The current metadata of a table in a local Hadoop catalog."""
+    directory = pathlib.Path(location) / "metadata"
+    return directory / f"v{(directory / 'version-hint.text').read_text()}.metadata.json"
+
+
+class Reader:
+    def __init__(self, name):
+        self.name = name
+        if name == "java":
+            class_path = tool_output(ROOT / "tools/java_program", f"{TOOLS}/pom.xml:iceberg", TOOLS / "java")
+            command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", class_path, "IcebergTool"]
+        else:
+            command = [python_in("requirements.txt"), TOOLS / "read.py", name]
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8",
+                                        env={**os.environ, "POLARS_ICEBERG_PLANNER": "pyiceberg"})
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.communicate()
+
+    def ask(self, **request):
+        self.process.stdin.write(json.dumps(request, default=str) + "\n")
+        self.process.stdin.flush()
+        assert select.select([self.process.stdout], [], [], RESPONSE_LIMIT_S)[0], f"{self.name} does not respond"
+        response = json.loads(self.process.stdout.readline())
+        assert "error" not in response, f"{self.name} failed on {request}: {response['error']}"
+        return response["result"]
+
+    def read(self, location, row_filter=None):
+        """The rows of a table in a local Hadoop catalog, with the system columns."""
+        return self.ask(location=location, metadata=metadata_file(location), filter=row_filter)
+
+
+def spark_sql(warehouse, directory, *statements):
+    """The rows of each statement. The Hadoop catalog in `warehouse` is named `lake`."""
+    tool_output("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy", f"-Dartifact={SPARK_RUNTIME}",
+                f"-DoutputDirectory={directory}/jars")
+    jars = f"{directory}/jars/*"
+    python = python_in("requirements-spark.txt")
+    environment = {**os.environ, "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_LOCAL_DIRS": str(directory), "PYSPARK_PYTHON": python}
+    done = subprocess.run([python, TOOLS / "read_with_spark.py", jars, warehouse, *statements], cwd=directory, env=environment,
+                          capture_output=True, text=True, timeout=600, check=False)
+    assert done.returncode == 0, done.stderr[-5000:]
+    return [json.loads(line) for line in done.stdout.splitlines() if line.startswith("[")]
