@@ -1,9 +1,12 @@
 #include "printed_values.h"
 
+#include <limits>
+
 #include <arrow/array.h>
 #include <arrow/scalar.h>
 
 #include "columnar/batch.h"
+#include "time_text.h"
 
 namespace strom::app {
 
@@ -31,6 +34,13 @@ std::string interval_text(const arrow::MonthDayNanoIntervalType::MonthDayNanos& 
   if (interval.nanoseconds == 0 && !text.empty()) return text.substr(0, text.size() - 1);
   const auto nanos = static_cast<uint64_t>(interval.nanoseconds);
   return text + (interval.nanoseconds < 0 ? "-" + clock_text(0 - nanos) : clock_text(nanos));
+}
+
+// DuckDB stores infinite dates and timestamps as the largest number and its negation.
+template <class T>
+const char* infinity_text(T number) {
+  if (number == std::numeric_limits<T>::max()) return "infinity";
+  return number == -std::numeric_limits<T>::max() ? "-infinity" : nullptr;
 }
 
 std::vector<format::Value> printed_range(const arrow::Array& array, int64_t first, int64_t count) {
@@ -115,13 +125,8 @@ model::DataType printed_type(const arrow::DataType& type) {
     case arrow::Type::BINARY:
     case arrow::Type::FIXED_SIZE_BINARY:
       return DataType::bytes();
-    case arrow::Type::DATE32:
-      return DataType::date();
     case arrow::Type::TIME32:
       return DataType::time(3);
-    case arrow::Type::TIMESTAMP:
-      return static_cast<const arrow::TimestampType&>(type).timezone().empty() ? DataType::timestamp(9)
-                                                                               : DataType::timestamp_ltz(9);
     case arrow::Type::LIST:
     case arrow::Type::FIXED_SIZE_LIST:
       return DataType::array(printed_type(*type.field(0)->type()));
@@ -150,6 +155,16 @@ format::Value printed_value(const arrow::Array& array, int64_t row) {
       return int64_t{data.GetValues<uint32_t>(1)[row]};
     case arrow::Type::UINT64:
       return format::Decimal{data.GetValues<uint64_t>(1)[row], kUint64Digits, 0};
+    case arrow::Type::DATE32: {
+      const int32_t days = data.GetValues<int32_t>(1)[row];
+      if (const char* text = infinity_text(days)) return text;
+      return date_text(days);
+    }
+    case arrow::Type::TIMESTAMP: {
+      if (const char* text = infinity_text(data.GetValues<int64_t>(1)[row])) return text;
+      const bool local = static_cast<const arrow::TimestampType&>(*data.type).timezone().empty();
+      return timestamp_text(columnar::value_at(array, row).get<format::Timestamp>(), local ? "" : "Z");
+    }
     case arrow::Type::TIME64: {
       const bool micros = static_cast<const arrow::TimeType&>(*data.type).unit() == arrow::TimeUnit::MICRO;
       return clock_text(data.GetValues<uint64_t>(1)[row] * (micros ? 1000 : 1));

@@ -1,5 +1,5 @@
-// Arrow arrays of any type as the types and values that the text formats print. A type that tables do not
-// have, such as an interval, becomes a string. Pure; any thread.
+// Arrow arrays of any type as the types and values that the text formats print. Dates, timestamps and the
+// types that tables do not have, such as intervals, become strings. Pure; any thread.
 #pragma once
 
 #include <arrow/type_fwd.h>

@@ -67,6 +67,8 @@ def test_types_that_tables_do_not_have(shop):
               '00000000-0000-0000-0000-000000000001'::UUID, NULL, 1 AS twice, 2 AS twice"""
     assert sql.values(shop, text) == [((2**127 - 1) // 10, 2**64 - 1, 200, "14 months 1 day 01:30:00", "01:02:03.000004", "b",
                                        [1, 2], "00000000-0000-0000-0000-000000000001", None, 1, 2)]
+    infinite = "SELECT 'infinity'::DATE, '-infinity'::TIMESTAMP, ['infinity'::TIMESTAMPTZ]"
+    assert sql.values(shop, infinite) == [("infinity", "-infinity", ["infinity"])]
 
 
 def test_pruning_never_changes_a_result(shop):
