@@ -1,6 +1,7 @@
 // strom database: list, info, create, alter, drop.
 #include <fmt/format.h>
 
+#include "base/display_text.h"
 #include "commands.h"
 #include "listing.h"
 #include "row_sink.h"
@@ -46,11 +47,11 @@ Status info(const Arguments& arguments, Session& session) {
                        {"tables", tables}});
   }
   std::string text = fmt::format("database    {}\n", name);
-  if (descriptor.comment) text += fmt::format("comment     {}\n", *descriptor.comment);
+  if (descriptor.comment) text += fmt::format("comment     {}\n", printable(*descriptor.comment));
   text += fmt::format("created     {}\nmodified    {}\ntables      {}\n", time_text(database.created),
                       time_text(database.modified), tables.size());
   for (const auto& [key, value] : descriptor.custom_properties)
-    text += fmt::format("property    {}={}\n", key, value);
+    text += fmt::format("property    {}={}\n", printable(key), printable(value));
   return write_out(stdout, text);
 }
 

@@ -5,15 +5,14 @@ namespace strom::app {
 namespace {
 
 void add_output_formats(CLI::App& command, RowOutput& output, bool parquet) {
-  std::vector<std::pair<std::string, RowOutput>> formats{{"table", RowOutput::kTable},
-                                                         {"csv", RowOutput::kCsv},
-                                                         {"json", RowOutput::kJson},
-                                                         {"arrow", RowOutput::kArrow},
-                                                         {"arrow-stream", RowOutput::kArrowStream}};
+  std::vector<std::pair<std::string, RowOutput>> formats{
+      {"table", RowOutput::kTable}, {"csv", RowOutput::kCsv},     {"spreadsheet", RowOutput::kSpreadsheet},
+      {"json", RowOutput::kJson},   {"arrow", RowOutput::kArrow}, {"arrow-stream", RowOutput::kArrowStream}};
   if (parquet) formats.emplace_back("parquet", RowOutput::kParquet);
   command.add_option("--output", output, "Output format. Use arrow for a file and arrow-stream for a pipe.")
       ->transform(CLI::CheckedTransformer(formats))
-      ->option_text(std::string("table|csv|json|arrow|arrow-stream") + (parquet ? "|parquet" : ""));
+      ->option_text(std::string("table|csv|spreadsheet|json|arrow|arrow-stream") +
+                    (parquet ? "|parquet" : ""));
 }
 
 }  // namespace
@@ -31,6 +30,8 @@ std::unique_ptr<RowSink> open_sink(RowOutput output, const std::vector<model::Co
       return write_table(stdout, columns);
     case RowOutput::kCsv:
       return write_csv(stdout, columns);
+    case RowOutput::kSpreadsheet:
+      return write_spreadsheet_csv(stdout, columns);
     case RowOutput::kJson:
       return write_json(stdout, columns);
     case RowOutput::kArrow:

@@ -10,7 +10,7 @@
 
 namespace strom::app {
 
-enum class RowOutput { kTable, kCsv, kJson, kArrow, kArrowStream, kParquet };
+enum class RowOutput { kTable, kCsv, kJson, kArrow, kArrowStream, kParquet, kSpreadsheet };
 
 void add_row_output_option(CLI::App& command, RowOutput& output);
 // The same with Parquet, which only strom-lake writes.

@@ -58,7 +58,9 @@ class TableSink final : public RowSink {
 
 class CsvSink final : public RowSink {
  public:
-  CsvSink(std::FILE* out, const std::vector<Column>& columns) : out_(out), columns_(columns) {
+  CsvSink(std::FILE* out, const std::vector<Column>& columns, bool spreadsheet = false)
+      : spreadsheet_(spreadsheet), out_(out), columns_(columns) {
+    if (spreadsheet) text_ = "\xef\xbb\xbf";
     for (const Column& column : columns) add(column.name);
     end_line();
   }
@@ -84,13 +86,14 @@ class CsvSink final : public RowSink {
   }
   void add(std::string_view cell) {
     separate();
-    append_csv(text_, cell, ',');
+    append_csv(text_, spreadsheet_ ? std::string_view(without_formulas(cell)) : cell, ',');
   }
   void end_line() {
     text_ += '\n';
     first_ = true;
   }
 
+  const bool spreadsheet_;
   std::FILE* out_;
   const std::vector<Column> columns_;
   std::string text_;
@@ -152,6 +155,10 @@ std::unique_ptr<RowSink> write_table(std::FILE* out, const std::vector<Column>& 
 std::unique_ptr<RowSink> write_csv(std::FILE* out, const std::vector<Column>& columns) {
   return std::make_unique<CsvSink>(out, columns);
 }
+std::unique_ptr<RowSink> write_spreadsheet_csv(std::FILE* out, const std::vector<Column>& columns) {
+  return std::make_unique<CsvSink>(out, columns, true);
+}
+
 std::unique_ptr<RowSink> write_json(std::FILE* out, const std::vector<Column>& columns) {
   return std::make_unique<JsonSink>(out, columns);
 }

@@ -25,6 +25,8 @@ class RowSink {
 // `out` outlives the sink.
 std::unique_ptr<RowSink> write_table(std::FILE* out, const std::vector<model::Column>& columns);
 std::unique_ptr<RowSink> write_csv(std::FILE* out, const std::vector<model::Column>& columns);
+// CSV with a byte order mark, in which no text is a formula.
+std::unique_ptr<RowSink> write_spreadsheet_csv(std::FILE* out, const std::vector<model::Column>& columns);
 std::unique_ptr<RowSink> write_json(std::FILE* out, const std::vector<model::Column>& columns);
 std::unique_ptr<RowSink> write_arrow(std::FILE* out, const std::vector<model::Column>& columns,
                                      format::arrow::IpcKind kind);

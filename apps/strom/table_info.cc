@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/display_text.h"
 #include "row_sink.h"
 #include "text_table.h"
 
@@ -42,7 +43,7 @@ Status print_table(Output output, const model::TableInfo& table) {
   if (output == Output::kJson) return print_json(table_json(table));
   std::string text = fmt::format("table        {}\n", table.path);
   const auto line = [&text](std::string_view name, std::string_view value) {
-    text += fmt::format("{:<12} {}\n", name, value);
+    text += fmt::format("{:<12} {}\n", name, printable(value));
   };
   const auto list = [](const std::vector<std::string>& names) {
     return fmt::format("{}", fmt::join(names, ", "));

@@ -51,7 +51,7 @@ def peak_mib(pid):
 
 
 def python(*arguments):
-    venv = subprocess.check_output([servers.ROOT / "tools/python_env", servers.ROOT / "tests/process/files/requirements.txt"], text=True)
+    venv = subprocess.check_output([servers.ROOT / "tools/python_env", servers.ROOT / "tests/process/sql_clients/requirements.txt"], text=True)
     return subprocess.check_output([f"{venv.strip()}/bin/python", "-c", *map(str, arguments)], text=True)
 
 

@@ -58,7 +58,7 @@ def tables(tmp_path_factory):
 @pytest.fixture(scope="module")
 def written(tmp_path_factory):
     directory, here = tmp_path_factory.mktemp("files"), ROOT / "tests/process/files"
-    venv = subprocess.check_output([ROOT / "tools/python_env", here / "requirements.txt"], text=True).strip()
+    venv = subprocess.check_output([ROOT / "tools/python_env", ROOT / "tests/process/sql_clients/requirements.txt"], text=True).strip()
     subprocess.run([f"{venv}/bin/python", here / "write_files.py", directory], check=True)
     return directory
 
@@ -269,6 +269,16 @@ def test_nested_json_is_inferred(tables):
     strom(tables.server, "table", "create", table, "--from", tables.file("n.json", json.dumps(rows)))
     assert scan(tables.server, table) == [{"p": {"x": 1, "y": None}, "tags": ["a"], "mixed": "1"},
                                           {"p": {"x": None, "y": 2.5}, "tags": [], "mixed": '{"a":[1.5]}'}]
+
+
+def test_text_stays_text_on_a_terminal_in_the_log_and_in_a_spreadsheet(tables, make_server, tmp_path):
+    table = tables.create(PEOPLE, "--comment", "a\x1b[2Jb")
+    write(tables.server, "append", table, [{"id": -1, "name": "=1+1;@x\x9b"}])
+    assert "a\\x1b[2Jb" in strom(tables.server, "table", "info", table)
+    assert "@x\\u009b" in strom(tables.server, "scan", table)
+    assert strom(tables.server, "scan", table, "--output", "csv") == "id,name\n-1,=1+1;@x\x9b\n"
+    assert strom(tables.server, "scan", table, "--output", "spreadsheet") == "\ufeffid,name\n-1,'=1+1;'@x\x9b\n"
+    assert "two\\nlines" in make_server({"data.dir": tmp_path / "two\nlines"}).start().text()
 
 
 def random_columns(chance):
