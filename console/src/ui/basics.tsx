@@ -71,7 +71,15 @@ export function Empty({ title, command, children }: Parent & { title: string; co
     <div class="empty">
       <h3>{title}</h3>
       {children && <p class="muted text">{children}</p>}
-      {command && <code>{command}</code>}
+      {command && (
+        <code>
+          {command.split(/(--\S+)/).map((part, index) => (
+            <span key={index} class={index % 2 ? "flag" : undefined}>
+              {part}
+            </span>
+          ))}
+        </code>
+      )}
     </div>
   );
 }

@@ -140,8 +140,8 @@ function LakeCard({ table, lake }: { table: Table; lake: Lake | null }) {
       <Fact label="Freshness target">{duration(lake.freshness_ms)}</Fact>
       <Fact label="Last commit">{lake.snapshot_id === null ? "None yet" : timestamp(lake.commit_time)}</Fact>
       <Fact label="Snapshot">{lake.snapshot_id ?? UNKNOWN}</Fact>
-      <Fact label="Size">{bytes(lake.bytes)}</Fact>
-      <Fact label="Rows">{count(lake.rows)}</Fact>
+      {lake.bytes !== null && <Fact label="Size">{bytes(lake.bytes)}</Fact>}
+      {lake.rows !== null && <Fact label="Rows">{count(lake.rows)}</Fact>}
       {lake.worker && <Fact label="Worker">{lake.worker}</Fact>}
       <Fact label="Format">{lake.format}</Fact>
       <Fact label="Location">{lake.location ?? UNKNOWN}</Fact>
