@@ -139,6 +139,12 @@ class Cluster:
     def port_of(self, name):
         return self.moved.get(name, self.port + (int(name.removeprefix("tablet-")) + 1 if name.startswith("tablet-") else 0))
 
+    def http_address(self, name="coordinator"):
+        """The host and port of its latest HTTP listener. Needs strom.http.listen, for example localhost:0."""
+        phrase = "HTTP listener started url=http://"
+        poll(lambda: phrase in self.log(name), f"{name} has no HTTP listener")
+        return "localhost:" + self.log(name).rpartition(phrase)[2].split()[0].rpartition(":")[2]
+
     def tablet_servers(self):
         """The names of those that run."""
         names = [f"tablet-{number}" for number in range(self.servers)]
