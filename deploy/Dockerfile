@@ -1,0 +1,25 @@
+# From the repository's root: docker build --file deploy/Dockerfile --tag strom .
+FROM debian:12-slim AS build
+WORKDIR /src
+COPY . .
+RUN ./dev package
+
+FROM debian:12-slim
+# The user has a fixed ID, which volumes and the Helm chart rely on. Debian's versions are not pinned: its mirrors drop old ones.
+# hadolint ignore=DL3008
+RUN --mount=type=bind,from=build,source=/src/build/packages,target=/packages \
+    groupadd --system --gid 9123 strom \
+    && useradd --system --uid 9123 --gid strom --home-dir /var/lib/strom --shell /usr/sbin/nologin strom \
+    && apt-get update \
+    && apt-get install --yes --no-install-recommends ca-certificates curl /packages/*.deb \
+    && rm -rf /var/lib/apt/lists/* \
+    && install --directory --owner strom --group strom /var/lib/strom /var/lib/strom-remote
+COPY deploy/server.yaml /etc/strom/server.yaml
+
+USER 9123:9123
+WORKDIR /var/lib/strom
+VOLUME /var/lib/strom
+EXPOSE 9123 9249
+HEALTHCHECK --interval=10s --start-period=2m CMD ["curl", "--fail", "--silent", "http://localhost:9249/ready"]
+ENTRYPOINT ["strom"]
+CMD ["server", "--config", "/etc/strom/server.yaml"]

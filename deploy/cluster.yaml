@@ -1,0 +1,15 @@
+# The configuration that the servers of compose.yaml share.
+zookeeper.address: zookeeper:2181
+zookeeper.client.session-timeout: 10 s
+data.dir: /var/lib/strom
+remote.data.dir: /var/lib/strom-remote
+default.replication.factor: 3
+log.replica.min-in-sync-replicas-number: 2
+
+# Containers use INTERNAL, and clients on the Docker host use CLIENT.
+bind.listeners: INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123
+internal.listener.name: INTERNAL
+strom.http.listen: 0.0.0.0:9249
+
+datalake.format: paimon
+strom.lake.tiering: builtin

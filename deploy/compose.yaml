@@ -1,0 +1,92 @@
+# A cluster of three tablet servers on one machine, with Prometheus and Grafana: docker compose --file deploy/compose.yaml up
+# Clients connect to localhost:9123. The console is at http://localhost:9249, and Grafana at http://localhost:3000.
+name: strom
+
+x-strom: &strom
+  image: strom
+  pull_policy: never
+  configs:
+    - { source: cluster, target: /etc/strom/cluster.yaml }
+  depends_on: [zookeeper]
+  restart: unless-stopped
+  stop_grace_period: 2m
+  ulimits:
+    nofile: 524288
+
+services:
+  zookeeper:
+    image: zookeeper:3.9
+    restart: unless-stopped
+    volumes: [zookeeper-data:/data, zookeeper-log:/datalog]
+
+  coordinator:
+    <<: *strom
+    build: { context: .., dockerfile: deploy/Dockerfile }
+    command:
+      - coordinator
+      - --config=/etc/strom/cluster.yaml
+      - -Dadvertised.listeners=INTERNAL://coordinator:9122,CLIENT://localhost:9123
+    ports: ["127.0.0.1:9123:9123", "127.0.0.1:9249:9249"]
+    volumes: [coordinator:/var/lib/strom, remote:/var/lib/strom-remote]
+
+  tablet-0:
+    <<: *strom
+    command:
+      - tablet
+      - --config=/etc/strom/cluster.yaml
+      - -Dtablet-server.id=0
+      - -Dadvertised.listeners=INTERNAL://tablet-0:9122,CLIENT://localhost:9124
+    ports: ["127.0.0.1:9124:9123"]
+    volumes: [tablet-0:/var/lib/strom, remote:/var/lib/strom-remote]
+
+  tablet-1:
+    <<: *strom
+    command:
+      - tablet
+      - --config=/etc/strom/cluster.yaml
+      - -Dtablet-server.id=1
+      - -Dadvertised.listeners=INTERNAL://tablet-1:9122,CLIENT://localhost:9125
+    ports: ["127.0.0.1:9125:9123"]
+    volumes: [tablet-1:/var/lib/strom, remote:/var/lib/strom-remote]
+
+  tablet-2:
+    <<: *strom
+    command:
+      - tablet
+      - --config=/etc/strom/cluster.yaml
+      - -Dtablet-server.id=2
+      - -Dadvertised.listeners=INTERNAL://tablet-2:9122,CLIENT://localhost:9126
+    ports: ["127.0.0.1:9126:9123"]
+    volumes: [tablet-2:/var/lib/strom, remote:/var/lib/strom-remote]
+
+  prometheus:
+    image: prom/prometheus:v3.5.0
+    restart: unless-stopped
+    ports: ["127.0.0.1:9090:9090"]
+    volumes: [./prometheus:/etc/prometheus:ro, prometheus:/prometheus]
+
+  grafana:
+    image: grafana/grafana:12.1.0
+    restart: unless-stopped
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /var/lib/grafana/dashboards/strom.json
+    ports: ["127.0.0.1:3000:3000"]
+    volumes:
+      - ./grafana/strom.json:/var/lib/grafana/dashboards/strom.json:ro
+      - ./grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/strom.yaml:ro
+      - ./grafana/datasource.yaml:/etc/grafana/provisioning/datasources/prometheus.yaml:ro
+
+configs:
+  cluster:
+    file: cluster.yaml
+
+volumes:
+  coordinator:
+  prometheus:
+  remote:
+  tablet-0:
+  tablet-1:
+  tablet-2:
+  zookeeper-data:
+  zookeeper-log:

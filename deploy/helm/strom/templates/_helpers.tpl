@@ -1,0 +1,37 @@
+{{/* Leaves room for "-coordinator" and the revision hash that a StatefulSet appends in a label. */}}
+{{- define "strom.name" -}}
+{{- ternary .Release.Name (printf "%s-strom" .Release.Name) (contains "strom" .Release.Name) | trunc 40 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "strom.selector" -}}
+app.kubernetes.io/name: strom
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{- define "strom.labels" -}}
+{{ include "strom.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end -}}
+
+{{- define "strom.config" -}}
+{{- $remote := .Values.remoteStorage -}}
+{{- if eq (empty $remote.url) (empty $remote.existingClaim) -}}
+{{- fail "set exactly one of remoteStorage.url and remoteStorage.existingClaim" -}}
+{{- end -}}
+{{- $service := include "strom.name" . -}}
+{{- $qualified := printf "%s.%s" $service .Release.Namespace -}}
+{{- $options := dict
+      "zookeeper.address" (required "set zookeeper.address to the host:port list of a ZooKeeper ensemble" .Values.zookeeper.address)
+      "data.dir" "/var/lib/strom/data"
+      "remote.data.dir" ($remote.url | default "/var/lib/strom-remote")
+      "bind.listeners" "INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123"
+      "internal.listener.name" "INTERNAL"
+      "strom.http.listen" "0.0.0.0:9249"
+      "strom.http.allowed-hosts" (printf "%s,%s,%s.svc,%s.svc.%s" $service $qualified $qualified $qualified .Values.clusterDomain) -}}
+{{- range $key, $value := .Values.config }}{{ $_ := set $options $key $value }}{{ end -}}
+{{- range $key, $value := $options -}}
+{{/* toJson keeps Helm from writing a large integer as 1e+06. */ -}}
+{{ $key }}: {{ ternary $value (toJson $value) (kindIs "string" $value) }}
+{{ end -}}
+{{- end -}}

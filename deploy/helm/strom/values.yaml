@@ -1,0 +1,53 @@
+image:
+  # Build deploy/Dockerfile and push it to your registry; no public image exists.
+  repository: strom
+  # Defaults to the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+zookeeper:
+  # Required: comma-separated list of host:port. The chart does not install ZooKeeper.
+  address: ""
+
+remoteStorage:
+  # Storage that all servers share. Set exactly one: s3://bucket/prefix, or a claim with the access mode ReadWriteMany.
+  url: ""
+  existingClaim: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Omit it if the service account has an IAM role.
+  credentialsSecret: ""
+
+# Options of all servers; see docs/config.md.
+config:
+  default.replication.factor: 3
+  log.replica.min-in-sync-replicas-number: 2
+  zookeeper.client.session-timeout: 10 s
+
+coordinator:
+  replicas: 2
+  resources:
+    requests: { cpu: 250m, memory: 512Mi }
+  nodeSelector: {}
+  tolerations: []
+
+tablet:
+  # Before lowering this, move the buckets off the last servers; see docs/operations/scaling.md.
+  replicas: 3
+  resources:
+    requests: { cpu: "1", memory: 2Gi }
+  nodeSelector: {}
+  tolerations: []
+  storage:
+    size: 50Gi
+    # Defaults to the cluster's default storage class.
+    className: ""
+
+serviceAccount:
+  annotations: {}
+
+clusterDomain: cluster.local
+
+podMonitor:
+  # Needs the Prometheus Operator.
+  enabled: false
+  labels: {}

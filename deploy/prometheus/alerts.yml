@@ -1,0 +1,145 @@
+# Alerts for Strom. They expect one scrape job per cluster, with "strom" in its name. alerts_test.yml tests each one.
+groups:
+  - name: strom-availability
+    rules:
+      - alert: StromServerDown
+        expr: up{job=~".*strom.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          manual: docs/operations/troubleshooting.md#crashes
+
+      - alert: StromNoActiveCoordinator
+        expr: |
+          (sum by (job) (fluss_coordinator_activeCoordinatorCount)
+            or 0 * max by (job) (fluss_tabletserver_replicaCount)) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The cluster has no active coordinator, so DDL and failover do not work."
+          manual: docs/operations/durability.md#failover
+
+      - alert: StromTabletServerMissing
+        expr: max by (job) (fluss_coordinator_missingTabletServerCount) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Tablet servers that hold replicas are down: {{ $value }}."
+          manual: docs/operations/durability.md#failover
+
+      - alert: StromLeaderlessBuckets
+        expr: max by (job) (fluss_coordinator_offlineBucketCount) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Buckets without a leader cannot be read or written: {{ $value }}."
+          manual: docs/operations/durability.md#unclean-leader-election
+
+      - alert: StromUnderMinIsr
+        expr: sum by (job) (fluss_tabletserver_underMinIsr) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Buckets below the minimum ISR size reject writes with acks=all: {{ $value }}."
+          manual: docs/operations/durability.md#replication
+
+      - alert: StromUnderReplicatedBuckets
+        expr: sum by (job) (fluss_tabletserver_underReplicated) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Buckets have replicas outside the ISR: {{ $value }}."
+          manual: docs/operations/durability.md#replication
+
+      - alert: StromWriteErrors
+        expr: rate(fluss_tabletserver_writeErrorsTotal[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Writes to {{ $labels.instance }} keep failing."
+          manual: docs/operations/troubleshooting.md
+
+      - alert: StromSlowWrites
+        expr: histogram_quantile(0.99, rate(fluss_tabletserver_writeTimeMs_bucket[5m])) > 500
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The p99 write latency on {{ $labels.instance }} is above 500 ms."
+          manual: docs/operations/monitoring.md
+
+  - name: strom-resources
+    rules:
+      - alert: StromDiskFilling
+        expr: fluss_tabletserver_diskUsageRatio > 0.75
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A data disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full; by default, writes stop at 85%."
+          manual: docs/operations/storage.md#disk-space
+
+      - alert: StromDiskFull
+        expr: fluss_tabletserver_diskWriteLocked > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes because a data disk is full."
+          manual: docs/operations/storage.md#disk-space
+
+      - alert: StromDataDirectoryOffline
+        expr: fluss_tabletserver_dataDirectoryOffline > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The data directory {{ $labels.directory }} of {{ $labels.instance }} is offline."
+          manual: docs/operations/troubleshooting.md#disks-and-resources
+
+      - alert: StromCorruptData
+        expr: fluss_tabletserver_damagedSegmentCount + fluss_tabletserver_offlineReplicaCount > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has corrupt log segments or offline replicas."
+          manual: docs/operations/troubleshooting.md#corruption
+
+      - alert: StromFileDescriptorsLow
+        expr: process_open_fds{job=~".*strom.*"} / process_max_fds > 0.9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} uses over 90% of its file descriptor limit."
+          manual: docs/operations/troubleshooting.md#disks-and-resources
+
+  - name: strom-tiering
+    rules:
+      - alert: StromRemoteUploadFailing
+        expr: rate(fluss_tabletserver_remoteLogErrorCount[10m]) > 0 and fluss_tabletserver_remoteLogBacklogBytes > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} fails to upload log segments to remote storage."
+          manual: docs/remote-log.md#failures
+
+      - alert: StromRemoteStorageNotShared
+        expr: fluss_tabletserver_remoteLogUnsharedServerCount > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has paused uploads because other servers do not see its remote.data.dir."
+          manual: docs/remote-log.md#failures
+
+      - alert: StromKvSnapshotsFailing
+        expr: fluss_tabletserver_failingKvSnapshotCount > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "KV snapshots fail on {{ $labels.instance }}."
+          manual: docs/operations/storage.md#kv-snapshots
+
+      - alert: StromLakeTieringLag
+        expr: max by (job, database, table) (fluss_tabletserver_table_lakeLagSeconds) > 1800
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The lake table of {{ $labels.database }}.{{ $labels.table }} is over 30 minutes behind its log."
+          manual: docs/lakehouse.md#status

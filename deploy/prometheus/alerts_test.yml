@@ -1,0 +1,271 @@
+# promtool test rules alerts_test.yml. Every series is healthy for 30 minutes, and then is not.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: StromServerDown
+    interval: 1m
+    input_series:
+      - series: 'up{job="strom", instance="a:9249"}'
+        values: 1x29 0x59
+    alert_rule_test:
+      - { alertname: StromServerDown, eval_time: 31m, exp_alerts: [] }
+      - alertname: StromServerDown
+        eval_time: 33m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "Prometheus cannot scrape a:9249."
+              manual: docs/operations/troubleshooting.md#crashes
+
+  - name: StromNoActiveCoordinator
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_activeCoordinatorCount{job="strom", instance="a:9249"}'
+        values: 1x29 stale
+      - series: 'fluss_tabletserver_replicaCount{job="strom", instance="a:9249"}'
+        values: 3x29 3x59
+    alert_rule_test:
+      - { alertname: StromNoActiveCoordinator, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromNoActiveCoordinator
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "The cluster has no active coordinator, so DDL and failover do not work."
+              manual: docs/operations/durability.md#failover
+
+  - name: StromTabletServerMissing
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_missingTabletServerCount{job="strom", instance="a:9249"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromTabletServerMissing, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromTabletServerMissing
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: warning }
+            exp_annotations:
+              summary: "Tablet servers that hold replicas are down: 1."
+              manual: docs/operations/durability.md#failover
+
+  - name: StromLeaderlessBuckets
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_offlineBucketCount{job="strom", instance="a:9249"}'
+        values: 0x29 4x59
+    alert_rule_test:
+      - { alertname: StromLeaderlessBuckets, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromLeaderlessBuckets
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "Buckets without a leader cannot be read or written: 4."
+              manual: docs/operations/durability.md#unclean-leader-election
+
+  - name: StromUnderMinIsr
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_underMinIsr{job="strom", instance="a:9249"}'
+        values: 0x29 2x59
+    alert_rule_test:
+      - { alertname: StromUnderMinIsr, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromUnderMinIsr
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "Buckets below the minimum ISR size reject writes with acks=all: 2."
+              manual: docs/operations/durability.md#replication
+
+  - name: StromUnderReplicatedBuckets
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_underReplicated{job="strom", instance="a:9249"}'
+        values: 0x29 7x59
+    alert_rule_test:
+      - { alertname: StromUnderReplicatedBuckets, eval_time: 39m, exp_alerts: [] }
+      - alertname: StromUnderReplicatedBuckets
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: warning }
+            exp_annotations:
+              summary: "Buckets have replicas outside the ISR: 7."
+              manual: docs/operations/durability.md#replication
+
+  - name: StromWriteErrors
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_writeErrorsTotal{job="strom", instance="a:9249"}'
+        values: 0+0x29 60+60x59
+    alert_rule_test:
+      - { alertname: StromWriteErrors, eval_time: 39m, exp_alerts: [] }
+      - alertname: StromWriteErrors
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "Writes to a:9249 keep failing."
+              manual: docs/operations/troubleshooting.md
+
+  - name: StromSlowWrites
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_writeTimeMs_bucket{job="strom", instance="a:9249", le="10"}'
+        values: 0+100x29 2950+50x59
+      - series: 'fluss_tabletserver_writeTimeMs_bucket{job="strom", instance="a:9249", le="1000"}'
+        values: 0+100x29 3000+100x59
+      - series: 'fluss_tabletserver_writeTimeMs_bucket{job="strom", instance="a:9249", le="+Inf"}'
+        values: 0+100x29 3000+100x59
+    alert_rule_test:
+      - { alertname: StromSlowWrites, eval_time: 39m, exp_alerts: [] }
+      - alertname: StromSlowWrites
+        eval_time: 42m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "The p99 write latency on a:9249 is above 500 ms."
+              manual: docs/operations/monitoring.md
+
+  - name: StromDiskFilling
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_diskUsageRatio{job="strom", instance="a:9249"}'
+        values: 0.7x29 0.8x59
+    alert_rule_test:
+      - { alertname: StromDiskFilling, eval_time: 39m, exp_alerts: [] }
+      - alertname: StromDiskFilling
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "A data disk of a:9249 is 80% full; by default, writes stop at 85%."
+              manual: docs/operations/storage.md#disk-space
+
+  - name: StromDiskFull
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_diskWriteLocked{job="strom", instance="a:9249"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromDiskFull, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromDiskFull
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: critical }
+            exp_annotations:
+              summary: "a:9249 rejects writes because a data disk is full."
+              manual: docs/operations/storage.md#disk-space
+
+  - name: StromDataDirectoryOffline
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_dataDirectoryOffline{job="strom", instance="a:9249", directory="/data"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromDataDirectoryOffline, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromDataDirectoryOffline
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", directory: /data, severity: critical }
+            exp_annotations:
+              summary: "The data directory /data of a:9249 is offline."
+              manual: docs/operations/troubleshooting.md#disks-and-resources
+
+  - name: StromCorruptData
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_damagedSegmentCount{job="strom", instance="a:9249"}'
+        values: 0x29 1x59
+      - series: 'fluss_tabletserver_offlineReplicaCount{job="strom", instance="a:9249"}'
+        values: 0x29 0x59
+    alert_rule_test:
+      - { alertname: StromCorruptData, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromCorruptData
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: critical }
+            exp_annotations:
+              summary: "a:9249 has corrupt log segments or offline replicas."
+              manual: docs/operations/troubleshooting.md#corruption
+
+  - name: StromFileDescriptorsLow
+    interval: 1m
+    input_series:
+      - series: 'process_open_fds{job="strom", instance="a:9249"}'
+        values: 800x29 950x59
+      - series: 'process_max_fds{job="strom", instance="a:9249"}'
+        values: 1000x29 1000x59
+    alert_rule_test:
+      - { alertname: StromFileDescriptorsLow, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromFileDescriptorsLow
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "a:9249 uses over 90% of its file descriptor limit."
+              manual: docs/operations/troubleshooting.md#disks-and-resources
+
+  - name: StromRemoteUploadFailing
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_remoteLogErrorCount{job="strom", instance="a:9249"}'
+        values: 0+0x29 1+1x59
+      - series: 'fluss_tabletserver_remoteLogBacklogBytes{job="strom", instance="a:9249"}'
+        values: 1000x29 1000x59
+    alert_rule_test:
+      - { alertname: StromRemoteUploadFailing, eval_time: 44m, exp_alerts: [] }
+      - alertname: StromRemoteUploadFailing
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "a:9249 fails to upload log segments to remote storage."
+              manual: docs/remote-log.md#failures
+
+  - name: StromRemoteStorageNotShared
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_remoteLogUnsharedServerCount{job="strom", instance="a:9249"}'
+        values: 0x29 2x59
+    alert_rule_test:
+      - { alertname: StromRemoteStorageNotShared, eval_time: 39m, exp_alerts: [] }
+      - alertname: StromRemoteStorageNotShared
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "a:9249 has paused uploads because other servers do not see its remote.data.dir."
+              manual: docs/remote-log.md#failures
+
+  - name: StromKvSnapshotsFailing
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_failingKvSnapshotCount{job="strom", instance="a:9249"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromKvSnapshotsFailing, eval_time: 59m, exp_alerts: [] }
+      - alertname: StromKvSnapshotsFailing
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "KV snapshots fail on a:9249."
+              manual: docs/operations/storage.md#kv-snapshots
+
+  - name: StromLakeTieringLag
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_table_lakeLagSeconds{job="strom", instance="a:9249", database="shop", table="orders"}'
+        values: 180x29 2000x59
+    alert_rule_test:
+      - { alertname: StromLakeTieringLag, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromLakeTieringLag
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, database: shop, table: orders, severity: warning }
+            exp_annotations:
+              summary: "The lake table of shop.orders is over 30 minutes behind its log."
+              manual: docs/lakehouse.md#status

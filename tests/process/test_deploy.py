@@ -1,0 +1,115 @@
+"""The files in deploy/: alert rules, dashboard, Compose file and Helm chart. Nothing here needs Docker or Kubernetes."""
+
+import json
+import re
+import subprocess
+import urllib.parse
+import urllib.request
+
+import pytest
+
+from cli import scan, strom, write
+from deploy_tools import conda_program, prometheus_program
+from harness import poll
+from server import ROOT, command, free_port
+
+DEPLOY = ROOT / "deploy"
+ALERTS = (DEPLOY / "prometheus/alerts.yml").read_text()
+VARIABLES = {"$job": "strom", "$instance": ".*", "$database": ".*", "$table": ".*", "$__rate_interval": "1m"}
+CHART_VALUES = "zookeeper.address=zk:2181,remoteStorage.url=s3://strom/remote,podMonitor.enabled=true"
+
+
+def run_tool(*words, status=0):
+    done = subprocess.run(list(map(str, words)), capture_output=True, text=True, check=False)
+    assert done.returncode == status, done.stdout + done.stderr
+    return done.stdout if status == 0 else done.stderr
+
+
+def assert_options_exist(text):
+    keys = set(re.findall(r"^ *([a-z-]+\.[a-z.-]+): [^|]", text, re.M))
+    assert keys
+    assert keys <= set(re.findall(r"^(?:# )?([\w.-]+):", command("config")[1], re.M))
+
+
+def test_every_alert_stays_quiet_and_then_fires():
+    run_tool(prometheus_program("promtool"), "check", "config", DEPLOY / "prometheus/prometheus.yml")
+    run_tool(prometheus_program("promtool"), "test", "rules", DEPLOY / "prometheus/alerts_test.yml")
+    tested = re.findall(r"- alertname: (\w+)", (DEPLOY / "prometheus/alerts_test.yml").read_text())
+    assert set(tested) == set(re.findall(r"- alert: (\w+)", ALERTS))
+
+
+@pytest.mark.parametrize("name", ["server.yaml", "cluster.yaml"])
+def test_the_container_configurations_name_real_options(name):
+    assert_options_exist((DEPLOY / name).read_text())
+
+
+@pytest.mark.full
+def test_the_compose_file_is_valid():
+    output = run_tool(conda_program("docker-compose"), "--file", DEPLOY / "compose.yaml", "config", "--format", "json")
+    services = json.loads(output)["services"]
+    scraped = re.findall(r"([\w-]+):9249", (DEPLOY / "prometheus/prometheus.yml").read_text())
+    assert set(scraped) == {name for name, service in services.items() if service["image"] == "strom"}
+
+
+@pytest.mark.full
+def test_the_helm_chart_renders():
+    helm, chart = conda_program("helm", "kubernetes-helm"), DEPLOY / "helm/strom"
+    run_tool(helm, "lint", "--strict", chart, "--set", CHART_VALUES)
+    large_integer = ["--set-json", 'config={"max.bucket.num": 1000000}']
+    config = run_tool(helm, "template", chart, "--set", CHART_VALUES, *large_integer, "--show-only", "templates/config.yaml")
+    assert "max.bucket.num: 1000000\n" in config
+    assert_options_exist(config)
+    assert "set zookeeper.address" in run_tool(helm, "template", chart, "--set", "remoteStorage.url=s3://a", status=1)
+    assert "set exactly one of" in run_tool(helm, "template", chart, "--set", "zookeeper.address=zk:2181", status=1)
+
+
+def dashboard_queries():
+    dashboard = json.loads((DEPLOY / "grafana/strom.json").read_text())
+    queries = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
+    for variable in dashboard["templating"]["list"]:
+        if found := re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]):
+            queries.append(f"count by ({found[2]}) ({found[1]}) unless on ({found[2]}) vector(1)")  # only if the label is set
+    return [re.sub(r"\$\w+", lambda name: VARIABLES[name[0]], query) for query in queries]
+
+
+def has_data(port, query):
+    url = f"http://127.0.0.1:{port}/api/v1/query?{urllib.parse.urlencode({'query': query})}"
+    with urllib.request.urlopen(url, timeout=10) as response:
+        return any(series["value"][1] != "NaN" for series in json.load(response)["data"]["result"])
+
+
+def start_prometheus(cluster):
+    """Returns its port. It stops with the cluster."""
+    targets = [cluster.http_address(name) for name in ["coordinator", *cluster.tablet_servers()]]
+    scrape = {"job_name": "strom", "scrape_interval": "1s", "static_configs": [{"targets": targets}]}
+    config, port = cluster.home / "prometheus.json", free_port()
+    config.write_text(json.dumps({"scrape_configs": [scrape]}))
+    flags = [f"--config.file={config}", f"--storage.tsdb.path={cluster.home}/tsdb", f"--web.listen-address=127.0.0.1:{port}"]
+    cluster.launch("prometheus", [prometheus_program("prometheus"), *flags])
+    poll(lambda: "ready to receive web requests" in cluster.log("prometheus"), "Prometheus has not started")
+    return port
+
+
+@pytest.mark.full
+def test_every_dashboard_query_and_alert_metric_has_data(make_cluster):
+    tiering = {"log.segment.file-size": "4kb", "remote.log.task-interval-duration": "200ms"}
+    tiering |= {"datalake.format": "iceberg", "strom.lake.tiering": "builtin"}
+    cluster = make_cluster({**tiering, "strom.http.listen": "localhost:0"})
+    port = start_prometheus(cluster)
+    lake = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.freshness=1s"]
+    strom(cluster, "table", "create", "events", "--column", "k BIGINT", "--set", "table.replication.factor=3", *lake)
+    strom(cluster, "table", "create", "keyed", "--column", "k BIGINT", "--primary-key", "k")
+    pending = {*dashboard_queries(), *re.findall(r"\b(?:fluss|process)_\w+", ALERTS)}
+
+    def all_have_data():
+        write(cluster, "append", "events", [{"k": hash((k, k))} for k in range(1000)])
+        write(cluster, "upsert", "keyed", [{"k": 1}])
+        strom(cluster, "lookup", "keyed", 1)
+        scan(cluster, "events", "--limit", 1)
+        pending.difference_update([query for query in pending if has_data(port, query)])
+        return not pending
+
+    try:
+        poll(all_have_data, "some queries have no data", 90)
+    finally:
+        print("without data:", *pending, sep="\n")
