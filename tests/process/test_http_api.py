@@ -5,6 +5,7 @@ import random
 import pytest
 
 import cli
+import fake_lake
 import tiering
 import wire
 from harness import poll
@@ -262,6 +263,33 @@ def test_storage_shows_the_remote_log(make_server, tmp_path):
     assert (listed["state"], listed["rows"], listed["size_bytes"]) == ("ok", "60", storage["local"]["log_bytes"])
     assert 0 < local < remote and storage["remote"]["log_bytes"] > storage["local"]["log_bytes"] > 0
     assert [int(row["offset"]) for row in api.get("tables/fluss/tiered/rows")["rows"]] == list(range(60))
+
+
+def test_storage_shows_lake_tiering(make_server, tmp_path):
+    """The test is the tiering worker: one round commits two of three records, the next one fails."""
+    server = make_server({**ANY_PORT, **fake_lake.FakeLake(tmp_path).options}).start()
+    api = Api(server)
+
+    def lake(*keys):
+        storage = api.get("tables/fluss/t/storage")
+        assert storage["missing"] == []
+        return [storage["lake"][key] for key in keys]
+
+    with server.client() as client:
+        table = client.new_table("fluss.t", properties=fake_lake.LAKE)
+        assert lake("format", "state", "snapshot_id", "lag_records", "lag_ms") == ["paimon", "scheduled", None, "0", 0]
+        client.produce(table, wire.indexed_batch([(1, "a"), (2, "b"), (3, "c")]))
+        fake_lake.request_sync(client, "fluss.t")
+        claim = fake_lake.take(client, "w1")
+        assert lake("state", "worker", "lag_records") == ["tiering", "w1", "3"]
+        fake_lake.tier(client, table, 2**62 + 1, {0: 2})
+        fake_lake.heartbeat(client, "w1", finished=[claim])
+        poll(lambda: lake("snapshot_id", "records", "lag_records") == [str(2**62 + 1), "2", "1"], "the commit is not shown")
+        fake_lake.request_sync(client, "fluss.t")
+        fake_lake.heartbeat(client, "w1", failed=[fake_lake.take(client, "w1")], reason="disk full")
+    assert lake("failures", "last_error") == [1, "disk full"]
+    poll(lambda: lake("lag_ms")[0] > 0, "the lag has no age")
+    assert api.get("tables")["tables"][0]["lake_format"] == "paimon"
 
 
 def test_the_api_works_if_the_advertised_address_is_not_reachable(make_server):

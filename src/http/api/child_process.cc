@@ -6,6 +6,7 @@
 
 #include <spawn.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -78,7 +79,8 @@ Result<pid_t> spawn_child(std::vector<std::string>& command, const ChildStreams&
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
   if (error != 0) return spawn_error(command[0], error);
-  // When memory runs out, the kernel is to kill the child rather than the server.
+  // The server takes precedence, for CPU time and when memory runs out.
+  setpriority(PRIO_PROCESS, static_cast<id_t>(process), std::max(getpriority(PRIO_PROCESS, 0), 10));
   std::ofstream(fmt::format("/proc/{}/oom_score_adj", process)) << 1000;
   return process;
 }

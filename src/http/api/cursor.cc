@@ -16,9 +16,8 @@ std::optional<std::array<int64_t, 3>> parse_triple(std::string_view text) {
   std::array<int64_t, 3> numbers{};
   if (parts.size() != numbers.size()) return std::nullopt;
   for (size_t i = 0; i < numbers.size(); ++i) {
-    const char* end = parts[i].data() + parts[i].size();
-    const auto [stopped, error] = std::from_chars(parts[i].data(), end, numbers[i]);
-    if (error != std::errc() || stopped != end || numbers[i] < -1) return std::nullopt;
+    const auto [stopped, error] = std::from_chars(parts[i].begin(), parts[i].end(), numbers[i]);
+    if (error != std::errc() || stopped != parts[i].end() || numbers[i] < -1) return std::nullopt;
   }
   if (numbers[1] > INT32_MAX) return std::nullopt;
   return numbers;
