@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+import cli
 from cluster import runs
 from harness import poll
 from http_api import ANY_PORT, Api
@@ -118,3 +119,18 @@ def test_queries_can_be_disabled(start):
     status, document = api.sql("x")
     assert status == 403 and "strom.http.sql.enabled" in document["error"]["message"]
     assert not api.get("cluster")["sql"]["enabled"]
+
+
+def test_queries_with_the_real_engine(make_server, tmp_path):
+    server = make_server({**ANY_PORT, "strom.http.sql.max-rows": "2"}).start()
+    api = Api(server)
+    cli.strom(server, "table", "create", "t", "--column", "id BIGINT", "--column", "name STRING")
+    cli.write(server, "append", "t", [{"id": 1, "name": "a"}, {"id": 2, "name": "b"}, {"id": 2**63 - 1}])
+    status, result = api.sql("SELECT id, name FROM t ORDER BY id DESC")
+    assert status == 200, result
+    assert [column["name"] for column in result["columns"]] == ["id", "name"]
+    assert (result["rows"], result["truncated"]) == ([[str(2**63 - 1), None], ["2", "b"]], True)
+    (tmp_path / "private.csv").write_text("hunter2\n")
+    for text in ["SELECT * FROM absent", "DROP TABLE t", f"SELECT * FROM read_csv('{tmp_path}/private.csv')"]:
+        status, document = api.sql(text)
+        assert status == 400 and "hunter2" not in str(document), document

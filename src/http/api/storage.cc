@@ -24,6 +24,7 @@ struct TierTotals {
   int64_t remote_records = 0;
   int64_t backlog_bytes = 0;
   int64_t lake_lag = 0;
+  bool lake_lag_known = true;  // a new leader loads its lake offset lazily
   std::optional<std::string> upload_error;
 
   void add(const proto::PbReplicaStatus& leader) {
@@ -36,6 +37,7 @@ struct TierTotals {
     remote_records += std::max<int64_t>(leader.remote_end_offset() - first_offset(leader), 0);
     backlog_bytes += leader.upload_backlog_bytes();
     lake_lag += leader.lake_pending_records();
+    lake_lag_known = lake_lag_known && leader.has_lake_pending_records();
     if (leader.has_upload_error()) upload_error = leader.upload_error();
   }
 };
@@ -48,28 +50,40 @@ Task<Result<client::LakeStatus>> read_lake_status(ApiCall& call, model::TablePat
   co_return status;
 }
 
-Task<Result<Millis>> read_lake_age(ApiCall& call, model::TablePath path) {
+struct TableLakeLag {
+  std::optional<int64_t> records;
+  std::optional<int64_t> age_ms;
+};
+
+Task<Result<TableLakeLag>> ask_lake_lag(ApiCall& call, model::TablePath path) {
   const async::Deadline deadline = call.within(kStepTimeout);
   client::LakeClient lake(*STROM_CO_TRY(co_await call.session.connection(deadline)));
   const auto lags = STROM_CO_TRY(co_await lake.lag(std::move(path), deadline));
+  int64_t records = 0;
   Millis oldest{0};
-  for (const auto& [bucket, lag] : lags) oldest = std::max(oldest, lag.age);
-  co_return oldest;
+  for (const auto& [bucket, lag] : lags) {
+    records += lag.rows();
+    oldest = std::max(oldest, lag.age);
+  }
+  co_return TableLakeLag{records, oldest.count()};
+}
+
+// Asks the leaders unless their status shows that there is no lag. Unknown while a bucket is missing.
+Task<TableLakeLag> read_lake_lag(ApiCall& call, model::TablePath path, const TierTotals& totals) {
+  if (!call.missing.empty()) co_return TableLakeLag();
+  if (totals.lake_lag_known && totals.lake_lag == 0) co_return TableLakeLag{0, 0};
+  const auto asked = co_await ask_lake_lag(call, std::move(path));
+  if (asked.ok()) co_return *asked;
+  call.missing.push_back(fmt::format("No lake lag time: {}.", asked.error().message));
+  co_return totals.lake_lag_known ? TableLakeLag{totals.lake_lag, std::nullopt} : TableLakeLag();
 }
 
 Json time_json(const std::optional<model::Timestamp>& time) { return time ? Json(time->value) : Json(); }
 
 Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTotals& totals) {
-  const bool all_buckets = call.missing.empty();
-  std::optional<int64_t> age;
-  if (all_buckets && totals.lake_lag == 0) age = 0;
+  const TableLakeLag lag = co_await read_lake_lag(call, table.path, totals);
   const auto found = co_await read_lake_status(call, table.path);
   if (!found.ok()) call.missing.push_back(fmt::format("No lake tiering state: {}.", found.error().message));
-  if (all_buckets && !age) {
-    const auto oldest = co_await read_lake_age(call, table.path);
-    if (oldest.ok()) age = oldest->count();
-    if (!oldest.ok()) call.missing.push_back(fmt::format("No lake lag time: {}.", oldest.error().message));
-  }
   const client::LakeTableStatus lake = found.ok() ? found->tables.front() : client::LakeTableStatus();
   const std::string error = found.ok() && !found->worker_error.empty() ? found->worker_error : lake.error;
   int64_t records = 0;
@@ -84,8 +98,8 @@ Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTot
                  {"bytes", lake.size ? Json(lake.size->bytes) : Json()},
                  {"rows", lake.size ? Json(std::to_string(lake.size->rows)) : Json()},
                  {"records", json_if(found.ok(), std::to_string(records))},
-                 {"lag_records", json_if(all_buckets, std::to_string(totals.lake_lag))},
-                 {"lag_ms", or_null(age)},
+                 {"lag_records", lag.records ? Json(std::to_string(*lag.records)) : Json()},
+                 {"lag_ms", or_null(lag.age_ms)},
                  {"worker", json_if(!lake.worker.empty(), lake.worker)},
                  {"failures", lake.failures},
                  {"last_error", json_if(!error.empty(), error)},
