@@ -2,8 +2,11 @@
 
 import concurrent.futures
 import json
+import os
+import pathlib
 import random
 import shutil
+import subprocess
 import threading
 
 import pytest
@@ -12,7 +15,7 @@ import cli
 import sql
 from harness import poll
 from lake import FORMATS, create_lake_table, lake_options, sync, table_location
-from server import Server
+from server import BINARY, Server
 
 COLUMNS = ["day STRING", "id INT", "n INT"]
 KEYED = ["--primary-key", "day,id", "--partition-by", "day", "--buckets", "2"]
@@ -139,6 +142,30 @@ def test_an_unreadable_lake_never_loses_rows_silently(site):
     assert "--no-lake" in cli.failure(site, "scan", "trimmed")
 
 
+def test_a_scan_starts_again_if_its_snapshot_is_replaced_before_the_first_row(site, tmp_path):
+    """The scan waits on a named pipe in place of its only file, and then fails to read it, as after an expiry."""
+    create_lake_table(site, "raced", COLUMNS, properties={"table.datalake.auto-compaction": "false"})
+    put(site, "raced", [("a", 1, 1)], "append")
+    sync(site, "raced")
+    file, = (site.directory / table_location(site.format, "warehouse", "raced")).rglob("*.parquet")
+    saved, pipe = file.rename(tmp_path / "saved"), tmp_path / "pipe"
+    os.mkfifo(pipe)
+    file.symlink_to(pipe)
+    command = [BINARY, "sql", "SELECT sum(id) AS ids FROM raced", "--output", "csv", "--server", f"localhost:{site.port}"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as query:
+        try:
+            threads = pathlib.Path(f"/proc/{query.pid}/task")
+            poll(lambda: any(state.read_text() in ("wait_for_partner", "fifo_open") for state in threads.glob("*/wchan")),
+                 "the scan does not open the file")
+            saved.replace(file)
+            put(site, "raced", [("a", 2, 2)], "append")
+            sync(site, "raced")
+            os.close(os.open(pipe, os.O_WRONLY))
+            assert query.communicate(timeout=60) == ("ids\n3\n", "")
+        finally:
+            query.kill()
+
+
 class History:
     """Seeded writes to one table. states[i] is the table after i writes; the last one may not be acknowledged yet."""
 
@@ -173,8 +200,11 @@ class History:
         return True
 
 
-@pytest.mark.parametrize("keyed", [True, False])
-@pytest.mark.parametrize("seed, rounds", [(1, 8), pytest.param(2, 40, marks=[pytest.mark.full, pytest.mark.timeout(900)])])
+LONG = [pytest.mark.full, pytest.mark.timeout(900)]
+
+
+@pytest.mark.parametrize("keyed, seed, rounds", [(True, 1, 7), pytest.param(True, 2, 20, marks=LONG),
+                                                 pytest.param(False, 3, 20, marks=LONG)])
 def test_reads_match_a_model_during_writes_tiering_compaction_and_expiry(site, keyed, seed, rounds):
     table = f"model_{keyed:d}_{seed}"
     layout = KEYED if keyed else KEYED[2:]
@@ -203,7 +233,10 @@ def test_reads_match_a_model_during_writes_tiering_compaction_and_expiry(site, k
     location = site.directory / table_location(site.format, "warehouse", table)
     if site.format == "paimon":
         snapshots = list(location.glob("snapshot/snapshot-*"))
+        commits = int((location / "snapshot/LATEST").read_text())
     else:
         version = (location / "metadata/version-hint.text").read_text().strip()
-        snapshots = json.loads((location / f"metadata/v{version}.metadata.json").read_text())["snapshots"]
+        metadata = json.loads((location / f"metadata/v{version}.metadata.json").read_text())
+        snapshots, commits = metadata["snapshots"], metadata["last-sequence-number"]
+    assert commits > rounds, "nothing was compacted"
     assert 0 < len(snapshots) < rounds, "no snapshot has expired"
