@@ -3,6 +3,7 @@
 #include <arrow/api.h>
 #include <arrow/io/file.h>
 #include <arrow/ipc/reader.h>
+#include <nlohmann/json.hpp>
 #include <parquet/arrow/reader.h>
 #include <parquet/file_reader.h>
 
@@ -30,15 +31,17 @@ Result<ColumnarInput> open_parquet_input(const std::shared_ptr<arrow::io::Random
   properties.set_page_checksum_verification(true);
   parquet::ArrowReaderProperties arrow_properties(false);
   arrow_properties.set_pre_buffer(false);
+  arrow_properties.set_arrow_extensions_enabled(true);
   arrow_properties.set_batch_size(kInputSliceRows);
   // What Spark and Hive store, and the years after 2262 do not overflow.
   arrow_properties.set_coerce_int96_timestamp_unit(arrow::TimeUnit::MICRO);
   parquet::arrow::FileReaderBuilder builder;
   STROM_TRY(columnar::from_arrow(builder.Open(file, properties)));
-  const int64_t rows = builder.raw_reader()->metadata()->num_rows();
+  const auto footer = builder.raw_reader()->metadata();
+  const int64_t rows = footer->num_rows();
   auto reader = STROM_TRY(columnar::from_arrow(builder.properties(arrow_properties)->Build()));
   auto batches = STROM_TRY(columnar::from_arrow(reader->GetRecordBatchReader()));
-  const columnar::SchemaPtr schema = batches->schema();
+  const columnar::SchemaPtr schema = batches->schema()->WithMetadata(footer->key_value_metadata());
   return ColumnarInput{schema,
                        [owned = std::pair(std::move(reader), std::move(batches))] {
                          return columnar::from_arrow(owned.second->Next());
@@ -46,7 +49,7 @@ Result<ColumnarInput> open_parquet_input(const std::shared_ptr<arrow::io::Random
                        rows};
 }
 
-Result<ColumnarInput> open_columnar_input(const InputFile& file) {
+Result<ColumnarInput> open_stored_columns(const InputFile& file) {
   const auto stream = arrow_stream_of(STROM_TRY(file.bytes()));
   const bool parquet = file.arguments().format == FileFormat::kParquet;
   auto options = arrow::ipc::IpcReadOptions::Defaults();
@@ -67,6 +70,38 @@ Result<ColumnarInput> open_columnar_input(const InputFile& file) {
                          if (next == reader->num_record_batches()) return columnar::Batch();
                          return columnar::from_arrow(reader->ReadRecordBatch(next++));
                        }};
+}
+
+// pandas stores an index of evenly spaced integers only as a description in the file's metadata.
+ColumnarInput with_range_index(ColumnarInput input) {
+  const auto& metadata = input.schema->metadata();
+  const auto described =
+      nlohmann::json::parse(metadata != nullptr ? metadata->Get("pandas").ValueOr("") : "", nullptr, false);
+  const nlohmann::json::json_pointer pointer("/index_columns/0");
+  if (!described.contains(pointer) || !described[pointer].is_object()) return input;
+  const nlohmann::json& index = described[pointer];
+  if (index.value("kind", "") != "range" || !index.contains("name") || !index["name"].is_string())
+    return input;
+  const auto field = arrow::field(index["name"].get<std::string>(), arrow::int64());
+  if (!input.schema->GetAllFieldIndices(field->name()).empty()) return input;
+  input.schema = input.schema->AddField(0, field).ValueOrDie();
+  input.batches =
+      [stored = std::move(input.batches), field,
+       next = static_cast<uint64_t>(index.at("start").get<int64_t>()),
+       step = static_cast<uint64_t>(index.at("step").get<int64_t>())]() mutable -> Result<columnar::Batch> {
+    columnar::Batch batch = STROM_TRY(stored());
+    if (batch == nullptr) return batch;
+    std::vector<uint64_t> values(static_cast<size_t>(batch->num_rows()));
+    for (uint64_t& value : values) value = std::exchange(next, next + step);
+    const auto column =
+        std::make_shared<arrow::Int64Array>(batch->num_rows(), arrow::Buffer::FromVector(std::move(values)));
+    return columnar::from_arrow(batch->AddColumn(0, field, column));
+  };
+  return input;
+}
+
+Result<ColumnarInput> open_columnar_input(const InputFile& file) {
+  return with_range_index(STROM_TRY(open_stored_columns(file)));
 }
 
 // Parquet reports some corruption by exceptions.

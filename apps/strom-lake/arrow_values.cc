@@ -28,6 +28,11 @@ bool is_sequence_type(arrow::Type::type id) {
   return arrow::is_list(id) || arrow::is_list_view(id) || id == arrow::Type::MAP;
 }
 
+bool is_uuid_type(const arrow::DataType& type) {
+  return type.id() == arrow::Type::EXTENSION &&
+         static_cast<const arrow::ExtensionType&>(type).extension_name() == "arrow.uuid";
+}
+
 Result<InputArray> cast_input(const InputArray& array, const std::shared_ptr<arrow::DataType>& type) {
   return array->type()->Equals(*type) ? array : from_arrow(arrow::compute::Cast(*array, type));
 }
@@ -53,6 +58,17 @@ InputValues values_as_they_are(const arrow::Array& array) {
   return values;
 }
 
+InputValues uuid_texts(const arrow::Array& bytes) {
+  InputValues values = values_as_they_are(bytes);
+  for (format::Value& value : values) {
+    if (value.is_null()) continue;
+    std::string text = to_hex(value.get<Buffer>());
+    for (const size_t dash : {8UZ, 13UZ, 18UZ, 23UZ}) text.insert(dash, "-");
+    value = std::move(text);
+  }
+  return values;
+}
+
 class InputConverter {
  public:
   InputConverter(const CellRules& rules, LoadNotices& notices) : rules_(rules), notices_(notices) {}
@@ -62,6 +78,8 @@ class InputConverter {
     const arrow::Type::type id = array->type_id();
     using enum model::TypeRoot;
     if (id == arrow::Type::NA) return InputValues(static_cast<size_t>(array->length()));
+    if (is_uuid_type(*given->type()) && (type.root == kString || type.root == kChar))
+      return uuid_texts(*array);
     if (is_text_type(id)) return through_text(array, type, rules_);
     if (is_bytes_type(id) && (type.root == kBytes || type.root == kBinary))
       return values_as_they_are(*STROM_TRY(cast_input(array, arrow::binary())));
@@ -220,7 +238,8 @@ Result<InputValues> arrow_values(const InputArray& array, const model::DataType&
 
 Result<model::DataType> column_type_of(const arrow::DataType& type) {
   using model::DataType;
-  if (is_text_type(type.id()) || type.id() == arrow::Type::NA) return DataType::string();
+  if (is_text_type(type.id()) || is_uuid_type(type) || type.id() == arrow::Type::NA)
+    return DataType::string();
   if (is_bytes_type(type.id()))
     return type.byte_width() > 0 ? DataType::binary(type.byte_width()) : DataType::bytes();
   if (arrow::is_decimal(type.id())) {

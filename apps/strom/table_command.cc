@@ -114,7 +114,8 @@ Status create_from_file(const Arguments& arguments, const model::TablePath& path
     return make_error(ErrorCode::kTableAlreadyExist,
                       "table {} already exists: use `strom append` or `strom upsert`", path);
   }
-  auto columns = STROM_TRY(columns_for_file(file, STROM_TRY(parse_columns(arguments.columns))));
+  auto columns =
+      STROM_TRY(columns_for_file(file, STROM_TRY(parse_columns(arguments.columns)), arguments.primary_key));
   return create_and_load(path, STROM_TRY(descriptor_of(arguments, std::move(columns))), file, session);
 }
 

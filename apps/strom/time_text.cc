@@ -53,19 +53,27 @@ class Reader {
   std::string_view rest_;
 };
 
-// Years 0000 to 9999.
+// The calendar repeats every 400 years, which extends std::chrono's 16-bit years to every date.
+constexpr int64_t kCycleYears = 400;
+constexpr int64_t kCycleDays = 146'097;
+
+// Years of four to seven digits.
 bool read_date(Reader& in, int32_t& result) {
   int64_t year = 0;
   int64_t month = 0;
   int64_t day = 0;
-  if (!in.digits(4, year) || !in.take('-') || !in.digits(2, month) || !in.take('-') || !in.digits(2, day))
-    return false;
-  const year_month_day date{std::chrono::year(static_cast<int>(year)),
+  const bool negative = in.take('-');
+  if (!in.digits(4, year)) return false;
+  for (int64_t digit = 0; year >= 1000 && year < 1'000'000 && in.digits(1, digit);) year = year * 10 + digit;
+  if (!in.take('-') || !in.digits(2, month) || !in.take('-') || !in.digits(2, day)) return false;
+  if (negative) year = -year;
+  const year_month_day date{std::chrono::year(static_cast<int>(year % kCycleYears)),
                             std::chrono::month(static_cast<unsigned>(month)),
                             std::chrono::day(static_cast<unsigned>(day))};
   if (!date.ok()) return false;
-  result = static_cast<int32_t>(sys_days(date).time_since_epoch().count());
-  return true;
+  const int64_t count = sys_days(date).time_since_epoch().count() + year / kCycleYears * kCycleDays;
+  result = static_cast<int32_t>(count);
+  return result == count;
 }
 
 // Nanoseconds of the day; seconds may be missing.
@@ -99,13 +107,16 @@ Error expected(std::string_view what, std::string_view text) {
 
 int64_t floor_divide(int64_t a, int64_t b) { return a / b - (a % b < 0 ? 1 : 0); }
 
+std::string day_text(int64_t count) {
+  const year_month_day date{sys_days(days(count % kCycleDays))};
+  const int64_t year = static_cast<int>(date.year()) + count / kCycleDays * kCycleYears;
+  return fmt::format("{}{:04}-{:02}-{:02}", year < 0 ? "-" : "", std::abs(year),
+                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()));
+}
+
 }  // namespace
 
-std::string date_text(int32_t count) {
-  const year_month_day date{sys_days(days(count))};
-  return fmt::format("{:04}-{:02}-{:02}", static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                     static_cast<unsigned>(date.day()));
-}
+std::string date_text(int32_t count) { return day_text(count); }
 
 std::string time_text(int32_t millis) {
   const int32_t seconds = millis / 1000;
@@ -117,7 +128,7 @@ std::string time_text(int32_t millis) {
 std::string timestamp_text(const format::Timestamp& time, std::string_view zone) {
   const int64_t day = floor_divide(time.millis, kMillisOfDay);
   const auto millis = static_cast<int32_t>(time.millis - day * kMillisOfDay);
-  std::string text = date_text(static_cast<int32_t>(day)) + " " + time_text(millis);
+  std::string text = day_text(day) + " " + time_text(millis);
   if (time.nanos_of_milli != 0) {
     if (millis % 1000 == 0) text += ".000";
     const bool micros = time.nanos_of_milli % 1000 == 0;

@@ -24,6 +24,13 @@ std::vector<std::string> connector_warnings(const TableDescriptor& table) {
         "mode, "
         "the table's $lake view, or Paimon");
   }
+  for (const Column& column : table.schema.columns()) {
+    const bool is_timestamp =
+        column.type.root == TypeRoot::kTimestamp || column.type.root == TypeRoot::kTimestampLtz;
+    if (iceberg && is_timestamp && column.type.precision > 6)
+      warnings.push_back(fmt::format(
+          "Iceberg keeps only microseconds of column '{}'; use precision 6, or Paimon", column.name));
+  }
   const AutoPartitionOptions& automatic = options->auto_partition;
   if (!table.has_primary_key() && automatic.enabled && automatic.num_precreate > 0) {
     warnings.push_back(fmt::format(

@@ -1,4 +1,5 @@
-// Faults of Fluss's Flink connector 0.9.1 that a lake table is exposed to. Pure. Listed in docs/compat.md.
+// Faults of Fluss's Flink connector 0.9.1 that a lake table is exposed to, and limits of its format. Pure.
+// Listed in docs/compat.md.
 #pragma once
 
 #include <string>

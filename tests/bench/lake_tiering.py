@@ -18,13 +18,23 @@ sys.path.insert(0, str(servers.ROOT / "tests/process"))
 
 import cli
 from flink_lake import FlinkLake
+from lake import FORMATS, TierWorker, create_lake_table, lake_options, sync
 from server import Server
 
-from lake import FORMATS, TierWorker, create_lake_table, lake_options, sync
-
-COLUMNS = ["id BIGINT", "account BIGINT", "quantity INT", "price DOUBLE", "paid BOOLEAN", "region STRING", "item STRING", "note STRING",
-           "day DATE", "at TIMESTAMP(3)"]
-ROWS = """SELECT i AS id, (hash(i) % 100000)::BIGINT AS account, (i % 50)::INT AS quantity, (hash(i + 1) % 100000) / 100.0 AS price,
+COLUMNS = [
+    "id BIGINT",
+    "account BIGINT",
+    "quantity INT",
+    "price DOUBLE",
+    "paid BOOLEAN",
+    "region STRING",
+    "item STRING",
+    "note STRING",
+    "day DATE",
+    "at TIMESTAMP(3)",
+]
+ROWS = """SELECT i AS id, (hash(i) % 100000)::BIGINT AS account, (i % 50)::INT AS quantity,
+  (hash(i + 1) % 100000) / 100.0 AS price,
   i % 3 = 0 AS paid, 'region-' || i % 20 AS region, 'item-' || hash(i + 2) % 5000 AS item, md5(i::VARCHAR) AS note,
   DATE '2024-01-01' + (i % 365)::INT AS day, epoch_ms(1700000000000 + i * 7) AS at FROM range({rows}) t(i)"""
 GENERATE = "import duckdb, sys; duckdb.sql(f\"COPY ({sys.argv[1]}) TO '{sys.argv[2]}'\")"
@@ -51,7 +61,9 @@ def peak_mib(pid):
 
 
 def python(*arguments):
-    venv = subprocess.check_output([servers.ROOT / "tools/python_env", servers.ROOT / "tests/process/sql_clients/requirements.txt"], text=True)
+    venv = subprocess.check_output(
+        [servers.ROOT / "tools/python_env", servers.ROOT / "tests/process/sql_clients/requirements.txt"], text=True
+    )
     return subprocess.check_output([f"{venv.strip()}/bin/python", "-c", *map(str, arguments)], text=True)
 
 
@@ -63,14 +75,28 @@ def generate(directory, rows):
 
 def load(server, table, keyed, path, freshness="1h"):
     """Compaction is off, as it is by default with the Flink job."""
-    create_lake_table(server, table, COLUMNS, "--buckets", "3", *(["--primary-key", "id"] if keyed else []), freshness=freshness,
-                      properties={"table.datalake.auto-compaction": "false"})
-    subprocess.run([servers.STROM, "upsert" if keyed else "append", table, path, "--server", f"localhost:{server.port}"], check=True)
+    create_lake_table(
+        server,
+        table,
+        COLUMNS,
+        "--buckets",
+        "3",
+        *(["--primary-key", "id"] if keyed else []),
+        freshness=freshness,
+        properties={"table.datalake.auto-compaction": "false"},
+    )
+    subprocess.run(
+        [servers.STROM, "upsert" if keyed else "append", table, path, "--server", f"localhost:{server.port}"], check=True
+    )
 
 
 def cost_of(server, table, pid):
     before = cpu_s(pid)
-    subprocess.run([servers.STROM, "lake", "sync", table, "--timeout", "10 min", "--server", f"localhost:{server.port}"], check=True, stdout=sys.stderr)
+    subprocess.run(
+        [servers.STROM, "lake", "sync", table, "--timeout", "10 min", "--server", f"localhost:{server.port}"],
+        check=True,
+        stdout=sys.stderr,
+    )
     return cpu_s(pid) - before, peak_mib(pid)
 
 
@@ -92,8 +118,10 @@ def compare(server, lake_format, files):
             theirs[keyed] = cost_of(server, f"flink_{keyed}", flink.process.pid)
     for keyed in (False, True):
         ours = strom_cost(server, f"strom_{keyed}", keyed, files["usual"])
-        yield (f"| {lake_format.title()}, {'primary-key' if keyed else 'log'} table | {ours[0]:.1f} | {theirs[keyed][0]:.1f} | "
-               f"{theirs[keyed][0] / ours[0]:.1f} | {ours[1]:.0f} | {theirs[keyed][1]:.0f} | {theirs[keyed][1] / ours[1]:.1f} |")
+        yield (
+            f"| {lake_format.title()}, {'primary-key' if keyed else 'log'} table | {ours[0]:.1f} | {theirs[keyed][0]:.1f} | "
+            f"{theirs[keyed][0] / ours[0]:.1f} | {ours[1]:.0f} | {theirs[keyed][1]:.0f} | {theirs[keyed][1] / ours[1]:.1f} |"
+        )
 
 
 def worst_lag_s(server, path):
@@ -103,7 +131,9 @@ def worst_lag_s(server, path):
         worst, end = 0, time.monotonic() + FRESHNESS_RUN_S
         while time.monotonic() < end:
             cli.strom(server, "upsert", "fresh", path)
-            worst = max(worst, json.loads(cli.strom(server, "lake", "status", "fresh", "--output", "json"))["tables"][0]["lag_seconds"])
+            worst = max(
+                worst, json.loads(cli.strom(server, "lake", "status", "fresh", "--output", "json"))["tables"][0]["lag_seconds"]
+            )
     return worst
 
 
@@ -126,11 +156,21 @@ def main():
                     continue
                 for keyed in (False, True):
                     small, large = (strom_cost(server, f"{size}_{keyed}", keyed, files[size])[1] for size in ("small", "large"))
-                    others.append(f"| Peak RSS for {sizes['small']:,} and {sizes['large']:,} rows, Paimon "
-                                  f"{'primary-key' if keyed else 'log'} table | {small:.0f} and {large:.0f} MiB |")
+                    others.append(
+                        f"| Peak RSS for {sizes['small']:,} and {sizes['large']:,} rows, Paimon "
+                        f"{'primary-key' if keyed else 'log'} table | {small:.0f} and {large:.0f} MiB |"
+                    )
                 others.append(f"| Largest lag at a freshness of {FRESHNESS_S} s | {worst_lag_s(server, files['tiny']):.1f} s |")
-    print(f"| {rows:,} rows | Strom, CPU s | Flink, CPU s | Ratio | Strom, peak MiB | Flink, peak MiB | Ratio |", "|---" + "|---:" * 6 + "|",
-          *comparison, "", "| Figure | Strom |", "|---|---:|", *others, sep="\n")
+    print(
+        f"| {rows:,} rows | Strom, CPU s | Flink, CPU s | Ratio | Strom, peak MiB | Flink, peak MiB | Ratio |",
+        "|---" + "|---:" * 6 + "|",
+        *comparison,
+        "",
+        "| Figure | Strom |",
+        "|---|---:|",
+        *others,
+        sep="\n",
+    )
 
 
 if __name__ == "__main__":

@@ -28,8 +28,17 @@ class Rounds:
     def __init__(self, target, gate, directory, stack):
         self.target, self.gate, self.directory, self.stack = target, gate, directory, stack
         self.ids, self.numbers = [], itertools.count()
-        create_lake_table(target, "t", ["id BIGINT"], "--bucket-by", "id", "--buckets", "2", freshness="200ms",
-                          properties={"table.datalake.auto-compaction": "false"})
+        create_lake_table(
+            target,
+            "t",
+            ["id BIGINT"],
+            "--bucket-by",
+            "id",
+            "--buckets",
+            "2",
+            freshness="200ms",
+            properties={"table.datalake.auto-compaction": "false"},
+        )
         self.worker = self.start_worker()
         self.append()
         self.await_lake()
@@ -45,23 +54,29 @@ class Rounds:
 
     def held_at(self, step):
         """The worker stands still while the rows are written, so that one round gets them all."""
+
         def start():
             self.worker.pause()
             self.append()
             self.worker.resume()
+
         return self.gate.holding(*STEPS[step], start)
 
     def status(self):
         return json.loads(strom(self.target, "lake", "status", "t", "--output", "json"))["tables"][0]
 
     def await_lake(self):
-        poll(lambda: sum(entry["offset"] for entry in self.status()["offsets"]) == len(self.ids), "the lake has not caught up", 90)
+        poll(
+            lambda: sum(entry["offset"] for entry in self.status()["offsets"]) == len(self.ids), "the lake has not caught up", 90
+        )
 
     def verify(self, case):
         """With no lag, a scan reads only the lake."""
         self.append()
         self.await_lake()
-        options = [word for key, value in self.gate.options().items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")]
+        options = [
+            word for key, value in self.gate.options().items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")
+        ]
         assert sorted(row["id"] for row in scan(self.target, "t", *options)) == self.ids, case
 
     def await_timeout_of(self, name):
@@ -99,9 +114,13 @@ class Rounds:
 @pytest.fixture
 def make_rounds(minio, tmp_path):
     with Gate(minio) as gate, contextlib.ExitStack() as stack:
+
         def make(start, lake_format):
             options = {"strom.lake.tiering": "external", "strom.lake.worker-timeout": "1 s"}
-            return Rounds(start(gate.options() | lake_options(lake_format, minio.root("warehouse")) | options), gate, tmp_path, stack)
+            return Rounds(
+                start(gate.options() | lake_options(lake_format, minio.root("warehouse")) | options), gate, tmp_path, stack
+            )
+
         yield make
 
 

@@ -36,13 +36,26 @@ def write_until_the_log_starts_after(target, command, table, offset, row):
         write(target, command, table, [row(count)])
         count += 1
         return log_starts(target, table)[0] > offset
+
     poll(attempt, "retention has deleted nothing", 60)
     return count
 
 
 def test_one_option_makes_a_lake_table(server):
-    strom(server, "table", "create", "orders", "--column", "id BIGINT", "--column", "state STRING", "--primary-key", "id",
-          "--set", "table.datalake.enabled=true")
+    strom(
+        server,
+        "table",
+        "create",
+        "orders",
+        "--column",
+        "id BIGINT",
+        "--column",
+        "state STRING",
+        "--primary-key",
+        "id",
+        "--set",
+        "table.datalake.enabled=true",
+    )
     write(server, "upsert", "orders", [{"id": 1, "state": "placed"}, {"id": 1, "state": "paid"}])
     sync(server, "orders")
     found = status(server, "orders")
@@ -55,7 +68,20 @@ def test_one_option_makes_a_lake_table(server):
 def test_a_primary_key_table_is_backfilled_from_its_state(make_server, tmp_path, lake_format):
     """At first, and again after the changelog has expired while the lake was disabled."""
     server = make_server(lake_options(lake_format, tmp_path / "lake") | SHORT_LOG).start()
-    strom(server, "table", "create", "t", "--column", "id INT", "--column", "n INT", "--primary-key", "id", "--set", "table.log.ttl=300ms")
+    strom(
+        server,
+        "table",
+        "create",
+        "t",
+        "--column",
+        "id INT",
+        "--column",
+        "n INT",
+        "--primary-key",
+        "id",
+        "--set",
+        "table.log.ttl=300ms",
+    )
     write(server, "upsert", "t", [{"id": n, "n": 0} for n in range(50)])
     updates = write_until_the_log_starts_after(server, "upsert", "t", 0, lambda n: {"id": 0, "n": n})
     set_lake(server, "t", "true")

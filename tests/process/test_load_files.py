@@ -58,7 +58,9 @@ def tables(tmp_path_factory):
 @pytest.fixture(scope="module")
 def written(tmp_path_factory):
     directory, here = tmp_path_factory.mktemp("files"), ROOT / "tests/process/files"
-    venv = subprocess.check_output([ROOT / "tools/python_env", ROOT / "tests/process/sql_clients/requirements.txt"], text=True).strip()
+    venv = subprocess.check_output(
+        [ROOT / "tools/python_env", ROOT / "tests/process/sql_clients/requirements.txt"], text=True
+    ).strip()
     subprocess.run([f"{venv}/bin/python", here / "write_files.py", directory], check=True)
     return directory
 
@@ -84,44 +86,51 @@ def test_a_saved_file_gives_the_clean_rows(tables, name):
     assert tables.load(PEOPLE, name, SAME_ROWS[name]) == ROWS
 
 
-@pytest.mark.parametrize(("kind", "text", "arguments", "value"), [
-    ("DECIMAL(8, 2)", "1.2E+03", [], "1200.00"),
-    ("DECIMAL(8, 2)", "1.230", [], "1.23"),
-    ("DECIMAL(8, 2)", '"1,234.50"', [], "1234.50"),
-    ("DECIMAL(8, 2)", '"1.234,5"', ["--decimal-comma"], "1234.50"),
-    ("INT", '"1,234"', ["--thousands-comma"], 1234),
-    ("INT", '""', [], None),
-    ("INT", "NA", ["--null", "NA"], None),
-    ("STRING", '"NA"', ["--null", "NA"], "NA"),
-    ("STRING", '"a\r\nb"', [], "a\r\nb"),
-    ("BOOLEAN", "t", [], True),
-    ("DATE", "29.02.2024", [], "2024-02-29"),
-    ("DATE", "01/02/2024", ["--date-format", "%d/%m/%Y"], "2024-02-01"),
-    ("TIMESTAMP(3)", "1/2/2024 1:05 PM", ["--date-format", "%m/%d/%Y"], "2024-01-02 13:05:00"),
-    ("TIMESTAMP(3)", "-1.5", ["--epoch", "s"], "1969-12-31 23:59:58.500"),
-    ("TIMESTAMP_LTZ(6)", "2024-02-29 13:00:00+00", [], "2024-02-29 13:00:00Z"),
-    ("TIMESTAMP_LTZ(6)", "2024-02-29T13:00:00+0130", [], "2024-02-29 11:30:00Z"),
-])
+@pytest.mark.parametrize(
+    ("kind", "text", "arguments", "value"),
+    [
+        ("DECIMAL(8, 2)", "1.2E+03", [], "1200.00"),
+        ("DECIMAL(8, 2)", "1.230", [], "1.23"),
+        ("DECIMAL(8, 2)", '"1,234.50"', [], "1234.50"),
+        ("DECIMAL(8, 2)", '"1.234,5"', ["--decimal-comma"], "1234.50"),
+        ("INT", '"1,234"', ["--thousands-comma"], 1234),
+        ("INT", '""', [], None),
+        ("INT", "NA", ["--null", "NA"], None),
+        ("STRING", '"NA"', ["--null", "NA"], "NA"),
+        ("STRING", '"a\r\nb"', [], "a\r\nb"),
+        ("BOOLEAN", "t", [], True),
+        ("DATE", "29.02.2024", [], "2024-02-29"),
+        ("DATE", "01/02/2024", ["--date-format", "%d/%m/%Y"], "2024-02-01"),
+        ("TIMESTAMP(3)", "1/2/2024 1:05 PM", ["--date-format", "%m/%d/%Y"], "2024-01-02 13:05:00"),
+        ("TIMESTAMP(3)", "-1.5", ["--epoch", "s"], "1969-12-31 23:59:58.500"),
+        ("TIMESTAMP_LTZ(6)", "2024-02-29 13:00:00+00", [], "2024-02-29 13:00:00Z"),
+        ("TIMESTAMP_LTZ(6)", "2024-02-29T13:00:00+0130", [], "2024-02-29 11:30:00Z"),
+    ],
+)
 def test_a_value_with_one_meaning_is_read(tables, kind, text, arguments, value):
     assert tables.load(["id INT", f"v {kind}"], "v.csv", f"id,v\n1,{text}\n", *arguments) == [{"id": 1, "v": value}]
 
 
-@pytest.mark.parametrize(("kind", "text", "cause"), [
-    ("DOUBLE", '"1,234"', "--thousands-comma"),
-    ("DOUBLE", '"1,5"', "--decimal-comma"),
-    ("BIGINT", "1.000", "--decimal-comma"),
-    ("BIGINT", "1.23457E+15", "lost digits"),
-    ("BIGINT", "NA", "--null 'NA'"),
-    ("DECIMAL(8, 2)", "1.234", "too many digits"),
-    ("FLOAT", "1e300", "out of range"),
-    ("DATE", "01/02/2024", "--date-format"),
-    ("TIMESTAMP(3)", "1700000000", "--epoch"),
-    ("TIMESTAMP(3)", "2024-02-29T13:00:00Z", "TIMESTAMP_LTZ"),
-    ("TIMESTAMP(9)", "9999-01-01 00:00:00", "out of range"),
-    ("BINARY(2)", "00", "expected 2 bytes"),
-    ("INT", "\x1b[2J", "'\\x1b[2J'"),
-    ("INT", "x" * 100_000, "…"),
-], ids=lambda value: value[:20])
+@pytest.mark.parametrize(
+    ("kind", "text", "cause"),
+    [
+        ("DOUBLE", '"1,234"', "--thousands-comma"),
+        ("DOUBLE", '"1,5"', "--decimal-comma"),
+        ("BIGINT", "1.000", "--decimal-comma"),
+        ("BIGINT", "1.23457E+15", "lost digits"),
+        ("BIGINT", "NA", "--null 'NA'"),
+        ("DECIMAL(8, 2)", "1.234", "too many digits"),
+        ("FLOAT", "1e300", "out of range"),
+        ("DATE", "01/02/2024", "--date-format"),
+        ("TIMESTAMP(3)", "1700000000", "--epoch"),
+        ("TIMESTAMP(3)", "2024-02-29T13:00:00Z", "TIMESTAMP_LTZ"),
+        ("TIMESTAMP(9)", "9999-01-01 00:00:00", "out of range"),
+        ("BINARY(2)", "00", "expected 2 bytes"),
+        ("INT", "\x1b[2J", "'\\x1b[2J'"),
+        ("INT", "x" * 100_000, "…"),
+    ],
+    ids=lambda value: value[:20],
+)
 def test_a_bad_or_ambiguous_value_is_named(tables, kind, text, cause):
     said = tables.refusal(["id INT", f"v {kind}"], "v.csv", f"id,v\n1,\n2,{text}\n")
     assert "line 3: column v: " in said
@@ -129,20 +138,24 @@ def test_a_bad_or_ambiguous_value_is_named(tables, kind, text, cause):
     assert "The 1 rows before it" in said
 
 
-@pytest.mark.parametrize(("name", "content", "cause"), [
-    ("excel.csv", "id,name\n1,Zoë\n".encode("cp1252"), "line 2: column name: 'Zo\\xeb' is not UTF-8"),
-    ("twice.csv", "id,name,Name\n1,a,b\n", "'Name' appears twice"),
-    ("twice.json", '{"id": 1, "id": 2}', "'id' appears twice"),
-    ("headless.csv", "1,a\n2,b\n", "--no-header"),
-    ("unnamed.csv", "id,name,\n1,a,b\n", "field 3 has the value 'b'"),
-    ("open.csv", 'id,name\n1,"a\n2,b\n', "line 2: unterminated quote"),
-    ("deep.jsonl", '{"name": ' + "[" * 100_000, "deeper than 100"),
-    ("long.jsonl", '{"id": 1}\n{"name": "' + "x" * 2_000_000 + '"x}', "line 2: expected a JSON object, found a syntax error"),
-    ("cut.json", '[{"id": 1},\n', "not closed"),
-    ("cut.csv.gz", gzip.compress(b"id,name\n1,abcdef\n")[:-10], "decompress"),
-    ("wrong.parquet", "id,name\n", "corrupt or of another format"),
-    ("book.xlsx", b"PK\x03\x04rest", "save the sheet as CSV"),
-], ids=lambda value: str(value[:12]))
+@pytest.mark.parametrize(
+    ("name", "content", "cause"),
+    [
+        ("excel.csv", "id,name\n1,Zoë\n".encode("cp1252"), "line 2: column name: 'Zo\\xeb' is not UTF-8"),
+        ("twice.csv", "id,name,Name\n1,a,b\n", "'Name' appears twice"),
+        ("twice.json", '{"id": 1, "id": 2}', "'id' appears twice"),
+        ("headless.csv", "1,a\n2,b\n", "--no-header"),
+        ("unnamed.csv", "id,name,\n1,a,b\n", "field 3 has the value 'b'"),
+        ("open.csv", 'id,name\n1,"a\n2,b\n', "line 2: unterminated quote"),
+        ("deep.jsonl", '{"name": ' + "[" * 100_000, "deeper than 100"),
+        ("long.jsonl", '{"id": 1}\n{"name": "' + "x" * 2_000_000 + '"x}', "line 2: expected a JSON object, found a syntax error"),
+        ("cut.json", '[{"id": 1},\n', "not closed"),
+        ("cut.csv.gz", gzip.compress(b"id,name\n1,abcdef\n")[:-10], "decompress"),
+        ("wrong.parquet", "id,name\n", "corrupt or of another format"),
+        ("book.xlsx", b"PK\x03\x04rest", "save the sheet as CSV"),
+    ],
+    ids=lambda value: str(value[:12]),
+)
 def test_a_bad_file_is_named(tables, name, content, cause):
     assert cause in tables.refusal(PEOPLE, name, content)
 
@@ -212,12 +225,21 @@ def test_an_interrupt_stores_whole_rows_and_says_how_many(tables):
     assert scan(tables.server, table) == ROWS
 
 
-@pytest.mark.parametrize(("filler", "cause"), [(",", "more than 65536 fields"), ('"' + "x" * 999, "longer than 128 MiB")], ids=["fields", "bytes"])
+@pytest.mark.parametrize(
+    ("filler", "cause"), [(",", "more than 65536 fields"), ('"' + "x" * 999, "longer than 128 MiB")], ids=["fields", "bytes"]
+)
 def test_an_endless_record_is_refused_within_a_memory_limit(tables, filler, cause):
     command = [BINARY, "append", tables.create(PEOPLE), "--format", "csv", "--server", f"localhost:{tables.server.port}"]
     text = "id,name\n" + filler + filler[-1] * (140 << 20)
-    done = subprocess.run(command, input=text, capture_output=True, text=True, check=False, timeout=100,
-                          preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (2 << 30, 2 << 30)))
+    done = subprocess.run(
+        command,
+        input=text,
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=100,
+        preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_AS, (2 << 30, 2 << 30)),
+    )
     assert done.returncode == 1
     assert cause in done.stderr
 
@@ -225,8 +247,11 @@ def test_an_endless_record_is_refused_within_a_memory_limit(tables, filler, caus
 def test_the_files_of_data_frame_libraries_give_the_same_rows(tables, written):
     columns = [*PEOPLE, "count INT", "ratio DOUBLE", "price DECIMAL(8, 2)", "active BOOLEAN", "day DATE", "at TIMESTAMP_LTZ(3)"]
     names, at = [column.split()[0] for column in columns], "2024-02-29 13:45:07.123Z"
-    expected = [[1, "plain", 7, 0.1, "12.30", True, "2024-02-29", at], [2, 'Zoë, "the\nsecond"', None, 1e-05, None, False, None, None],
-                [3, None, -3, None, "-0.05", None, "1969-12-31", at]]
+    expected = [
+        [1, "plain", 7, 0.1, "12.30", True, "2024-02-29", at],
+        [2, 'Zoë, "the\nsecond"', None, 1e-05, None, False, None, None],
+        [3, None, -3, None, "-0.05", None, "1969-12-31", at],
+    ]
     paths = sorted((written / "ordinary").iterdir())
     assert len(paths) >= 29
     for path in paths:
@@ -234,20 +259,46 @@ def test_the_files_of_data_frame_libraries_give_the_same_rows(tables, written):
         strom(tables.server, "append", table, path)
         assert scan(tables.server, table) == [dict(zip(names, row, strict=True)) for row in expected], path.name
         inferred = tables.name()
-        assert [line.split()[0] for line in strom(tables.server, "table", "create", inferred, "--from", path).splitlines()] == names
+        assert [
+            line.split()[0] for line in strom(tables.server, "table", "create", inferred, "--from", path).splitlines()
+        ] == names
         assert [row["name"] for row in scan(tables.server, inferred)] == [row[1] for row in expected], path.name
 
 
 def test_arrow_types_convert_without_loss(tables, written):
     table = tables.name()
-    strom(tables.server, "table", "create", table, "--from", written / "unusual/types.arrows",
-          "--column", "point ROW<lat DOUBLE, lon DOUBLE>", "--column", "large ARRAY<INT>", "--column", "unsigned DOUBLE")
+    strom(
+        tables.server,
+        "table",
+        "create",
+        table,
+        "--from",
+        written / "unusual/types.arrows",
+        "--column",
+        "point ROW<lat DOUBLE, lon DOUBLE>",
+        "--column",
+        "large ARRAY<INT>",
+        "--column",
+        "unsigned DOUBLE",
+    )
     assert scan(tables.server, table)[0] == {
-        "unsigned": 255.0, "huge": str(2**64 - 1), "half": 1.5, "nothing": None, "small": "1.5", "day": "2024-02-29", "runs": "same",
-        "large": [1, None], "fixed": [1, 2], "tags": {"a": 1}, "point": {"lat": 52.5, "lon": 13.4}}
+        "unsigned": 255.0,
+        "huge": str(2**64 - 1),
+        "half": 1.5,
+        "nothing": None,
+        "small": "1.5",
+        "day": "2024-02-29",
+        "runs": "same",
+        "large": [1, None],
+        "fixed": [1, 2],
+        "tags": {"a": 1},
+        "point": {"lat": 52.5, "lon": 13.4},
+    }
     said = failure(tables.server, "append", tables.create(["x FLOAT"]), written / "unusual/overflow.arrows")
     assert "row 2: column x: 1e+300 is out of range for FLOAT. The 1 rows before it" in said
-    assert "column x: no column type holds duration" in failure(tables.server, "table", "create", "d", "--from", written / "unusual/duration.arrows")
+    assert "column x: no column type holds duration" in failure(
+        tables.server, "table", "create", "d", "--from", written / "unusual/duration.arrows"
+    )
 
 
 def test_inferred_types_keep_every_value(tables):
@@ -257,18 +308,65 @@ def test_inferred_types_keep_every_value(tables):
     table, path = tables.name(), tables.file("export.csv", text)
     done = run(tables.server, "table", "create", table, "--from", path, "--primary-key", "id")
     assert [line.split(" ", 1)[1] for line in done.stdout.splitlines()] == [
-        "BIGINT NOT NULL", "STRING", "DOUBLE", "DECIMAL(38, 3)", "BOOLEAN", "DATE", "TIMESTAMP_LTZ(6)", "STRING", "STRING"]
+        "BIGINT NOT NULL",
+        "STRING",
+        "DOUBLE",
+        "DECIMAL(38, 3)",
+        "BOOLEAN",
+        "DATE",
+        "TIMESTAMP_LTZ(6)",
+        "STRING",
+        "STRING",
+    ]
     assert "use --null 'NA'" in done.stderr
-    assert sorted((row["zip"], row["exact"]) for row in scan(tables.server, table)) == [("01234", "98765432109876.543"), ("99999", "1.000")]
+    assert sorted((row["zip"], row["exact"]) for row in scan(tables.server, table)) == [
+        ("01234", "98765432109876.543"),
+        ("99999", "1.000"),
+    ]
     assert "already exists" in failure(tables.server, "table", "create", table, "--from", path)
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "arguments", "rows"),
+    [
+        ("t.csv", "Report 2024,\n,\nid,name\n1,a\n", [], [{"id": 1, "name": "a"}]),
+        ("t.csv", "sep=;\nid;name\n1;a\n", [], [{"id": 1, "name": "a"}]),
+        ("t.csv", "price\n1,5\n2,5\n", ["--decimal-comma"], [{"price": 1.5}, {"price": 2.5}]),
+        ("t.csv", "code\n12E3\n", [], [{"code": "12E3"}]),
+        ("t.csv", "v\n1.1\n1.10\n", ["--primary-key", "v"], [{"v": "1.1"}, {"v": "1.10"}]),
+        ("t.csv", "id\n1\n", ["--column", "ID STRING"], [{"ID": "1"}]),
+        ("t.json", '{"Name": "a"}\n{"name": "b"}\n', [], [{"Name": "a"}, {"Name": "b"}]),
+    ],
+)
+def test_inference_finds_the_header_and_keeps_identifiers(tables, name, text, arguments, rows):
+    table = tables.name()
+    strom(tables.server, "table", "create", table, "--from", tables.file(name, text), *arguments)
+    assert sorted(scan(tables.server, table), key=str) == sorted(rows, key=str)
+
+
+@pytest.mark.parametrize("text", ["id,name\n1,a,\n2,b,\n3,c,\n", "id,name,city\n1,a\n2,b\n3,c\n", "price\n1,5\n2,5\n3,5\n"])
+def test_a_ragged_file_creates_no_table(tables, text):
+    table = tables.name()
+    assert "line 2: expected" in failure(tables.server, "table", "create", table, "--from", tables.file("r.csv", text))
+    assert table not in strom(tables.server, "table", "list").split()
+
+
+def test_uuids_and_distant_dates_keep_their_values(tables, written):
+    table = tables.name()
+    strom(tables.server, "table", "create", table, "--from", written / "unusual/far.parquet")
+    assert scan(tables.server, table) == [{"u": "12345678-9abc-def0-1234-56789abcdef0", "d": "40000-01-01"}]
+    dates = [{"d": date} for date in ("5881580-07-11", "-5877641-06-23", "-0044-03-15", "12000-02-29")]
+    assert tables.load(["d DATE"], "d.json", json.dumps(dates)) == dates
 
 
 def test_nested_json_is_inferred(tables):
     rows = [{"p": {"x": 1}, "tags": ["a"], "mixed": 1}, {"p": {"y": 2.5}, "tags": [], "mixed": {"a": [1.50]}}]
     table = tables.name()
     strom(tables.server, "table", "create", table, "--from", tables.file("n.json", json.dumps(rows)))
-    assert scan(tables.server, table) == [{"p": {"x": 1, "y": None}, "tags": ["a"], "mixed": "1"},
-                                          {"p": {"x": None, "y": 2.5}, "tags": [], "mixed": '{"a":[1.5]}'}]
+    assert scan(tables.server, table) == [
+        {"p": {"x": 1, "y": None}, "tags": ["a"], "mixed": "1"},
+        {"p": {"x": None, "y": 2.5}, "tags": [], "mixed": '{"a":[1.5]}'},
+    ]
 
 
 def test_text_stays_text_on_a_terminal_in_the_log_and_in_a_spreadsheet(tables, make_server, tmp_path):
@@ -283,6 +381,7 @@ def test_text_stays_text_on_a_terminal_in_the_log_and_in_a_spreadsheet(tables, m
 
 def random_columns(chance):
     """Column types with functions that draw a value as `scan --output json` prints it."""
+
     def text():
         return "".join(chance.choices('ab ,;"\r\n\t\\é😀=', k=chance.randrange(6)))
 
@@ -290,20 +389,36 @@ def random_columns(chance):
         return f"{chance.randrange(1700, 2200)}-{chance.randrange(1, 13):02}-{chance.randrange(1, 29):02}"
 
     def clock(digits):
-        return f"{chance.randrange(24):02}:{chance.randrange(60):02}:07" + (f".{chance.randrange(10 ** (digits - 1)):0{digits - 1}}1" if digits else "")
+        return f"{chance.randrange(24):02}:{chance.randrange(60):02}:07" + (
+            f".{chance.randrange(10 ** (digits - 1)):0{digits - 1}}1" if digits else ""
+        )
 
     def integer(bits):
         return lambda: chance.choice([-(2 ** (bits - 1)), 2 ** (bits - 1) - 1, chance.randrange(-100, 100)])
 
     return {
-        "BOOLEAN": lambda: chance.random() < 0.5, "TINYINT": integer(8), "SMALLINT": integer(16), "INT": integer(32), "BIGINT": integer(64),
-        "FLOAT": lambda: chance.choice([0.1, -2.5, "NaN", "Infinity"]), "DOUBLE": lambda: chance.choice([chance.uniform(-1, 1) * 1e200, "-Infinity"]),
+        "BOOLEAN": lambda: chance.random() < 0.5,
+        "TINYINT": integer(8),
+        "SMALLINT": integer(16),
+        "INT": integer(32),
+        "BIGINT": integer(64),
+        "FLOAT": lambda: chance.choice([0.1, -2.5, "NaN", "Infinity"]),
+        "DOUBLE": lambda: chance.choice([chance.uniform(-1, 1) * 1e200, "-Infinity"]),
         "DECIMAL(38, 10)": lambda: f"{chance.randrange(-(10**27), 10**27)}.{chance.randrange(10**10):010}",
-        "DECIMAL(4, 1)": lambda: f"{chance.randrange(1000)}.5", "CHAR(5)": text, "STRING": text,
-        "BINARY(3)": lambda: chance.randbytes(3).hex(), "BYTES": lambda: chance.randbytes(chance.randrange(3)).hex(),
-        "DATE": day, "TIME(0)": lambda: clock(0), "TIME(3)": lambda: clock(3), "TIME(9)": lambda: clock(3),
-        "TIMESTAMP(0)": lambda: f"{day()} {clock(0)}", "TIMESTAMP(9)": lambda: f"{day()} {clock(9)}", "TIMESTAMP_LTZ(6)": lambda: f"{day()} {clock(6)}Z",
-        "ARRAY<STRING>": lambda: [text(), None][: chance.randrange(3)], "MAP<STRING, DATE>": lambda: {text(): day()},
+        "DECIMAL(4, 1)": lambda: f"{chance.randrange(1000)}.5",
+        "CHAR(5)": text,
+        "STRING": text,
+        "BINARY(3)": lambda: chance.randbytes(3).hex(),
+        "BYTES": lambda: chance.randbytes(chance.randrange(3)).hex(),
+        "DATE": day,
+        "TIME(0)": lambda: clock(0),
+        "TIME(3)": lambda: clock(3),
+        "TIME(9)": lambda: clock(3),
+        "TIMESTAMP(0)": lambda: f"{day()} {clock(0)}",
+        "TIMESTAMP(9)": lambda: f"{day()} {clock(9)}",
+        "TIMESTAMP_LTZ(6)": lambda: f"{day()} {clock(6)}Z",
+        "ARRAY<STRING>": lambda: [text(), None][: chance.randrange(3)],
+        "MAP<STRING, DATE>": lambda: {text(): day()},
         "ROW<a ARRAY<DOUBLE>, b DECIMAL(4, 1)>": lambda: {"a": [chance.random()], "b": chance.choice([None, "1.5"])},
     }
 
@@ -317,7 +432,15 @@ def test_every_type_survives_every_format(tables, seed):
     source = tables.create(columns)
     write(tables.server, "append", source, rows)
     assert scan(tables.server, source) == rows
-    for output, name in (("csv", "r.csv"), ("json", "r.json"), ("arrow", "r.arrow"), ("arrow-stream", "r.arrows"), ("parquet", "r.parquet")):
-        content = subprocess.check_output([BINARY, "scan", source, "--output", output, "--server", f"localhost:{tables.server.port}"])
+    for output, name in (
+        ("csv", "r.csv"),
+        ("json", "r.json"),
+        ("arrow", "r.arrow"),
+        ("arrow-stream", "r.arrows"),
+        ("parquet", "r.parquet"),
+    ):
+        content = subprocess.check_output(
+            [BINARY, "scan", source, "--output", output, "--server", f"localhost:{tables.server.port}"]
+        )
         assert tables.load(columns, name, content) == rows, output
         assert tables.load(columns, f"{name}.gz", gzip.compress(content)) == rows, output

@@ -67,6 +67,8 @@ class CsvSource final : public RowSource {
     line_ = header.line;
     dialect_ = header.dialect;
     fields_ = header.fields;
+    if (fields_ == 1 && context_.options.cells.decimal_comma && !context_.options.delimiter)
+      dialect_.delimiter = ';';
     auto positions = columns.match(header.names, context_.notices);
     const bool recognized = std::ranges::any_of(
         header.names, [&](const std::string& name) { return columns.find(name).has_value(); });

@@ -20,6 +20,12 @@ Error in_line(uint64_t line, const Error& error) {
 }
 
 void note_null_text(const std::string& column, const TypeGuess& guess, LoadNotices& notices) {
+  if (guess.has_decimal_comma()) {
+    notices.warnings.push_back(
+        fmt::format("column {} has numbers with commas; without --decimal-comma or --thousands-comma it is a "
+                    "STRING, and 1.000 is one",
+                    excerpt(column)));
+  }
   const std::string text = guess.null_text_in_the_way();
   if (text.empty()) return;
   notices.warnings.push_back(
@@ -42,6 +48,15 @@ class JsonGuess {
       scalars_.add_text(json_source_text(json), rules.for_typed());
     }
     has_scalars_ = has_scalars_ || (!json.is_structured() && !json.is_null());
+  }
+
+  // Spellings that would match one column when loading become one column.
+  void add_record(const Json& record, const CellRules& rules) {
+    for (const auto& member : record.items()) {
+      if (!too_wide())
+        add_member(spellings_.try_emplace(folded_name(member.key()), member.key()).first->second,
+                   member.value(), rules);
+    }
   }
 
   model::DataType type() const {
@@ -77,8 +92,33 @@ class JsonGuess {
   bool has_scalars_ = false;
   std::vector<JsonGuess> elements_;  // one, if there were arrays
   std::map<std::string, size_t> names_;
+  std::map<std::string, std::string> spellings_;
   std::vector<JsonGuess> members_;
 };
+
+struct SampleLine {
+  uint64_t number = 0;
+  size_t fields = 0;
+  size_t filled = 0;
+  bool has_index = false;  // only its first field is empty
+  bool has_number = false;
+};
+
+SampleLine sample_line(std::span<const CsvCell> cells, uint64_t number) {
+  const size_t filled =
+      cells.size() - static_cast<size_t>(std::ranges::count_if(cells, &CsvCell::is_missing));
+  return {number, cells.size(), filled, cells[0].is_missing() && filled + 1 == cells.size(),
+          std::ranges::any_of(
+              cells, [](const CsvCell& cell) { return plain_digits(trim_spaces(cell.text)).has_value(); })};
+}
+
+// A title fills at most half of the usual fields. Lines are skipped only if what follows them looks like a
+// header.
+uint64_t header_line(const std::vector<SampleLine>& lines, size_t usual_fields) {
+  const auto header = std::ranges::find_if(
+      lines, [&](const SampleLine& line) { return line.filled * 2 > usual_fields || line.has_index; });
+  return header == lines.end() || header->has_number ? lines[0].number : header->number;
+}
 
 Result<std::vector<std::string>> csv_column_names(const CsvHeader& header, bool no_header) {
   std::vector<std::string> names;
@@ -96,44 +136,36 @@ Result<std::vector<std::string>> csv_column_names(const CsvHeader& header, bool 
 
 }  // namespace
 
-// The header is the first line that is about as wide as the widest, in the dialect in which most lines agree.
+// The delimiter is the one with which most lines agree on their width.
 Result<CsvLayout> infer_csv_layout(ByteStream& text, const ReadOptions& options) {
   std::string sample;
   constexpr size_t kSampleBytes = size_t{1} << 20;
   for (std::string_view chunk = " "; !chunk.empty() && sample.size() < kSampleBytes; sample += chunk)
     chunk = STROM_TRY(text.next());
-  CsvLayout best{options.delimiter.value_or(','), options.skip_lines};
+  CsvLayout best{options.delimiter.value_or(options.cells.decimal_comma ? ';' : ','), options.skip_lines};
   std::pair<size_t, size_t> best_rank;
   for (const char delimiter : options.delimiter ? std::string(1, *options.delimiter) : std::string("\t;|,")) {
     const auto bytes = bytes_of(sample);
     CsvReader reader(*bytes);
     for (uint64_t i = 0; i < options.skip_lines && reader.line() == i + 1; ++i) STROM_TRY(reader.skip_line());
-    struct Line {
-      uint64_t number;
-      size_t fields;
-      size_t filled;
-    };
-    std::vector<Line> lines;
+    std::vector<SampleLine> lines;
     std::map<size_t, size_t> widths;
     for (auto cells = reader.peek({delimiter});
          cells.ok() && !cells->empty() && lines.size() < 5 * kMaxTitleLines;
          cells = reader.peek({delimiter})) {
-      const size_t filled =
-          cells->size() - static_cast<size_t>(std::ranges::count_if(*cells, &CsvCell::is_missing));
-      if (filled > 0) lines.push_back({reader.line(), cells->size(), filled});
-      if (filled > 0 && cells->size() > 1) ++widths[cells->size()];
+      const SampleLine line = sample_line(*cells, reader.line());
+      if (line.filled > 0) lines.push_back(line);
+      if (line.filled > 0 && cells->size() > 1) ++widths[cells->size()];
       reader.advance();
     }
     const auto usual = std::ranges::max_element(
         widths, {}, [](const auto& width) { return std::pair(width.second, width.first); });
     if (usual == widths.end() || usual->second * 2 < lines.size()) continue;
-    const auto header = std::ranges::find_if(lines, [&](const Line& line) {
-      return line.fields == usual->first && (line.filled * 2 > line.fields || line.filled + 1 >= line.fields);
-    });
+    if (delimiter == ',' && options.cells.decimal_comma && lines[0].fields == 1) continue;
     const std::pair rank(usual->second, usual->first);
-    if (header == lines.end() || rank <= best_rank) continue;
+    if (rank <= best_rank) continue;
     best_rank = rank;
-    best = {delimiter, options.no_header ? options.skip_lines : header->number - 1};
+    best = {delimiter, options.no_header ? options.skip_lines : header_line(lines, usual->first) - 1};
   }
   return best;
 }
@@ -152,6 +184,11 @@ Result<std::vector<model::Column>> infer_csv_columns(ByteStream& text, const Rea
     const auto cells = reader.peek(header->dialect);
     if (!cells.ok()) return in_line(reader.line(), cells.error());
     if (cells->empty()) break;
+    const bool blank = cells->size() == 1 && trim_spaces((*cells)[0].text).empty();
+    if (cells->size() != header->fields && !blank && !options.skip_bad_rows) {
+      return in_line(reader.line(), make_error(ErrorCode::kCorruptRecord, "expected {} fields, found {}",
+                                               header->fields, cells->size()));
+    }
     for (size_t i = 0; i < guesses.size() && cells->size() == header->fields; ++i) {
       const std::string_view cell = (*cells)[i].text;
       if (std::ranges::find(options.cells.nulls, cell) == options.cells.nulls.end())
@@ -175,8 +212,9 @@ Result<std::vector<model::Column>> infer_json_columns(ByteStream& text, const Re
     const auto record = reader.next();
     if (!record.ok()) return in_line(reader.line(), record.error());
     if (record->empty()) break;
-    // The load reports or skips a malformed record.
-    if (const auto json = parse_json_record(*record); json.ok()) guess.add(*json, options.cells);
+    const auto json = parse_json_record(*record);
+    if (!json.ok() && !options.skip_bad_rows) return in_line(reader.line(), json.error());
+    if (json.ok()) guess.add_record(*json, options.cells);
   }
   if (guess.too_wide())
     return make_error(ErrorCode::kCorruptRecord, "the records have more than {} different fields",

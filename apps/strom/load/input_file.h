@@ -19,7 +19,6 @@ struct FileArguments {
   std::string encoding;
   ReadOptions read;
   uint64_t skip_rows = 0;
-  bool skip_bad_rows = false;
   bool dry_run = false;
 };
 
@@ -42,6 +41,9 @@ class InputFile {
 
   const FileArguments& arguments() const { return arguments_; }
   std::string name() const { return arguments_.file == "-" ? "standard input" : arguments_.file; }
+  bool is_text() const {
+    return arguments_.format == FileFormat::kCsv || arguments_.format == FileFormat::kJson;
+  }
   // Whether the path can be read at any position, as it is.
   bool is_seekable() const { return regular_ && compression_ == FileCompression::kNone; }
   // From the start, decompressed. A pipe can be read only once.

@@ -87,16 +87,25 @@ Status delete_file(const InputFile& file, const model::TableInfo& table, Session
   return load_into(*writer, &client::UpsertWriter::remove_rows, file, matcher, "deleted", "from", session);
 }
 
-Result<std::vector<model::Column>> columns_for_file(InputFile& file,
-                                                    const std::vector<model::Column>& given) {
+Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key) {
   LoadNotices notices;
   auto columns = file.infer_columns(notices);
   if (!columns.ok()) return make_error(columns.code(), "{}: {}", file.name(), columns.error().message);
   if (columns->empty())
     return make_error(ErrorCode::kCorruptRecord, "{} has no columns; check --format", file.name());
   for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
+  // As numbers, the keys 1.1 and 1.10 would be one.
+  for (model::Column& column : *columns) {
+    if (file.is_text() && contains(key, column.name) && column.type.root == model::TypeRoot::kDouble)
+      column.type = model::DataType::string();
+  }
   for (const model::Column& column : given) {
-    const auto inferred = std::ranges::find(*columns, column.name, &model::Column::name);
+    auto inferred = std::ranges::find(*columns, column.name, &model::Column::name);
+    if (inferred == columns->end()) {
+      inferred = std::ranges::find(*columns, folded_name(column.name),
+                                   [](const model::Column& one) { return folded_name(one.name); });
+    }
     if (inferred == columns->end()) {
       columns->push_back(column);
     } else {

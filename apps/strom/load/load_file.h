@@ -22,7 +22,8 @@ Status delete_file(const InputFile& file, const model::TableInfo& table, Session
 
 // The columns for `table create --from`. Those in `given` replace inferred ones of the same name, or are
 // added.
-Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given);
+Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key);
 // Creates the table, prints its columns and loads the file. With --dry-run, only prints them.
 Status create_and_load(const model::TablePath& path, const model::TableDescriptor& descriptor,
                        const InputFile& file, Session& session);

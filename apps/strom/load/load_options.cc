@@ -35,7 +35,7 @@ void add_file_options(CLI::App& command, FileArguments& arguments, const std::st
          "Numbers in date and timestamp columns count this unit since 1970.")
       ->check(CLI::IsMember({"s", "ms", "us", "ns"}));
   flag("--skip-empty-rows", read.skip_empty_rows, "Skip CSV rows whose fields are all empty.");
-  flag("--skip-bad-rows", arguments.skip_bad_rows, "Report and skip rows that do not fit the table.");
+  flag("--skip-bad-rows", read.skip_bad_rows, "Report and skip rows that do not fit the table.");
   option("--skip-rows", arguments.skip_rows, "Skip this many rows, to resume a load.")
       ->check(CLI::NonNegativeNumber);
   flag("--dry-run", arguments.dry_run, "Check the input and write nothing.");

@@ -67,7 +67,7 @@ Status Loader::take_record() {
     ++good_rows_;
     return {};
   }
-  if (!file_.arguments().skip_bad_rows) return bytes.error();
+  if (!file_.arguments().read.skip_bad_rows) return bytes.error();
   if (++bad_rows_ <= kBadRowsShown) {
     notices_.warnings.push_back(
         fmt::format("skipping {}: {}", place_text(source_->position()), bytes.error().message));

@@ -15,19 +15,19 @@ namespace {
 constexpr size_t kListedNameBytes = 300;
 constexpr size_t kMaxWarnings = 10;
 
-std::string folded_name(std::string_view name) {
-  std::string folded;
-  for (const unsigned char c : trim_spaces(name))
-    folded += c == ' ' || c == '-' ? '_' : static_cast<char>(std::tolower(c));
-  return folded;
-}
-
 void warn_once(LoadNotices& notices, std::string warning) {
   if (notices.warnings.size() < kMaxWarnings && !contains(notices.warnings, warning))
     notices.warnings.push_back(std::move(warning));
 }
 
 }  // namespace
+
+std::string folded_name(std::string_view name) {
+  std::string folded;
+  for (const unsigned char c : trim_spaces(name))
+    folded += c == ' ' || c == '-' ? '_' : static_cast<char>(std::tolower(c));
+  return folded;
+}
 
 bool is_index_column(std::string_view name, size_t position) {
   return name.starts_with("__index_level_") || (position == 0 && (name.empty() || name == "Unnamed: 0"));
@@ -75,7 +75,8 @@ Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vecto
     if (position) {
       present[*position] = true;
     } else if (use_ != Use::kChosen && is_index_column(name, positions.size())) {
-      warn_once(notices, "ignoring the input's unnamed index column");
+      warn_once(notices,
+                "ignoring the input's unnamed index column; to keep it, use reset_index() in pandas");
     } else if (use_ != Use::kChosen) {
       if (!is_utf8(name)) {
         return make_error(

@@ -19,6 +19,7 @@ struct ReadOptions {
   bool no_header = false;
   uint64_t skip_lines = 0;
   bool skip_empty_rows = false;
+  bool skip_bad_rows = false;
   bool json_as_text = false;  // a STRING column takes any JSON value
 };
 
@@ -58,6 +59,8 @@ class ColumnMatcher {
   std::unordered_map<std::string, std::optional<size_t>> by_folded_name_;  // nullopt: ambiguous
 };
 
+// The form in which column names are compared if they differ.
+std::string folded_name(std::string_view name);
 // Whether pandas gives this name to a row index that has none.
 bool is_index_column(std::string_view name, size_t position);
 

@@ -93,7 +93,8 @@ std::string_view time_advice(std::string_view text, const CellRules& rules) {
   }
   if (parse_any_timestamp(text, true, rules))
     return "the value has a time zone, so it needs a TIMESTAMP_LTZ column";
-  return "write it as 2024-02-29 13:45:07, or give its form with --date-format, such as %d/%m/%Y";
+  if (!rules.date_format.empty()) return "it is neither ISO 8601 nor valid in the format of --date-format";
+  return "write dates as 2024-02-29, or give their form with --date-format, such as %d/%m/%Y";
 }
 
 }  // namespace

@@ -14,7 +14,12 @@ bool TypeGuess::add_number(std::string_view text, const CellRules& rules) {
     return false;
   if (text.contains(' ')) return false;
   const Result<std::string> number = normalize_number(text, rules);
+  has_comma_ = has_comma_ || !number.ok();
   if (!number.ok()) return false;
+  // Programs write an exponent with a sign or after a point; 12E3 is a code.
+  if (!rules.typed && text.find_first_of("eE") != std::string_view::npos &&
+      text.find_first_of(".,+-") == std::string_view::npos)
+    return false;
   const char* end = number->data() + number->size();
   double value = 0;
   const auto parsed = std::from_chars(number->data(), end, value);
@@ -84,7 +89,8 @@ DataType TypeGuess::type_without_null_text() const {
   if (only(kInteger)) return DataType::big_int();
   if (only(kInteger | kNumber)) {
     const size_t digits = whole_digits_ + fraction_digits_;
-    if (exact_as_double_ || !finite_) return DataType::float64();
+    if (exact_as_double_) return DataType::float64();
+    if (!finite_) return DataType::string();
     if (digits > format::kMaxDecimalPrecision)
       return fraction_digits_ > 0 ? DataType::float64() : DataType::string();
     return DataType::decimal(format::kMaxDecimalPrecision, static_cast<int32_t>(fraction_digits_));

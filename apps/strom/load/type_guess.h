@@ -16,6 +16,7 @@ class TypeGuess {
   void add_other() { kinds_ |= kOther; }
   bool empty() const { return kinds_ == 0; }
 
+  bool has_decimal_comma() const { return has_comma_; }
   model::DataType type() const;
   // A text such as "NA" that alone makes the column a STRING; empty if there is none.
   std::string null_text_in_the_way() const;
@@ -41,6 +42,7 @@ class TypeGuess {
   size_t fraction_digits_ = 0;
   bool exact_as_double_ = true;
   bool finite_ = true;
+  bool has_comma_ = false;
   int32_t precision_ = 3;
 };
 

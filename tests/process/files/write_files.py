@@ -15,16 +15,18 @@ import pyarrow.feather
 import pyarrow.parquet
 
 MOMENT = datetime.datetime(2024, 2, 29, 13, 45, 7, 123000, tzinfo=datetime.UTC)
-TABLE = pa.table({
-    "id": [1, 2, 3],
-    "name": ["plain", 'Zoë, "the\nsecond"', None],
-    "count": [7, None, -3],
-    "ratio": [0.1, 1e-05, None],
-    "price": pa.array([decimal.Decimal("12.30"), None, decimal.Decimal("-0.05")], pa.decimal128(8, 2)),
-    "active": [True, False, None],
-    "day": [MOMENT.date(), None, datetime.date(1969, 12, 31)],
-    "at": pa.array([MOMENT, None, MOMENT], pa.timestamp("us", "Europe/Berlin")),
-})
+TABLE = pa.table(
+    {
+        "id": [1, 2, 3],
+        "name": ["plain", 'Zoë, "the\nsecond"', None],
+        "count": [7, None, -3],
+        "ratio": [0.1, 1e-05, None],
+        "price": pa.array([decimal.Decimal("12.30"), None, decimal.Decimal("-0.05")], pa.decimal128(8, 2)),
+        "active": [True, False, None],
+        "day": [MOMENT.date(), None, datetime.date(1969, 12, 31)],
+        "at": pa.array([MOMENT, None, MOMENT], pa.timestamp("us", "Europe/Berlin")),
+    }
+)
 
 
 def write_stream(table, path):
@@ -44,6 +46,7 @@ def write_ordinary():
     frame.to_parquet("pandas.parquet")
     frame.set_index(pandas.Index([5, 9, 2])).to_parquet("pandas-index.parquet")
     frame.astype({"name": "category"}).to_feather("pandas.feather")
+    frame.set_index("id").to_parquet("pandas-named-index.parquet")
     frame = polars.from_arrow(TABLE)
     frame.write_csv("polars.csv")
     frame.write_json("polars.json")
@@ -80,6 +83,7 @@ def write_unusual():
         "point": pa.array([{"lon": 13.4, "lat": 52.5}, None]),
     }
     write_stream(pa.table(columns), "types.arrows")
+    duckdb.sql("COPY (SELECT '12345678-9abc-def0-1234-56789abcdef0'::UUID AS u, DATE '40000-01-01' AS d) TO 'far.parquet'")
     write_stream(pa.table({"x": [1.5, 1e300, 2.5]}), "overflow.arrows")
     write_stream(pa.table({"x": [datetime.timedelta(1)]}), "duration.arrows")
 
