@@ -2,9 +2,12 @@
 import type { ComponentChildren } from "preact";
 import { useErrorBoundary, useLayoutEffect, useRef } from "preact/hooks";
 import { apiUrl } from "./api/client";
+import { ClusterContext } from "./api/cluster_context";
 import type { Cluster } from "./api/types";
 import { type Resource, useApi } from "./api/use_api";
+import { useStaleness } from "./api/use_staleness";
 import { useTraffic } from "./api/use_traffic";
+import { duration } from "./lib/format";
 import { href, useRoute } from "./lib/router";
 import { type Theme, useTheme } from "./lib/theme";
 import { ConfigPage } from "./pages/config";
@@ -27,12 +30,14 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
 interface SidebarProps {
   section: string;
   cluster: Resource<Cluster>;
+  stale: boolean;
   theme: Theme;
   onTheme: (theme: Theme) => void;
 }
 
-function Sidebar({ section, cluster: { data, error }, theme, onTheme }: SidebarProps) {
-  const health = error ? ({ tone: "bad", label: "Disconnected" } as const) : data && HEALTH[data.health.status];
+function Sidebar({ section, cluster: { data, error }, stale, theme, onTheme }: SidebarProps) {
+  const reported = stale ? ({ tone: "warn", label: "Stale" } as const) : data && HEALTH[data.health.status];
+  const health = error ? ({ tone: "bad", label: "Disconnected" } as const) : reported;
   const otherTheme = theme === "dark" ? "light" : "dark";
   return (
     <aside class="sidebar">
@@ -59,6 +64,17 @@ function Sidebar({ section, cluster: { data, error }, theme, onTheme }: SidebarP
         </button>
       </footer>
     </aside>
+  );
+}
+
+function StaleNotice({ ageMs }: { ageMs: number }) {
+  return (
+    <Notice tone="warn" title="The state shown is stale">
+      {/* Screen readers would announce every second. */}
+      <p class="text" aria-live="off">
+        {`The last update from ${location.host} is ${duration(ageMs)} old. Check that server, or open another server's console.`}
+      </p>
+    </Notice>
   );
 }
 
@@ -98,6 +114,8 @@ export function App() {
   const { path, query } = useRoute();
   const [theme, setTheme] = useTheme();
   const cluster = useApi<Cluster>(apiUrl(["cluster"]), 2000);
+  const staleMs = useStaleness(cluster.data);
+  const stale = staleMs !== undefined;
   const samples = useTraffic();
   const main = useRef<HTMLElement>(null);
   const [section = "", database, table, tab] = path;
@@ -121,7 +139,7 @@ export function App() {
       return <TablePage path={{ database, table }} tab={tab} query={query} cluster={cluster.data} />;
     }
     if (path.length > 1) return <NotFoundPage />;
-    if (section === "") return <OverviewPage cluster={cluster} samples={samples} theme={theme} />;
+    if (section === "") return <OverviewPage cluster={cluster} stale={stale} samples={samples} theme={theme} />;
     if (section === "tables") return <TablesPage query={query} />;
     if (section === "sql") return <SqlPage query={query} limits={cluster.data?.sql} />;
     if (section === "rebalance") return <RebalancePage query={query} />;
@@ -132,9 +150,12 @@ export function App() {
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
-      <Sidebar section={section} cluster={cluster} theme={theme} onTheme={setTheme} />
-      <main ref={main} class="stack" tabIndex={-1}>
-        <ErrorBoundary key={pageKey}>{page()}</ErrorBoundary>
+      <Sidebar section={section} cluster={cluster} stale={stale} theme={theme} onTheme={setTheme} />
+      <main ref={main} class={stale || cluster.error ? "stack outdated" : "stack"} tabIndex={-1}>
+        {stale && <StaleNotice ageMs={staleMs} />}
+        <ClusterContext.Provider value={cluster.data}>
+          <ErrorBoundary key={pageKey}>{page()}</ErrorBoundary>
+        </ClusterContext.Provider>
       </main>
     </div>
   );

@@ -93,3 +93,4 @@ def test_an_empty_server_that_stops_and_restarts(page, make_server):
     visit(page, server, "tables/fluss/first/storage")
     for tier in ("Remote storage", "Lake"):
         expect(region(page, tier)).to_contain_text("Not enabled")
+    expect(region(page, "Remote storage")).to_contain_text("set explicitly")

@@ -1,6 +1,7 @@
 """Health, traffic, rebalance and configuration."""
 
 import re
+import signal
 
 import pytest
 from playwright.sync_api import expect
@@ -47,6 +48,7 @@ def test_a_killed_server_appears_and_recovers(page, cluster):
     expect(health(page)).to_have_text("Degraded")
     expect(fact(page, "Servers up")).to_have_text("2 of 3")
     expect(page.get_by_role("main").get_by_role("status").first).to_contain_text(re.compile(r"server 1\b"))
+    expect(page.get_by_role("main")).to_contain_text("Run strom doctor")
     link(page, "Tables").click()
     events = rows(page, "Tables").filter(has=link(page, "shop.events")).get_by_role("cell")
     expect(events.nth(2)).to_have_text("Under-replicated")
@@ -63,6 +65,20 @@ def test_a_killed_server_appears_and_recovers(page, cluster):
     expect(states).to_have_text(["Up", "Up", "Up"])
     expect(health(page)).to_have_text("Healthy")
     expect(region(page, "Affected buckets")).to_have_count(0)
+
+
+def test_a_hung_server_makes_the_state_stale(page, make_server):
+    server = make_server()
+    visit(page, server)
+    expect(health(page)).to_have_text("Healthy")
+    server.process.send_signal(signal.SIGSTOP)
+    try:
+        expect(health(page)).to_have_text("Stale")
+        expect(page.get_by_role("main")).to_contain_text(re.compile(r"The last update from \S+ is \d+ s old"))
+        expect(page.get_by_role("main")).to_contain_text("Last known health was green")
+    finally:
+        server.process.send_signal(signal.SIGCONT)
+    expect(health(page)).to_have_text("Healthy")
 
 
 def test_a_rebalance_shows_its_moves(page, cluster):
@@ -82,5 +98,7 @@ def test_a_tablet_server_reports_a_missing_coordinator(page, cluster):
     cluster.kill("coordinator")
     expect(region(page, "Tablet servers")).to_contain_text("No active coordinator")
     expect(health(page)).to_have_text("Critical")
+    visit(page, cluster, "tables/shop/events", name="tablet-0")
+    expect(page.get_by_role("main")).to_contain_text("No coordinator is reachable")
     cluster.revive("coordinator")
     expect(health(page)).to_have_text("Healthy")

@@ -157,16 +157,35 @@ function AffectedBuckets({ health }: { health: Health }) {
   );
 }
 
-export function OverviewPage({ cluster, samples, theme }: { cluster: Resource<Cluster>; samples: Sample[]; theme: Theme }) {
+function HealthNotice({ health: { status, reasons }, outdated }: { health: Health; outdated: boolean }) {
+  const { tone, summary } = HEALTH[status];
+  return (
+    <Notice tone={tone} title={outdated ? `Last known health was ${status}` : summary}>
+      <Sentences items={reasons} />
+      {status !== "green" && (
+        <p class="text">
+          Run <code>strom doctor</code> for causes and remedies.
+        </p>
+      )}
+    </Notice>
+  );
+}
+
+interface Props {
+  cluster: Resource<Cluster>;
+  stale: boolean;
+  samples: Sample[];
+  theme: Theme;
+}
+
+export function OverviewPage({ cluster, stale, samples, theme }: Props) {
   return (
     <>
       <PageHeader title="Overview" />
       <Loaded resource={cluster} hideMissing={cluster.data?.health.status !== "green"}>
         {(data) => (
           <>
-            <Notice tone={HEALTH[data.health.status].tone} title={HEALTH[data.health.status].summary}>
-              <Sentences items={data.health.reasons} />
-            </Notice>
+            <HealthNotice health={data.health} outdated={stale || !!cluster.error} />
             <Totals cluster={data} />
             <Servers cluster={data} />
             <AffectedBuckets health={data.health} />

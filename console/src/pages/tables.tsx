@@ -1,8 +1,11 @@
 // The searchable list of all tables.
+import { useContext } from "preact/hooks";
 import { apiUrl } from "../api/client";
+import { ClusterContext } from "../api/cluster_context";
 import type { Databases, TableSummary, Tables } from "../api/types";
 import { useApi } from "../api/use_api";
 import { bytes, count, plural, UNKNOWN } from "../lib/format";
+import { lakeWarning } from "../lib/health";
 import { paging, tableHref } from "../lib/router";
 import { Badge, Card, Empty, PageHeader } from "../ui/basics";
 import { SearchFilter, SelectFilter } from "../ui/filters";
@@ -20,6 +23,17 @@ export function TableBadges({ table }: { table: Pick<TableSummary, "kind" | "par
   );
 }
 
+function TableState({ table }: { table: TableSummary }) {
+  const warning = lakeWarning(table, useContext(ClusterContext)?.health.reasons ?? []);
+  if (!warning) return table.state ? <BucketBadge state={table.state} /> : <span>{UNKNOWN}</span>;
+  return (
+    <span class="ids">
+      {table.state && table.state !== "ok" && <BucketBadge state={table.state} />}
+      <Badge tone="warn">{warning}</Badge>
+    </span>
+  );
+}
+
 const COLUMNS: GridColumn<TableSummary>[] = [
   {
     title: "Table",
@@ -32,7 +46,7 @@ const COLUMNS: GridColumn<TableSummary>[] = [
     ),
   },
   { title: "Type", cell: (table) => <TableBadges table={table} /> },
-  { title: "State", hint: "Of its worst bucket", cell: ({ state }) => (state ? <BucketBadge state={state} /> : UNKNOWN) },
+  { title: "State", hint: "Of its worst bucket, and of lake tiering", cell: (table) => <TableState table={table} /> },
   { title: "Rows", class: "number", cell: ({ rows }) => count(rows) },
   { title: "Size", hint: "The leaders' local logs and KV stores", class: "number", cell: (table) => bytes(table.size_bytes) },
   {

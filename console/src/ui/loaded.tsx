@@ -1,5 +1,7 @@
 // The loading, error, stale and incomplete states that every view of an API document shares.
 import type { ComponentChildren } from "preact";
+import { useContext } from "preact/hooks";
+import { ClusterContext } from "../api/cluster_context";
 import type { Resource } from "../api/use_api";
 import { Notice, Sentences } from "./basics";
 
@@ -17,11 +19,18 @@ function errorTitle(status: number, hasData: boolean): string {
 }
 
 export function Loaded<T extends object>({ resource: { data, error, loading, reload }, hideMissing, children }: Props<T>) {
+  const cluster = useContext(ClusterContext);
+  const noCoordinator = cluster?.health.status === "red" && cluster.coordinator === null;
   const missing = data && !hideMissing && "missing" in data ? (data.missing as string[]) : [];
   return (
     <div class="stack" aria-busy={loading}>
       {error && (
         <Notice tone="bad" title={errorTitle(error.status, data !== undefined)}>
+          {noCoordinator && error.status >= 503 && (
+            <p class="text">
+              No coordinator is reachable, and this view needs one. Run <code>strom doctor</code> for causes and remedies.
+            </p>
+          )}
           <p class="text">{error.message}</p>
           {error.status !== 400 && (
             <button type="button" onClick={reload}>

@@ -1,4 +1,6 @@
 // The grid columns that say where a bucket's replicas are, and whether they are in sync.
+import { useContext } from "preact/hooks";
+import { ClusterContext } from "../api/cluster_context";
 import type { BucketState, Placement } from "../api/types";
 import { UNKNOWN } from "../lib/format";
 import { Badge, type Tone } from "./basics";
@@ -28,12 +30,16 @@ export function ServerIds({ ids, tone }: { ids: number[]; tone?: (id: number) =>
   );
 }
 
+/** A leaderless bucket keeps its last ISR, so a server in the ISR can be down. */
+function ReplicaIds({ ids, isr }: { ids: number[]; isr: number[] }) {
+  const servers = useContext(ClusterContext)?.servers ?? [];
+  const isDown = (id: number) => servers.some((server) => server.id === id && server.state === "down");
+  return <ServerIds ids={ids} tone={(id) => (isr.includes(id) && !isDown(id) ? "neutral" : "bad")} />;
+}
+
 export const PLACEMENT_COLUMNS: GridColumn<Placement>[] = [
   { title: "State", cell: ({ state }) => <BucketBadge state={state} /> },
   { title: "Leader", cell: ({ leader }) => <ServerIds ids={leader === null ? [] : [leader]} tone={() => "info"} /> },
-  {
-    title: "Replicas",
-    cell: ({ replicas, isr }) => <ServerIds ids={replicas} tone={(id) => (isr.includes(id) ? "neutral" : "bad")} />,
-  },
-  { title: "ISR", hint: "In-sync replicas", cell: ({ isr }) => <ServerIds ids={isr} /> },
+  { title: "Replicas", cell: ({ replicas, isr }) => <ReplicaIds ids={replicas} isr={isr} /> },
+  { title: "ISR", hint: "In-sync replicas", cell: ({ isr }) => <ReplicaIds ids={isr} isr={isr} /> },
 ];

@@ -57,10 +57,11 @@ function TierBar({ name, icon, color, start, records, total, lags, enabled = tru
   );
 }
 
-function Coverage({ storage: { records, expired_records, local, remote, lake } }: { storage: Storage }) {
+function Coverage({ storage: { records, expired_records, local, remote, lake, missing } }: { storage: Storage }) {
   const total = Number(records);
+  const scope = missing.length > 0 ? "in the buckets that reported" : "in all buckets";
   return (
-    <Card title="Where the data is" aside={<span class="muted">{`${plural(records, "record")} committed, in all buckets`}</span>}>
+    <Card title="Where the data is" aside={<span class="muted">{`${plural(records, "record")} committed, ${scope}`}</span>}>
       <div class="tiers padded">
         <TierBar
           name="Local disks"
@@ -111,7 +112,9 @@ function RemoteCard({ remote }: Pick<Storage, "remote">) {
   if (!isInUse(remote)) {
     return (
       <Card title="Remote storage">
-        <Empty title="Not enabled">Set remote.data.dir to upload closed log segments.</Empty>
+        <Empty title="Not enabled">
+          Uploads of closed log segments start when remote.data.dir is set explicitly. Its default does not enable them.
+        </Empty>
       </Card>
     );
   }
@@ -124,12 +127,14 @@ function RemoteCard({ remote }: Pick<Storage, "remote">) {
   );
 }
 
-function LakeCard({ table, lake }: { table: Table; lake: Lake | null }) {
+function LakeCard({ table, lake, standalone }: { table: Table; lake: Lake | null; standalone?: boolean }) {
   if (!lake) {
     const command = `strom table alter ${table.database}.${table.table} --set table.datalake.enabled=true`;
     return (
       <Card title="Lake">
-        <Empty title="Not enabled" command={command} />
+        <Empty title="Not enabled" command={command}>
+          {!standalone && "A cluster needs datalake.format on every server before this command works:"}
+        </Empty>
       </Card>
     );
   }
@@ -168,7 +173,7 @@ function Errors({ storage: { remote, lake } }: { storage: Storage }) {
   );
 }
 
-export function StorageTab({ table }: TabProps) {
+export function StorageTab({ table, cluster }: TabProps) {
   return (
     <Loaded resource={useApi<Storage>(tableUrl(table, "storage"), 2000)}>
       {(storage) => (
@@ -182,7 +187,7 @@ export function StorageTab({ table }: TabProps) {
               <Fact label="Copies">{count(table.replication_factor)}</Fact>
             </TierCard>
             <RemoteCard remote={storage.remote} />
-            <LakeCard table={table} lake={storage.lake} />
+            <LakeCard table={table} lake={storage.lake} standalone={cluster?.standalone} />
           </div>
         </>
       )}
