@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <system_error>
 
 #include <fmt/format.h>
@@ -24,6 +25,15 @@ Result<std::string> find_strom_lake() {
                     "this needs the executable strom-lake, which is neither in {} nor on PATH; copy it from "
                     "Strom's package",
                     own);
+}
+
+std::vector<std::string> own_command_line() {
+  std::ifstream file("/proc/self/cmdline", std::ios::binary);
+  std::vector<std::string> words;
+  std::string word;
+  std::getline(file, word, '\0');
+  while (std::getline(file, word, '\0')) words.push_back(word);
+  return words;
 }
 
 Error exec_strom_lake(const std::vector<std::string>& arguments) {

@@ -1,7 +1,6 @@
 // strom scan: the rows of a log table, from anywhere to its end or as they come; those of a table with a
 // primary key as they are, or the log of their changes.
 #include <algorithm>
-#include <fstream>
 
 #include "commands.h"
 #include "lake_process.h"
@@ -63,16 +62,6 @@ bool needs_strom_lake(const ScanArguments& arguments, const model::TableInfo& ta
          arguments.print.output == RowOutput::kParquet || arguments.last > 0 || arguments.metadata ||
          std::ranges::any_of(arguments.columns, is_metadata) || from == kFromSnapshot ||
          from.starts_with('-');
-}
-
-// Without the program's name.
-std::vector<std::string> own_command_line() {
-  std::ifstream file("/proc/self/cmdline", std::ios::binary);
-  std::vector<std::string> words;
-  std::string word;
-  std::getline(file, word, '\0');
-  while (std::getline(file, word, '\0')) words.push_back(word);
-  return words;
 }
 
 Status scan(const ScanArguments& arguments, Session& session) {

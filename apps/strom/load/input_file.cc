@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
-#include <fstream>
 
 #include "base/display_text.h"
 #include "lake_process.h"
@@ -37,15 +36,6 @@ Result<std::optional<char>> parse_delimiter(const std::string& text, FileFormat 
   if (text.size() == 1 && text != "\"" && text != "\n" && text != "\r") return std::optional(text[0]);
   return make_error(ErrorCode::kInvalidConfig, "--delimiter: expected one ASCII character or \\t, found '{}'",
                     excerpt(text));
-}
-
-std::vector<std::string> own_arguments() {
-  std::ifstream file("/proc/self/cmdline");
-  std::vector<std::string> arguments;
-  std::string word;
-  std::getline(file, word, '\0');
-  while (std::getline(file, word, '\0')) arguments.push_back(word);
-  return arguments;
 }
 
 }  // namespace
@@ -89,7 +79,7 @@ Result<InputFile> InputFile::open(FileArguments arguments) {
   const bool columnar = chosen.format == FileFormat::kArrow || chosen.format == FileFormat::kParquet;
   if (arrow_readers == nullptr && (columnar || file.compression_ != FileCompression::kNone)) {
     return make_error(ErrorCode::kInvalidConfig, "cannot read {}: {}", file.name(),
-                      exec_strom_lake(own_arguments()).message);
+                      exec_strom_lake(own_command_line()).message);
   }
   return file;
 }

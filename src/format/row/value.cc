@@ -80,6 +80,7 @@ struct DebugText {
 }  // namespace
 
 std::partial_ordering sql_order(const Value& a, const Value& b) {
+  if (b.is_null()) return std::partial_ordering::unordered;
   return std::visit(
       [&b]<class T>(const T& left) -> std::partial_ordering {
         if constexpr (std::is_same_v<T, Decimal>) {
