@@ -10,6 +10,8 @@ using async::Task;
 
 namespace {
 
+constexpr async::Duration kFirstConnectWait = std::chrono::milliseconds(500);
+
 async::Address address_of(const proto::PbServerNode& node) { return {node.host(), node.port()}; }
 
 template <class Buckets>
@@ -151,8 +153,19 @@ std::vector<async::Address> Metadata::servers() const {
 Task<Result<Channel>> Metadata::first_of(std::vector<async::Address> candidates, Deadline deadline) {
   const size_t first = turn_++;
   Error failure;
+  // A server that hangs must not use up the deadline of the others. The pool keeps connecting to it
+  // meanwhile.
+  std::vector<async::Address> slow;
   for (size_t i = 0; i < candidates.size(); ++i) {
-    auto channel = co_await channels_.get(candidates[(first + i) % candidates.size()], deadline);
+    const async::Address& address = candidates[(first + i) % candidates.size()];
+    const Deadline brief = deadline.earlier(asked_.loop().now() + kFirstConnectWait);
+    auto channel = co_await channels_.get(address, brief);
+    if (channel.ok()) co_return channel;
+    failure = std::move(channel).error();
+    if (brief.passed(asked_.loop()) && !deadline.passed(asked_.loop())) slow.push_back(address);
+  }
+  for (const async::Address& address : slow) {
+    auto channel = co_await channels_.get(address, deadline);
     if (channel.ok()) co_return channel;
     failure = std::move(channel).error();
   }
