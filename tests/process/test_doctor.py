@@ -148,6 +148,8 @@ def test_single_replica_without_fsync(server):
     expect(findings(server, "replication"), r"^warning .* power failure: fluss.t Set strom.log.sync-before-ack")
     strom(server, "cluster", "config", "--set", "log.replica.min-in-sync-replicas-number=2")
     expect(findings(server, "replication"), "^error the minimum ISR of 2 is above the replication factor.*: fluss.t")
+    assert (health(server)["status"], health(server)["issues"][0]["code"]) == ("red", "under_min_isr_buckets")
+    expect(findings(server, "health"), "^error 1 bucket has fewer in-sync replicas than the minimum ISR of 2.*: fluss.t bucket 0")
 
 
 def test_bucket_counts_and_skew(server):

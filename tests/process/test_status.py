@@ -176,6 +176,7 @@ def test_any_server_reports_an_outage(cluster):
     cluster.kill("coordinator")
     found = status(tablet, "Cluster")
     assert (found["health"], found["issues"][0]["code"]) == ("red", "no_coordinator")
+    assert found["issues"][0]["message"].endswith("check the coordinators and ZooKeeper")
     assert [one["state"] for one in found["servers"]] == ["live", "live"]
 
 

@@ -19,11 +19,14 @@ struct IssueRemedy {
   std::string_view remedy;
 };
 // Full disks and remote storage have rules of their own.
-constexpr std::array<IssueRemedy, 7> kIssueRemedies = {{
+constexpr std::array<IssueRemedy, 8> kIssueRemedies = {{
     {"no_coordinator", "Start a coordinator, and check that it reaches ZooKeeper."},
     {"leaderless_buckets",
-     "Start a server that holds their replicas. If none can return, run `strom cluster elect` with "
-     "--accept-loss."},
+     "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
+     "BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
+    {"under_min_isr_buckets",
+     "Start the missing servers. If a table has fewer replicas than the minimum, recreate it with more, or "
+     "lower log.replica.min-in-sync-replicas-number."},
     {"under_replicated_buckets",
      "Start the missing servers. If all are running, look for `replica fetch failed` in the followers' "
      "logs."},

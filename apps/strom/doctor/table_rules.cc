@@ -44,7 +44,8 @@ void check_min_isr(const Evidence& evidence, int32_t lowest, int32_t highest, Fi
         {Level::kWarning, "replication",
          "the minimum ISR is 1, so after an ISR shrink one replica acknowledges writes alone",
          "Use replication factor 3, and run `strom cluster config --set "
-         "log.replica.min-in-sync-replicas-number=2`."},
+         "log.replica.min-in-sync-replicas-number=2`. Tables with fewer replicas than that then reject "
+         "writes with acks=-1."},
         [](const TableStatus& table) { return table.replication_factor > 1; }, findings);
   }
   report_tables(

@@ -205,16 +205,24 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
   std::map<model::ServerId, ServerLoad> loads;
   for (const auto& [id, registration] : state.servers) loads[id] = {};
   AffectedBuckets leaderless;
+  AffectedBuckets below_min_isr;
   AffectedBuckets under_replicated;
+  const size_t min_isr = coordinator::min_in_sync(state, coordinator.settings());
   state.each_bucket([&](const BucketPlace& place, const model::TableBucket& id) {
     const BucketHealth health = bucket_health(coordinator, place, id);
     count_bucket(place, health, *response.mutable_counts());
     for (const model::ServerId server : place.bucket->replicas) ++loads[server].replicas;
     if (health <= BucketHealth::kActivating) ++loads[place.bucket->leadership.leader].leaders;
     if (health >= BucketHealth::kActivating) leaderless.add(place, id);
+    if (health < BucketHealth::kActivating && place.bucket->leadership.isr.size() < min_isr)
+      below_min_isr.add(place, id);
     if (health == BucketHealth::kUnderReplicated) under_replicated.add(place, id);
   });
   leaderless.report(Severity::kRed, "leaderless_buckets", "no active leader", response);
+  below_min_isr.report(
+      Severity::kRed, "under_min_isr_buckets",
+      fmt::format("fewer in-sync replicas than the minimum ISR of {}, so writes with acks=-1 fail", min_isr),
+      response);
   under_replicated.report(Severity::kYellow, "under_replicated_buckets", "replicas outside the ISR",
                           response);
   for (const auto& [id, load] : loads) write_cluster_server(coordinator, id, load, *response.add_servers());

@@ -68,18 +68,26 @@ std::optional<std::string> option_to_check(std::string_view error) {
   return std::string(error.substr(begin, error.find_first_of(" ,;", begin) - begin));
 }
 
+// A tiering round also reads the metadata store, whose errors say nothing about remote storage.
+bool is_zookeeper_error(std::string_view error) {
+  return error.contains("the ZooKeeper session has ended") || error.contains("ZooKeeper at ");
+}
+
 void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals& totals,
                          proto::PbRemoteStorageStatus& remote) {
   remote.set_backlog_bytes(totals.backlog_bytes);
   remote.set_remote_bytes(totals.remote_bytes);
   remote.set_failing_buckets(totals.failing_uploads);
   for (const model::ServerId server : roots.unshared) remote.add_unshared_servers(server.value);
-  if (roots.status.ok() && totals.failing_uploads == 0) {
+  const bool root_failed = !roots.status.ok();
+  const std::string error = root_failed ? roots.status.error().message : totals.upload_error;
+  const bool failed = root_failed || totals.failing_uploads > 0;
+  if (!failed || (totals.backlog_bytes == 0 && is_zookeeper_error(error))) {
+    remote.set_failing_buckets(0);
     remote.set_state("ok");
     return;
   }
-  const bool root_failed = !roots.status.ok();
-  remote.set_error(root_failed ? roots.status.error().message : totals.upload_error);
+  remote.set_error(error);
   if (root_failed) remote.set_failing_since_ms(roots.failing_since.value);
   const bool outage = root_failed && fs::is_transient(roots.status.error());
   const auto key = outage ? std::nullopt : option_to_check(remote.error());

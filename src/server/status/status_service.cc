@@ -177,8 +177,12 @@ Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
 // The servers that were live when the coordinator last spoke to this one.
 proto::GetClusterStatusResponse StatusService::view_without_coordinator(const Error& reason) const {
   proto::GetClusterStatusResponse response;
+  const std::string cause =
+      reason.code == ErrorCode::kNotCoordinatorLeader ? "no coordinator is active" : reason.message;
   add_issue(response, Severity::kRed, "no_coordinator",
-            "no active coordinator responds, so there is no failover and no DDL: " + reason.message);
+            fmt::format("no active coordinator responds, so there is no failover and no DDL: {}; check the "
+                        "coordinators and ZooKeeper",
+                        cause));
   for (const auto& [id, address] : services_.metadata().servers()) {
     proto::PbClusterServer& server = *response.add_servers();
     server.set_id(id.value);
