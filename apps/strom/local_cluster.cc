@@ -10,6 +10,7 @@
 #include <thread>
 
 #include <fcntl.h>
+#include <fmt/ranges.h>
 #include <poll.h>
 #include <spawn.h>
 #include <sys/syscall.h>
@@ -171,6 +172,29 @@ std::vector<fs::path> homes_in(const fs::path& directory) {
   return homes;
 }
 
+// Fails if some members of the cluster in `directory` run and others have exited. `given` is the user's
+// spelling.
+Status check_no_dead_member(const fs::path& directory, const std::string& given) {
+  const std::vector<fs::path> homes = homes_in(directory);
+  std::vector<std::string> dead;
+  for (const fs::path& home : homes) {
+    if (!process_in(home)) dead.push_back(home.filename().string());
+  }
+  if (dead.empty() || dead.size() == homes.size()) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "a cluster is already running in {}, but {} exited; run `strom cluster stop {}` and then "
+                    "`strom cluster start` again",
+                    directory.string(), fmt::join(dead, ", "), given);
+}
+
+Status check_is_cluster(const fs::path& directory) {
+  std::error_code error;
+  if (fs::is_directory(directory / "zookeeper", error)) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "no cluster found in {}; expected the directory given to `strom cluster start`",
+                    directory.string());
+}
+
 // Returns the URL of the coordinator's HTTP listener, if it has one.
 Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const fs::path& directory) {
   std::vector<std::string> options = cluster.options;
@@ -201,6 +225,7 @@ Status start_cluster(const LocalCluster& cluster) {
   set_log_level(LogLevel::kError);
   std::error_code error;
   const fs::path directory = fs::absolute(cluster.directory, error).lexically_normal();
+  STROM_TRY(check_no_dead_member(directory, cluster.directory));
   for (const fs::path& home : homes_in(directory)) {
     if (!process_in(home)) continue;
     return make_error(ErrorCode::kInvalidConfig,
@@ -225,11 +250,7 @@ Status start_cluster(const LocalCluster& cluster) {
 Status stop_cluster(const LocalCluster& cluster) {
   std::error_code error;
   const fs::path directory = fs::absolute(cluster.directory, error).lexically_normal();
-  if (!fs::is_directory(directory / "zookeeper", error)) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "no cluster found in {}; expected the directory given to `strom cluster start`",
-                      directory.string());
-  }
+  STROM_TRY(check_is_cluster(directory));
   Status stopped;
   for (const fs::path& home : homes_in(directory)) {
     const Status one = stop_process(home);
@@ -241,7 +262,10 @@ Status stop_cluster(const LocalCluster& cluster) {
 
 Result<std::string> local_cluster_address(const std::string& directory) {
   std::error_code error;
-  const fs::path home = fs::absolute(directory, error).lexically_normal() / "coordinator";
+  const fs::path root = fs::absolute(directory, error).lexically_normal();
+  STROM_TRY(check_is_cluster(root));
+  STROM_TRY(check_no_dead_member(root, directory));
+  const fs::path home = root / "coordinator";
   if (!process_in(home)) {
     return make_error(ErrorCode::kInvalidConfig,
                       "no running cluster found in {}; start one with `strom cluster start 3 {}`", directory,

@@ -22,6 +22,12 @@ Result<std::vector<async::Address>> parse_servers(std::string_view text) {
   while (!text.empty()) {
     const std::string_view one = text.substr(0, text.find(','));
     text.remove_prefix(std::min(text.size(), one.size() + 1));
+    if (const size_t scheme = one.find("://"); scheme != std::string_view::npos) {
+      return make_error(
+          ErrorCode::kInvalidConfig,
+          "--server: expected host:port, found '{}'; drop the scheme '{}' and use the port of bind.listeners",
+          one, one.substr(0, scheme + 3));
+    }
     const bool has_port = one.contains(':') && !one.ends_with(']');
     const auto parsed =
         parse_host_port(has_port ? std::string(one) : fmt::format("{}:{}", one, kDefaultPort));

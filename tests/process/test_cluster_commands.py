@@ -105,6 +105,26 @@ def test_interrupted_drill_restarts_the_server(make_cluster):
     assert "needs 3 untagged tablet servers, found 2" in drill(cluster).communicate(timeout=60)[1]
 
 
+def test_hung_bootstrap_server_is_skipped_and_dead_member_is_named(make_cluster):
+    cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
+    addresses = [f"localhost:{cluster.port_of(name)}" for name in ("tablet-0", "coordinator")]
+    cluster.pause("tablet-0")
+    health = [BINARY, "cluster", "health", "--server", ",".join(addresses), "--timeout", "10s"]
+    done = subprocess.run(health, capture_output=True, text=True, timeout=60, check=False)
+    cluster.resume("tablet-0")
+    assert "tablet server 0 is registered but does not respond" in done.stdout, done.stderr
+
+    cluster.kill("coordinator")
+    for message in (drill(cluster).communicate(timeout=60)[1], cluster.start(status=1)):
+        expect(message, "but coordinator exited; run `strom cluster stop .* and then `strom cluster start`")
+
+
+def test_wrong_directory_and_url_are_explained(tmp_path):
+    assert "no cluster found in" in drill(types.SimpleNamespace(home=tmp_path)).communicate(timeout=60)[1]
+    health = [BINARY, "cluster", "health", "--server", "http://localhost:9123"]
+    assert "drop the scheme 'http://'" in subprocess.run(health, capture_output=True, text=True, timeout=60, check=False).stderr
+
+
 # Each prints the candidates for the line in $LINE, with the script in $SCRIPT. For zsh, which completes only
 # in a terminal, a function stands in for the one that would show them.
 COMPLETERS = {
