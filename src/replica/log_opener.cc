@@ -32,7 +32,10 @@ model::Timestamp expired_before(const model::TableInfo& table, model::Timestamp 
   int64_t ttl = table.options.log_ttl.count();
   const int64_t local = table.options.log_local_ttl.value_or(Millis(0)).count();
   if (local > 0 && (ttl <= 0 || local < ttl)) ttl = local;
-  return ttl > 0 ? now - ttl : model::kNoTimestamp;
+  const model::Timestamp expired = ttl > 0 ? now - ttl : model::kNoTimestamp;
+  // A segment is released this long after it reached the lake, so its rows are at least as old.
+  const std::optional<Millis> release = table.options.lake_release_log_after;
+  return release ? std::max(expired, now - release->count()) : expired;
 }
 
 }  // namespace

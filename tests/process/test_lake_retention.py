@@ -131,6 +131,24 @@ def test_the_log_is_released_a_set_time_after_tiering(make_server, lake, tmp_pat
         assert_log_starts_at(client, table, 8, **tick)  # the active segment too
 
 
+def test_a_crash_right_after_a_release_is_no_loss(make_server, lake, tmp_path):
+    clock = Clock(tmp_path)
+    rarely_recorded = {"log.replica.high-watermark.checkpoint-interval": "1 h"}
+    server = make_server({**OPTIONS, **lake.options, **clock.options, **rarely_recorded}).start()
+    with server.client() as client:
+        table = client.new_table("fluss.t", properties={**LAKE, "table.datalake.release-log-after": "1d"})
+        tiering.append(client, table, range(4))
+    server.stop()
+    with server.start().client() as client:
+        tier(client, table, 1, {0: 4})
+        clock.advance(DAY_MS + 1)
+        poll(lambda: client.offset(table, wire.EARLIEST) == 4, "the log was not released")
+    server.kill()
+    with server.start().client() as client:
+        assert client.offset(table, wire.EARLIEST) == 4
+        tiering.append(client, table, [4])
+
+
 def test_rows_that_expired_before_the_lake_was_enabled_are_no_lag(make_server, lake):
     server = make_server({**OPTIONS, **lake.options}).start()
     with server.client() as client:
