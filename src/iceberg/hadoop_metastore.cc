@@ -136,7 +136,14 @@ class HadoopMetastore final : public Metastore {
       const auto content = STROM_TRY(files.read_newest(version));
       if (!content) continue;
       if (known && known->version == version && known->content_hash == hash_of(*content)) return known;
-      return versioned_metadata(parse_json(as_text(*content)), version, *content, files.path(version));
+      MetadataPtr metadata = STROM_TRY(
+          versioned_metadata(parse_json(as_text(*content)), version, *content, files.path(version)));
+      // Metadata holds absolute paths, so a copy would write and expire the original's files.
+      if (lake::normalize_path(metadata->location) == lake::normalize_path(location(path))) return metadata;
+      return make_error(ErrorCode::kInvalidConfig,
+                        "the Iceberg table in {} was created in {} and cannot be moved or copied; put it "
+                        "back, or set datalake.iceberg.warehouse to its warehouse",
+                        location(path), metadata->location);
     }
     return make_error(ErrorCode::kStorage, "file {} is listed but cannot be read", files.path(version));
   }
