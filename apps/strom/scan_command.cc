@@ -2,6 +2,7 @@
 // primary key as they are, or the log of their changes.
 #include <algorithm>
 
+#include "client/lake.h"
 #include "commands.h"
 #include "lake_process.h"
 #include "scan_arguments.h"
@@ -64,10 +65,22 @@ bool needs_strom_lake(const ScanArguments& arguments, const model::TableInfo& ta
          from.starts_with('-');
 }
 
+void warn_of_disabled_lake(const model::TableInfo& table, Session& session) {
+  if (table.options.lake_enabled || !table.properties.contains(model::kLakeEnabledKey)) return;
+  client::LakeClient lake(session.connection());
+  const auto snapshot =
+      session.run([&](async::Deadline until) { return lake.readable_snapshot(table.path, until); });
+  if (snapshot.ok() && *snapshot)
+    fmt::print(stderr,
+               "warning: the lake of {} is disabled, so rows that are only in the lake are not read\n",
+               table.path);
+}
+
 Status scan(const ScanArguments& arguments, Session& session) {
   const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   STROM_TRY(validate_scan(arguments, table));
   if (needs_strom_lake(arguments, table)) return exec_strom_lake(own_command_line());
+  if (!arguments.no_lake) warn_of_disabled_lake(table, session);
   const bool log = !table.has_primary_key() || arguments.print.changes;
   return log ? scan_log(arguments, table, session) : scan_state(arguments, table, session);
 }

@@ -283,11 +283,17 @@ Result<std::optional<model::LakeSnapshot>> usable_snapshot(const ScanParts& part
   const Source& source = parts.source();
   const model::TableInfo& table = parts.request().table;
   const bool changelog = table.has_primary_key() && parts.request().changelog;
-  if (!source.use_lake || !table.options.lake_enabled || changelog)
+  if (!source.use_lake || !table.properties.contains(model::kLakeEnabledKey) || changelog)
     return std::optional<model::LakeSnapshot>();
   client::LakeClient lake(source.connection);
   auto snapshot = STROM_TRY(source.ask(
       [&](client::Admin&, async::Deadline until) { return lake.readable_snapshot(table.path, until); }));
+  if (snapshot && !table.options.lake_enabled) {
+    if (source.warn)
+      source.warn(fmt::format("the lake of {} is disabled, so rows that are only in the lake are not read",
+                              table.path));
+    return std::optional<model::LakeSnapshot>();
+  }
   if (snapshot && snapshot->table != table.table_id) {
     return make_error(ErrorCode::kTableNotExist, "table {} was recreated during the query", table.path);
   }

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from cli import failure, scan, strom, write
+from cli import failure, run, scan, strom, write
 from harness import poll
 from lake import FORMATS, TierWorker, create_lake_table, lake_options, sync, table_location
 from server import ROOT
@@ -148,6 +148,28 @@ def test_a_lake_table_that_is_not_the_registered_one_is_not_written(make_server,
     set_lake(server, "t", "true")
     write(server, "append", "t", [{"id": 3}])
     assert "dropped table of this name" in failure(server, "lake", "sync", "t")
+
+
+def test_a_copy_of_the_data_directory_leaves_the_original_iceberg_table_alone(make_server):
+    server = make_server().start()
+    create_lake_table(server, "t", ["id INT"], properties={"table.datalake.format": "iceberg"})
+    write(server, "append", "t", [{"id": 1}])
+    sync(server, "t")
+    server.stop()
+    files = sorted(server.directory.glob("data/remote.data/warehouse/**/*"))
+    copy = make_server()
+    shutil.copytree(server.directory / "data", copy.directory / "data")
+    write(copy.start(), "append", "t", [{"id": 2}])
+    assert "cannot be moved or copied" in failure(copy, "lake", "sync", "t")
+    assert sorted(server.directory.glob("data/remote.data/warehouse/**/*")) == files
+
+
+def test_a_scan_says_that_it_leaves_a_disabled_lake_out(server):
+    create_lake_table(server, "t", ["id INT"])
+    write(server, "append", "t", [{"id": 1}])
+    sync(server, "t")
+    set_lake(server, "t", "false")
+    assert "only in the lake are not read" in run(server, "scan", "t").stderr
 
 
 def test_workers_share_the_tables_of_a_cluster(make_cluster, tmp_path):
