@@ -111,7 +111,8 @@ Buffer compress_avro_block(AvroCodec codec, ByteView block) {
   if (codec == AvroCodec::kSnappy) {
     Buffer out(snappy::MaxCompressedLength(block.size()) + 4);
     size_t size = 0;
-    snappy::RawCompress(as_text(block).data(), block.size(), reinterpret_cast<char*>(out.data()), &size);
+    snappy::RawCompress(reinterpret_cast<const char*>(block.data()), block.size(),
+                        reinterpret_cast<char*>(out.data()), &size);
     store_be(out.data() + size, avro_crc32(block));
     out.resize(size + 4);
     return out;

@@ -81,7 +81,7 @@ class Committer {
       if (snapshot.code() == ErrorCode::kLakeSnapshotNotExist && attempt + 1 < kMaxCommitAttempts) continue;
       if (!snapshot) return snapshot.error();
       const int64_t id = head_.latest ? head_.latest->id + 1 : 1;
-      const Result<bool> won = swap(id, json_bytes(*snapshot));
+      const Result<bool> won = create_snapshot(id, json_bytes(*snapshot));
       if (won && !*won) continue;
       base_files.keep();
       files_.keep();
@@ -143,7 +143,7 @@ class Committer {
   }
 
   // False if another commit took the ID. After an error, the request may still take effect.
-  Result<bool> swap(int64_t id, const Buffer& content) {
+  Result<bool> create_snapshot(int64_t id, const Buffer& content) {
     const std::string path = directory_.snapshot_path(id);
     Result<bool> created = false;
     for (int request = 0; request < kMaxCreateRequests; ++request) {

@@ -206,7 +206,7 @@ class DuckdbEngine final : public SqlEngine {
       tokens.erase(tokens.begin(), tokens.begin() + (starts_with(tokens, {"EXPLAIN", "ANALYZE"}) ? 2 : 1));
     }
     if (tokens.empty()) return make_error(kQueryInvalid, "expected a query, found none");
-    const std::string query(tokens.front().text.data(), text.data() + text.size());
+    const std::string query(tokens.front().text.begin(), std::string_view(text).end());
     const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(kind_of(STROM_TRY(parse(query))));
     const std::string& first = tokens.front().word;
     // PIVOT expands into several statements.

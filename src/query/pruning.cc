@@ -98,9 +98,8 @@ bool has_exact_keys(const model::DataType& type) {
 template <class T>
 Value integer_in(std::string_view text) {
   T number{};
-  const char* end = text.data() + text.size();
-  const auto [stopped, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc() && stopped == end ? Value(number) : Value();
+  const auto [stopped, error] = std::from_chars(text.begin(), text.end(), number);
+  return error == std::errc() && stopped == text.end() ? Value(number) : Value();
 }
 
 Value date_in(std::string_view text) {

@@ -200,14 +200,13 @@ Result<Batch> ScanParts::project(const Batch& batch, int32_t bucket) const {
     for (int i = 0; i < batch->num_columns() && column == nullptr; ++i) {
       if (batch->column_name(i) == name) column = batch->column(i);
     }
-    if (!is_system_column(request_.table, name)) {
-      columns.push_back(std::move(column));
-    } else if (name == kChangeColumn && column == nullptr) {
+    const bool is_system = is_system_column(request_.table, name);
+    if (is_system && name == kChangeColumn && column == nullptr) {
       const arrow::Int8Scalar insert(static_cast<int8_t>(format::ChangeType::kInsert));
       columns.push_back(STROM_TRY(from_arrow(arrow::MakeArrayFromScalar(insert, rows))));
-    } else if (name == kBucketColumn && bucket >= 0) {
+    } else if (is_system && name == kBucketColumn && bucket >= 0) {
       columns.push_back(STROM_TRY(from_arrow(arrow::MakeArrayFromScalar(arrow::Int32Scalar(bucket), rows))));
-    } else if (name == kOffsetColumn || name == kTimestampColumn) {
+    } else if (is_system && (name == kOffsetColumn || name == kTimestampColumn)) {
       columns.push_back(STROM_TRY(null_if_negative(column)));
     } else {
       columns.push_back(std::move(column));

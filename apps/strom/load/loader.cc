@@ -118,9 +118,9 @@ Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t
 Status Loader::run() {
   catch_interrupts();
   auto source = file_.read(columns_, notices_);
-  Status read;
+  Status read = source.ok() ? Status() : source.error();
   Status flushed;
-  if (source.ok()) {
+  if (read.ok()) {
     source_ = *std::move(source);
     read = read_all();
     // The rows before a bad one are stored, so that the load can be resumed from it.
@@ -128,7 +128,7 @@ Status Loader::run() {
     flushed = flush();
   }
   session_.run([&](Deadline) { return writer_.close(); });
-  if (source_ == nullptr) return make_error(source.code(), "{}: {}", file_.name(), source.error().message);
+  if (source_ == nullptr) return make_error(read.code(), "{}: {}", file_.name(), read.error().message);
   if (notices_.rounded_time)
     notices_.warnings.emplace_back(
         "some times are more precise than their column, which drops the extra digits");

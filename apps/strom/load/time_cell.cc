@@ -42,7 +42,7 @@ std::optional<std::string> canonical_timestamp(const std::string& text, const ch
   std::tm fields{.tm_hour = -1, .tm_mon = -1, .tm_year = -1900, .tm_gmtoff = INT32_MAX};
   const char* end = strptime(text.c_str(), date_format, &fields);
   if (end == nullptr || fields.tm_year + 1900 < 1000 || text.contains('\0')) return std::nullopt;
-  const std::string date =
+  std::string date =
       fmt::format("{:04}-{:02}-{:02}", fields.tm_year + 1900, fields.tm_mon + 1, fields.tm_mday);
   std::string rest = end;
   if (fields.tm_gmtoff != INT32_MAX) {

@@ -36,13 +36,15 @@ class FakeLakePort final : public LakePort {
 };
 
 class LakeTest : public CoordinatorTest {
+ public:
+  ~LakeTest() override { resign(); }
+
  protected:
   LakeTest() {
     lead();
     server_up(0);
     server_up(1);
   }
-  ~LakeTest() override { resign(); }
 
   void lead() {
     instance_ = make({.remote_data_dir = files_->root(), .standalone = true});

@@ -108,7 +108,9 @@ Task<void> follow_lake_offsets(const Services& services, async::TaskScope& scope
     for (const auto& [table, path] : tables) {
       if (scope.stopping()) co_return;
       const Status loaded = co_await load_lake_offsets(services, path, table);
-      if (loaded.ok() || logged[table] == (errors[table] = loaded.error().message)) continue;
+      if (loaded.ok()) continue;
+      errors[table] = loaded.error().message;
+      if (logged[table] == errors[table]) continue;
       log_warn("server", "failed to load lake offsets, retaining the log table={} reason={}", path,
                loaded.error().message);
     }
