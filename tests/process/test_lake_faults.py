@@ -136,7 +136,7 @@ def test_a_worker_dies_between_the_commits_and_one_is_paused_before_them(make_ro
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("lake_format", FORMATS)
 def test_each_process_is_killed_and_paused_at_each_step(make_rounds, make_cluster, lake_format):
-    rounds = make_rounds(make_cluster, lake_format)
+    rounds = make_rounds(lambda options: make_cluster(options | {"default.replication.factor": "3"}), lake_format)
     cluster = rounds.target
     for step in STEPS:
         rounds.kill_worker(step)
@@ -152,6 +152,9 @@ def test_each_process_is_killed_and_paused_at_each_step(make_rounds, make_cluste
             with rounds.held_at(step):
                 cluster.pause(name)
             rounds.await_timeout_of(name)
+            elections = cluster.log("coordinator").count("became active")
             cluster.resume(name)
+            if role == "coordinator":
+                poll(lambda before=elections: cluster.log("coordinator").count("became active") > before, "no election")
             cluster.wait_until_in_sync()
             rounds.verify(f"{role} paused at {step}")
