@@ -52,7 +52,7 @@ def test_outage_names_the_server_and_the_buckets(make_cluster):
     assert listed.returncode == 1
     assert kept in json.loads(listed.stdout)
     assert json.loads(listed.stdout)[lost["bucket"]]["end"] is None
-    assert "the cluster is red, expected green" in drill(cluster).communicate(timeout=60)[1]
+    assert "but tablet-1 exited" in drill(cluster).communicate(timeout=60)[1]
 
 
 @pytest.mark.full
