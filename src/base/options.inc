@@ -98,6 +98,10 @@ STROM_OPTION(kZooKeeperSessionTimeout, "zookeeper.client.session-timeout", Durat
              between(1, 2147483647),
              "ZooKeeper session timeout, after which an unresponsive server is considered dead. ZooKeeper "
              "caps it, by default at 40 s.")
+STROM_OPTION(
+    kFastFailover, "strom.fast-failover.enabled", bool, "true", kCoordinator, {},
+    "Whether a tablet server or coordinator that refuses connections is considered crashed and fails "
+    "over at once. If false, failover waits for the ZooKeeper session timeout.")
 STROM_OPTION(kZooKeeperConnectionTimeout, "zookeeper.client.connection-timeout", Duration, "15 s", kServer,
              at_least(1), "Timeout of a metadata request while ZooKeeper is unreachable.")
 
@@ -257,6 +261,9 @@ STROM_OPTION(kKvSlowdownTrigger, "kv.backpressure.l0-slowdown-trigger", int32_t,
 STROM_OPTION(
     kKvRowCacheSize, "strom.kv.row-cache.size", MemorySize, "256mb", kTablet, at_least(1048576),
     "Size of the row cache shared by all KV stores, which serves recently used rows without RocksDB.")
+STROM_OPTION(kKvStandby, "strom.kv.standby.enabled", bool, "true", kTablet, {},
+             "Whether standby replicas on this server keep a KV store up to date, for tables with "
+             "table.kv.standby-replica.enabled. If false, a new leader rebuilds its store during failover.")
 STROM_OPTION(kKvThreads, "strom.kv.threads", int32_t, "0", kTablet, between(0, 1024),
              "Number of KV flush threads, and of compaction threads; 0 means one per available CPU core.")
 

@@ -122,8 +122,10 @@ LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas) {
     if (in_sync.empty()) in_sync = {next.leader};
     // INV-13: those that remain may yet find their logs incomplete.
     // Once there are eligible replicas, only the leader's AdjustIsr shows that they are not needed.
+    // A crash is detected sooner than a power loss, so those that remain may have been down for longer.
     const bool unproven = !next.eligible.empty() || among(in_sync, replicas.restarted) == in_sync ||
-                          !among(before.isr, replicas.incomplete).empty();
+                          !among(before.isr, replicas.incomplete).empty() ||
+                          !among(before.isr, replicas.crashed).empty();
     set_in_sync(next, std::move(in_sync), unproven ? SIZE_MAX : replicas.min_in_sync);
     // The leader has not failed by the time of their retry: they may replace their logs with its own.
     if (next.leader == before.leader && !contains(replicas.incomplete, next.leader)) {

@@ -36,6 +36,7 @@ struct Electorate {
   std::vector<ServerId> restarted;   // may not lead on in the epoch in which they led. INV-4
   std::vector<ServerId> unclean;     // came back without all that they had. INV-12
   std::vector<ServerId> incomplete;  // reported a log that lacks committed rows. INV-13
+  std::vector<ServerId> crashed;     // of the unfit: registered, but refusing connections
   size_t min_in_sync = 1;
   CoordinatorEpoch epoch;
 };
@@ -46,8 +47,8 @@ struct Electorate {
 //                (a standby first; those that just restarted last), else one
 //                that is usable and eligible. Without any there is no leader until one comes back, but for
 //                one that is unfit: its server tells clients what is wrong.
-//   eligible     those that leave the ISR while no remaining member has proven its log: the leader clears
-//                them once it serves
+//   eligible     those that leave the ISR while no remaining member has proven its log, or because they
+//                crashed: the leader clears them once it serves
 // A bucket with a single replica is led by it, whatever it has: nobody has more. That begins a loss epoch.
 LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas);
 

@@ -93,6 +93,12 @@ struct ServersChanged {
   std::map<ServerId, model::TabletServerRegistration> joined;
   std::vector<ServerId> left = {};
 };
+// A registered tablet server refuses connections, so it has probably crashed; or it accepts them again.
+struct CrashVerdict {
+  ServerId server;
+  model::Incarnation incarnation = model::kNoIncarnation;
+  bool crashed = true;
+};
 // A leader wants other in-sync replicas. The answer has an entry for each change, in their order.
 struct AdjustIsr {
   using Answer = std::vector<model::IsrAnswer>;
@@ -203,7 +209,7 @@ using Event = std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTa
                            CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease,
                            DropLease, RegisterProducer, DropProducer, GarbageDeleted, ServersChanged,
                            StartRebalance, CancelRebalance, ContinueRebalance, TagServers, StopServer,
-                           ReplicasFailed, RetryReplicas, ReplicasStopped>;
+                           CrashVerdict, ReplicasFailed, RetryReplicas, ReplicasStopped>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

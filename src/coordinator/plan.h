@@ -93,6 +93,7 @@ Plan plan_cancel_rebalance(const State& state, const Settings& settings, const C
 Plan plan_continue_rebalance(const State& state, const Settings& settings, Timestamp now);
 Plan plan_tag_servers(const State& state, const TagServers& event);
 Plan plan_stop_server(const State& state, const Settings& settings, const StopServer& event);
+Plan plan_crash_verdict(const State& state, const Settings& settings, const CrashVerdict& event);
 Plan plan_replicas_failed(const State& state, const Settings& settings, const ReplicasFailed& event,
                           Timestamp now);
 Plan plan_retry_replicas(const State& state, const Settings& settings, Timestamp now);
@@ -110,6 +111,10 @@ std::string take_remote_dir(const State& state, const Settings& settings, Plan& 
 size_t min_in_sync(const State& state, const Settings& settings);
 // Adds to `plan` that a bucket has another leader, or other replicas in sync.
 void put_leadership(const BucketPlace& place, const TableBucket& bucket, LeaderAndIsr leadership, Plan& plan);
+// Adds to `plan` the control requests for the replicas that become or cease to be the standby in `now`.
+void tell_standbys(const State& state, const LeaderAndIsr& before, const BucketLeadership& now, Plan& plan);
+// Adds to `plan` that the buckets of `altered` get or lose their standby, as its properties say.
+void reassign_standbys(const State& state, const TableState& altered, Plan& plan);
 // The table as the metadata caches get it.
 model::TableInfo table_info(const TableState& table);
 // Adds to `plan` the sends that tell all servers of `buckets`' leaders: their replicas first, then all

@@ -101,6 +101,26 @@ Plan plan_stop_server(const State& state, const Settings& settings, const StopSe
   return plan;
 }
 
+Plan plan_crash_verdict(const State& state, const Settings& settings, const CrashVerdict& event) {
+  Plan plan{.in_parts = true};
+  const auto server = state.servers.find(event.server);
+  if (server == state.servers.end() || server->second.life.incarnation != event.incarnation ||
+      state.crashed.contains(event.server) == event.crashed)
+    return plan;
+  plan.changes.emplace_back(PutCrashed{event.server, event.crashed});
+  Settlement settlement(state, min_in_sync(state, settings), plan);
+  if (event.crashed) {
+    settlement.crash(event.server);
+  } else {
+    settlement.reconnect(event.server);
+  }
+  state.each_bucket(
+      [&](const BucketPlace& place, const TableBucket& bucket) { settlement.decide(place, bucket); });
+  settlement.tell_servers();
+  if (!event.crashed) stop_left_over(state, event.server, plan);
+  return plan;
+}
+
 Plan plan_replicas_stopped(const State& state, const ReplicasStopped& event) {
   Plan plan{.removes_in_steps = true};
   std::map<DeletionKey, Deletion> touched;

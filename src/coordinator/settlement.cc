@@ -21,17 +21,30 @@ MetadataUpdate all_tables(const State& state) {
 }  // namespace
 
 Settlement::Settlement(const State& state, size_t min_in_sync, Plan& plan)
-    : state_(state), plan_(plan), min_in_sync_(min_in_sync), live_(state.servers) {}
+    : state_(state), plan_(plan), min_in_sync_(min_in_sync), live_(state.servers), crashed_(state.crashed) {}
 
 void Settlement::leave(ServerId server) {
   other_servers_ = true;
   live_.erase(server);
 }
 
+void Settlement::crash(ServerId server) {
+  other_servers_ = true;
+  crashed_.insert(server);
+}
+
+void Settlement::reconnect(ServerId server) {
+  other_servers_ = true;
+  crashed_.erase(server);
+  uninformed_.insert(server);
+}
+
 void Settlement::join(ServerId server, const model::TabletServerRegistration& registration) {
   other_servers_ = true;
   live_[server] = registration;
   joined_.insert(server);
+  uninformed_.insert(server);
+  crashed_.erase(server);
   const model::ServerLife& life = registration.life;
   const auto& known = state_.known_servers.incarnations;
   const auto before = known.find(server);
@@ -45,8 +58,9 @@ void Settlement::join(ServerId server, const model::TabletServerRegistration& re
 bool Settlement::is_usable(const Replica& replica) const {
   const auto [server, bucket] = replica;
   if (!live_.contains(server) || stopping_.contains(server) || failed_.contains(replica)) return false;
+  if (crashed_.contains(server)) return false;
   if (joined_.contains(server)) return true;
-  return retried_.contains(replica) ? !state_.stopping.contains(server) : state_.is_usable(server, bucket);
+  return !state_.stopping.contains(server) && (retried_.contains(replica) || state_.serves(server, bucket));
 }
 
 Electorate Settlement::electorate(const BucketPlace& place, const TableBucket& bucket) const {
@@ -59,6 +73,7 @@ Electorate Settlement::electorate(const BucketPlace& place, const TableBucket& b
       replicas.unfit.push_back(server);
     }
     if (restarted_.contains(server) || retried_.contains(replica)) replicas.restarted.push_back(server);
+    if (crashed_.contains(server)) replicas.crashed.push_back(server);
     if (unclean_.contains(server)) replicas.unclean.push_back(server);
     if (incomplete_.contains(replica) || (!joined_.contains(server) && state_.is_incomplete(server, bucket)))
       replicas.incomplete.push_back(server);
@@ -78,11 +93,12 @@ ServerId Settlement::decide(const BucketPlace& place, const TableBucket& bucket)
   }
   // Only the leader counts on who is in sync.
   for (ServerId server : now.replicas) {
-    const bool begins_anew = joined_.contains(server) || retried_.contains({server, bucket});
+    const bool begins_anew = uninformed_.contains(server) || retried_.contains({server, bucket});
     const bool concerned = new_epoch || (changed && server == now.leadership.leader);
-    if (live_.contains(server) && (begins_anew || concerned)) notices_[server].push_back(now);
+    if (live_.contains(server) && !crashed_.contains(server) && (begins_anew || concerned))
+      notices_[server].push_back(now);
   }
-  if (!joined_.empty()) all_.push_back(now);
+  if (!uninformed_.empty()) all_.push_back(now);
   if (new_epoch) new_ones_.push_back(now);
   return now.leadership.leader;
 }
@@ -91,12 +107,12 @@ void Settlement::tell_servers() {
   for (auto& [server, buckets] : notices_) plan_.sends.push_back(NotifyLeaders{server, std::move(buckets)});
   std::vector<ServerId> others;
   for (const auto& [server, registration] : live_) {
-    if (!joined_.contains(server)) others.push_back(server);
+    if (!uninformed_.contains(server) && !crashed_.contains(server)) others.push_back(server);
   }
-  if (!joined_.empty()) {
+  if (!uninformed_.empty()) {
     MetadataUpdate everything = all_tables(state_);
     everything.buckets = std::move(all_);
-    send_update({joined_.begin(), joined_.end()}, std::move(everything), plan_);
+    send_update({uninformed_.begin(), uninformed_.end()}, std::move(everything), plan_);
   }
   if (!other_servers_ && new_ones_.empty()) return;
   MetadataUpdate news;

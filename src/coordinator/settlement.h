@@ -22,6 +22,10 @@ class Settlement {
   void leave(ServerId server);
   // A server is about to stop: it leads on only what nobody else can lead.
   void stop(ServerId server) { stopping_.insert(server); }
+  // A server refuses connections: it keeps only the buckets that no other replica can lead.
+  void crash(ServerId server);
+  // That verdict was wrong. The server learns all its roles, since it got no control requests meanwhile.
+  void reconnect(ServerId server);
   // A server can't serve its replica of a bucket; or it may try again, as leader in a new epoch only.
   void fail(const Replica& replica, bool incomplete) {
     failed_.insert(replica);
@@ -44,6 +48,8 @@ class Settlement {
   std::map<ServerId, model::TabletServerRegistration> live_;
   bool other_servers_ = false;  // are alive than before
   std::set<ServerId> joined_;
+  std::set<ServerId> uninformed_;  // those that joined or reconnected
+  std::set<ServerId> crashed_;
   std::set<ServerId> restarted_;
   std::set<ServerId> unclean_;
   std::set<ServerId> stopping_;
@@ -51,7 +57,7 @@ class Settlement {
   std::set<Replica> incomplete_;  // of those
   std::set<Replica> retried_;
   std::map<ServerId, std::vector<BucketLeadership>> notices_;
-  std::vector<BucketLeadership> all_;       // for those that joined
+  std::vector<BucketLeadership> all_;       // for the uninformed
   std::vector<BucketLeadership> new_ones_;  // buckets in a new leader epoch
 };
 

@@ -35,6 +35,12 @@ bool State::has_tables(const std::string& database) const {
   return first != tables.end() && first->first.database == database;
 }
 
+std::map<ServerId, model::TabletServerRegistration> State::reachable_servers() const {
+  auto reachable = servers;
+  for (const ServerId server : crashed) reachable.erase(server);
+  return reachable;
+}
+
 bool State::serves(ServerId server, const TableBucket& bucket) const {
   if (!servers.contains(server)) return false;
   const auto failure = failures.find({server, bucket});
@@ -42,7 +48,7 @@ bool State::serves(ServerId server, const TableBucket& bucket) const {
 }
 
 bool State::is_usable(ServerId server, const TableBucket& bucket) const {
-  return serves(server, bucket) && !stopping.contains(server);
+  return serves(server, bucket) && !stopping.contains(server) && !crashed.contains(server);
 }
 
 bool State::is_incomplete(ServerId server, const TableBucket& bucket) const {
@@ -114,6 +120,7 @@ struct Apply {
   void operator()(const EraseGarbage& change) const { state.garbage.erase(change.name); }
   void forget_process(ServerId server) const {
     state.stopping.erase(server);
+    state.crashed.erase(server);
     std::erase_if(state.failures, [server](const auto& entry) { return entry.first.first == server; });
   }
   void operator()(const PutServer& change) const {
@@ -139,6 +146,13 @@ struct Apply {
   }
   void operator()(const PutServerTags& change) const { state.server_tags = change.tags; }
   void operator()(const PutStopping& change) const { state.stopping.insert(change.server); }
+  void operator()(const PutCrashed& change) const {
+    if (change.crashed) {
+      state.crashed.insert(change.server);
+    } else {
+      state.crashed.erase(change.server);
+    }
+  }
   void operator()(const PutFailure& change) const { state.failures[change.replica] = change.failure; }
   void operator()(const EraseFailure& change) const { state.failures.erase(change.replica); }
   void operator()(const PutKnownServers& change) const { state.known_servers = change.known; }

@@ -133,6 +133,7 @@ struct State {
   model::KnownServers known_servers;                            // also those that are away
   model::ServerTags server_tags;                                // likewise
   std::set<ServerId> stopping;                                  // alive, but about to stop
+  std::set<ServerId> crashed;                                   // registered, but refusing connections
   std::map<Replica, Failure> failures;                          // on servers that are alive
   std::map<DeletionKey, Deletion> deletions;
   model::DynamicConfig config;  // options that were altered while the servers run
@@ -147,6 +148,9 @@ struct State {
   std::optional<BucketPlace> find_bucket(const TableBucket& bucket) const;
   bool has_tables(const std::string& database) const;
   bool is_rebalancing() const { return rebalance && rebalance->task.is_running(); }
+  // Registered, and not considered crashed.
+  bool is_reachable(ServerId server) const { return servers.contains(server) && !crashed.contains(server); }
+  std::map<ServerId, model::TabletServerRegistration> reachable_servers() const;
   // Whether the server can serve its replica of the bucket now, and may be relied on.
   bool serves(ServerId server, const TableBucket& bucket) const;
   bool is_usable(ServerId server, const TableBucket& bucket) const;
@@ -263,6 +267,10 @@ struct PutServerTags {
 struct PutStopping {
   ServerId server;
 };
+struct PutCrashed {
+  ServerId server;
+  bool crashed = true;
+};
 struct PutFailure {
   Replica replica;
   Failure failure;
@@ -293,8 +301,8 @@ using Change =
     std::variant<PutDatabase, EraseDatabase, PutTable, EraseTable, PutPartition, ErasePartition,
                  PutLeadership, PutReplicas, PutSnapshots, PutRemoteLog, PutLakeTable, PutLease, EraseLease,
                  PutProducer, EraseProducer, PutGarbage, EraseGarbage, PutServer, EraseServer, PutRebalance,
-                 PutProgress, PutServerTags, PutStopping, PutFailure, EraseFailure, PutKnownServers,
-                 PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds>;
+                 PutProgress, PutServerTags, PutStopping, PutCrashed, PutFailure, EraseFailure,
+                 PutKnownServers, PutDeletion, EraseDeletion, PutConfig, PutRemoteDirCredits, SetNextIds>;
 
 void apply(State& state, const Change& change);
 

@@ -175,6 +175,9 @@ struct PrintChange {
   std::string operator()(const PutStopping& change) const {
     return fmt::format("stopping server {}", change.server);
   }
+  std::string operator()(const PutCrashed& change) const {
+    return fmt::format("{} server {}", change.crashed ? "crashed" : "reachable", change.server);
+  }
   std::string operator()(const PutFailure& change) const {
     return print_failure(change.replica, change.failure);
   }
