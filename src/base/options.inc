@@ -66,6 +66,9 @@ STROM_OPTION(kS3RoleArn, "s3.assumed.role.arn", std::string, "", kServer, {},
 STROM_OPTION(kS3StsEndpoint, "s3.assumed.role.sts.endpoint", std::string, "", kServer, {},
              "URL of the security token service (STS). Defaults to AWS_ENDPOINT_URL_STS, the endpoint of a "
              "store other than Amazon S3, or AWS STS in s3.region.")
+STROM_OPTION(kS3SessionPolicies, "strom.s3.session-policies", bool, "true", kServer, {},
+             "Whether the store's STS enforces session policies. If false and authorizer.enabled is true, "
+             "only principals with READ on the cluster get S3 tokens.")
 STROM_OPTION(kS3CaFile, "strom.s3.ca-file", std::string, "", kServer, {},
              "PEM file with the CA certificates that S3 and STS are verified against. Defaults to "
              "AWS_CA_BUNDLE, or the system's certificates.")
@@ -104,6 +107,16 @@ STROM_OPTION(
     "over at once. If false, failover waits for the ZooKeeper session timeout.")
 STROM_OPTION(kZooKeeperConnectionTimeout, "zookeeper.client.connection-timeout", Duration, "15 s", kServer,
              at_least(1), "Timeout of a metadata request while ZooKeeper is unreachable.")
+STROM_OPTION(kZooKeeperUser, "strom.zookeeper.digest.username", std::string, "strom", kServer, {},
+             "User name for ZooKeeper's digest authentication.")
+STROM_OPTION(kZooKeeperPassword, "strom.zookeeper.digest.password", std::string, "", kServer, {},
+             "Password for ZooKeeper's digest authentication. If not set, the server does not authenticate "
+             "and its znodes are open to all ZooKeeper clients.")
+STROM_OPTION(kZooKeeperPreviousPassword, "strom.zookeeper.digest.previous-password", std::string, "", kServer,
+             {}, "Second ZooKeeper password, with which the server also authenticates during a rotation.")
+STROM_OPTION(kZooKeeperSetAcl, "strom.zookeeper.set-acl", bool, "true", kServer, {},
+             "Whether a server with a ZooKeeper password restricts new znodes to its own identity. Set it to "
+             "false while some servers still run without the password.")
 
 // Tables.
 STROM_OPTION(kDefaultBucketNumber, "default.bucket.number", int32_t, "1", kCoordinator, at_least(1),
@@ -279,6 +292,11 @@ STROM_OPTION(
 STROM_OPTION(kHttpApiEnabled, "strom.http.api.enabled", bool, "true", kServer, {},
              "Whether the HTTP listener serves the console and the JSON API. If false, it serves only "
              "/metrics, /health and /ready.")
+STROM_OPTION(kHttpTls, "strom.http.tls", std::string, "auto", kServer, one_of("auto|true|false"),
+             "Whether the HTTP listener uses TLS, with the certificate in security.ssl.certificate.path. "
+             "`auto` is true if any other listener uses TLS.")
+STROM_OPTION(kHttpPublicMetrics, "strom.http.metrics.public", bool, "false", kServer, {},
+             "Whether a secured server serves /metrics without a login. Metrics contain table names.")
 STROM_OPTION(kHttpMaxConnections, "strom.http.max-connections", int32_t, "128", kServer, between(1, 10000),
              "Maximum number of open HTTP connections. At the limit, a new connection replaces the one that "
              "has waited longest for a request.")

@@ -48,6 +48,13 @@ struct AccessToken {
   std::vector<std::pair<std::string, std::string>> settings;  // for the client's file system
 };
 
+// What a token lets one principal read. Directories are URIs; those outside the object store are ignored.
+struct TokenScope {
+  std::string principal;
+  std::vector<std::string> readable;  // files below these can be read
+  std::vector<std::string> listable;  // and below these, listed too
+};
+
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
@@ -99,6 +106,12 @@ class FileSystem {
   virtual async::Task<Status> verify(async::EventLoop&) { co_return Status(); }
   // Lets a client read the configured root directories and the given ones.
   virtual async::Task<Result<AccessToken>> access_token(async::EventLoop&, std::vector<std::string>) {
+    co_return AccessToken();
+  }
+  // Whether a token can be restricted to `scope`, which fails if it has too many directories.
+  virtual bool can_scope(const TokenScope&) const { return true; }
+  // A read-only token for nothing but `scope`.
+  virtual async::Task<Result<AccessToken>> scoped_token(async::EventLoop&, TokenScope) {
     co_return AccessToken();
   }
   // Cancels the running and all later requests to an object store. Any thread.
