@@ -122,6 +122,7 @@ struct TableStatus {
   BucketCounts counts = {};
   StorageUsage usage = {};
   int64_t max_bucket_bytes = 0;
+  int64_t misrouted_keys = 0;  // written to the wrong bucket since the servers started
 };
 
 struct LeaderStatus {

@@ -18,6 +18,7 @@ struct KvSnapshotNode {
   std::string metadata_path;  // URI of the KvSnapshot document
   uint64_t bytes = 0;         // of all its files; 0 in nodes that Fluss wrote
   uint64_t added_bytes = 0;   // of those that no snapshot before it had; likewise
+  SchemaId widened_to{1};     // see KvSnapshot
 
   std::string to_json() const;
   static Result<KvSnapshotNode> parse_json(std::string_view json);  // kUnknownServerError

@@ -42,6 +42,10 @@ struct StatisticsColumns {
   friend bool operator==(const StatisticsColumns&, const StatisticsColumns&) = default;
 };
 
+// Values of table.kv.value-layout-version: docs/formats/kv-state.md.
+inline constexpr int32_t kPlainValueLayout = 1;
+inline constexpr int32_t kTaggedValueLayout = 2;
+
 struct TableOptions {
   std::optional<int32_t> replication_factor;  // always set in a stored table
   LogFormat log_format = LogFormat::kArrow;
@@ -55,6 +59,10 @@ struct TableOptions {
 
   KvFormat kv_format = KvFormat::kCompacted;
   std::optional<int32_t> kv_format_version;
+  std::optional<int32_t> kv_value_layout;         // unset: kPlainValueLayout
+  std::optional<Millis> kv_ttl;                   // unset: rows never expire
+  std::optional<std::string> kv_ttl_time_column;  // unset: processing time
+  bool kv_reject_misrouted_keys = false;
   std::optional<bool> kv_standby_replica;
   std::optional<MergeEngine> merge_engine;
   std::optional<std::string> merge_version_column;
@@ -94,6 +102,10 @@ inline constexpr std::string_view kAutoPartitionNumPrecreateKey = "table.auto-pa
 inline constexpr std::string_view kAutoPartitionNumRetentionKey = "table.auto-partition.num-retention";
 inline constexpr std::string_view kStatisticsColumnsKey = "table.statistics.columns";
 inline constexpr std::string_view kKvFormatVersionKey = "table.kv.format-version";
+inline constexpr std::string_view kKvValueLayoutKey = "table.kv.value-layout-version";
+inline constexpr std::string_view kKvTtlKey = "table.kv.ttl";
+inline constexpr std::string_view kKvTtlTimeColumnKey = "table.kv.ttl.time-column";
+inline constexpr std::string_view kKvRejectMisroutedKeysKey = "table.kv.reject-misrouted-keys";
 inline constexpr std::string_view kKvStandbyReplicaKey = "table.kv.standby-replica.enabled";
 inline constexpr std::string_view kMergeEngineKey = "table.merge-engine";
 inline constexpr std::string_view kMergeVersionColumnKey = "table.merge-engine.versioned.ver-column";

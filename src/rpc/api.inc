@@ -31,7 +31,7 @@ STROM_API(kCommitKvSnapshot, 1022, "COMMIT_KV_SNAPSHOT", 0, 0, kCoordinator, kCo
           CommitKvSnapshot)
 STROM_API(kGetLatestKvSnapshots, 1023, "GET_LATEST_KV_SNAPSHOTS", 0, 0, kBoth, kAdmin, kDescribe, kTable,
           GetLatestKvSnapshots)
-STROM_API(kGetKvSnapshotMetadata, 1024, "GET_KV_SNAPSHOT_METADATA", 0, 0, kBoth, kAdmin, kDescribe, kTable,
+STROM_API(kGetKvSnapshotMetadata, 1024, "GET_KV_SNAPSHOT_METADATA", 0, 1, kBoth, kAdmin, kDescribe, kTable,
           GetKvSnapshotMetadata)
 STROM_API(kGetFileSystemSecurityToken, 1025, "GET_FILESYSTEM_SECURITY_TOKEN", 0, 0, kBoth, kAdmin, kRead,
           kTable, GetFileSystemSecurityToken)
