@@ -10,6 +10,7 @@
 
 #include "client/connection.h"
 #include "client/position.h"
+#include "model/column_changes.h"
 #include "model/database_descriptor.h"
 #include "model/partition.h"
 #include "model/rebalance.h"
@@ -119,6 +120,10 @@ class Admin {
   // At the end of the table; they must be nullable.
   async::Task<Status> add_columns(model::TablePath path, std::vector<model::Column> columns,
                                   async::Deadline deadline);
+  // Renames, drops, modifies and adds columns in one step: docs/schema-evolution.md. kInvalidAlterTable gives
+  // the reason for a refusal.
+  async::Task<Status> alter_columns(model::TablePath path, model::ColumnChanges changes,
+                                    async::Deadline deadline);
   async::Task<Status> drop_table(model::TablePath path, IfMissing if_missing, async::Deadline deadline);
 
   // Those that match the filter, which may name some of the partition keys; all when it is empty.

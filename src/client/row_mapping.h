@@ -20,6 +20,8 @@ struct RowMapping {
   model::DataType stored;                                  // a ROW: what they have
   std::vector<std::optional<size_t>> sources;              // for each chosen column, its position in `stored`
   std::optional<format::Predicate> filter = std::nullopt;  // for rows of `stored`
+  // The chosen columns that are narrower in `stored`: index into `sources`, and the type to return.
+  std::vector<std::pair<size_t, model::DataType>> widened = {};
 
   // The chosen columns; nothing when the row does not match.
   std::optional<format::RowValue> apply(const format::RowValue& row) const;
@@ -29,6 +31,9 @@ struct RowMapping {
 // of the newest schema.
 RowMapping map_rows(const model::Schema& stored, const std::vector<model::Column>& wanted,
                     model::LogFormat format);
+
+// kInvalidColumnProjection if `stored` is a newer schema in which one of the `wanted` columns was widened.
+Status check_readable(const model::Schema& stored, const std::vector<model::Column>& wanted);
 
 // The columns with these names in their order, or all when there are none. kInvalidColumnProjection names the
 // one that the table does not have.

@@ -9,6 +9,7 @@
 
 #include "coordinator/rebalance/balance.h"
 #include "coordinator/state.h"
+#include "model/column_changes.h"
 #include "model/database_descriptor.h"
 #include "model/isr_change.h"
 #include "model/partition.h"
@@ -52,7 +53,7 @@ struct AlterTable {
   TablePath path;
   model::Properties set;  // keys with "table." are the table's, others custom
   std::vector<std::string> reset;
-  std::vector<model::Column> add_columns;
+  model::ColumnChanges columns;
   bool ignore_if_missing = false;
   std::optional<LakeDdl> applied = std::nullopt;  // as in CreateTable
 };

@@ -22,8 +22,9 @@ Result<Plan> alter_columns(const State& state, const Settings& settings, const T
                            const AlterTable& event) {
   STROM_TRY(check_field_ids(table.schema));
   TableState altered = table;
-  altered.schema =
-      STROM_TRY(add_columns(table.schema, event.add_columns, table_info(table).options.merge_engine));
+  std::vector<model::Column> added;
+  for (const model::AddColumn& add : event.columns.add) added.push_back(add.column);
+  altered.schema = STROM_TRY(add_columns(table.schema, added, table_info(table).options.merge_engine));
   Plan plan;
   if (altered.schema == table.schema) return plan;
   const model::TableDescriptor previous = table_info(table).descriptor();
@@ -89,8 +90,8 @@ Plan plan_alter_table(const State& state, const Settings& settings, const AlterT
     }
     return refused;
   }
-  auto made = event.add_columns.empty() ? alter_properties(state, settings, *table, event, now)
-                                        : alter_columns(state, settings, *table, event);
+  auto made = event.columns.empty() ? alter_properties(state, settings, *table, event, now)
+                                    : alter_columns(state, settings, *table, event);
   if (made.ok()) return std::move(*made);
   refused.reply = std::move(made).error();
   return refused;

@@ -141,7 +141,7 @@ std::optional<Event> parse_table_event(const Command& command) {
   }
   if (command.name() != "add-column") return std::nullopt;
   for (const std::string& word : command.words()) {
-    if (word.find(':') != std::string::npos) alter.add_columns.push_back(parse_column(word));
+    if (word.find(':') != std::string::npos) alter.columns.add.push_back({parse_column(word)});
   }
   return alter;
 }

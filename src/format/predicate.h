@@ -43,6 +43,7 @@ struct Comparison {
   std::optional<size_t> column;  // position in the row; nothing: the schema lacks the column
   model::DataType type;
   std::vector<Value> literals;  // of `type` or null: none for the null tests, any number for IN, else one
+  std::optional<model::DataType> stored_type = std::nullopt;  // of the column, if it is narrower than `type`
 };
 struct AllOf {
   std::vector<Predicate> parts;  // without parts: true

@@ -80,8 +80,9 @@ struct LogCounters {
 struct ScrubStep {
   BatchPosition next = {};
   uint64_t generation = 0;
-  uint64_t bytes = 0;  // read by the last step
-  bool done = false;   // all closed segments were read
+  uint64_t bytes = 0;                                        // read by the last step
+  bool done = false;                                         // all closed segments were read
+  std::optional<model::SchemaId> min_schema = std::nullopt;  // of the batches that the last step read
 };
 
 class Log {

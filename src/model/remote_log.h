@@ -25,6 +25,7 @@ struct RemoteSegment {
   Offset logical_end;
   Timestamp max_timestamp;
   uint64_t bytes = 0;
+  std::optional<SchemaId> min_schema = std::nullopt;  // the lowest of its batches; absent: unknown
   friend bool operator==(const RemoteSegment&, const RemoteSegment&) = default;
 };
 

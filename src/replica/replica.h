@@ -47,6 +47,8 @@ struct FetchSpec {
   // Batches that can't match are left out, as far as one read looks. Without effect in other formats than
   // ARROW.
   std::shared_ptr<const format::BatchFilter> filter = nullptr;
+  // Older batches are converted to this schema, and `projection` refers to it. Absent: the table's newest.
+  std::optional<model::SchemaId> schema = std::nullopt;
 };
 struct FetchAnswer {
   model::Offset high_watermark;
@@ -223,8 +225,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Error refusal(Error error) const;
   Status hear(const Follower& follower, model::Offset position);
   async::Task<Status> wait_for_replicas(model::Offset end, async::Instant deadline);
-  async::Task<Result<log::ReadResult>> read_projected(log::ReadRequest request,
-                                                      std::vector<int32_t> positions);
+  async::Task<Result<log::ReadResult>> read_projected(log::ReadRequest request, ReadSchema target);
   // replica_isr.cc
   async::Task<void> change_in_sync();
   std::optional<model::IsrChange> next_isr_change();

@@ -68,8 +68,10 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                            .largest_batch = spec.largest_batch,
                            .filter = arrow ? spec.filter : nullptr};
   const async::Instant began = loop_.now();
-  auto read = spec.project ? co_await read_projected(std::move(request), std::move(spec.projection))
-                           : co_await tiers_.read(std::move(request));
+  auto read = spec.project
+                  ? co_await read_projected(std::move(request), {.id = table_->schema_id,
+                                                                 .positions = std::move(spec.projection)})
+                  : co_await tiers_.read(std::move(request));
   if (!read.ok()) co_return std::move(read).error();
   if (!read->records.empty()) table_traffic().fetches.observe(loop_.now() - began);
   answer.next = read->next_offset;
@@ -85,12 +87,11 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
 }
 
 // Most batches are written with the newest schema. A plan for another one is made when a batch needs it.
-Task<Result<log::ReadResult>> Replica::read_projected(log::ReadRequest request,
-                                                      std::vector<int32_t> positions) {
+Task<Result<log::ReadResult>> Replica::read_projected(log::ReadRequest request, ReadSchema target) {
   log::Projection plans;
-  model::SchemaId schema = table_->schema_id;
+  model::SchemaId schema = target.id;
   while (true) {
-    plans[schema] = STROM_CO_TRY(co_await schemas_->projection(schema, positions));
+    plans[schema] = STROM_CO_TRY(co_await schemas_->projection(schema, target.positions));
     request.projection = std::make_shared<const log::Projection>(plans);
     auto read = co_await tiers_.read(request);
     if (!read.ok() || !read->records.empty() || !read->unknown_schema) co_return read;

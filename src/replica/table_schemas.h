@@ -4,13 +4,25 @@
 
 #include <map>
 #include <memory>
+#include <tuple>
 #include <vector>
 
 #include "format/projection.h"
 #include "kv/table.h"
 #include "replica/ports.h"
 
+namespace strom::format {
+class BatchConverter;
+}  // namespace strom::format
+
 namespace strom::replica {
+
+// What a fetch returns: the columns of a schema at `positions`, or all of them if that is empty.
+struct ReadSchema {
+  model::SchemaId id;
+  model::LogFormat format = model::LogFormat::kArrow;
+  std::vector<int32_t> positions = {};
+};
 
 class TableSchemas {
  public:
@@ -22,6 +34,9 @@ class TableSchemas {
   // The plan that keeps the columns at `positions` of batches written with schema `id`.
   async::Task<Result<std::shared_ptr<const format::ProjectionPlan>>> projection(
       model::SchemaId id, std::vector<int32_t> positions);
+  // The converter of batches written with schema `id`.
+  async::Task<Result<std::shared_ptr<const format::BatchConverter>>> converter(model::SchemaId id,
+                                                                               ReadSchema target);
 
  private:
   static constexpr size_t kMaxPlans = 64;
@@ -31,6 +46,9 @@ class TableSchemas {
   std::map<model::SchemaId, std::shared_ptr<const model::Schema>> schemas_;
   std::map<std::pair<model::SchemaId, std::vector<int32_t>>, std::shared_ptr<const format::ProjectionPlan>>
       plans_;
+  std::map<std::tuple<model::SchemaId, model::SchemaId, std::vector<int32_t>>,
+           std::shared_ptr<const format::BatchConverter>>
+      converters_;
   std::shared_ptr<kv::Table> state_table_;
 };
 

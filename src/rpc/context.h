@@ -31,6 +31,7 @@ struct ConnectionInfo {
       listener;  // name of the listener that accepted it: metadata answers have the addresses of that name
   Session session;
   std::string client_software = {};  // from API_VERSIONS: "fluss" (Java), "fluss-rust", "strom"
+  async::Instant opened{0};          // when it was accepted
 };
 
 struct RequestContext {

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "async/event_loop.h"
 #include "model/server_registration.h"
 #include "model/table_bucket.h"
 #include "model/table_info.h"
@@ -51,6 +52,7 @@ struct MetadataNews {
   std::vector<model::TablePath> dropped_paths;
   std::vector<Partition> dropped_partitions;
   bool is_complete = false;
+  async::Instant received{0};
 };
 
 class MetadataCache {
@@ -66,6 +68,8 @@ class MetadataCache {
     Buckets buckets;  // of a table without partitions
     std::map<std::string, Partition> partitions;
     Schemas schemas;  // the current one, and the older ones that were seen or loaded
+    // When this server last saw the layout change (model::changes_layout).
+    std::optional<async::Instant> layout_changed;
 
     bool has_all_schemas() const { return schemas.size() >= static_cast<size_t>(info->schema_id.value); }
   };

@@ -83,7 +83,8 @@ TEST_F(LakeTest, AColumnAddedWhileTheLakeIsBeingEnabledReachesTheCatalog) {
   std::optional<Status> enabled;
   begin(lake_->submit_ddl(enable()), enabled);
   ASSERT_TRUE(world_.run_until([&] { return !port_.applied.empty(); }, 1s));
-  run(lake_->submit_ddl(AlterTable{{"fluss", "t"}, {}, {}, {{"late", model::DataType::string()}}})).value();
+  run(lake_->submit_ddl(AlterTable{{"fluss", "t"}, {}, {}, {.add = {{{"late", model::DataType::string()}}}}}))
+      .value();
   EXPECT_FALSE(enabled.has_value());
   ASSERT_TRUE(world_.run_until([&] { return enabled.has_value(); }, 1min));
   EXPECT_TRUE(enabled->ok());

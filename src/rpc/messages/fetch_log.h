@@ -35,6 +35,7 @@ struct FetchLogRequest {
     std::vector<Bucket> buckets;
     std::optional<Slice> filter_predicate;  // an encoded PbPredicate
     std::optional<model::SchemaId> filter_schema;
+    std::optional<model::SchemaId> reader_schema = std::nullopt;  // absent: the newest
   };
 
   model::ServerId follower = model::kNoServer;  // kNoServer: a client

@@ -71,6 +71,9 @@ FetchLogRequest::Table read_table(Reader reader, const Slice& body) {
       case tag(6, kVarint):
         table.filter_schema.emplace(reader.get_int32());
         break;
+      case tag(1001, kVarint):
+        table.reader_schema.emplace(reader.get_int32());
+        break;
       default:
         reader.skip();
     }
@@ -141,6 +144,7 @@ static void write_fields(Sink& sink, const FetchLogRequest::Table& table) {
   for (const auto& bucket : table.buckets) wire::put_message(sink, 4, bucket);
   wire::put(sink, 5, table.filter_predicate);
   wire::put(sink, 6, table.filter_schema);
+  wire::put(sink, 1001, table.reader_schema);
 }
 
 template <class Sink>

@@ -49,8 +49,8 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
   STROM_TRY(check_change_count(request.add_columns_size()));
   if (request.add_columns_size() > 0)
     STROM_TRY(check_descriptor_bytes(ErrorCode::kInvalidTable, request.ByteSizeLong()));
-  for (const auto& added : request.add_columns()) event.add_columns.push_back(STROM_TRY(column(added)));
-  const bool columns = !event.add_columns.empty() || changes_columns_otherwise(request);
+  for (const auto& added : request.add_columns()) event.columns.add.push_back({STROM_TRY(column(added))});
+  const bool columns = !event.columns.empty() || changes_columns_otherwise(request);
   if (request.config_changes_size() > 0 && columns) {
     return make_error(ErrorCode::kInvalidAlterTable,
                       "options and columns of table {} can't be altered in one request; send one for each",
@@ -83,7 +83,7 @@ Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string cl
   auto event = STROM_CO_TRY(alteration(request));
   if (changes_columns_otherwise(request)) {
     STROM_CO_TRY(co_await refuse_column_change(services, std::move(event)));
-  } else if (!event.set.empty() || !event.reset.empty() || !event.add_columns.empty()) {
+  } else if (!event.set.empty() || !event.reset.empty() || !event.columns.empty()) {
     STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   }
   co_return proto::AlterTableResponse();
