@@ -168,6 +168,14 @@ STROM_OPTION(kLakeWorkerTimeout, "strom.lake.worker-timeout", Duration, "15 s", 
              "job has 2 minutes.")
 STROM_OPTION(kLakeExecutable, "strom.lake.executable", std::string, "", kCoordinator, {},
              "Path of `strom-lake`. Defaults to the directory of `strom`, then PATH.")
+STROM_OPTION(kLakeLookupProcesses, "strom.lake.lookup.processes", int32_t, "2", kTablet, between(1, 64),
+             "Maximum number of strom-lake child processes that look up keys of historical partitions.")
+STROM_OPTION(kLakeLookupTimeout, "strom.lake.lookup.timeout", Duration, "20 s", kTablet, between(1, 3600000),
+             "Timeout for looking up the keys of one request in the lake, including the wait for a process.")
+STROM_OPTION(
+    kLakeHistoricalMemory, "strom.lake.historical-memory", MemorySize, "64mb", kTablet, at_least(1024),
+    "Memory per shard for changes to historical partitions that are not tiered yet. While it is full, "
+    "such writes are throttled.")
 
 // Log.
 STROM_OPTION(kLogSegmentFileSize, "log.segment.file-size", MemorySize, "1024m", kTablet,

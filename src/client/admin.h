@@ -38,6 +38,7 @@ struct PropertyChange {
 struct PartitionInfo {
   model::PartitionId id;
   model::ResolvedPartition partition;
+  std::optional<int32_t> bucket_count = std::nullopt;  // absent from old servers: that of the table
 };
 
 struct DropDatabase {
@@ -124,12 +125,17 @@ class Admin {
   // the reason for a refusal.
   async::Task<Status> alter_columns(model::TablePath path, model::ColumnChanges changes,
                                     async::Deadline deadline);
+  // Sets the bucket count of the partitions that are created from now on. kInvalidAlterTable with the reason.
+  async::Task<Status> set_bucket_count(model::TablePath path, int32_t bucket_count, async::Deadline deadline);
   async::Task<Status> drop_table(model::TablePath path, IfMissing if_missing, async::Deadline deadline);
 
   // Those that match the filter, which may name some of the partition keys; all when it is empty.
   async::Task<Result<std::vector<PartitionInfo>>> list_partitions(model::TablePath path,
                                                                   model::PartitionSpec filter,
                                                                   async::Deadline deadline);
+  // All, including the historical partition of a lake table, which list_partitions() leaves out.
+  async::Task<Result<std::vector<PartitionInfo>>> list_all_partitions(model::TablePath path,
+                                                                      async::Deadline deadline);
   async::Task<Status> create_partition(model::TablePath path, model::PartitionSpec spec, IfExists if_exists,
                                        async::Deadline deadline);
   async::Task<Status> drop_partition(model::TablePath path, model::PartitionSpec spec, IfMissing if_missing,

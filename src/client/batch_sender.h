@@ -22,6 +22,7 @@ struct BatchRequest {
   struct Part {
     model::TableBucket bucket;
     rpc::Payload batch;
+    int32_t bucket_count = 0;  // that its rows were routed with
   };
   int32_t acks = -1;
   model::TableId table;

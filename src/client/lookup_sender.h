@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "client/connection.h"
@@ -30,12 +31,15 @@ class LookupSender {
   struct BucketKeys {
     model::TableBucket bucket;
     std::vector<Slice> keys;
+    int32_t bucket_count = 0;                                      // that the keys were routed with
+    std::optional<std::string> original_partition = std::nullopt;  // of keys in the historical partition
   };
   struct BucketValues {
     std::optional<model::PartitionId> partition;
     model::BucketId bucket;
     std::optional<Error> error;
     std::vector<std::vector<Slice>> values;  // in the order of the keys
+    std::optional<std::string> original_partition = std::nullopt;
   };
   // One request. Must be made by a named coroutine that takes values.
   using Ask = std::function<async::Task<Result<std::vector<BucketValues>>>(
@@ -52,6 +56,8 @@ class LookupSender {
     Slice key;
     std::shared_ptr<LookupRound> round;
     size_t index;  // of the key in the round
+    int32_t bucket_count = 0;
+    std::optional<std::string> original_partition = std::nullopt;
   };
   // Only while the leader is not full; else await room() first.
   void add(model::ServerId leader, Question question);

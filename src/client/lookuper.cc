@@ -152,9 +152,18 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_or_insert_all(std::vector<R
 Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(std::vector<RowValue> keys,
                                                                      Deadline deadline) {
   std::vector<RowValue> copies;
-  for (const RowValue& key : keys) copies.insert(copies.end(), static_cast<size_t>(table_.bucket_count), key);
-  const Values found =
-      STROM_CO_TRY(co_await find(&keys_, &whole_, std::move(copies), deadline, Routing::kByPosition));
+  std::vector<model::BucketId> buckets;
+  for (const RowValue& key : keys) {
+    std::string partition = STROM_CO_TRY(keys_.partition(key));
+    const auto known = places_.find(partition);
+    auto placement = known != places_.end() ? Result<std::shared_ptr<const Placement>>(known->second)
+                                            : co_await place(std::move(partition), deadline);
+    if (placement.code() == ErrorCode::kPartitionNotExists) continue;
+    const int32_t count = STROM_CO_TRY(std::move(placement))->bucket_count();
+    copies.insert(copies.end(), static_cast<size_t>(count), key);
+    for (int32_t bucket = 0; bucket < count; ++bucket) buckets.emplace_back(bucket);
+  }
+  const Values found = STROM_CO_TRY(co_await find(&keys_, &whole_, std::move(copies), deadline, &buckets));
   co_return co_await decode(joined(found), deadline);
 }
 
@@ -208,8 +217,8 @@ Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const st
       continue;
     }
     const auto placement = STROM_CO_TRY(std::move(place_found));
-    model::BucketId bucket(static_cast<int32_t>(i) % placement->bucket_count());
-    if (routing == Routing::kByHash) bucket = STROM_CO_TRY(keys->bucket(row, placement->bucket_count()));
+    const model::BucketId bucket =
+        routing != nullptr ? (*routing)[i] : STROM_CO_TRY(keys->bucket(row, placement->bucket_count()));
     Slice key = Slice::own(STROM_CO_TRY(keys->encode(row)));
     const auto leader = placement->leader(bucket);
     if (!leader) {

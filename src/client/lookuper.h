@@ -65,18 +65,20 @@ class Lookuper {
 
  private:
   using Values = std::vector<std::vector<Slice>>;
-  enum class Routing : uint8_t { kByHash, kByPosition };  // kByPosition: key i goes to bucket i % count
+  using Routing = const std::vector<model::BucketId>*;  // the bucket of each key; null: by its hash
   Lookuper(Connection& connection, model::TableInfo table, std::vector<model::Column> columns, TableKeys keys,
            const LookupOptions& options);
 
   async::Task<Result<Values>> find(const TableKeys* keys, LookupSender* sender,
                                    std::vector<format::RowValue> rows, async::Deadline deadline,
-                                   Routing routing = Routing::kByHash);
+                                   Routing routing = nullptr);
   async::Task<Status> ask(const TableKeys* keys, LookupSender* sender,
                           const std::vector<format::RowValue>* rows, std::shared_ptr<LookupRound> round,
                           async::Deadline deadline, Routing routing);
   async::Task<Result<std::shared_ptr<const Placement>>> place(std::string partition,
                                                               async::Deadline deadline);
+  // Whether a partition that does not exist is to be looked for in the lake.
+  bool may_be_in_lake(const std::string& partition) const;
   void forget_places();
   async::Task<Result<std::vector<format::RowValue>>> decode(std::vector<Slice> values,
                                                             async::Deadline deadline);

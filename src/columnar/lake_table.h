@@ -18,6 +18,7 @@ namespace strom::columnar {
 struct LakeBucket {
   std::vector<format::Value> partition;  // typed values in the order of the partition keys; never null
   int32_t bucket = 0;
+  int32_t bucket_count = 0;  // of the partition; 0: that of the lake table
 };
 
 enum class WriteMode : uint8_t {
@@ -67,6 +68,7 @@ struct Split {
   // Any thread, while the table lives. `schema` names columns of the table, or none, and optionally the
   // bucket, offset and timestamp columns, which are null if the lake table lacks them.
   std::function<Result<BatchStream>(const SchemaPtr& schema)> open;
+  int32_t bucket_count = 0;  // that its rows were hashed with; 0 if the format does not record it
 };
 
 // One thread at a time. It reads nothing but its metadata until asked.

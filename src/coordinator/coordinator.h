@@ -50,6 +50,8 @@ class Coordinator {
   async::Task<Result<Answer>> decide(Event event, std::string client = {});
   // What the answer would be now, without doing anything.
   Status check(const Event& event) const;
+  // Sends the table's metadata to all live servers; kRequestTimeOut unless each confirms it in time.
+  async::Task<Status> announce_table(TablePath path);
 
   // Leads no more: somebody else may. Answers those that wait with kNotCoordinatorLeader.
   void resign(const std::string& reason);

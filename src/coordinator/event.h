@@ -48,6 +48,11 @@ struct CreateTable {
   bool ignore_if_exists = false;
   std::optional<LakeDdl> applied = std::nullopt;  // what the lake catalog has done for this event
 };
+// Another bucket count for the partitions that are created from now on. See rescale.h.
+struct Rescale {
+  int32_t bucket_count = 0;
+  bool fenced = false;  // all leaders refuse requests that carry no routing bucket count
+};
 // Properties and columns can't be changed in one request.
 struct AlterTable {
   TablePath path;
@@ -56,6 +61,7 @@ struct AlterTable {
   model::ColumnChanges columns;
   bool ignore_if_missing = false;
   std::optional<LakeDdl> applied = std::nullopt;  // as in CreateTable
+  std::optional<Rescale> rescale = std::nullopt;  // excludes all other changes
 };
 struct DropTable {
   TablePath path;
@@ -65,6 +71,7 @@ struct CreatePartition {
   TablePath path;
   model::PartitionSpec spec;
   bool ignore_if_exists = false;
+  bool historical = false;  // the system partition, which only the coordinator creates; `spec` is ignored
 };
 // The leaders of these epochs have their whole logs in the lake, and reject writes.
 struct PartitionSeal {

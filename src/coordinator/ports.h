@@ -19,6 +19,7 @@ struct BucketLeadership {
   LeaderAndIsr leadership;
   model::Offset snapshot_offset{0};  // of the newest KV snapshot; set by the Sender
   bool accept_loss = false;          // the operator elected this leader, whatever its log lacks
+  int32_t bucket_count = 0;          // of its table or partition; set by the Sender
   friend bool operator==(const BucketLeadership&, const BucketLeadership&) = default;
 };
 
@@ -37,6 +38,7 @@ struct MetadataUpdate {
     TableId table;
     std::string name;
     PartitionId id;
+    int32_t bucket_count = 0;  // set by the Sender
   };
   std::vector<model::TableInfo> tables;
   std::vector<Partition> partitions;

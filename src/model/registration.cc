@@ -48,12 +48,18 @@ Result<TableRegistration> TableRegistration::make(TableId id, const TableDescrip
                            .modified = now};
 }
 
+int32_t TableRegistration::bucket_count_of(const PartitionRegistration& partition) const {
+  return partition.bucket_count.value_or(initial_bucket_count.value_or(bucket_count));
+}
+
 std::string TableRegistration::to_json() const {
   Json json = {{"version", 1}, {"table_id", table_id.value}};
   if (comment) json["comment"] = *comment;
   if (!partition_keys.empty()) json["partition_key"] = json_of(partition_keys);
   if (!bucket_keys.empty()) json["bucket_key"] = json_of(bucket_keys);
   json["bucket_count"] = bucket_count;
+  if (bucket_count_epoch > 0) json["bucket_count_epoch"] = bucket_count_epoch;
+  if (initial_bucket_count) json["initial_bucket_count"] = *initial_bucket_count;
   json["properties"] = json_of(properties);
   json["custom_properties"] = json_of(custom_properties);
   if (remote_data_dir) json["remote_data_dir"] = *remote_data_dir;
@@ -71,6 +77,9 @@ Result<TableRegistration> TableRegistration::parse_json(std::string_view json) {
   table.partition_keys = STROM_TRY(object.texts_or_none("partition_key"));
   table.bucket_keys = STROM_TRY(object.texts_or_none("bucket_key"));
   table.bucket_count = STROM_TRY(object.int32("bucket_count"));
+  if (object.find("bucket_count_epoch") != nullptr)
+    table.bucket_count_epoch = STROM_TRY(object.int64("bucket_count_epoch"));
+  table.initial_bucket_count = STROM_TRY(object.optional_int32("initial_bucket_count"));
   table.properties = STROM_TRY(object.properties("properties"));
   table.custom_properties = STROM_TRY(object.properties("custom_properties"));
   table.remote_data_dir = STROM_TRY(object.optional_text("remote_data_dir"));
@@ -82,6 +91,7 @@ Result<TableRegistration> TableRegistration::parse_json(std::string_view json) {
 std::string PartitionRegistration::to_json() const {
   Json json = {{"version", 1}, {"table_id", table_id.value}, {"partition_id", partition_id.value}};
   if (remote_data_dir) json["remote_data_dir"] = *remote_data_dir;
+  if (bucket_count) json["bucket_count"] = *bucket_count;
   return dump_json(json);
 }
 
@@ -92,6 +102,7 @@ Result<PartitionRegistration> PartitionRegistration::parse_json(std::string_view
   partition.table_id = TableId(STROM_TRY(object.int64("table_id")));
   partition.partition_id = PartitionId(STROM_TRY(object.int64("partition_id")));
   partition.remote_data_dir = STROM_TRY(object.optional_text("remote_data_dir"));
+  partition.bucket_count = STROM_TRY(object.optional_int32("bucket_count"));
   return partition;
 }
 

@@ -31,6 +31,8 @@ struct DatabaseRegistration {
   friend bool operator==(const DatabaseRegistration&, const DatabaseRegistration&) = default;
 };
 
+struct PartitionRegistration;
+
 // A table without its schema, which is a node of its own.
 struct TableRegistration {
   TableId table_id{};
@@ -43,11 +45,15 @@ struct TableRegistration {
   std::optional<std::string> remote_data_dir = std::nullopt;  // absent in old clusters: the server's default
   Timestamp created = kNoTimestamp;
   Timestamp modified = kNoTimestamp;
+  int64_t bucket_count_epoch = 0;  // above 0: partitions may differ in their bucket counts
+  // Before the first rescale: the count of the partitions that store none.
+  std::optional<int32_t> initial_bucket_count = std::nullopt;
 
   // The descriptor must have a bucket count (kInvalidTable): system defaults are applied before.
   static Result<TableRegistration> make(TableId id, const TableDescriptor& descriptor,
                                         std::optional<std::string> remote_data_dir, Timestamp now);
   bool is_partitioned() const { return !partition_keys.empty(); }
+  int32_t bucket_count_of(const PartitionRegistration& partition) const;
 
   std::string to_json() const;
   static Result<TableRegistration> parse_json(std::string_view json);
@@ -59,6 +65,7 @@ struct PartitionRegistration {
   TableId table_id{};
   PartitionId partition_id{};
   std::optional<std::string> remote_data_dir = std::nullopt;
+  std::optional<int32_t> bucket_count = std::nullopt;  // set if it was created after a rescale
 
   std::string to_json() const;
   static Result<PartitionRegistration> parse_json(std::string_view json);

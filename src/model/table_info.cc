@@ -29,7 +29,9 @@ Result<TableInfo> make_table_info(TablePath path, const TableRegistration& regis
                    .custom_properties = registration.custom_properties,
                    .remote_data_dir = registration.remote_data_dir,
                    .created = registration.created,
-                   .modified = registration.modified};
+                   .modified = registration.modified,
+                   .bucket_count_epoch = registration.bucket_count_epoch,
+                   .initial_bucket_count = registration.initial_bucket_count};
 }
 
 }  // namespace strom::model

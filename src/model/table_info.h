@@ -26,18 +26,26 @@ struct TableInfo {
   std::optional<std::string> comment;
   std::vector<std::string> partition_keys;
   std::vector<std::string> bucket_keys;
-  int32_t bucket_count = 1;  // of the table, or of each partition
+  int32_t bucket_count = 1;  // of the table, or of its next partition
   Properties properties;
   TableOptions options;  // typed view of `properties`
   Properties custom_properties;
   std::optional<std::string> remote_data_dir;
   Timestamp created = kNoTimestamp;
   Timestamp modified = kNoTimestamp;
+  int64_t bucket_count_epoch = 0;
+  std::optional<int32_t> initial_bucket_count = std::nullopt;  // only if read from the metadata store
 
   bool has_primary_key() const { return schema.has_primary_key(); }
   bool has_bucket_key() const { return !bucket_keys.empty(); }
   bool is_partitioned() const { return !partition_keys.empty(); }
   bool is_auto_partitioned() const { return is_partitioned() && options.auto_partition.enabled; }
+  // Whether a partition may have another bucket count than the table.
+  bool is_rescaled() const { return bucket_count_epoch > 0; }
+  // Of a table that was read from the metadata store.
+  int32_t bucket_count_of(const PartitionRegistration& partition) const {
+    return partition.bucket_count.value_or(initial_bucket_count.value_or(bucket_count));
+  }
 
   // What a client that asks for the table gets.
   TableDescriptor descriptor() const;

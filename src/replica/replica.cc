@@ -29,6 +29,8 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
 
 Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not closed", log_->bucket()); }
 
+void Replica::set_table(std::shared_ptr<const model::TableInfo> table) { table_ = std::move(table); }
+
 Status Replica::check_order(const model::LeaderAndIsr& next) const {
   if (next.leader_epoch < state_.leader_epoch) {
     return make_error(ErrorCode::kFencedLeaderEpoch,
@@ -48,6 +50,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   auto self = shared_from_this();
   const model::LeaderAndIsr& next = leadership.state;
   STROM_CO_TRY(check_order(next));
+  if (leadership.bucket_count > 0) bucket_count_ = leadership.bucket_count;
   changes_role_ = true;
   while (copying_) co_await copied_.wait(async::Deadline{});
   const bool leads = next.leader == config_.server;

@@ -15,6 +15,7 @@
 #include "kv/kv_tablet.h"
 #include "log/log.h"
 #include "model/assignment.h"
+#include "model/partition.h"
 #include "model/table_info.h"
 #include "remote/tiered_log.h"
 #include "replica/copy.h"
@@ -106,8 +107,12 @@ class Replica : public std::enable_shared_from_this<Replica> {
   const model::LeaderAndIsr& state() const { return state_; }
   const std::vector<model::ServerId>& replicas() const { return replicas_; }
   const model::TableInfo& table() const { return *table_; }
+  // Of its partition, which in a rescaled table may differ from table().bucket_count.
+  int32_t bucket_count() const { return bucket_count_ > 0 ? bucket_count_ : table_->bucket_count; }
+  // The historical partition has no KV store: there, table() has no primary key.
+  bool is_historical() const { return path_.partition == model::kHistoricalPartition; }
   // The state of a primary-key table learns of it by refresh_state().
-  void set_table(std::shared_ptr<const model::TableInfo> table) { table_ = std::move(table); }
+  void set_table(std::shared_ptr<const model::TableInfo> table);
 
   void set_min_in_sync(size_t count);
   // Since the replica was opened.
@@ -262,6 +267,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::shared_ptr<const model::TableInfo> table_;
   std::shared_ptr<TableSchemas> schemas_;
   std::vector<model::ServerId> replicas_;
+  int32_t bucket_count_ = 0;
   model::LeaderAndIsr state_;
   bool leads_ = false;
   std::optional<Followers> followers_;  // while it leads

@@ -18,9 +18,9 @@ STROM_API(kGetTableSchema, 1011, "GET_TABLE_SCHEMA", 0, 0, kBoth, kAdmin, kDescr
 STROM_API(kGetMetadata, 1012, "GET_METADATA", 0, 0, kBoth, kAdmin, kDescribe, kTable, Metadata)
 STROM_API(kUpdateMetadata, 1013, "UPDATE_METADATA", 0, 0, kTablet, kControl, kInternal, kCluster,
           UpdateMetadata)
-STROM_API(kProduceLog, 1014, "PRODUCE_LOG", 0, 0, kTablet, kWrite, kWrite, kTable, ProduceLog)
+STROM_API(kProduceLog, 1014, "PRODUCE_LOG", 0, 1, kTablet, kWrite, kWrite, kTable, ProduceLog)
 STROM_API(kFetchLog, 1015, "FETCH_LOG", 0, 0, kTablet, kRead, kRead, kTable, FetchLog)
-STROM_API(kPutKv, 1016, "PUT_KV", 0, 2, kTablet, kWrite, kWrite, kTable, PutKv)
+STROM_API(kPutKv, 1016, "PUT_KV", 0, 3, kTablet, kWrite, kWrite, kTable, PutKv)
 STROM_API(kLookup, 1017, "LOOKUP", 0, 1, kTablet, kRead, kRead, kTable, Lookup)
 STROM_API(kNotifyLeaderAndIsr, 1018, "NOTIFY_LEADER_AND_ISR", 0, 0, kTablet, kControl, kInternal, kCluster,
           NotifyLeaderAndIsr)
@@ -63,7 +63,7 @@ STROM_API(kLakeTieringHeartbeat, 1042, "LAKE_TIERING_HEARTBEAT", 0, 0, kCoordina
           kCluster, LakeTieringHeartbeat)
 STROM_API(kControlledShutdown, 1043, "CONTROLLED_SHUTDOWN", 0, 0, kCoordinator, kControl, kInternal, kCluster,
           ControlledShutdown)
-STROM_API(kAlterTable, 1044, "ALTER_TABLE", 0, 0, kCoordinator, kAdmin, kAlter, kTable, AlterTable)
+STROM_API(kAlterTable, 1044, "ALTER_TABLE", 0, 1, kCoordinator, kAdmin, kAlter, kTable, AlterTable)
 STROM_API(kDescribeClusterConfigs, 1045, "DESCRIBE_CLUSTER_CONFIGS", 0, 0, kBoth, kAdmin, kDescribe, kCluster,
           DescribeClusterConfigs)
 STROM_API(kAlterClusterConfigs, 1046, "ALTER_CLUSTER_CONFIGS", 0, 0, kCoordinator, kAdmin, kAlter, kCluster,

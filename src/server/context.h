@@ -34,6 +34,7 @@ class LakePort;
 namespace strom::server {
 
 class DynamicOptions;
+class HistoricalBuckets;
 class Scanners;
 
 struct Home {
@@ -61,7 +62,8 @@ struct TabletShard {
   // The way from this shard to the one that leads; null where this process is a coordinator, too.
   rpc::Channel* coordinator = nullptr;
   StaleWrites stale_writes = {};
-  bool read_through = true;  // strom.remote.read-through
+  bool read_through = true;                                 // strom.remote.read-through
+  std::shared_ptr<HistoricalBuckets> historical = nullptr;  // created by the first request for one
 };
 
 // Facts about this process that don't change while it runs.
@@ -99,6 +101,11 @@ class Services {
   template <class F>
   auto home(F function) const {
     return home_.on(loop(), 0, std::move(function), stopping);
+  }
+  // The same from the loop of another shard.
+  template <class F>
+  auto home_from(async::EventLoop& caller, F function) const {
+    return home_.on(caller, 0, std::move(function), stopping);
   }
 
   // --- of a tablet server; a pure coordinator has no tablet shards

@@ -37,6 +37,7 @@ struct MetadataNews {
     model::TableId table;
     std::string name;
     model::PartitionId id;
+    int32_t bucket_count = 0;  // 0: not told
   };
   struct Bucket {
     model::TableBucket key;
@@ -62,6 +63,7 @@ class MetadataCache {
   struct Partition {
     model::PartitionId id;
     Buckets buckets;
+    int32_t bucket_count = 0;  // 0: not told
   };
   struct Table {
     std::shared_ptr<const model::TableInfo> info;

@@ -9,6 +9,7 @@
 
 #include "client/connection.h"
 #include "columnar/batch.h"
+#include "model/partition.h"
 #include "model/table_info.h"
 
 namespace strom::tier {
@@ -19,6 +20,9 @@ struct SourceBucket {
   std::optional<std::string> partition;  // its name
   model::Offset start;                   // the first offset that the servers still have
   model::Offset end;                     // the high watermark
+  int32_t bucket_count = 0;              // of its partition
+
+  bool is_historical() const { return partition == model::kHistoricalPartition; }
 };
 
 // The rows of a primary-key bucket, as inserts, and the changelog offset that follows them.
