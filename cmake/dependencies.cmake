@@ -3,6 +3,7 @@
 find_package(Threads REQUIRED)
 find_package(Boost 1.81 REQUIRED)
 find_package(Protobuf REQUIRED)
+find_package(OpenSSL 3.0 REQUIRED)
 find_package(roaring REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)

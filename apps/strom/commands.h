@@ -33,6 +33,7 @@ Command add_delete_command(CLI::App& app);
 Command add_lookup_command(CLI::App& app);
 Command add_scan_command(CLI::App& app);
 Command add_bench_command(CLI::App& app);
+Command add_proxy_command(CLI::App& app);
 
 // Below `strom cluster`.
 std::pair<CLI::App*, Command> add_rebalance_command(CLI::App& cluster);

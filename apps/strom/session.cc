@@ -17,6 +17,8 @@ namespace {
 constexpr int kDefaultPort = 9123;
 constexpr size_t kLongestError = 1500;  // errors may quote input of any size
 
+}  // namespace
+
 Result<std::vector<async::Address>> parse_servers(std::string_view text) {
   std::vector<async::Address> servers;
   while (!text.empty()) {
@@ -39,8 +41,6 @@ Result<std::vector<async::Address>> parse_servers(std::string_view text) {
     return make_error(ErrorCode::kInvalidConfig, "--server: expected host:port, found an empty string");
   return servers;
 }
-
-}  // namespace
 
 void add_server_options(CLI::App& command, ServerArguments& arguments) {
   // CLI11 would take the variable for other subcommands, too, which write to the same arguments.

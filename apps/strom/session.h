@@ -15,16 +15,22 @@
 #include "async/system_runtime.h"
 #include "client/admin.h"
 #include "commands.h"
+#include "login.h"
 
 namespace strom::app {
 
 struct ServerArguments {
   std::string servers = "localhost:9123";  // host:port, several with commas
   std::string timeout = "60 s";            // of each thing that is asked of them
+  LoginArguments login = {};
+  bool default_servers = false;  // neither --server nor $STROM_SERVER is set, so a profile may name them
 };
 
-// --server (or $STROM_SERVER) and --timeout.
+// --server (or $STROM_SERVER), --timeout, and the login and TLS flags.
 void add_server_options(CLI::App& command, ServerArguments& arguments);
+// --server alone.
+void add_server_option(CLI::App& command, ServerArguments& arguments);
+Result<std::vector<async::Address>> parse_servers(std::string_view text);
 Result<Millis> parse_timeout(const ServerArguments& arguments);
 
 class Session {

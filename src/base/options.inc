@@ -19,6 +19,57 @@ STROM_OPTION(kMaxQueuedRequests, "netty.server.max-queued-requests", int32_t, "5
 STROM_OPTION(kConnectionMaxIdleTime, "netty.connection.max-idle-time", Duration, "10 min", kServer,
              at_least(1), "Idle timeout after which the server closes a connection.")
 
+// TLS.
+STROM_OPTION(kSslEnabledListeners, "security.ssl.enabled.listeners", std::string, "", kServer, {},
+             "Comma-separated list of the listeners that use TLS. Servers connect to each other with TLS if "
+             "it includes the internal listener.")
+STROM_OPTION(kSslCertificatePath, "security.ssl.certificate.path", std::string, "", kServer, {},
+             "PEM file with the server's certificate, followed by its intermediate CAs.")
+STROM_OPTION(kSslKeyPath, "security.ssl.key.path", std::string, "", kServer, {},
+             "PEM file with the server's private key. Defaults to the certificate file.")
+STROM_OPTION(kSslKeyPassword, "security.ssl.key.password", std::string, "", kServer, {},
+             "Password of the server's private key, if it is encrypted.")
+STROM_OPTION(kSslCaPath, "security.ssl.ca.path", std::string, "", kServer, {},
+             "PEM file with the CAs that issue the certificates of clients and of other servers.")
+STROM_OPTION(kSslClientAuthListeners, "security.ssl.client-auth.listeners", std::string, "", kServer, {},
+             "Comma-separated list of TLS listeners that require a client certificate in addition to the "
+             "login of their security protocol.")
+STROM_OPTION(kSslEnabledProtocols, "security.ssl.enabled.protocols", std::string, "TLSv1.2,TLSv1.3", kServer,
+             {}, "Comma-separated list of the accepted TLS versions: TLSv1.2, TLSv1.3.")
+STROM_OPTION(kSslCipherSuites, "security.ssl.cipher.suites", std::string, "", kServer, {},
+             "Comma-separated list of the accepted cipher suites by IANA name, in order of preference. "
+             "Defaults to AES-GCM and ChaCha20-Poly1305 with forward secrecy.")
+STROM_OPTION(
+    kSslReloadInterval, "security.ssl.reload.interval", Duration, "10 s", kServer, at_least(0),
+    "Interval at which the certificate, key and CA files are checked for changes; 0 disables reloading.")
+STROM_OPTION(kSslHandshakeTimeout, "security.ssl.handshake.timeout", Duration, "10 s", kServer, at_least(1),
+             "Time that a client has to complete the TLS handshake.")
+
+// Connections to other servers.
+STROM_OPTION(kClientSecurityProtocol, "client.security.protocol", std::string, "", kServer,
+             one_of("plaintext|sasl|mtls"),
+             "How this server logs in to the internal listener of other servers. Defaults to SASL if a user "
+             "name is set.")
+STROM_OPTION(kClientSaslMechanism, "client.security.sasl.mechanism", std::string, "PLAIN", kServer, {},
+             "SASL mechanism for the login to other servers: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.")
+STROM_OPTION(kClientSaslUsername, "client.security.sasl.username", std::string, "", kServer, {},
+             "User name for the SASL login to other servers.")
+STROM_OPTION(kClientSaslPassword, "client.security.sasl.password", std::string, "", kServer, {},
+             "Password for the SASL login to other servers.")
+STROM_OPTION(kClientSaslJaasConfig, "client.security.sasl.jaas.config", std::string, "", kServer, {},
+             "JAAS entry with the options username and password, as an alternative to "
+             "client.security.sasl.username and client.security.sasl.password.")
+STROM_OPTION(kClientSslCaPath, "client.security.ssl.ca.path", std::string, "", kServer, {},
+             "PEM file with the CAs that issue the certificates of other servers. Defaults to "
+             "security.ssl.ca.path or, without it, to the certificates in security.ssl.certificate.path.")
+STROM_OPTION(kClientSslCertificatePath, "client.security.ssl.certificate.path", std::string, "", kServer, {},
+             "PEM file with the client certificate for connections to other servers. Defaults to the "
+             "server's own certificate and key.")
+STROM_OPTION(kClientSslKeyPath, "client.security.ssl.key.path", std::string, "", kServer, {},
+             "PEM file with the private key of client.security.ssl.certificate.path. Defaults to that file.")
+STROM_OPTION(kClientSslKeyPassword, "client.security.ssl.key.password", std::string, "", kServer, {},
+             "Password of the private key of client.security.ssl.certificate.path, if it is encrypted.")
+
 // Data.
 STROM_OPTION(kDataDir, "data.dir", std::string, "./strom-data", kTablet, {},
              "Local data directory. Only one process at a time can use it.")

@@ -39,6 +39,8 @@ struct ConnectionOptions {
   // Lets a LogScanner download remote log segments from an object store. Without it, or once a download has
   // failed, the scanner asks the server to read them, which only Strom does. File paths need no factory.
   FileSystemFactory file_systems = nullptr;
+  // TLS and login. rpc::parse_client_security() makes it from Fluss's client.security.* keys.
+  rpc::ClientSecurity security = {};
 };
 
 // What to do when it is not known whether a request was executed.
@@ -50,6 +52,7 @@ enum class Repeat {
 class Connection {
  public:
   // Asks one of the servers for the cluster's metadata, so that a wrong address is told here: kNetwork.
+  // kAuthenticate for a rejected login or certificate; no call retries that. Reads the TLS files.
   static async::Task<Result<std::unique_ptr<Connection>>> open(async::Runtime& runtime,
                                                                async::EventLoop& loop,
                                                                ConnectionOptions options,

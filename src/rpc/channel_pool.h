@@ -36,6 +36,7 @@ class ChannelPool {
     bool connecting = false;
     std::optional<Error> failure;  // of the last attempt, for those who waited for it
     uint64_t attempts = 0;
+    async::Instant next_attempt = {};  // later than now only after a rejected login
   };
   async::Task<void> connect(async::Address address);
 

@@ -38,6 +38,13 @@ void ConnectionHost::serve(std::unique_ptr<async::Connection> connection, Connec
   go_on({std::move(connection), std::make_shared<const ConnectionInfo>(std::move(info))});
 }
 
+void ConnectionHost::serve_tls(std::unique_ptr<async::Connection> connection, ConnectionInfo info,
+                               std::shared_ptr<const ListenerTls> listener) {
+  const size_t room =
+      shared_.limits.max_connections - std::min(connections(), shared_.limits.max_connections);
+  handshakes_.start(std::move(connection), std::move(info), std::move(listener), room);
+}
+
 bool ConnectionHost::take_place() {
   size_t all = 0;
   for (const ConnectionHost* host : hosts_) all += host->connections();
@@ -119,9 +126,11 @@ Task<void> Acceptor::accept_all() {
                         .peer = (*accepted)->peer(),
                         .listener = options_.listener_name,
                         .session = {.internal = options_.internal}};
-    host->loop().post([host, connection = std::move(*accepted), info = std::move(info)]() mutable {
-      host->serve(std::move(connection), std::move(info));
-    });
+    host->loop().post(
+        [host, connection = std::move(*accepted), info = std::move(info), listener = options_.tls]() mutable {
+          if (listener == nullptr) return host->serve(std::move(connection), std::move(info));
+          host->serve_tls(std::move(connection), std::move(info), std::move(listener));
+        });
   }
 }
 

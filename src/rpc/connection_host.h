@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "rpc/connection.h"
+#include "rpc/tls_handshakes.h"
 
 namespace strom::rpc {
 
@@ -29,6 +30,9 @@ class ConnectionHost {
   // Serves the connection until it ends. Closes it at once when there are too many, or when stopping.
   // `info` needs no id: it gets one.
   void serve(std::unique_ptr<async::Connection> connection, ConnectionInfo info);
+  // The same after a TLS handshake.
+  void serve_tls(std::unique_ptr<async::Connection> connection, ConnectionInfo info,
+                 std::shared_ptr<const ListenerTls> listener);
 
   // Ends all connections and waits for them.
   async::Task<void> stop() { return scope_.stop(); }
@@ -48,6 +52,7 @@ class ConnectionHost {
 
   ConnectionShared shared_;
   async::TaskScope scope_;
+  TlsHandshakes handshakes_{scope_, std::bind_front(&ConnectionHost::serve, this)};
   int64_t next_id_;
   std::vector<ConnectionHost*> hosts_;
   std::atomic<size_t> connections_ = 0;
@@ -61,6 +66,7 @@ class Acceptor {
   struct Options {
     std::string listener_name;
     bool internal = false;  // connections of this listener are other servers
+    std::shared_ptr<const ListenerTls> tls = nullptr;
   };
   // `hosts` outlive the acceptor.
   Acceptor(async::EventLoop& loop, std::unique_ptr<async::Listener> listener,

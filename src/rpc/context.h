@@ -30,8 +30,10 @@ struct ConnectionInfo {
   std::string
       listener;  // name of the listener that accepted it: metadata answers have the addresses of that name
   Session session;
-  std::string client_software = {};  // from API_VERSIONS: "fluss" (Java), "fluss-rust", "strom"
-  async::Instant opened{0};          // when it was accepted
+  std::string client_software = {};   // from API_VERSIONS: "fluss" (Java), "fluss-rust", "strom"
+  async::Instant opened{0};           // when it was accepted
+  bool encrypted = false;             // by TLS
+  std::string certificate_name = {};  // of the verified client certificate, if the listener requires one
 };
 
 struct RequestContext {

@@ -10,6 +10,7 @@
 #include "async/net.h"
 #include "async/scope.h"
 #include "rpc/channel.h"
+#include "rpc/client_security.h"
 #include "rpc/frame.h"
 #include "rpc/frame_input.h"
 #include "rpc/output_queue.h"
@@ -25,9 +26,11 @@ class TcpChannel final : public Channel {
     size_t max_open_requests = 500;
     // Within a response, each read must bring something within this time; so must each write go on.
     async::Duration patience = std::chrono::seconds(30);
+    ClientSecurity security = {};  // after load_tls()
   };
 
-  // A connection whose versions are known. close() it before it goes away.
+  // A connection whose versions are known, and that has logged in. kAuthenticate if the login or a
+  // certificate is rejected, or if only one side uses TLS. close() it before it goes away.
   static async::Task<Result<std::unique_ptr<TcpChannel>>> connect(async::Network& network,
                                                                   async::EventLoop& loop,
                                                                   async::Address address, Options options,
@@ -56,6 +59,7 @@ class TcpChannel final : public Channel {
 
   TcpChannel(async::EventLoop& loop, std::unique_ptr<async::Connection> connection, Options options);
   async::Task<Status> learn_versions(async::Deadline deadline);
+  async::Task<Status> log_in(async::Deadline deadline);
   async::Task<Result<Slice>> exchange(ApiKey key, ApiVersion version, Payload body, async::Deadline deadline);
   async::Task<Result<Slice>> wait_for_answer(RequestHeader header, Payload body, async::Deadline deadline);
   async::Task<void> read_responses();

@@ -36,6 +36,7 @@ namespace strom::server {
 class DynamicOptions;
 class HistoricalBuckets;
 class Scanners;
+class ServerTls;
 
 struct Home {
   metastore::Metastore& metastore;
@@ -72,6 +73,7 @@ struct ServerFacts {
   model::ServerLife life;                  // of a tablet server
   std::vector<model::Endpoint> endpoints;  // as clients reach them
   std::string remote_data_dir;
+  const ServerTls* tls = nullptr;         // never null in a started server
   fs::FileSystem* remote = nullptr;       // that directory; any shard
   bool standalone = false;                // it plays both roles
   coordinator::LakePort* lake = nullptr;  // home shard; may be null

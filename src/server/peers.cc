@@ -7,16 +7,17 @@ namespace strom::server {
 namespace {
 
 // A follower must accept whatever its leader has stored, at any log.replica.fetch.max-bytes.
-rpc::ChannelPool::Options peer_pool_options() {
-  return {.channel = {.max_response_size = std::numeric_limits<int32_t>::max()}};
+rpc::ChannelPool::Options peer_pool_options(const rpc::ClientSecurity& security) {
+  return {.channel = {.max_response_size = std::numeric_limits<int32_t>::max(), .security = security}};
 }
 
 }  // namespace
 
-Peers::Peers(async::Network& network, async::EventLoop& loop, std::string listener, Directory directory)
+Peers::Peers(async::Network& network, async::EventLoop& loop, std::string listener, Directory directory,
+             const rpc::ClientSecurity& security)
     : listener_(std::move(listener)),
       directory_(std::move(directory)),
-      pool_(network, loop, peer_pool_options()),
+      pool_(network, loop, peer_pool_options(security)),
       coordinator_(pool_, "the coordinator", [this] { return internal(directory_.coordinator()); }) {}
 
 rpc::Channel& Peers::tablet_server(model::ServerId server) {

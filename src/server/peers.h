@@ -23,7 +23,8 @@ class Peers final : public replica::Peers {
   };
 
   // `listener`: internal.listener.name.
-  Peers(async::Network& network, async::EventLoop& loop, std::string listener, Directory directory);
+  Peers(async::Network& network, async::EventLoop& loop, std::string listener, Directory directory,
+        const rpc::ClientSecurity& security = {});
 
   rpc::Channel& tablet_server(model::ServerId server) override;
   rpc::Channel& coordinator() { return coordinator_; }

@@ -11,6 +11,7 @@
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
 #include "server/remote_storage.h"
+#include "server/server_tls.h"
 #include "server/status/status_service.h"
 
 namespace strom::server {

@@ -89,6 +89,7 @@ class Server {
   MetricRegistry& metrics_;
   const Roles roles_;
   ServerFacts facts_;
+  std::unique_ptr<ServerTls> tls_;
   size_t max_connections_ = 0;
   std::unique_ptr<fs::FileSystem> remote_;
   std::unique_ptr<metastore::Metastore> metastore_;

@@ -47,7 +47,7 @@ struct TabletParts {
 struct Shard {
   // `type`: nothing for a server that plays both roles.
   Shard(async::Runtime& runtime, size_t index, const std::string& internal_listener,
-        std::optional<rpc::ServerType> type);
+        std::optional<rpc::ServerType> type, const rpc::ClientSecurity& peer_security = {});
 
   async::EventLoop& loop;
   async::TaskScope scope;  // calls from other shards

@@ -1,0 +1,1 @@
+strom_module(tls DEPS base async LIBS OpenSSL::SSL OpenSSL::Crypto)
