@@ -183,6 +183,14 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Result<std::optional<LakeLag>>> lake_lag(model::Timestamp now);
   // The same without I/O: the age is 0 until lake_lag() has read that batch.
   std::optional<LakeLag> last_lake_lag(model::Timestamp now) const;
+  // For the historical partition, whose rows are merged without a KV store. `table` has its primary key.
+  async::Task<Result<std::shared_ptr<kv::Table>>> kv_table(std::shared_ptr<const model::TableInfo> table) {
+    return schemas_->state_table(std::move(table));
+  }
+  // Until the high watermark reaches `end`. kNotLeaderOrFollower, kRequestTimeOut.
+  async::Task<Status> wait_until_committed(model::Offset end, async::Instant deadline) {
+    return wait_for_replicas(end, deadline);
+  }
   // If it leads and the lake has its whole log, rejects writes for this long and returns true. 0 lifts the
   // seal.
   bool seal_for(async::Duration duration);
