@@ -21,6 +21,8 @@ class Backoff {
 
   // `random` is any number.
   Duration next(uint64_t random);
+  // The same while a failover may be under way: the first 20 pauses stay at twice `first` or below.
+  Duration next_during_failover(uint64_t random);
   void reset() { attempts_ = 0; }
   int attempts() const { return attempts_; }
 

@@ -77,7 +77,9 @@ class BatchQueue {
   // missing, and when sending again is all that is needed.
   std::optional<Error> take_failure();
   // Sends nothing for a while, longer each time until something is acknowledged.
-  void pause(async::Instant now, uint64_t random) { hold_until(now + backoff_.next(random)); }
+  void pause(async::Instant now, uint64_t random, ErrorCode cause = ErrorCode::kNone) {
+    hold_until(now + pause_after(cause, backoff_, random));
+  }
   // Sends nothing before this time, whatever is acknowledged meanwhile.
   void hold_until(async::Instant time) { retry_at_ = std::max(retry_at_, time); }
 

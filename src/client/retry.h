@@ -17,4 +17,7 @@ bool may_pass(ErrorCode code);
 using async::Backoff;
 using async::RetryPolicy;
 
+// The pause after this error. It stays short at first for errors that a failover ends.
+async::Duration pause_after(ErrorCode code, Backoff& backoff, uint64_t random);
+
 }  // namespace strom::client

@@ -49,12 +49,14 @@ std::vector<ServerId> follow(const std::vector<ServerId>& order, size_t first, s
 
 }  // namespace
 
-Servers servers_for_replicas(const State& state) {
+Servers servers_for_replicas(const State& state, int32_t wanted) {
   Servers servers = state.servers;
   for (const auto& [server, tag] : state.server_tags.tags) {
     if (tag == model::ServerTag::kPermanentOffline) servers.erase(server);
   }
-  return servers;
+  Servers reachable = servers;
+  for (const ServerId server : state.crashed) reachable.erase(server);
+  return std::ssize(reachable) >= wanted ? reachable : servers;
 }
 
 Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(int32_t bucket_count,

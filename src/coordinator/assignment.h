@@ -10,7 +10,9 @@
 namespace strom::coordinator {
 
 // The tablet servers that may get new replicas: those that are alive and not about to go for good.
-std::map<ServerId, model::TabletServerRegistration> servers_for_replicas(const State& state);
+// Crashed ones are among them only if fewer than `wanted` others remain.
+std::map<ServerId, model::TabletServerRegistration> servers_for_replicas(const State& state,
+                                                                         int32_t wanted = 1);
 
 // Spreads `bucket_count` buckets over the servers: the first replicas take turns from a start that
 // `random` chooses, the others follow at a shift that grows with each turn. With racks on all servers,

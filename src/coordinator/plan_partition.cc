@@ -70,7 +70,7 @@ Result<NewPartition> check(const State& state, const Settings& settings, const T
   STROM_TRY(check_partition_directory(made.name, PartitionId(state.next_partition_id)));
   const int32_t replication_factor = table_info(table).options.replication_factor.value_or(1);
   made.assignment = STROM_TRY(assign_replicas(table.registration.bucket_count, replication_factor,
-                                              servers_for_replicas(state), input.random));
+                                              servers_for_replicas(state, replication_factor), input.random));
   STROM_TRY(check_limits(settings, table, made.name));
   STROM_TRY(check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",
                                 model::PartitionAssignment{table.id(), made.assignment}.to_json().size()));
@@ -102,7 +102,8 @@ Plan plan_create_partition(const State& state, const Settings& settings, const C
   std::vector<BucketLeadership> leaders;
   for (auto& [bucket_id, replicas] : made->assignment) {
     const TableBucket bucket{table_id, id, bucket_id};
-    LeaderAndIsr elected = with_standby(**table, replicas, elect_first(replicas, state.servers, state.epoch));
+    LeaderAndIsr elected =
+        with_standby(**table, replicas, elect_first(replicas, state.reachable_servers(), state.epoch));
     plan.writes.push_back(Operation::put(node_paths::leader_and_isr(bucket), to_buffer(elected.to_json())));
     leaders.push_back({{event.path, made->name}, bucket, replicas, elected});
     partition.buckets[bucket_id] = {replicas, std::move(elected)};

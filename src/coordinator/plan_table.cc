@@ -45,8 +45,8 @@ void add_buckets(const State& state, TableState& table, std::map<BucketId, std::
   plan.writes.push_back(
       Operation::put(node_paths::table_assignment(table.id()), to_buffer(document.to_json())));
   for (auto& [id, replicas] : assignment) {
-    BucketState bucket{replicas,
-                       with_standby(table, replicas, elect_first(replicas, state.servers, state.epoch))};
+    BucketState bucket{replicas, with_standby(table, replicas,
+                                              elect_first(replicas, state.reachable_servers(), state.epoch))};
     plan.writes.push_back(Operation::put(node_paths::leader_and_isr({table.id(), std::nullopt, id}),
                                          to_buffer(bucket.leadership.to_json())));
     table.buckets[id] = std::move(bucket);
@@ -83,8 +83,9 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   if (!descriptor->is_partitioned()) {
     auto options = model::TableOptions::parse(descriptor->properties);
     if (!options.ok()) return refuse(options.error());
-    auto assigned = assign_replicas(registration->bucket_count, options->replication_factor.value_or(1),
-                                    servers_for_replicas(state), input.random);
+    const int32_t factor = options->replication_factor.value_or(1);
+    auto assigned = assign_replicas(registration->bucket_count, factor, servers_for_replicas(state, factor),
+                                    input.random);
     if (!assigned.ok()) return refuse(assigned.error());
     assignment = std::move(*assigned);
     const Status fits = check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",

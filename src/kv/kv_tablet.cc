@@ -58,8 +58,8 @@ Result<std::vector<std::vector<Slice>>> read_prefixes(std::unique_ptr<StoreCurso
 
 Task<Result<std::shared_ptr<KvTablet>>> KvTablet::open(TabletSurroundings surroundings, Spec spec,
                                                        log::Log& log, Offset watermark,
-                                                       async::StopSource& stop) {
-  auto state = STROM_CO_TRY(co_await recover_state(surroundings, spec, log, watermark, stop));
+                                                       async::StopSource& stop, RecoveredState* standby) {
+  auto state = STROM_CO_TRY(co_await recover_state(surroundings, spec, log, watermark, stop, standby));
   co_return std::shared_ptr<KvTablet>(new KvTablet(surroundings, std::move(spec), log, std::move(state)));
 }
 

@@ -71,10 +71,12 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   };
   // Opens the state, from the newest snapshot when it is not here, and reads what follows of the changelog
   // into the store, and above `watermark` into the buffer. Nobody appends to `log` meanwhile; it outlives the
-  // tablet. kKvStorage: it can't be rebuilt, with the reason, or `stop` was requested.
+  // tablet. kKvStorage: it can't be rebuilt, with the reason, or `stop` was requested. Takes over the store
+  // of `standby`, if that has one.
   static async::Task<Result<std::shared_ptr<KvTablet>>> open(TabletSurroundings surroundings, Spec spec,
                                                              log::Log& log, model::Offset watermark,
-                                                             async::StopSource& stop);
+                                                             async::StopSource& stop,
+                                                             RecoveredState* standby = nullptr);
   // After close() or remove() returned.
   ~KvTablet();
 

@@ -124,17 +124,35 @@ class Recovery {
            async::StopSource& stop)
       : around_(around), spec_(std::move(spec)), log_(log), watermark_(watermark), stop_(stop) {}
 
-  Task<Result<RecoveredState>> run() {
-    Status opened = co_await open();
-    if (opened.ok()) opened = co_await take_snapshot();
-    if (opened.ok()) opened = co_await on_directory(&StoreDirectory::remove_leftovers);
+  Task<Result<RecoveredState>> run(RecoveredState* standby) {
+    if (standby != nullptr) std::swap(state_, *standby);
+    const bool warm = state_.store != nullptr;
+    Status opened = co_await prepare();
+    const Offset from = state_.applied.applied;
     if (opened.ok()) opened = co_await replay();
-    if (opened.ok()) co_return std::move(state_);
+    if (opened.ok()) {
+      report(warm, from);
+      co_return std::move(state_);
+    }
     co_await close();
     co_return opened.error();
   }
 
+  Task<Status> run_standby(RecoveredState& state) {
+    is_standby_ = true;
+    std::swap(state_, state);
+    Status done;
+    if (state_.store == nullptr || state_.applied.applied < log_.start_offset()) done = co_await prepare();
+    if (done.ok()) done = co_await replay();
+    std::swap(state_, state);
+    co_return done;
+  }
+
  private:
+  // A follower's log may yet be truncated above the watermark.
+  Offset end() const { return is_standby_ ? watermark_ : log_.end_offset(); }
+  Task<Status> prepare();
+  void report(bool warm, Offset from) const;
   Task<Status> open();
   Task<void> close();
   Task<Status> take_snapshot();
@@ -154,7 +172,25 @@ class Recovery {
   const Offset watermark_;
   async::StopSource& stop_;
   RecoveredState state_;
+  bool is_standby_ = false;
+  uint64_t restored_bytes_ = 0;
 };
+
+Task<Status> Recovery::prepare() {
+  if (state_.store == nullptr) STROM_CO_TRY(co_await open());
+  STROM_CO_TRY(co_await take_snapshot());
+  co_return co_await on_directory(&StoreDirectory::remove_leftovers);
+}
+
+void Recovery::report(bool warm, Offset from) const {
+  const Offset to = state_.newest.applied;
+  if (from < to)
+    log_info("kv", "replayed the changelog bucket={} table={} from={} to={}", log_.bucket(), spec_.path, from,
+             to);
+  if (to == Offset(0)) return;
+  log_info("kv", "KV store recovered bucket={} table={} standby={} replayed_records={} snapshot_bytes={}",
+           log_.bucket(), spec_.path, warm, to - from, restored_bytes_);
+}
 
 Task<Status> Recovery::open() {
   auto work = [this] { return around_.stores.open(spec_.directory, log_.end_offset()); };
@@ -182,8 +218,8 @@ Task<Status> Recovery::on_directory(Status (StoreDirectory::*work)()) {
 // Whether the newest snapshot is smaller than the part of the changelog that it saves replaying.
 Task<bool> Recovery::snapshot_pays() {
   const Offset from = state_.applied.applied;
-  if (log_bytes_between(log_, from, log_.end_offset()) <= kSnapshotPays) co_return false;
-  const auto newest = co_await around_.snapshots.newest(log_.bucket(), log_.end_offset());
+  if (log_bytes_between(log_, from, end()) <= kSnapshotPays) co_return false;
+  const auto newest = co_await around_.snapshots.newest(log_.bucket(), end());
   if (!newest.ok() || !newest->has_value()) co_return false;
   const uint64_t saved = log_bytes_between(log_, from, (*newest)->offset);
   // An empty store would have to write as much as the snapshot has.
@@ -236,13 +272,13 @@ Task<Status> Recovery::take_snapshot() {
 
 Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {
   const std::string staging = StoreDirectory(around_.runtime.disk(), spec_.directory).restore_directory();
-  auto restored = co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, log_.end_offset());
+  auto restored = co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end());
   if (restored.code() != ErrorCode::kDiskWriteLocked || !has_gap) co_return restored;
   // There is no room for both, and the local files can't be brought up to date.
   co_await close();
   STROM_CO_TRY(co_await on_directory(&StoreDirectory::remove));
   STROM_CO_TRY(co_await open());
-  co_return co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, log_.end_offset());
+  co_return co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end());
 }
 
 Task<Status> Recovery::install(StateMark mark) {
@@ -250,7 +286,9 @@ Task<Status> Recovery::install(StateMark mark) {
   STROM_CO_TRY(co_await on_directory(&StoreDirectory::replace_with_restored));
   auto adopt = [this, &mark] { return around_.stores.adopt(spec_.directory, mark); };
   STROM_CO_TRY(co_await async::run_on(around_.runtime.pool(), around_.loop, adopt));
-  co_return co_await open();
+  STROM_CO_TRY(co_await open());
+  restored_bytes_ = state_.store->size_bytes();
+  co_return Status();
 }
 
 Task<Status> Recovery::replay() {
@@ -272,18 +310,14 @@ Task<Status> Recovery::replay() {
     (void)co_await next.join();
     co_return applied;
   }
-  if (from < state_.newest.applied) {
-    log_info("kv", "replayed the changelog bucket={} table={} from={} to={}", log_.bucket(), spec_.path, from,
-             state_.newest.applied);
-  }
   co_return Status();
 }
 
 // Nothing at the end of the log.
 Task<Result<std::vector<Replayed>>> Recovery::read(const Decoder& decoder, Offset from) {
-  if (from >= log_.end_offset()) co_return std::vector<Replayed>();
+  if (from >= end()) co_return std::vector<Replayed>();
   const log::ReadRequest request{
-      .from = from, .upper_bound = log_.end_offset(), .max_bytes = kReplayBytes, .check_crc = true};
+      .from = from, .upper_bound = end(), .max_bytes = kReplayBytes, .check_crc = true};
   auto reading = spec_.changelog != nullptr ? spec_.changelog->read(request) : log_.read(request);
   const auto read = STROM_CO_TRY(co_await std::move(reading));
   auto work = [&] { return decoder.decode(read.records.view()); };
@@ -322,9 +356,16 @@ Task<Status> Recovery::apply(BufferedPut put) {
 }  // namespace
 
 Task<Result<RecoveredState>> recover_state(TabletSurroundings surroundings, KvTablet::Spec spec,
-                                           log::Log& log, Offset watermark, async::StopSource& stop) {
+                                           log::Log& log, Offset watermark, async::StopSource& stop,
+                                           RecoveredState* standby) {
   Recovery recovery(surroundings, std::move(spec), log, watermark, stop);
-  co_return co_await recovery.run();
+  co_return co_await recovery.run(standby);
+}
+
+Task<Status> advance_standby(TabletSurroundings surroundings, KvTablet::Spec spec, log::Log& log,
+                             Offset watermark, async::StopSource& stop, RecoveredState& state) {
+  Recovery recovery(surroundings, std::move(spec), log, watermark, stop);
+  co_return co_await recovery.run_standby(state);
 }
 
 }  // namespace strom::kv

@@ -22,9 +22,14 @@ struct RecoveredState {
 };
 
 // kKvStorage: the state can't be rebuilt, with the reason, or the server stops. Nobody appends to `log`
-// meanwhile.
+// meanwhile. Continues with the store of `standby`, if that has one.
 async::Task<Result<RecoveredState>> recover_state(TabletSurroundings surroundings, KvTablet::Spec spec,
                                                   log::Log& log, model::Offset watermark,
-                                                  async::StopSource& stop);
+                                                  async::StopSource& stop, RecoveredState* standby = nullptr);
+
+// For a follower: brings `state` up to `watermark`, and opens its store if it has none. The log may grow
+// meanwhile. After an error the store may still be open, with what `state.applied` says.
+async::Task<Status> advance_standby(TabletSurroundings surroundings, KvTablet::Spec spec, log::Log& log,
+                                    model::Offset watermark, async::StopSource& stop, RecoveredState& state);
 
 }  // namespace strom::kv

@@ -30,6 +30,9 @@
 
 namespace strom::replica {
 
+class Standby;
+struct StandbyLimits;
+
 // How many replicas must have a batch before its writer hears of it. The numbers are those of the wire.
 enum class Acks : int32_t { kAll = -1, kNone = 0, kLeader = 1 };
 
@@ -74,6 +77,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
     // Of a primary-key table.
     std::string state_directory = {};
     std::function<void(Error)> on_corrupt_state = [](const Error&) {};
+    // Of the shard. Null: this server keeps no standby stores.
+    std::shared_ptr<StandbyLimits> standby_limits = nullptr;
     remote::LogStore* remote_logs = nullptr;  // null: the log is only local
     std::shared_ptr<Traffic> table_traffic = std::make_shared<Traffic>();
   };
@@ -166,6 +171,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Result<std::shared_ptr<kv::KvTablet>> kv() const;
   // Null unless it leads a bucket of a primary-key table.
   const kv::KvTablet* state_if_open() const { return kv_.get(); }
+  // Up to where the KV store of a standby has the changelog; nothing unless such a store is open.
+  std::optional<model::Offset> standby_offset() const;
   // Opens a state whose store has failed. Not while lead_or_follow() runs; errors and `stop` as there.
   async::Task<Status> reopen_state(async::StopSource& stop);
   // Whether the state does not know the table's newest options and schema; refresh_state() tells it.
@@ -265,7 +272,14 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Result<std::shared_ptr<kv::KvTablet>> open_kv() const;
   async::Task<Status> open_state(const model::LeaderAndIsr& role, async::StopSource& stop);
   async::Task<Status> close_state(bool remove_data);
+  async::Task<Status> close_tablet();
   model::Offset apply_until(model::Offset end);
+  // replica_standby.cc
+  bool is_standby() const;
+  void update_standby();
+  async::Task<Result<kv::KvTablet::Spec>> standby_spec();
+  async::Task<void> close_standby(bool flush);
+  async::Task<Status> discard_state_above(model::Offset committed);
 
   async::EventLoop& loop_;
   Config config_;
@@ -294,6 +308,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::WaitList moved_;              // the high watermark or the role
   std::list<Subscriber> subscribers_;  // in the order in which they came
   std::shared_ptr<kv::KvTablet> kv_;   // see state_if_open()
+  std::shared_ptr<Standby> standby_;   // never together with kv_
   model::Offset min_retain_{0};        // of a primary-key table
   WriteTraffic writes_;
   LakeProgress lake_;

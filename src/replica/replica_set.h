@@ -65,6 +65,7 @@ class ReplicaSet {
     log::LogConfig log;
     Fetcher::Config fetch;  // with who this server is
     ReplicationMetrics metrics = {};
+    bool standby_stores = true;  // strom.kv.standby.enabled
     // Hears of replicas that fail while no order is about them: the coordinator does not know.
     std::function<void(ReplicaFailure)> failed = [](const ReplicaFailure&) {};
     // What the logs of this server must hold, and a call that returns when changes to that are durable.
@@ -200,6 +201,7 @@ class ReplicaSet {
   async::WaitList idle_;               // a bucket is not busy any more
   bool closed_ = false;
   async::StopSource stop_;  // of states that are being opened
+  std::shared_ptr<StandbyLimits> standby_limits_;
   TrafficLedger traffic_;
   Fetcher fetcher_;
   async::TaskScope scope_;

@@ -23,6 +23,7 @@ struct ReplicaSample {
   int32_t segments = 0;
   std::optional<int64_t> kv_bytes;  // while the KV store is open
   std::optional<int64_t> rows;
+  std::optional<model::Offset> standby_offset;
   std::optional<model::Offset> lake_end;  // of the leader of a lake table
   Millis lake_lag{0};                     // the age of the oldest row that the lake lacks
   remote::TieringStats remote;
