@@ -22,7 +22,8 @@ struct BatchRequest {
   struct Part {
     model::TableBucket bucket;
     rpc::Payload batch;
-    int32_t bucket_count = 0;  // that its rows were routed with
+    int32_t bucket_count = 0;                                      // that its rows were routed with
+    std::optional<std::string> original_partition = std::nullopt;  // of rows for the historical partition
   };
   int32_t acks = -1;
   model::TableId table;
@@ -35,6 +36,7 @@ struct BatchAnswer {
   model::BucketId bucket;
   Result<model::Offset> offset;  // see WrittenBatch
   float pressure = 0;            // 0 to 1: how much slower the writer should be
+  std::optional<std::string> original_partition = std::nullopt;
 };
 
 // What the request's answer says of one bucket.
@@ -44,7 +46,8 @@ BatchAnswer answer_of(const Bucket& bucket, const std::optional<model::Offset>& 
   const bool written = !bucket.error || bucket.error->code == ErrorCode::kDuplicateSequence;
   return {bucket.partition, bucket.bucket,
           written ? Result<model::Offset>(offset.value_or(model::Offset(-1)))
-                  : Result<model::Offset>(*bucket.error)};
+                  : Result<model::Offset>(*bucket.error),
+          0, bucket.original_partition_name};
 }
 
 class WriteProtocol {
@@ -89,6 +92,8 @@ class BatchSender {
 
   async::Task<Result<std::shared_ptr<const Placement>>> place(model::PhysicalTablePath path,
                                                               async::Deadline deadline);
+  async::Task<Result<model::WriterId>> new_writer_id(async::Deadline deadline);
+  async::Task<Result<std::unique_ptr<Target>>> make_target(std::string partition, async::Deadline deadline);
   async::Task<Status> room(async::Deadline deadline);
   BatchQueue& queue(Target& target, model::BucketId bucket);
   void seal_all();
