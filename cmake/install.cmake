@@ -6,7 +6,7 @@ install(TARGETS strom COMPONENT server)
 install(FILES README.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server)
 
-set(client_modules base async tls model format fs rpc client)
+set(client_modules base async tls model auth format fs rpc client)
 foreach(module IN LISTS client_modules ITEMS rpc_proto)
   set_target_properties(strom_${module} PROPERTIES EXPORT_NAME ${module})
   install(TARGETS strom_${module} EXPORT strom COMPONENT client)

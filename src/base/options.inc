@@ -70,6 +70,55 @@ STROM_OPTION(kClientSslKeyPath, "client.security.ssl.key.path", std::string, "",
 STROM_OPTION(kClientSslKeyPassword, "client.security.ssl.key.password", std::string, "", kServer, {},
              "Password of the private key of client.security.ssl.certificate.path, if it is encrypted.")
 
+// Authentication, authorization, audit and quotas.
+STROM_OPTION(kSecurityProtocolMap, "security.protocol.map", std::string, "", kServer, {},
+             "Comma-separated list of LISTENER:PROTOCOL, where the protocol is PLAINTEXT (no login), SASL or "
+             "mTLS (login by client certificate). A listener that is not named uses PLAINTEXT.")
+STROM_OPTION(kSaslMechanisms, "security.sasl.enabled.mechanisms", std::string,
+             "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", kServer, {},
+             "Comma-separated list of the mechanisms that SASL listeners accept.")
+STROM_OPTION(kSaslCredentials, "security.sasl.plain.credentials", std::string, "", kServer, {},
+             "Comma-separated list of user:password, in addition to the users of `strom user`.")
+STROM_OPTION(kSaslJaasConfig, "security.sasl.plain.jaas.config", std::string, "", kServer, {},
+             "JAAS entry of a PlainLoginModule whose user_NAME options define users. "
+             "security.sasl.listener.name.LISTENER.plain.jaas.config replaces it for one listener.")
+STROM_OPTION(kAuthorizerEnabled, "authorizer.enabled", bool, "false", kServer, {},
+             "Whether requests are checked against ACLs. What no ACL allows is denied.")
+STROM_OPTION(kSuperUsers, "super.users", std::string, "", kServer, {},
+             "Semicolon-separated list of principals that are exempt from ACLs, such as User:root;User:ops.")
+STROM_OPTION(kPrincipalIgnoreCase, "security.acl.principal.ignore-case", bool, "false", kServer, {},
+             "Whether ACLs and super.users match principals regardless of ASCII case.")
+STROM_OPTION(
+    kInternalPrincipals, "strom.internal.principals", std::string, "", kServer, {},
+    "Semicolon-separated list of the principals that count as servers on the internal listener. On a "
+    "SASL listener it defaults to the user of client.security.sasl.*.")
+STROM_OPTION(kAdminPasswordFile, "strom.security.admin.password-file", std::string, "", kServer, {},
+             "File with the password of the super user `admin`. If the file does not exist, `strom server` "
+             "creates it with a random password.")
+STROM_OPTION(kLoginTimeout, "strom.security.login.timeout", Duration, "10 s", kServer, at_least(1),
+             "Time that a connection to a SASL listener has to log in.")
+STROM_OPTION(kLoginMaxPending, "strom.security.login.max-pending", int32_t, "1024", kServer, at_least(1),
+             "Maximum number of connections that have not logged in yet. At the limit, a new connection "
+             "replaces the oldest one from the address that has the most.")
+STROM_OPTION(kLoginMaxFailures, "strom.security.login.max-failures", int32_t, "10", kServer, at_least(0),
+             "Number of failed logins after which a user is locked out from one address for the rest of the "
+             "failure window. Ten times as many lock out the whole address; 0 disables both limits.")
+STROM_OPTION(kLoginFailureWindow, "strom.security.login.failure-window", Duration, "1 min", kServer,
+             at_least(1), "Period, starting with the first failed login, in which failures are counted.")
+STROM_OPTION(
+    kAuditEnabled, "strom.audit.enabled", bool, "false", kServer, {},
+    "Whether denials, failed logins, DDL and changes of users and ACLs are logged. If not set, it is "
+    "true when a listener requires a login, the authorizer is enabled or strom.audit.file is set.")
+STROM_OPTION(kAuditFile, "strom.audit.file", std::string, "", kServer, {},
+             "File to which audit events are appended, one JSON object per line. If not set, they go to the "
+             "server log.")
+STROM_OPTION(kQuotaWriteRate, "strom.quota.write-rate", std::string, "", kServer, {},
+             "Bytes per second that each principal may write to one server, such as 10mb, or a "
+             "comma-separated list of USER:RATE in which * is the default. Unlimited if not set.")
+STROM_OPTION(kQuotaReadRate, "strom.quota.read-rate", std::string, "", kServer, {},
+             "Bytes per second that each principal may read from one server, in the syntax of "
+             "strom.quota.write-rate. Unlimited if not set.")
+
 // Data.
 STROM_OPTION(kDataDir, "data.dir", std::string, "./strom-data", kTablet, {},
              "Local data directory. Only one process at a time can use it.")

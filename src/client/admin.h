@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "auth/acl.h"
 #include "client/connection.h"
 #include "client/position.h"
 #include "model/column_changes.h"
@@ -95,6 +96,14 @@ struct ElectLeader {
 };
 
 enum class LogTier : uint8_t { kLocal, kRemote };
+
+struct UserInfo {
+  std::string name;
+  bool configured = false;  // defined in the servers' configuration: it has no times, and cannot be altered
+  bool super_user = false;
+  model::Timestamp created = {};
+  model::Timestamp modified = {};
+};
 
 class Admin {
  public:
@@ -185,6 +194,25 @@ class Admin {
   // kUnsupportedVersion from Fluss's servers, which never accept that.
   async::Task<Result<model::ServerId>> elect_leader(model::TableBucket bucket, ElectLeader options,
                                                     async::Deadline deadline);
+
+  // ACLs. kSecurityDisabled unless the servers have authorizer.enabled. Creating and dropping needs ALL on
+  // the cluster or on the rule's database. A rule that exists already is left as it is.
+  async::Task<Status> create_acls(std::vector<auth::Acl> acls, async::Deadline deadline);
+  // The matching rules on resources that the caller may describe, sorted.
+  async::Task<Result<std::vector<auth::Acl>>> list_acls(auth::AclFilter filter, async::Deadline deadline);
+  // Returns the rules that were dropped.
+  async::Task<Result<std::vector<auth::Acl>>> drop_acls(std::vector<auth::AclFilter> filters,
+                                                        async::Deadline deadline);
+
+  // Users of SASL listeners. Only salted verifiers are sent, never the password. kUnsupportedVersion from
+  // Fluss servers.
+  async::Task<Result<std::vector<UserInfo>>> list_users(async::Deadline deadline);
+  async::Task<Status> create_user(std::string name, std::string password, IfExists if_exists,
+                                  async::Deadline deadline);
+  // Open connections of the user stay open.
+  async::Task<Status> set_password(std::string name, std::string password, async::Deadline deadline);
+  // Closes the user's connections. ACLs that name the user remain.
+  async::Task<Status> drop_user(std::string name, IfMissing if_missing, async::Deadline deadline);
 
  private:
   Connection& connection_;

@@ -121,5 +121,7 @@ STROM_API(kGetReplicaStatus, 20007, "STROM_GET_REPLICA_STATUS", 0, 0, kTablet, k
           GetReplicaStatus)
 STROM_API(kLakeStatus, 20010, "STROM_LAKE_STATUS", 0, 0, kCoordinator, kAdmin, kDescribe, kTable, LakeStatus)
 STROM_API(kLakeSync, 20011, "STROM_LAKE_SYNC", 0, 0, kCoordinator, kAdmin, kWrite, kTable, LakeSync)
+STROM_API(kAlterUser, 20020, "STROM_ALTER_USER", 0, 0, kCoordinator, kAdmin, kAll, kCluster, AlterUser)
+STROM_API(kListUsers, 20021, "STROM_LIST_USERS", 0, 0, kBoth, kAdmin, kDescribe, kCluster, ListUsers)
 STROM_API(kActAs, 20030, "STROM_ACT_AS", 0, 0, kBoth, kControl, kInternal, kCluster, ActAs)
 STROM_API(kCheckRead, 20031, "STROM_CHECK_READ", 0, 0, kBoth, kAdmin, kRead, kTable, CheckRead)

@@ -278,7 +278,8 @@ Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice bod
                          .version = header.version,
                          .deadline = requests_.deadline_after(shared_.limits.request_timeout),
                          .memory = std::move(memory),
-                         .affinity = &affinity_};
+                         .affinity = &affinity_,
+                         .current = &info_};
   return shared_.dispatcher.dispatch(std::move(context), std::move(body));
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "async/deadline.h"
+#include "auth/session.h"
 #include "base/strong_id.h"
 #include "rpc/affinity.h"
 #include "rpc/answer_memory.h"
@@ -16,12 +17,7 @@ namespace strom::rpc {
 
 using ConnectionId = StrongId<struct ConnectionIdTag, int64_t>;  // of one process, never used twice
 
-// On whose behalf a request runs.
-struct Session {
-  std::string principal_name = "ANONYMOUS";
-  std::string principal_type = "User";
-  bool internal = false;  // arrived on the internal listener, or from this process
-};
+using Session = auth::Session;
 
 // Where requests come from. Immutable; the connection replaces it at the handshake.
 struct ConnectionInfo {
@@ -41,6 +37,14 @@ struct RequestContext {
   void goes_to(size_t shard) const {
     if (affinity != nullptr) affinity->count(shard);
   }
+  // Makes later requests of the connection run as `session`. False if no connection brought the request.
+  bool replace_session(Session session) const {
+    if (current == nullptr) return false;
+    auto replaced = std::make_shared<ConnectionInfo>(**current);
+    replaced->session = std::move(session);
+    *current = std::move(replaced);
+    return true;
+  }
 
   std::shared_ptr<const ConnectionInfo> connection;
   ApiKey api{};
@@ -50,6 +54,7 @@ struct RequestContext {
   // For who reads much: reserve before.
   std::shared_ptr<AnswerMemory> memory = std::make_shared<AnswerMemory>();
   Affinity* affinity = nullptr;  // of the connection; null: no connection brought the request
+  std::shared_ptr<const ConnectionInfo>* current = nullptr;  // likewise
 };
 
 }  // namespace strom::rpc

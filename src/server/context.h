@@ -26,6 +26,10 @@
 #include "server/metrics.h"
 #include "server/tablet/stale_writes.h"
 
+namespace strom::auth {
+class AccessControl;
+}  // namespace strom::auth
+
 namespace strom::coordinator {
 class Lake;
 class LakePort;
@@ -33,6 +37,7 @@ class LakePort;
 
 namespace strom::server {
 
+class AccessStore;
 class DynamicOptions;
 class HistoricalBuckets;
 class Scanners;
@@ -47,6 +52,7 @@ struct Home {
   std::shared_ptr<coordinator::Salvage> salvage = nullptr;
   std::shared_ptr<coordinator::Lake> lake = nullptr;
   DynamicOptions* options = nullptr;  // set before requests come
+  AccessStore* access = nullptr;      // likewise
 };
 
 struct TabletShard {
@@ -77,6 +83,7 @@ struct ServerFacts {
   fs::FileSystem* remote = nullptr;       // that directory; any shard
   bool standalone = false;                // it plays both roles
   coordinator::LakePort* lake = nullptr;  // home shard; may be null
+  auth::AccessControl* access = nullptr;  // any thread
 };
 
 class Services {

@@ -1,0 +1,1 @@
+strom_module(auth DEPS base model LIBS OpenSSL::Crypto nlohmann_json::nlohmann_json)
