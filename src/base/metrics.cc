@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cmath>
 #include <mutex>
 #include <sstream>
@@ -10,6 +11,8 @@
 
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
+#include <sched.h>
+#include <unistd.h>
 
 #include "base/check.h"
 
@@ -18,19 +21,44 @@ namespace internal {
 
 constexpr auto kRelaxed = std::memory_order_relaxed;
 
+// One T per CPU, each on its own cache lines, so that shards do not contend for a metric.
+template <class T>
+class Striped {
+ public:
+  explicit Striped(size_t count) : stripes_(count) {}  // a power of two
+  T& local() { return stripes_[static_cast<size_t>(sched_getcpu()) & (stripes_.size() - 1)].value; }
+  void each(auto visit) {
+    for (Stripe& stripe : stripes_) visit(stripe.value);
+  }
+  auto sum() {
+    typename T::value_type total = 0;
+    each([&](const T& value) { total += value.load(kRelaxed); });
+    return total;
+  }
+
+ private:
+  struct alignas(64) Stripe {
+    T value{};
+  };
+  std::vector<Stripe> stripes_;
+};
+
 struct NumberCell {
-  std::atomic<double> value{0};
+  explicit NumberCell(size_t stripes = 1) : added(stripes) {}
+  std::atomic<double> base{0};  // set by Gauge::set()
+  Striped<std::atomic<double>> added;
 };
 
 struct RateCell {
+  explicit RateCell(size_t stripes = 1) : total(stripes) {}
   static constexpr size_t kSamples = 60 / MetricRegistry::kSampleIntervalSeconds;
-  std::atomic<int64_t> total{0};
+  Striped<std::atomic<int64_t>> total;
   // Under the store's lock: totals at the last kSamples + 1 samples, a ring whose oldest entry is at `next`.
   std::array<int64_t, kSamples + 1> history{};
   size_t next = 0;
 
   void sample() {
-    history[next] = total.load(kRelaxed);
+    history[next] = total.sum();
     next = (next + 1) % history.size();
   }
   double per_second() const {
@@ -47,8 +75,11 @@ struct DistributionCell {
   static constexpr int kSamplesPerWindow = 60 / MetricRegistry::kSampleIntervalSeconds;
   using Counts = std::array<uint64_t, kBuckets>;
 
-  std::array<std::atomic<uint64_t>, kBuckets> counts{};
-  std::atomic<double> sum{0};
+  using AtomicCounts = std::array<std::atomic<uint64_t>, kBuckets>;
+
+  explicit DistributionCell(size_t stripes = 1) : counts(stripes), sum(stripes) {}
+  Striped<AtomicCounts> counts;
+  Striped<std::atomic<double>> sum;
   // Under the store's lock: what was counted before the window that is shown began, and before the one that
   // is filling.
   Counts shown_from{}, filling_from{};
@@ -62,9 +93,11 @@ struct DistributionCell {
   static double value_of(size_t bucket) {
     return std::exp2((static_cast<double>(bucket) + 0.5) / kPerOctave + kLowest);
   }
-  Counts now() const {
-    Counts result;
-    std::ranges::transform(counts, result.begin(), [](const auto& count) { return count.load(kRelaxed); });
+  Counts now() {
+    Counts result{};
+    counts.each([&](const AtomicCounts& stripe) {
+      for (size_t i = 0; i < kBuckets; ++i) result[i] += stripe[i].load(kRelaxed);
+    });
     return result;
   }
   void sample() {
@@ -89,6 +122,8 @@ struct MetricFamilyEntry {
 };
 
 struct MetricStore {
+  const size_t stripes =
+      std::bit_ceil(static_cast<size_t>(std::clamp(sysconf(_SC_NPROCESSORS_CONF), 1L, 32L)));
   std::mutex mutex;
   std::map<std::string, MetricFamilyEntry> families;
   std::vector<std::weak_ptr<const MetricCollector>> collectors;
@@ -104,7 +139,7 @@ struct MetricStore {
     if (same == entries.end()) same = entries.insert(same, {labels, std::weak_ptr<CellType>()});
     auto& weak = std::get<std::weak_ptr<CellType>>(same->cell);
     auto cell = weak.lock();
-    if (!cell) weak = cell = std::make_shared<CellType>();
+    if (!cell) weak = cell = std::make_shared<CellType>(stripes);
     return cell;
   }
 
@@ -126,7 +161,8 @@ using prometheus::ClientMetric;
 bool collect(const std::weak_ptr<NumberCell>& weak, prometheus::MetricType type, ClientMetric& to) {
   const auto cell = weak.lock();
   if (!cell) return false;
-  (type == prometheus::MetricType::Counter ? to.counter.value : to.gauge.value) = cell->value.load(kRelaxed);
+  (type == prometheus::MetricType::Counter ? to.counter.value : to.gauge.value) =
+      cell->base.load(kRelaxed) + cell->added.sum();
   return true;
 }
 
@@ -146,7 +182,7 @@ bool collect(const std::weak_ptr<DistributionCell>& weak, prometheus::MetricType
     to.summary.sample_count += now[i];
     in_window += now[i] - cell->shown_from[i];
   }
-  to.summary.sample_sum = cell->sum.load(kRelaxed);
+  to.summary.sample_sum = cell->sum.sum();
   for (const double quantile : {0.5, 0.75, 0.95, 0.98, 0.99, 0.999}) {
     const auto rank = static_cast<uint64_t>(std::ceil(quantile * static_cast<double>(in_window)));
     uint64_t below = 0;
@@ -174,13 +210,13 @@ Gauge::Gauge() : cell_(std::make_shared<NumberCell>()) {}
 Rate::Rate() : cell_(std::make_shared<RateCell>()) {}
 Distribution::Distribution() : cell_(std::make_shared<DistributionCell>()) {}
 
-void Counter::add(double by) const { cell_->value.fetch_add(by, kRelaxed); }
-void Gauge::set(double value) const { cell_->value.store(value, kRelaxed); }
-void Gauge::add(double by) const { cell_->value.fetch_add(by, kRelaxed); }
-void Rate::add(int64_t events) const { cell_->total.fetch_add(events, kRelaxed); }
+void Counter::add(double by) const { cell_->added.local().fetch_add(by, kRelaxed); }
+void Gauge::set(double value) const { cell_->base.store(value - cell_->added.sum(), kRelaxed); }
+void Gauge::add(double by) const { cell_->added.local().fetch_add(by, kRelaxed); }
+void Rate::add(int64_t events) const { cell_->total.local().fetch_add(events, kRelaxed); }
 void Distribution::observe(double value) const {
-  cell_->counts[DistributionCell::bucket_of(value)].fetch_add(1, kRelaxed);
-  cell_->sum.fetch_add(value, kRelaxed);
+  cell_->counts.local()[DistributionCell::bucket_of(value)].fetch_add(1, kRelaxed);
+  cell_->sum.local().fetch_add(value, kRelaxed);
 }
 
 MetricScope MetricScope::child(const std::string& name, const MetricLabels& labels) const {
