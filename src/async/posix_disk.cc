@@ -1,7 +1,9 @@
 #include "async/posix_disk.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstring>
+#include <ctime>
 #include <filesystem>
 
 #include <dirent.h>
@@ -12,6 +14,8 @@
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
+
+#include "base/logging.h"
 
 namespace strom::async {
 namespace {
@@ -34,9 +38,43 @@ class Descriptor {
   int fd_;
 };
 
+// What was just written to a file, and so is almost certainly in the page cache. One writer, many readers.
+class RecentWrites {
+ public:
+  void note(uint64_t begin, uint64_t end) {
+    const int64_t now = seconds();
+    const bool continues = begin == end_.load(kOrder) && now - at_.load(kOrder) <= kSeconds;
+    if (!continues) begin_.store(begin, kOrder);
+    end_.store(end, kOrder);
+    at_.store(now, kOrder);
+  }
+
+  bool contains(uint64_t offset) const {
+    return offset >= begin_.load(kOrder) && offset + kBytes >= end_.load(kOrder) &&
+           seconds() - at_.load(kOrder) <= kSeconds;
+  }
+
+ private:
+  static constexpr auto kOrder = std::memory_order_relaxed;
+  static constexpr uint64_t kBytes = 8 << 20;
+  static constexpr int64_t kSeconds = 5;
+
+  static int64_t seconds() {
+    timespec now{};
+    ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    return now.tv_sec;
+  }
+
+  std::atomic<uint64_t> begin_ = UINT64_MAX;
+  std::atomic<uint64_t> end_ = UINT64_MAX;
+  std::atomic<int64_t> at_ = 0;
+};
+
 class PosixFile final : public File {
  public:
-  PosixFile(int fd, std::string path) : fd_(fd), path_(std::move(path)) {}
+  // `told`: whether the lack of RWF_NOWAIT has been logged.
+  PosixFile(int fd, std::string path, std::shared_ptr<std::atomic_flag> told)
+      : fd_(fd), path_(std::move(path)), told_(std::move(told)) {}
 
   Result<size_t> read(uint64_t offset, MutableBytes into) const override {
     size_t done = 0;
@@ -52,14 +90,25 @@ class PosixFile final : public File {
   }
 
   std::optional<Result<size_t>> read_cached(uint64_t offset, MutableBytes into) const override {
+    const bool nowait = has_nowait_.load(std::memory_order_relaxed);
+    if (!nowait && !recent_.contains(offset)) return std::nullopt;
     iovec vector{into.data(), into.size()};
-    ssize_t count = ::preadv2(fd_.get(), &vector, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    ssize_t count = ::preadv2(fd_.get(), &vector, 1, static_cast<off_t>(offset), nowait ? RWF_NOWAIT : 0);
+    if (count < 0 && errno == EOPNOTSUPP && nowait) {
+      has_nowait_ = false;
+      if (!told_->test_and_set()) {
+        log_info("disk",
+                 "no RWF_NOWAIT on this file system, all but recent data is read on the I/O pool path={}",
+                 path_);
+      }
+    }
     if (count < 0 || static_cast<size_t>(count) < into.size()) return std::nullopt;
     return Result<size_t>(into.size());
   }
 
   Status write(uint64_t offset, std::span<const ByteView> parts) override {
     constexpr size_t kMaxParts = 256;
+    const uint64_t first = offset;
     std::vector<iovec> vectors;
     vectors.reserve(std::min(parts.size(), kMaxParts));
     for (size_t begin = 0; begin < parts.size(); begin += kMaxParts) {
@@ -71,6 +120,7 @@ class PosixFile final : public File {
       }
       STROM_TRY(write_all(offset, vectors));
     }
+    recent_.note(first, offset);
     return {};
   }
 
@@ -119,6 +169,9 @@ class PosixFile final : public File {
 
   Descriptor fd_;
   std::string path_;
+  const std::shared_ptr<std::atomic_flag> told_;
+  mutable std::atomic<bool> has_nowait_ = true;  // not on overlayfs and tmpfs
+  RecentWrites recent_;
 };
 
 class PosixLock final : public DirectoryLock {
@@ -151,7 +204,7 @@ class PosixDisk final : public Disk {
     int fd = open_handle(path, flags | O_NOATIME);
     if (fd < 0 && errno == EPERM) fd = open_handle(path, flags);  // somebody else's file
     if (fd < 0) return system_error("failed to open", path, errno);
-    return std::unique_ptr<File>(std::make_unique<PosixFile>(fd, path));
+    return std::unique_ptr<File>(std::make_unique<PosixFile>(fd, path, told_));
   }
 
   Status rename(const std::string& from, const std::string& to) override {
@@ -257,6 +310,9 @@ class PosixDisk final : public Disk {
     if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) return SIZE_MAX;
     return limit.rlim_cur;
   }
+
+ private:
+  const std::shared_ptr<std::atomic_flag> told_ = std::make_shared<std::atomic_flag>();
 };
 
 }  // namespace
