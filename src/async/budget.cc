@@ -26,6 +26,23 @@ void Reservation::shrink_to(size_t amount) {
   amount_ = std::min(amount_, amount);
 }
 
+size_t BudgetPool::borrow(size_t most) {
+  size_t before = spare();
+  while (!spare_.compare_exchange_weak(before, before - std::min(before, most), std::memory_order_relaxed)) {
+  }
+  return std::min(before, most);
+}
+
+// Borrows twice what is in use, so that the half kept for accounts that give back stays with this budget.
+void Budget::settle_loan(size_t used) {
+  const size_t wanted = pool_ != nullptr && 2 * used > total_ ? 2 * used - total_ : 0;
+  if (wanted > borrowed_) {
+    borrowed_ += pool_->borrow(wanted - borrowed_);
+  } else if (wanted < borrowed_) {
+    pool_->repay(std::exchange(borrowed_, wanted) - wanted);
+  }
+}
+
 std::shared_ptr<Account> Budget::open_account() {
   return std::shared_ptr<Account>(new Account(shared_from_this()));
 }
@@ -48,7 +65,7 @@ void Budget::serve() {
 }
 
 size_t Account::room() const {
-  const size_t total = budget_->total_;
+  const size_t total = budget_->total();
   const size_t used = budget_->used_ - budget_->extra_;
   const size_t earned = std::clamp(given_back_, total / 512, total / 4);
   const size_t for_all = used < total / 2 ? total / 2 - used : 0;
@@ -57,8 +74,15 @@ size_t Account::room() const {
 
 std::optional<size_t> Account::grant(size_t least, size_t most, bool first_in_line) {
   Budget& budget = *budget_;
+  const size_t shared = budget.used_ - budget.extra_;
   size_t amount = std::min(room(), most);
+  if (amount >= least && budget.pool_ != nullptr) {
+    budget.settle_loan(shared + amount);
+    // Another loop may have borrowed first.
+    amount = std::min(amount, std::max(budget.total_ + budget.borrowed_, shared) - shared);
+  }
   if (amount < least) {
+    budget.settle_loan(shared);
     if (budget.extra_ > 0 || !first_in_line) return std::nullopt;
     budget.extra_of_ = this;
     budget.extra_ = amount = least;
@@ -74,8 +98,9 @@ void Account::release(size_t amount, bool needed) {
               budget.used_);
   budget.used_ -= amount;
   held_ -= amount;
-  if (needed) given_back_ += std::min(amount, budget.total_);
+  if (needed) given_back_ += std::min(amount, budget.total_ + budget.borrowed_);
   if (budget.extra_of_ == this) budget.extra_ -= std::min(amount, budget.extra_);
+  budget.settle_loan(budget.used_ - budget.extra_);
   if (budget.waiting_.empty() || budget.serving_) return;
   // Once for all that is given back now.
   budget.serving_ = true;
@@ -93,6 +118,7 @@ std::optional<Reservation> Account::try_reserve(size_t amount) {
 Reservation Account::charge(size_t amount) {
   budget_->used_ += amount;
   held_ += amount;
+  budget_->settle_loan(budget_->used_ - budget_->extra_);
   return Reservation(shared_from_this(), amount);
 }
 

@@ -8,6 +8,7 @@
 // more. Lives on: one loop. A Reservation may be dropped on any thread: it finds its way back.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -20,6 +21,19 @@
 namespace strom::async {
 
 class Account;
+
+// Memory that the budgets of several loops borrow when their own share is not enough. Any thread.
+class BudgetPool {
+ public:
+  explicit BudgetPool(size_t total) : spare_(total) {}
+  size_t spare() const { return spare_.load(std::memory_order_relaxed); }
+  // Takes up to `most` and returns the amount.
+  size_t borrow(size_t most);
+  void repay(size_t amount) { spare_.fetch_add(amount, std::memory_order_relaxed); }
+
+ private:
+  std::atomic<size_t> spare_;
+};
 
 // What was handed out; gives it back when it goes away.
 class Reservation {
@@ -49,13 +63,15 @@ class Reservation {
 
 class Budget : public std::enable_shared_from_this<Budget> {
  public:
-  // `scarce` is called when somebody begins to wait.
-  static std::shared_ptr<Budget> create(EventLoop& loop, size_t total, std::function<void()> scarce = [] {}) {
-    return std::shared_ptr<Budget>(new Budget(loop, total, std::move(scarce)));
+  // `scarce` is called when somebody begins to wait. With a `pool`, the total grows by what can be borrowed.
+  static std::shared_ptr<Budget> create(
+      EventLoop& loop, size_t total, std::function<void()> scarce = [] {},
+      std::shared_ptr<BudgetPool> pool = nullptr) {
+    return std::shared_ptr<Budget>(new Budget(loop, total, std::move(scarce), std::move(pool)));
   }
   std::shared_ptr<Account> open_account();
 
-  size_t total() const { return total_; }
+  size_t total() const { return total_ + borrowed_ + (pool_ != nullptr ? pool_->spare() : 0); }
   size_t used() const { return used_; }
   // Somebody waits.
   bool is_scarce() const { return !waiting_.empty(); }
@@ -63,13 +79,16 @@ class Budget : public std::enable_shared_from_this<Budget> {
  private:
   friend class Account;
   friend class Reservation;
-  Budget(EventLoop& loop, size_t total, std::function<void()> scarce)
-      : loop_(loop), total_(total), scarce_(std::move(scarce)) {}
+  Budget(EventLoop& loop, size_t total, std::function<void()> scarce, std::shared_ptr<BudgetPool> pool)
+      : loop_(loop), total_(total), scarce_(std::move(scarce)), pool_(std::move(pool)) {}
   void serve();
+  void settle_loan(size_t used);
 
   EventLoop& loop_;
   const size_t total_;
   const std::function<void()> scarce_;
+  const std::shared_ptr<BudgetPool> pool_;
+  size_t borrowed_ = 0;
   size_t used_ = 0;
   size_t extra_ = 0;                              // of it: given beside the total
   const Account* extra_of_ = nullptr;             // to whom

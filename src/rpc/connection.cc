@@ -34,8 +34,9 @@ struct ReservedBody {
 };
 
 RequestReserve make_reserve(async::EventLoop& loop, size_t bytes, size_t requests,
-                            const std::function<void()>& scarce) {
-  return {async::Budget::create(loop, bytes, scarce), async::Budget::create(loop, requests)};
+                            const std::function<void()>& scarce,
+                            std::shared_ptr<async::BudgetPool> pool = nullptr) {
+  return {async::Budget::create(loop, bytes, scarce, std::move(pool)), async::Budget::create(loop, requests)};
 }
 
 double milliseconds(int64_t from_ns, int64_t to_ns) { return static_cast<double>(to_ns - from_ns) / 1e6; }
@@ -63,9 +64,9 @@ ConnectionShared::ConnectionShared(async::EventLoop& loop, size_t shard, const D
       dispatcher(dispatcher),
       limits(limits),
       metrics(std::move(metrics)),
-      writes(make_reserve(loop, limits.write_bytes, limits.max_requests, scarce)),
+      writes(make_reserve(loop, limits.write_bytes, limits.max_requests, scarce, limits.write_pool)),
       others(make_reserve(loop, limits.other_bytes, limits.max_requests, scarce)),
-      answers(async::Budget::create(loop, limits.answer_bytes, scarce)),
+      answers(async::Budget::create(loop, limits.answer_bytes, scarce, limits.answer_pool)),
       take_place(std::move(take_place)) {}
 
 ServerConnection::ServerConnection(ConnectionShared& shared, MovingConnection from)

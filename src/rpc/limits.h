@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 
+#include "async/budget.h"
 #include "async/event_loop.h"
 
 namespace strom::rpc {
@@ -34,6 +35,10 @@ struct Limits {
   // for it.
   size_t answer_bytes = 256 << 20;
   size_t max_requests = 50'000;  // in each of the two
+
+  // What all shards may borrow in addition to write_bytes and answer_bytes; null: nothing.
+  std::shared_ptr<async::BudgetPool> write_pool = nullptr;
+  std::shared_ptr<async::BudgetPool> answer_pool = nullptr;
 };
 
 }  // namespace strom::rpc

@@ -48,9 +48,14 @@ rpc::Limits rpc_limits(const Options& options, size_t connections, size_t shards
   limits.max_requests_per_connection = static_cast<size_t>(options.get(option::kMaxQueuedRequests));
   limits.max_idle = options.get(option::kConnectionMaxIdleTime);
   limits.patience = std::min(limits.patience, limits.max_idle);  // silence within a frame is silence, too
-  limits.write_bytes = static_cast<size_t>(options.get(option::kRequestMemory).bytes) / shards;
+  // Half of the memory for data is divided among the shards, and they borrow from the other half.
+  const auto requests = static_cast<size_t>(options.get(option::kRequestMemory).bytes);
+  const auto answers = static_cast<size_t>(options.get(option::kAnswerMemory).bytes);
+  limits.write_bytes = requests / 2 / shards;
+  limits.write_pool = std::make_shared<async::BudgetPool>(requests / 2);
+  limits.answer_bytes = answers / 2 / shards;
+  limits.answer_pool = std::make_shared<async::BudgetPool>(answers / 2);
   limits.other_bytes = static_cast<size_t>(options.get(option::kControlMemory).bytes) / shards;
-  limits.answer_bytes = static_cast<size_t>(options.get(option::kAnswerMemory).bytes) / shards;
   return limits;
 }
 
@@ -179,6 +184,7 @@ void Server::make_shards() {
   const MetricScope scope = metrics_.scope(roles_.tablet_server ? "fluss_tabletserver" : "fluss_coordinator",
                                            {{"server_id", fmt::format("{}", facts_.server)}});
   const rpc::RpcMetrics rpc_metrics(scope);
+  const rpc::Limits limits = rpc_limits(options_, max_connections_, shards_.size());
   for (size_t i = 0; i < shards_.size(); ++i) {
     Shard& shard = *shards_[i];
     shard.services = std::make_unique<Services>(runtime_, i, *homes_, *tablets_, shard.metadata, facts_);
@@ -193,8 +199,7 @@ void Server::make_shards() {
     }
     status_->serve(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
-    shard.host = std::make_unique<rpc::ConnectionHost>(
-        shard.loop, i, shard.dispatcher, rpc_limits(options_, max_connections_, shards_.size()), rpc_metrics);
+    shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
   }
 }
 
