@@ -441,6 +441,11 @@ STROM_OPTION(kAnswerMemory, "strom.memory.answers", MemorySize, "256mb", kServer
 STROM_OPTION(kSyncBeforeAck, "strom.log.sync-before-ack", bool, "false", kTablet, {},
              "Whether writes are fsynced before they are acknowledged. Concurrent appends share one fsync "
              "(group commit).")
+STROM_OPTION(kLogWriters, "strom.log.writers", int32_t, "0", kTablet, between(0, 1024),
+             "Number of threads that write the logs of one data directory; 0 means one per two shards.")
+STROM_OPTION(kLogSyncThreads, "strom.log.sync-threads", int32_t, "32", kTablet, between(0, 1024),
+             "Number of additional threads per data directory that fsync the files of a group commit "
+             "concurrently. They exist only with strom.log.sync-before-ack.")
 STROM_OPTION(kOrphansKeepTime, "strom.orphans.keep-time", Duration, "7 d", kTablet, at_least(0),
              "Retention time in orphaned.logs for logs of dropped tables that are found at startup.")
 STROM_OPTION(kScrubInterval, "strom.scrub.interval", Duration, "7 d", kTablet, at_least(0),

@@ -68,9 +68,21 @@ class AppendWriter::Round {
   Round(AppendWriter& writer, std::vector<WriterTask> tasks)
       : writer_(writer), tasks_(std::move(tasks)), results_(tasks_.size()) {}
 
-  void run() {
+  // Returns the files that need an fsync.
+  GroupSync::Files write() {
     for (std::vector<size_t>& tasks : by_log()) run_log(tasks);
-    if (writer_.sync_) sync();
+    GroupSync::Files files;
+    for (auto& [path, file] : dirty_) files.push_back(std::move(file));
+    return files;
+  }
+
+  // When an fsync fails, no append of the round counts as written.
+  void finish(const Status& synced) {
+    if (!latched(synced).ok()) {
+      for (size_t i = 0; i < tasks_.size(); ++i) {
+        if (append_of(i) != nullptr) results_[i] = synced;
+      }
+    }
     complete();
   }
 
@@ -122,25 +134,13 @@ class AppendWriter::Round {
     for (size_t task : tasks) parts.push_back(append_of(task)->records.view());
     auto file = STROM_TRY(writer_.files_.open(first.segment->log));
     STROM_TRY(file->write(first.position, parts));
-    if (writer_.sync_) dirty_[first.segment->log] = file;
+    if (writer_.sync_ != nullptr) dirty_[first.segment->log] = file;
     for (size_t task : tasks) {
       const SegmentAppend& one = *append_of(task);
       STROM_TRY(write_index(writer_.files_, one.segment->offset_index, one.offset_index));
       STROM_TRY(write_index(writer_.files_, one.segment->time_index, one.time_index));
     }
     return {};
-  }
-
-  // One sync per file. When one fails, nothing of the round counts as written.
-  void sync() {
-    Status status;
-    for (auto& [path, file] : dirty_) {
-      if (status.ok()) status = file->sync();
-    }
-    if (latched(status).ok()) return;
-    for (size_t i = 0; i < tasks_.size(); ++i) {
-      if (append_of(i) != nullptr) results_[i] = status;
-    }
   }
 
   // After a failure nobody knows what is on the disk: it is final (INV-1, INV-8).
@@ -192,7 +192,19 @@ void AppendWriter::run_round() {
     queue_.reserve(tasks.size());  // as many may come again
     queued_bytes_ = 0;
   }
-  Round(*this, std::move(tasks)).run();
+  Round round(*this, std::move(tasks));
+  GroupSync::Files dirty = round.write();
+  if (dirty.empty()) {
+    round.finish({});
+    return end_round();
+  }
+  sync_->sync(std::move(dirty), [this, round = std::move(round)](const Status& synced) mutable {
+    round.finish(synced);
+    end_round();
+  });
+}
+
+void AppendWriter::end_round() {
   {
     std::lock_guard lock(mutex_);
     scheduled_ = !queue_.empty();

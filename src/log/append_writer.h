@@ -1,9 +1,9 @@
-// AppendWriter: the ordered writer of one data directory. What shards hand over is worked off in rounds: all
-// that waits is taken at once, the appends of one log go to the disk in one vectored write, and each loop
-// gets the completions of the round in one post. A few small appends wait for those that the same turn of a
-// loop still brings: to wake a thread costs more than to write them. A failure latches: it and all that
-// follows fail with its reason. submit() any thread; the work runs on the writer's own thread. Upstream has
-// no counterpart.
+// AppendWriter: the ordered writer of some logs of a data directory. What shards hand over is worked off in
+// rounds: all that waits is taken at once, the appends of one log go to the disk in one vectored write, and
+// each loop gets the completions of the round in one post. A few small appends wait for those that the same
+// turn of a loop still brings: to wake a thread costs more than to write them. A failure latches: it and all
+// that follows fail with its reason. submit() any thread; the work runs on the writer's own thread. Upstream
+// has no counterpart.
 #pragma once
 
 #include <atomic>
@@ -19,6 +19,7 @@
 #include "base/bytes.h"
 #include "log/failure_latch.h"
 #include "log/file_cache.h"
+#include "log/group_sync.h"
 
 namespace strom::log {
 
@@ -57,8 +58,10 @@ struct WriterTask {
 
 class AppendWriter {
  public:
-  // `failure` belongs to the directory, and is set when a write fails.
-  AppendWriter(std::unique_ptr<async::Worker> worker, FileCache& files, FailureLatch& failure, bool sync)
+  // `failure` belongs to the directory, and is set when a write fails. With `sync`, appends are fsynced
+  // before they complete.
+  AppendWriter(std::unique_ptr<async::Worker> worker, FileCache& files, FailureLatch& failure,
+               GroupSync* sync)
       : worker_(std::move(worker)), files_(files), failure_(failure), sync_(sync) {}
   // Nothing is pending by then.
   ~AppendWriter();
@@ -71,11 +74,12 @@ class AppendWriter {
   void end_turn();
   void begin_round();
   void run_round();
+  void end_round();
 
   std::unique_ptr<async::Worker> worker_;
   FileCache& files_;
   FailureLatch& failure_;
-  const bool sync_;
+  GroupSync* const sync_;
   std::atomic<uint64_t> pending_bytes_ = 0;
   std::mutex mutex_;
   std::vector<WriterTask> queue_;

@@ -3,10 +3,17 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <limits>
 
 namespace strom::log {
+
+// Of one data directory.
+struct WriterThreads {
+  size_t writers = 0;  // strom.log.writers
+  size_t syncs = 32;   // strom.log.sync-threads
+};
 
 struct LogConfig {
   uint64_t segment_bytes = 1 << 30;         // log.segment.file-size; at most 2 GiB - 1 is used

@@ -16,6 +16,7 @@ Result<std::unique_ptr<DataDirectories>> DataDirectories::open(async::Runtime& r
                                      {.path = path,
                                       .server = config.server,
                                       .sync_before_ack = config.sync_before_ack,
+                                      .threads = config.threads,
                                       .went_offline = config.went_offline});
     if (opened.ok()) {
       all->directories_.push_back(*std::move(opened));

@@ -28,6 +28,7 @@ class DataDirectories {
     std::vector<std::string> paths;  // none within another
     model::ServerId server;
     bool sync_before_ack = false;
+    WriterThreads threads = {};
     // Called once for each that goes offline after the start. Any thread.
     std::function<void()> went_offline = [] {};
   };

@@ -7,53 +7,67 @@
 
 namespace strom::log {
 
-FileCache::FileCache(async::Disk& disk, size_t max_open) : disk_(disk), max_open_(max_open) {
+FileCache::FileCache(async::Disk& disk, size_t max_open)
+    : disk_(disk), stripes_(std::clamp<size_t>(max_open / 256, 1, 32)) {
+  for (Stripe& stripe : stripes_) stripe.max_open = max_open / stripes_.size();
   disk_.when_out_of_handles([this] { return shrink(); });
+}
+
+FileCache::Stripe& FileCache::stripe_of(const std::string& path) {
+  return stripes_[std::hash<std::string>{}(path) % stripes_.size()];
 }
 
 // Called when a file can't be opened for want of a handle. False when there is nothing left to close.
 bool FileCache::shrink() {
-  constexpr size_t kFewest = 16;
-  std::list<Entry> dropped;  // closed after the lock is released
-  std::lock_guard lock(mutex_);
-  if (entries_.empty()) return false;
-  const size_t before = std::exchange(max_open_, entries_.size() / 2);
-  drop_beyond_bound(dropped);
-  max_open_ = std::min(before, std::max(max_open_, kFewest));
-  if (max_open_ < before) {
+  const size_t fewest = std::max<size_t>(16 / stripes_.size(), 1);
+  if (open_files() == 0) return false;
+  std::list<Entry> dropped;  // closed after the locks are released
+  size_t before = 0;
+  size_t after = 0;
+  for (Stripe& stripe : stripes_) {
+    std::lock_guard lock(stripe.mutex);
+    const size_t previous = std::exchange(stripe.max_open, stripe.entries.size() / 2);
+    stripe.drop_beyond_bound(dropped);
+    stripe.max_open = std::min(previous, std::max(stripe.max_open, fewest));
+    before += previous;
+    after += stripe.max_open;
+  }
+  if (after < before) {
     log_warn("log",
              "out of file descriptors, shrinking the segment file cache until restart; raise `ulimit -n` "
              "closed={} capacity={} previous_capacity={} ulimit={}",
-             dropped.size(), max_open_, before, disk_.max_handles());
+             dropped.size(), after, before, disk_.max_handles());
   }
   return true;
 }
 
-void FileCache::drop_beyond_bound(std::list<Entry>& dropped) {
-  while (entries_.size() > max_open_) {
-    by_path_.erase(entries_.back().path);
-    dropped.splice(dropped.begin(), entries_, std::prev(entries_.end()));
+void FileCache::Stripe::drop_beyond_bound(std::list<Entry>& dropped) {
+  while (entries.size() > max_open) {
+    by_path.erase(entries.back().path);
+    dropped.splice(dropped.begin(), entries, std::prev(entries.end()));
   }
 }
 
-std::shared_ptr<async::File> FileCache::find_locked(const std::string& path) {
-  auto found = by_path_.find(path);
-  if (found == by_path_.end()) return nullptr;
-  entries_.splice(entries_.begin(), entries_, found->second);
+std::shared_ptr<async::File> FileCache::Stripe::find_locked(const std::string& path) {
+  auto found = by_path.find(path);
+  if (found == by_path.end()) return nullptr;
+  entries.splice(entries.begin(), entries, found->second);
   return found->second->file;
 }
 
 std::shared_ptr<async::File> FileCache::find(const std::string& path) {
-  std::lock_guard lock(mutex_);
-  return find_locked(path);
+  Stripe& stripe = stripe_of(path);
+  std::lock_guard lock(stripe.mutex);
+  return stripe.find_locked(path);
 }
 
 Result<std::shared_ptr<async::File>> FileCache::open(const std::string& path) {
   uint64_t forgotten = 0;
   {
-    std::lock_guard lock(mutex_);
-    if (auto file = find_locked(path)) return file;
-    forgotten = forgotten_;
+    Stripe& stripe = stripe_of(path);
+    std::lock_guard lock(stripe.mutex);
+    if (auto file = stripe.find_locked(path)) return file;
+    forgotten = stripe.forgotten;
   }
   std::shared_ptr<async::File> file = STROM_TRY(disk_.open(path, async::OpenMode::kReadWrite));
   return keep(path, std::move(file), forgotten);
@@ -69,30 +83,36 @@ Result<std::shared_ptr<async::File>> FileCache::create(const std::string& path) 
 std::shared_ptr<async::File> FileCache::keep(const std::string& path, std::shared_ptr<async::File> file,
                                              uint64_t forgotten) {
   std::list<Entry> dropped;  // closed after the lock is released
-  std::lock_guard lock(mutex_);
-  if (auto other = find_locked(path)) return other;  // another thread opened it meanwhile
+  Stripe& stripe = stripe_of(path);
+  std::lock_guard lock(stripe.mutex);
+  if (auto other = stripe.find_locked(path)) return other;  // another thread opened it meanwhile
   // What was opened may have been renamed or removed since: then the path means another file by now.
-  if (forgotten != forgotten_) return file;
-  entries_.push_front({path, file});
-  by_path_[path] = entries_.begin();
-  drop_beyond_bound(dropped);
+  if (forgotten != stripe.forgotten) return file;
+  stripe.entries.push_front({path, file});
+  stripe.by_path[path] = stripe.entries.begin();
+  stripe.drop_beyond_bound(dropped);
   return file;
 }
 
 void FileCache::forget(const std::string& path) {
   std::shared_ptr<async::File> closed;
-  std::lock_guard lock(mutex_);
-  ++forgotten_;
-  auto found = by_path_.find(path);
-  if (found == by_path_.end()) return;
+  Stripe& stripe = stripe_of(path);
+  std::lock_guard lock(stripe.mutex);
+  ++stripe.forgotten;
+  auto found = stripe.by_path.find(path);
+  if (found == stripe.by_path.end()) return;
   closed = std::move(found->second->file);
-  entries_.erase(found->second);
-  by_path_.erase(found);
+  stripe.entries.erase(found->second);
+  stripe.by_path.erase(found);
 }
 
 size_t FileCache::open_files() const {
-  std::lock_guard lock(mutex_);
-  return entries_.size();
+  size_t count = 0;
+  for (const Stripe& stripe : stripes_) {
+    std::lock_guard lock(stripe.mutex);
+    count += stripe.entries.size();
+  }
+  return count;
 }
 
 }  // namespace strom::log

@@ -1,7 +1,7 @@
 // FileCache: the open files of all logs of a process, least recently used first out. A file that somebody
 // still holds stays open after it left the cache, so the bound is on what is kept, not on what is in use.
-// When the process runs out of file handles, the bound is halved for good. Any thread. Upstream has no
-// counterpart: it keeps every segment open.
+// A large cache is split by path into stripes with a lock each. When the process runs out of file handles,
+// the bound is halved for good. Any thread. Upstream has no counterpart: it keeps every segment open.
 #pragma once
 
 #include <list>
@@ -9,6 +9,7 @@
 #include <mutex>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "async/disk.h"
 
@@ -37,19 +38,23 @@ class FileCache {
     std::string path;
     std::shared_ptr<async::File> file;
   };
-  std::shared_ptr<async::File> find_locked(const std::string& path);
+  struct alignas(64) Stripe {
+    std::shared_ptr<async::File> find_locked(const std::string& path);
+    void drop_beyond_bound(std::list<Entry>& dropped);
+
+    mutable std::mutex mutex;
+    size_t max_open = 0;
+    uint64_t forgotten = 0;    // calls of forget()
+    std::list<Entry> entries;  // most recently used first
+    std::unordered_map<std::string, std::list<Entry>::iterator> by_path;
+  };
+  Stripe& stripe_of(const std::string& path);
   std::shared_ptr<async::File> keep(const std::string& path, std::shared_ptr<async::File> file,
                                     uint64_t forgotten);
-
   bool shrink();
-  void drop_beyond_bound(std::list<Entry>& dropped);
 
   async::Disk& disk_;
-  size_t max_open_;
-  mutable std::mutex mutex_;
-  uint64_t forgotten_ = 0;    // calls of forget()
-  std::list<Entry> entries_;  // most recently used first
-  std::unordered_map<std::string, std::list<Entry>::iterator> by_path_;
+  std::vector<Stripe> stripes_;
 };
 
 }  // namespace strom::log

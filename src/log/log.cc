@@ -12,6 +12,7 @@ using model::Offset;
 Log::Log(LogDirectory& directory, async::EventLoop& loop, LogSpec spec)
     : directory_(directory),
       loop_(loop),
+      writer_(directory.writer(loop)),
       spec_(std::move(spec)),
       clock_(directory.runtime().clock()),
       changed_(loop),

@@ -31,6 +31,7 @@
 
 namespace strom::log {
 
+class AppendWriter;
 class LogDirectory;
 
 struct LogSpec {
@@ -227,6 +228,7 @@ class Log {
 
   LogDirectory& directory_;
   async::EventLoop& loop_;
+  AppendWriter& writer_;
   const LogSpec spec_;
   const Clock& clock_;
   std::deque<std::unique_ptr<Segment>> segments_;  // never empty; the last is the active one

@@ -228,7 +228,7 @@ void Log::start_segment() {
   ++rolls_;
   new_files_ = new_files_ || !sync;
   unchanged_ = false;
-  directory_.writer().submit(std::move(task));
+  writer_.submit(std::move(task));
 }
 
 void Log::flush_soon() {

@@ -51,9 +51,25 @@ Status LogDirectory::start() {
   for (const FoundBucket& found : found_)
     logs_[found.bucket] = {.path = found.path, .trust = trust, .unchecked = trust == Trust::kSynced};
   unchecked_ = trust == Trust::kSynced ? logs_.size() : 0;
-  writer_ = std::make_unique<AppendWriter>(runtime_.make_writer("log-writer"), files_, failure_,
-                                           config_.sync_before_ack);
+  if (config_.sync_before_ack) group_sync_ = std::make_unique<GroupSync>(runtime_, config_.threads.syncs);
+  const size_t writers = config_.threads.writers > 0 ? config_.threads.writers : (runtime_.shards() + 1) / 2;
+  while (writers_.size() < std::min(writers, runtime_.shards())) {
+    writers_.push_back(std::make_unique<AppendWriter>(runtime_.make_writer("log-writer"), files_, failure_,
+                                                      group_sync_.get()));
+  }
   return {};
+}
+
+AppendWriter& LogDirectory::writer(const async::EventLoop& loop) {
+  size_t shard = 0;
+  while (shard < runtime_.shards() && &runtime_.loop(shard) != &loop) ++shard;
+  return *writers_[shard % writers_.size()];
+}
+
+uint64_t LogDirectory::pending_bytes() const {
+  uint64_t bytes = 0;
+  for (const auto& writer : writers_) bytes += writer->pending_bytes();
+  return bytes;
 }
 
 Status LogDirectory::load_identity() {

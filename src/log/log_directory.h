@@ -1,5 +1,5 @@
-// LogDirectory: one data directory: its lock, identity, checkpoints, clean-shutdown marker, and the one
-// thread that writes to its logs. Any thread, unless a function says "loop". It outlives its logs. A failed
+// LogDirectory: one data directory: its lock, identity, checkpoints, clean-shutdown marker, and the
+// threads that write to its logs. Any thread, unless a function says "loop". It outlives its logs. A failed
 // write or sync takes it offline for good: writes answer kLogStorage with the reason, reads go on. A server
 // may have several: data_directories.h. Layout: docs/formats/local-layout.md, checkpoint.md. Upstream
 // counterparts: server/log/LogManager, server/storage/LocalDiskManager.
@@ -18,6 +18,7 @@
 #include "async/task.h"
 #include "log/append_writer.h"
 #include "log/checkpoint.h"
+#include "log/config.h"
 #include "log/failure_latch.h"
 #include "log/file_cache.h"
 #include "log/incarnation.h"
@@ -31,6 +32,7 @@ struct LogDirectoryConfig {
   model::ServerId server;
   // Group commit: an append completes only when it is on stable storage, one sync per file and round.
   bool sync_before_ack = false;
+  WriterThreads threads = {};
   // Called once, when it goes offline. Any thread.
   std::function<void()> went_offline = [] {};
 };
@@ -90,7 +92,7 @@ class LogDirectory {
   std::optional<Error> offline() const { return failure_.get(); }
   void take_offline(const Error& reason);
   // Bytes of appends that wait to be written.
-  uint64_t pending_bytes() const { return writer_->pending_bytes(); }
+  uint64_t pending_bytes() const;
 
   // Logs keep their recovery points here; a log that is flushed moves its own.
   OffsetCheckpoint& recovery_points() { return recovery_points_; }
@@ -117,7 +119,8 @@ class LogDirectory {
   // --- for Log
   async::Runtime& runtime() { return runtime_; }
   FileCache& files() { return files_; }
-  AppendWriter& writer() { return *writer_; }
+  // The writer for the logs of a shard.
+  AppendWriter& writer(const async::EventLoop& loop);
   // True when the file of recovery points could not be read.
   bool recovery_points_lost() const { return recovery_points_lost_; }
   // True when a write or sync had failed before this start. What is read may then be in memory only,
@@ -185,7 +188,8 @@ class LogDirectory {
   bool checked_ = false;                  // each of them, since the last loss of power, or failure to write
   std::set<std::string> new_entries_in_;  // directories that are to be synced; all others are durable
   std::mutex entries_sync_mutex_;         // taken before layout_mutex_
-  std::unique_ptr<AppendWriter> writer_;
+  std::vector<std::unique_ptr<AppendWriter>> writers_;
+  std::unique_ptr<GroupSync> group_sync_;  // destroyed first: its threads end the writers' rounds
 };
 
 }  // namespace strom::log

@@ -84,7 +84,7 @@ class Log::WriterCall {
       handle_.resume();  // this is gone then
     };
     ++log_.tasks_;
-    log_.directory_.writer().submit(std::move(task));
+    log_.writer_.submit(std::move(task));
   }
 
   bool await_ready() const { return false; }

@@ -87,19 +87,29 @@ Result<Prefix> whole_batches(SegmentIo& io, const SegmentView& segment, BatchPos
   return prefix;
 }
 
-// How many bytes to read at `start`, so that the first batch is among them if it must be.
+// How many bytes to read at `start`, so that the first batch is among them if it must be. A batch that the
+// limit cuts is discarded, so the headers of large batches are read first.
 Result<size_t> read_size(SegmentIo& io, const SegmentView& segment, BatchPosition start,
                          const ReadRequest& request) {
+  constexpr size_t kLargeFraction = 8;
   const uint64_t available = segment.bytes - start.position;
   const auto wanted = static_cast<size_t>(std::min<uint64_t>(request.max_bytes, available));
-  // Hardly ever: a limit as small as that says little about the size of batches.
-  constexpr size_t kSurelyOneBatch = 64 << 10;
-  if (!request.at_least_one_batch || wanted == available || wanted >= kSurelyOneBatch) return wanted;
-  uint8_t bytes[format::kMaxLogBatchHeaderSize];
-  MutableBytes into(bytes, header_bytes(segment, start.position));
-  STROM_TRY(io.read(segment.paths->log, start.position, into));
-  const size_t first = STROM_TRY(parse_header(io, segment, start, into)).size;
-  return first > request.largest_batch ? into.size() : std::max(wanted, first);
+  if (wanted == available || (wanted == 0 && !request.at_least_one_batch)) return wanted;
+  size_t whole = 0;
+  for (BatchPosition at = start; whole < wanted || whole == 0;) {
+    uint8_t bytes[format::kMaxLogBatchHeaderSize];
+    MutableBytes into(bytes, header_bytes(segment, at.position));
+    STROM_TRY(io.read(segment.paths->log, at.position, into));
+    const LogBatchHeader header = STROM_TRY(parse_header(io, segment, at, into));
+    if (header.size <= wanted / kLargeFraction) return wanted;
+    if (whole + header.size > wanted) {
+      if (whole > 0 || !request.at_least_one_batch) break;
+      return header.size > request.largest_batch ? into.size() : header.size;
+    }
+    whole += header.size;
+    at = {header.next_offset(), at.position + header.size};
+  }
+  return whole;
 }
 
 }  // namespace

@@ -56,6 +56,8 @@ Task<Status> TabletRole::open_directories(model::ServerId server, size_t open_fi
       .paths = std::move(paths),
       .server = server,
       .sync_before_ack = options_.get(option::kSyncBeforeAck),
+      .threads = {.writers = static_cast<size_t>(options_.get(option::kLogWriters)),
+                  .syncs = static_cast<size_t>(options_.get(option::kLogSyncThreads))},
       .went_offline = [this] { runtime_.loop(0).post([this] { directory_failed(); }); }};
   directories_ = STROM_CO_TRY(
       co_await async::run_on(runtime_.pool(), runtime_.loop(0), [this, config = std::move(config)]() mutable {
