@@ -1,66 +1,88 @@
 #include "replica/fetch_wait.h"
 
 #include <algorithm>
-#include <list>
+#include <array>
+#include <unordered_map>
 
 namespace strom::replica {
 
 using async::Task;
 
-namespace {
+// Touched on `loop` only; other shards hold it to post to it.
+struct FetchWaits::Known {
+  struct Bucket {
+    model::Offset high_watermark;
+    model::Offset end;
+    std::vector<async::WaitList*> waiting = {};
+  };
+  using Buckets = std::unordered_map<model::TableBucket, Bucket>;
 
-using Watched = std::vector<std::pair<std::shared_ptr<Replica>, FetchPosition>>;
+  Buckets& of(Replica::Reader reader) { return buckets[static_cast<size_t>(reader)]; }
 
-bool has_news(const Replica& replica, const FetchPosition& position) {
-  if (!replica.is_leader()) return true;
-  if (!position.known_watermark) return replica.high_watermark() > position.next;
-  return replica.log().end_offset() > position.next || replica.high_watermark() > *position.known_watermark;
+  Bucket* find(const FetchPosition& position) {
+    Buckets& all = of(position.known_watermark ? Replica::Reader::kFollower : Replica::Reader::kClient);
+    const auto found = all.find(position.bucket);
+    return found == all.end() ? nullptr : &found->second;
+  }
+
+  bool has_news(const FetchPosition& position) {
+    const Bucket* bucket = find(position);
+    if (bucket == nullptr) return true;
+    if (!position.known_watermark) return bucket->high_watermark > position.next;
+    return bucket->end > position.next || bucket->high_watermark > *position.known_watermark;
+  }
+
+  void forget(Replica::Reader reader, const model::TableBucket& bucket) {
+    const auto node = of(reader).extract(bucket);
+    if (node.empty()) return;
+    for (async::WaitList* list : node.mapped().waiting) list->notify_all();
+  }
+
+  template <class Work>
+  void run(Work work) {
+    if (loop.is_current()) return work();
+    loop.post(std::move(work));
+  }
+
+  async::EventLoop& loop;
+  std::array<Buckets, 2> buckets = {};
+  async::StopSource closed = {};
+};
+
+FetchWaits::FetchWaits(async::EventLoop& loop) : known_(std::make_shared<Known>(loop)) {}
+
+void FetchWaits::Address::watch(Replica& replica, Replica::Reader reader) const {
+  if (!replica.is_leader()) return;
+  const model::TableBucket bucket = replica.bucket();
+  auto changed = [known = known_, reader, bucket] {
+    known->run([known, reader, bucket] { known->forget(reader, bucket); });
+  };
+  if (!replica.watch(known_.get(), reader, std::move(changed))) return;
+  known_->run([known = known_, reader, bucket, watermark = replica.high_watermark(),
+               end = replica.log().end_offset()] { known->of(reader).try_emplace(bucket, watermark, end); });
 }
 
-bool has_news(const Watched& watched) {
-  return std::ranges::any_of(watched, [](const auto& one) { return has_news(*one.first, one.second); });
+bool FetchWaits::is_idle_at(const model::TableBucket& bucket, model::Offset offset) const {
+  const Known::Bucket* known = known_->find({bucket, offset});
+  return known != nullptr && known->high_watermark == offset;
 }
 
-}  // namespace
-
-Task<bool> FetchWaits::wait(FetchWaitId id, std::vector<FetchPosition> positions, async::Instant until) {
-  if (closed_) co_return false;
-  Watched watched;
+Task<bool> FetchWaits::wait(std::vector<FetchPosition> positions, async::Deadline deadline) {
+  Known& known = *known_;
+  if (known.closed.stop_requested()) co_return false;
+  if (std::ranges::any_of(positions, [&](const FetchPosition& one) { return known.has_news(one); }))
+    co_return true;
+  async::WaitList woken(known.loop);
+  for (const FetchPosition& position : positions) known.find(position)->waiting.push_back(&woken);
+  async::StopCallback on_close;
+  on_close.arm(&known.closed, [](void* list) { static_cast<async::WaitList*>(list)->notify_all(); }, &woken);
+  const async::WaitResult result = co_await woken.wait(deadline);
   for (const FetchPosition& position : positions) {
-    auto replica = replicas_.find(position.bucket);
-    if (!replica.ok()) co_return true;  // gone since the reader looked: it shall learn that now
-    watched.emplace_back(std::move(*replica), position);
+    if (Known::Bucket* bucket = known.find(position)) std::erase(bucket->waiting, &woken);
   }
-  Waiting waiting(loop_);
-  waiting_[id] = &waiting;
-  std::list<Replica::Subscription> subscriptions;
-  for (const auto& [replica, position] : watched) {
-    subscriptions.emplace_back(
-        replica, waiting.woken,
-        position.known_watermark ? Replica::Reader::kFollower : Replica::Reader::kClient);
-  }
-  bool news = has_news(watched);
-  while (!news && !waiting.cancelled) {
-    if (co_await waiting.woken.wait(async::Deadline{until}) != async::WaitResult::kReady) break;
-    news = has_news(watched);
-  }
-  waiting_.erase(id);
-  co_return news;
+  co_return result == async::WaitResult::kReady && !known.closed.stop_requested();
 }
 
-void FetchWaits::cancel(FetchWaitId id) {
-  auto found = waiting_.find(id);
-  if (found == waiting_.end()) return;
-  found->second->cancelled = true;
-  found->second->woken.notify_all();
-}
-
-void FetchWaits::cancel_all() {
-  closed_ = true;
-  for (auto& [id, waiting] : waiting_) {
-    waiting->cancelled = true;
-    waiting->woken.notify_all();
-  }
-}
+void FetchWaits::cancel_all() { known_->closed.request_stop(); }
 
 }  // namespace strom::replica

@@ -1,17 +1,15 @@
-// FetchWaits: fetches that wait for data on one shard. A fetch whose buckets live on several shards waits on
-// each of them once; the first that has something answers, and the others are cancelled. Lives on: one shard.
-// Upstream counterpart: server/replica/delay/DelayedFetchLog.
+// FetchWaits: where the fetches of one shard's connections wait, and what that shard knows about the buckets
+// they read. A bucket's owner sends its offsets once, and one more message when they change. In between, the
+// bucket costs a fetch no call to its shard (docs/decisions/0035-cost-independent-of-shards.md).
+// Lives on: the connection's shard. Upstream counterpart: server/replica/delay/DelayedFetchLog.
 #pragma once
 
-#include <unordered_map>
+#include <memory>
 #include <vector>
 
 #include "replica/replica_set.h"
 
 namespace strom::replica {
-
-// Chosen by whoever waits, unique in the process.
-using FetchWaitId = uint64_t;
 
 struct FetchPosition {
   model::TableBucket bucket;
@@ -21,29 +19,35 @@ struct FetchPosition {
 };
 
 class FetchWaits {
- public:
-  FetchWaits(async::EventLoop& loop, ReplicaSet& replicas) : loop_(loop), replicas_(replicas) {}
+  struct Known;
 
-  // Returns when there is something behind one of the positions, when one of the replicas is gone or does not
-  // lead, at `until`, or on cancel(). True: look again.
-  async::Task<bool> wait(FetchWaitId id, std::vector<FetchPosition> positions, async::Instant until);
-  // Ends a wait. Calls from one shard arrive in order, so a wait is never cancelled before it began.
-  void cancel(FetchWaitId id);
+ public:
+  explicit FetchWaits(async::EventLoop& loop);
+
+  // A value that reaches these waits from other shards.
+  class Address {
+   public:
+    // On the replica's shard: keeps the waits informed about a leader until its next change. What is posted
+    // to their loop afterwards arrives later.
+    void watch(Replica& replica, Replica::Reader reader) const;
+
+   private:
+    friend class FetchWaits;
+    explicit Address(std::shared_ptr<Known> known) : known_(std::move(known)) {}
+    std::shared_ptr<Known> known_;
+  };
+  Address address() const { return Address(known_); }
+
+  // Whether the bucket is watched for clients and its high watermark is at this offset.
+  bool is_idle_at(const model::TableBucket& bucket, model::Offset offset) const;
+  // True when the reader must read again: a bucket has something behind its position, or is not watched
+  // (any more). False at the deadline and after cancel_all().
+  async::Task<bool> wait(std::vector<FetchPosition> positions, async::Deadline deadline);
   // Ends all waits, when the server stops.
   void cancel_all();
-  size_t size() const { return waiting_.size(); }
 
  private:
-  struct Waiting {
-    explicit Waiting(async::EventLoop& loop) : woken(loop) {}
-    async::WaitList woken;
-    bool cancelled = false;
-  };
-
-  async::EventLoop& loop_;
-  ReplicaSet& replicas_;
-  std::unordered_map<FetchWaitId, Waiting*> waiting_;
-  bool closed_ = false;
+  std::shared_ptr<Known> known_;
 };
 
 }  // namespace strom::replica

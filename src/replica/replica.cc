@@ -118,7 +118,8 @@ void Replica::set_min_in_sync(size_t count) {
 
 void Replica::wake() {
   moved_.notify_all();
-  for (const Subscriber& subscriber : subscribers_) subscriber.list->notify_all();
+  for (Watcher& watcher : watchers_) watcher.changed();
+  watchers_.clear();
 }
 
 Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Instant deadline) {
@@ -150,11 +151,12 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   co_return AppendAnswer{appended->base_offset};
 }
 
-Replica::Subscription::Subscription(std::shared_ptr<Replica> replica, async::WaitList& list, Reader reader)
-    : replica_(std::move(replica)),
-      place_(replica_->subscribers_.insert(replica_->subscribers_.end(), {&list, reader})) {}
-
-Replica::Subscription::~Subscription() { replica_->subscribers_.erase(place_); }
+bool Replica::watch(const void* who, Reader reader, std::move_only_function<void()> changed) {
+  const auto same = [&](const Watcher& other) { return other.who == who && other.reader == reader; };
+  if (std::ranges::any_of(watchers_, same)) return false;
+  watchers_.push_back({who, reader, std::move(changed)});
+  return true;
+}
 
 Task<Status> Replica::close(bool remove_data) {
   auto self = shared_from_this();

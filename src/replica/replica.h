@@ -205,24 +205,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // See ReplicaSet::expire_segments.
   async::Task<Status> expire_segments(model::Timestamp now, bool roll_active);
 
-  // A waiting fetch: `list` is notified when the high watermark moves or the replica stops leading; that of a
-  // follower also when something is appended.
+  // For waiting fetches: calls `changed` once, when the high watermark moves or the replica stops leading;
+  // for a follower also when something is appended. False, and no call, if `who` already watches as this
+  // reader.
   enum class Reader { kClient, kFollower };
-  struct Subscriber {
-    async::WaitList* list;
-    Reader reader;
-  };
-  class Subscription {
-   public:
-    Subscription(std::shared_ptr<Replica> replica, async::WaitList& list, Reader reader = Reader::kClient);
-    Subscription(const Subscription&) = delete;
-    Subscription& operator=(const Subscription&) = delete;
-    ~Subscription();
-
-   private:
-    std::shared_ptr<Replica> replica_;
-    std::list<Subscriber>::iterator place_;
-  };
+  bool watch(const void* who, Reader reader, std::move_only_function<void()> changed);
 
   // Ends all waits with kNotLeaderOrFollower and closes or deletes the log.
   async::Task<Status> close(bool remove_data);
@@ -305,11 +292,16 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset high_watermark_;
   // In which it was learned. One that a start has read from a file promises nothing after a loss.
   model::LeaderEpoch watermark_epoch_{-1};
-  async::WaitList moved_;              // the high watermark or the role
-  std::list<Subscriber> subscribers_;  // in the order in which they came
-  std::shared_ptr<kv::KvTablet> kv_;   // see state_if_open()
-  std::shared_ptr<Standby> standby_;   // never together with kv_
-  model::Offset min_retain_{0};        // of a primary-key table
+  async::WaitList moved_;  // the high watermark or the role
+  struct Watcher {
+    const void* who;
+    Reader reader;
+    std::move_only_function<void()> changed;  // must not call the replica
+  };
+  std::vector<Watcher> watchers_;     // in the order in which they came
+  std::shared_ptr<kv::KvTablet> kv_;  // see state_if_open()
+  std::shared_ptr<Standby> standby_;  // never together with kv_
+  model::Offset min_retain_{0};       // of a primary-key table
   WriteTraffic writes_;
   LakeProgress lake_;
   model::Offset lake_floor_{0};  // the log's start, if the table was never tiered

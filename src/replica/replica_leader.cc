@@ -49,9 +49,10 @@ void Replica::advance_high_watermark() {
 
 void Replica::note_append() {
   if (!is_leader()) return;
-  for (const Subscriber& subscriber : subscribers_) {
-    if (subscriber.reader == Reader::kFollower) subscriber.list->notify_all();
+  for (Watcher& watcher : watchers_) {
+    if (watcher.reader == Reader::kFollower) watcher.changed();
   }
+  std::erase_if(watchers_, [](const Watcher& watcher) { return watcher.reader == Reader::kFollower; });
   advance_high_watermark();
 }
 

@@ -57,6 +57,17 @@ Task<BucketErrors> carry_out_all(async::EventLoop& loop, std::vector<Order> orde
   co_return errors;
 }
 
+// Fewer than the I/O pool has threads, which cold reads need too.
+constexpr size_t kConcurrentFlushes = 4;
+
+Task<Status> flush_log(std::shared_ptr<Replica> replica) {
+  Status flushed = co_await replica->log().flush();
+  if (!flushed.ok()) {
+    log_warn("replica", "flush failed bucket={} reason={}", replica->bucket(), flushed.error().message);
+  }
+  co_return flushed;
+}
+
 }  // namespace
 
 ReplicaSet::ReplicaSet(async::EventLoop& loop, Surroundings around, Config config)
@@ -323,13 +334,8 @@ void ReplicaSet::checkpoint_high_watermarks() {
 Task<void> ReplicaSet::flush() {
   std::vector<std::shared_ptr<Replica>> all;
   for (const auto& [bucket, replica] : replicas_) all.push_back(replica);
-  for (const auto& replica : all) {
-    if (replica->log().durable_offset() == replica->log().end_offset()) continue;
-    Status flushed = co_await replica->log().flush();
-    if (!flushed.ok()) {
-      log_warn("replica", "flush failed bucket={} reason={}", replica->bucket(), flushed.error().message);
-    }
-  }
+  std::erase_if(all, [](const auto& one) { return one->log().durable_offset() == one->log().end_offset(); });
+  co_await async::for_each(loop_, std::move(all), kConcurrentFlushes, flush_log);
 }
 
 void ReplicaSet::set_min_in_sync(size_t count) {

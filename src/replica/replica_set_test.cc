@@ -244,14 +244,20 @@ TEST(ReplicaSet, ADamagedBucketIsOffline) {
 // A fetch that waits on some buckets.
 class FetchWaitsTest : public ::testing::Test {
  protected:
-  FetchWaitsTest() : replica_(site_.leader(bucket(0))), waits_(site_.site.loop(), *site_.set) {
+  FetchWaitsTest() : replica_(site_.leader(bucket(0))), waits_(site_.site.loop()) {
     site_.append(*replica_, 2).value();
   }
 
   void wait(std::vector<FetchPosition> positions, async::Duration longest = 10s) {
     answer_.reset();
-    scope_.spawn(
-        log::testing::keep_result(waits_.wait(1, std::move(positions), site_.in(longest)), &answer_));
+    for (const FetchPosition& position : positions) {
+      if (const auto replica = site_.set->find(position.bucket); replica.ok()) {
+        waits_.address().watch(
+            **replica, position.known_watermark ? Replica::Reader::kFollower : Replica::Reader::kClient);
+      }
+    }
+    pass(0ms);
+    scope_.spawn(log::testing::keep_result(waits_.wait(std::move(positions), {site_.in(longest)}), &answer_));
     pass(0ms);
   }
   void pass(async::Duration time) { site_.site.world.run_for(time); }
@@ -268,13 +274,14 @@ TEST_F(FetchWaitsTest, AnAppendWakes) {
   wait({{bucket(0), Offset(2)}});
   pass(1s);
   ASSERT_FALSE(answer_.has_value());
-  EXPECT_EQ(waits_.size(), 1u);
+  EXPECT_TRUE(waits_.is_idle_at(bucket(0), Offset(2)));
+  EXPECT_FALSE(waits_.is_idle_at(bucket(0), Offset(1)));
   site_.append(*replica_, 1).value();
   const async::Instant appended = site_.site.world.now();
   ASSERT_TRUE(site_.site.world.run_until([&] { return answer_.has_value(); }, 1s));
   EXPECT_EQ(site_.site.world.now(), appended);
   EXPECT_TRUE(*answer_);
-  EXPECT_EQ(waits_.size(), 0u);
+  EXPECT_FALSE(waits_.is_idle_at(bucket(0), Offset(2)));
 }
 
 // What a reader does not have yet is news already.
@@ -312,22 +319,14 @@ TEST_F(FetchWaitsTest, FollowersWaitForAll) {
   EXPECT_EQ(answer_, true);
 }
 
-// Without news a wait ends at its time, on cancel, or when all are cancelled; after that none begins.
+// Without news a wait ends at its time, or when all are cancelled; after that none begins.
 TEST_F(FetchWaitsTest, EndsWithoutNews) {
   wait({{bucket(0), Offset(2)}}, 3s);
   pass(3s - 1ms);
   EXPECT_FALSE(answer_.has_value());
   pass(1ms);
   EXPECT_EQ(answer_, false);
-  waits_.cancel(1);  // came too late
-
-  wait({{bucket(0), Offset(2)}});
-  waits_.cancel(2);
-  pass(0ms);
-  EXPECT_FALSE(answer_.has_value());
-  waits_.cancel(1);
-  pass(0ms);
-  EXPECT_EQ(answer_, false);
+  EXPECT_TRUE(waits_.is_idle_at(bucket(0), Offset(2)));  // the watch outlives the wait
 
   wait({{bucket(0), Offset(2)}});
   waits_.cancel_all();
@@ -335,7 +334,6 @@ TEST_F(FetchWaitsTest, EndsWithoutNews) {
   EXPECT_EQ(answer_, false);
   wait({{bucket(0), Offset(2)}});
   EXPECT_EQ(answer_, false);
-  EXPECT_EQ(waits_.size(), 0u);
 }
 
 // The reader must look again when a replica stops leading, is stopped, or isn't there any more when the wait

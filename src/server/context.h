@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "async/sharded.h"
+#include "async/turns.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/remote.h"
 #include "coordinator/salvage.h"
@@ -24,6 +25,7 @@
 #include "server/disk_guard.h"
 #include "server/metadata_cache.h"
 #include "server/metrics.h"
+#include "server/placement.h"
 #include "server/tablet/stale_writes.h"
 
 namespace strom::auth {
@@ -51,8 +53,9 @@ struct Home {
   std::shared_ptr<coordinator::Remote> remote = nullptr;
   std::shared_ptr<coordinator::Salvage> salvage = nullptr;
   std::shared_ptr<coordinator::Lake> lake = nullptr;
-  DynamicOptions* options = nullptr;  // set before requests come
-  AccessStore* access = nullptr;      // likewise
+  DynamicOptions* options = nullptr;                                 // set before requests come
+  AccessStore* access = nullptr;                                     // likewise
+  std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()
 };
 
 struct TabletShard {
@@ -119,9 +122,7 @@ class Services {
 
   // --- of a tablet server; a pure coordinator has no tablet shards
   // The shard that owns a bucket.
-  size_t owner(const model::TableBucket& bucket) const {
-    return std::hash<model::TableBucket>{}(bucket) % tablets_.size();
-  }
+  size_t owner(const model::TableBucket& bucket) const { return shard_of(bucket, tablets_.size()); }
   size_t tablet_shards() const { return tablets_.size(); }
   // This shard's own.
   TabletShard& tablet() const { return tablets_.local(shard_); }

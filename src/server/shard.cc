@@ -34,7 +34,7 @@ TabletParts::TabletParts(async::Runtime& runtime, size_t index, Shard& home, Sto
            [&metadata = home.metadata](const model::TableBucket& bucket) { return metadata.knows(bucket); },
            &remote_logs},
           config),
-      waits(home.loop, replicas),
+      waits(home.loop),
       scanners(runtime, index),
       shared{home.metadata, replicas, waits, scanners, model::CoordinatorEpoch()} {}
 

@@ -4,9 +4,7 @@
 #include "rpc/messages/fetch_log.h"
 
 #include <algorithm>
-#include <map>
 
-#include "async/join.h"
 #include "rpc/typed.h"
 #include "server/handlers.h"
 #include "server/tablet/client_errors.h"
@@ -23,21 +21,12 @@ namespace {
 
 constexpr async::Duration kDefaultWait = std::chrono::milliseconds(100);
 
-Task<bool> wait_on(TabletShard& shard, replica::FetchWaitId id, std::vector<replica::FetchPosition> positions,
-                   async::Instant until) {
-  co_return co_await shard.waits.wait(id, std::move(positions), until);
-}
-
 }  // namespace
 
 // The fetches of one shard's connections.
 class FetchLogHandler {
  public:
-  explicit FetchLogHandler(Services& services)
-      : services_(services),
-        filters_(services),
-        reader_(services),
-        next_wait_(uint64_t{services.shard()} << 48) {}
+  explicit FetchLogHandler(Services& services) : services_(services), filters_(services), reader_(services) {}
 
   Task<Result<FetchLogResponse>> fetch(rpc::RequestContext context, FetchLogRequest request) {
     // The Rust and Python clients drop the session token, so their downloads from S3 would never succeed.
@@ -52,7 +41,9 @@ class FetchLogHandler {
     const size_t first = turns_.next(context.connection->id, request);
     bool last_look = false;
     while (true) {
-      auto answers = STROM_CO_TRY(co_await reader_.read(context, request, filters, first));
+      // The last look asks every shard, so a response that is short of min_bytes is never out of date.
+      last_look = last_look || min_bytes == 0 || services_.loop().now() >= until;
+      auto answers = STROM_CO_TRY(co_await reader_.read(context, request, filters, first, !last_look));
       size_t bytes = 0;
       bool can_wait = request.min_bytes.has_value() && answers.size() == bucket_count(request);
       bool can_grow = false;  // some bucket was read to its end
@@ -64,7 +55,7 @@ class FetchLogHandler {
         unread = unread || part.unread;
         if (part.part.filter && !part.answer.error) bucket_of(request, part.part).fetch_offset = part.next;
       }
-      const bool late = last_look || services_.loop().now() >= until || context.deadline.stopped();
+      const bool late = last_look || context.deadline.stopped();
       if (bytes >= min_bytes || !can_wait || !can_grow || late) {
         STROM_CO_TRY(co_await reader_.add_last_batches(context, answers, static_cast<size_t>(at_most)));
         if (request.follower == model::kNoServer) count_traffic(answers);
@@ -73,7 +64,6 @@ class FetchLogHandler {
       if (unread) continue;
       context.memory->release();
       for (FetchPartAnswer& part : answers) part.answer.records.reset();
-      // A wait that ends early without news is on a shard that stops: another one would end at once, too.
       last_look = !co_await wait_for_data(context, answers, until);
     }
   }
@@ -95,64 +85,19 @@ class FetchLogHandler {
     return std::min(services_.loop().now() + std::max(wait, async::Duration(0)), context.deadline.at);
   }
 
-  Task<bool> wait_on_shard(size_t shard, replica::FetchWaitId id,
-                           std::vector<replica::FetchPosition> positions, async::Instant until,
-                           async::WaitList& ended) {
-    bool news = co_await services_.tablet(
-        shard,
-        [id, positions = std::move(positions), until](TabletShard& tablet) mutable {
-          return wait_on(tablet, id, std::move(positions), until);
-        },
-        false);
-    ended.notify_all();
-    co_return news;
-  }
-
-  // Waits on every shard that has one of the buckets, until the first has news. False: none had.
+  // False: the time is up, or the server stops.
   Task<bool> wait_for_data(const rpc::RequestContext& context, const FetchPartAnswers& answers,
                            async::Instant until) {
-    std::map<size_t, std::vector<replica::FetchPosition>> shards;
+    std::vector<replica::FetchPosition> positions;
+    positions.reserve(answers.size());
     for (const FetchPartAnswer& part : answers) {
       if (part.answer.error) continue;
       // With data at hand that is less than asked for, only more data counts.
       const model::Offset seen = std::max(part.next, part.answer.high_watermark.value_or(part.next));
-      replica::FetchPosition position{part.part.key, seen};
-      if (part.part.follower) position.known_watermark = part.answer.high_watermark;
-      shards[services_.owner(part.part.key)].push_back(position);
+      positions.push_back(
+          {part.part.key, seen, part.part.follower ? part.answer.high_watermark : std::nullopt});
     }
-    const replica::FetchWaitId id = ++next_wait_;
-    async::WaitList ended(services_.loop());
-    std::vector<size_t> waiting;
-    std::vector<async::Started<bool>> started;
-    for (auto& [shard, positions] : shards) {
-      waiting.push_back(shard);
-      started.push_back(
-          async::start(services_.loop(), wait_on_shard(shard, id, std::move(positions), until, ended)));
-    }
-    auto none_done = [&] {
-      return std::ranges::none_of(started, [](const auto& one) { return one.done(); });
-    };
-    while (none_done()) {
-      if (co_await ended.wait(context.deadline) != async::WaitResult::kReady) break;
-    }
-    for (size_t i = 0; i < started.size(); ++i) {
-      if (!started[i].done()) co_await cancel(waiting[i], id);
-    }
-    bool news = false;
-    for (auto& one : started) {
-      if (co_await one.join()) news = true;
-    }
-    co_return news;
-  }
-
-  Task<void> cancel(size_t shard, replica::FetchWaitId id) {
-    co_await services_.tablet(
-        shard,
-        [id](TabletShard& tablet) {
-          tablet.waits.cancel(id);
-          return true;
-        },
-        false);
+    return services_.tablet().waits.wait(std::move(positions), {until, context.deadline.stop});
   }
 
   static FetchLogRequest::Bucket& bucket_of(FetchLogRequest& request, const FetchPart& part) {
@@ -195,7 +140,6 @@ class FetchLogHandler {
   Services& services_;
   FetchFilters filters_;
   FetchReader reader_;
-  replica::FetchWaitId next_wait_;
   FetchTurns turns_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "async/join.h"
+#include "server/tablet/fetch_quota.h"
 #include "server/tablet/remote_fetch.h"
 
 namespace strom::server {
@@ -10,11 +11,20 @@ namespace strom::server {
 using async::Task;
 using rpc::FetchLogRequest;
 
+// Of one look at all shards. The lead is the one bucket that may exceed the limits of the request.
+struct FetchLimits {
+  std::shared_ptr<FetchQuota> quota;
+  size_t lead = 0;  // its `turn`
+  size_t lead_claim = 0;
+  size_t lead_largest = 0;                              // of its first batch
+  std::optional<replica::FetchWaits::Address> watcher;  // if the fetch may wait
+};
+
 namespace {
 
 // So much memory is waited for, unless a batch needs more.
 constexpr size_t kLeastAnswer = 16 << 10;
-// The first batch may be larger than the limits of the request: each shard may take so much, if it is there.
+// The first batch may be larger than the limits of the request: so much more is reserved, if it is there.
 constexpr size_t kUsualBatch = 4 << 20;
 // Of one bucket, whatever the request says, unless a batch is larger: a shard serves nobody else while it
 // reads.
@@ -124,17 +134,50 @@ size_t bytes_of(const FetchPartAnswers& parts) {
   return bytes;
 }
 
-Task<std::optional<FetchPartAnswers>> read_parts(TabletShard& shard, std::vector<FetchPart> parts,
-                                                 size_t max_bytes, size_t memory) {
+// The first batch of a shard may exceed its bucket's limit, if the quota has room for it.
+Task<FetchPartAnswer> read_within(TabletShard& shard, FetchPart part, const FetchLimits& limits, bool first) {
+  const bool leads = part.turn == limits.lead;
+  size_t claim = leads ? limits.lead_claim : limits.quota->claim(0, part.max_bytes);
+  const size_t largest = leads ? limits.lead_largest : first ? std::max<size_t>(claim, 1) : 0;
+  FetchPartAnswer done = co_await read_part(shard, std::move(part), claim, largest);
+  if (const size_t size = done.too_large; size > claim && !leads) {
+    if (limits.quota->claim(size - claim, size - claim) > 0) {
+      const bool can_wait = done.can_wait;  // a follower is told of a new high watermark only once
+      claim = size;
+      done = co_await read_part(shard, std::move(done.part), size, size);
+      done.can_wait = done.can_wait && can_wait;
+    }
+  }
+  limits.quota->settle(claim, done.bytes());
+  co_return done;
+}
+
+Task<FetchPartAnswers> read_parts(TabletShard& shard, std::vector<FetchPart> parts, FetchLimits limits) {
   FetchPartAnswers answers;
-  size_t budget = std::min(max_bytes, memory);
+  answers.reserve(parts.size());
+  bool first = true;
   for (FetchPart& part : parts) {
-    answers.push_back(co_await read_part(shard, std::move(part), budget, memory));
-    const size_t bytes = answers.back().bytes();
-    if (bytes > 0) memory = 0;
-    budget -= std::min(budget, bytes);
+    answers.push_back(co_await read_within(shard, std::move(part), limits, first));
+    first = first && answers.back().bytes() == 0 && answers.back().too_large == 0;
+  }
+  if (!limits.watcher) co_return answers;
+  // Only now, so that the messages reach the connection's shard together with the result.
+  for (const FetchPartAnswer& done : answers) {
+    using Reader = replica::Replica::Reader;
+    if (const auto replica = shard.replicas.find(done.part.key); replica.ok())
+      limits.watcher->watch(**replica, done.part.follower ? Reader::kFollower : Reader::kClient);
   }
   co_return answers;
+}
+
+// What read_part() returns at the high watermark.
+FetchPartAnswer idle_answer(FetchPart part) {
+  FetchPartAnswer done{part, {.partition = part.key.partition, .bucket = part.key.bucket}, part.from, true};
+  done.answer.high_watermark = part.from;
+  done.answer.log_start_offset = model::Offset(0);
+  if (part.filter) done.answer.filtered_end_offset = part.from;
+  done.answer.records.emplace();
+  return done;
 }
 
 // The parts in the order in which they are looked at, from the `first` on.
@@ -161,102 +204,25 @@ std::vector<FetchPart> parts_in_turn(const FetchLogRequest& request,
     }
   }
   std::ranges::rotate(parts, parts.begin() + static_cast<ptrdiff_t>(first));
+  for (size_t turn = 0; turn < parts.size(); ++turn) parts[turn].turn = turn;
   return parts;
 }
 
 // A bucket whose turn it is gets its batch, and so does one when there is nothing else to answer with.
-size_t missing_memory(const FetchPartAnswers& answers) {
-  if (answers.empty()) return 0;
-  if (answers.front().too_large > 0) return answers.front().too_large;
-  if (std::ranges::any_of(answers, [](const auto& part) { return part.bytes() > 0; })) return 0;
+const FetchPartAnswer* short_of_memory(const FetchPartAnswers& answers) {
+  if (answers.empty()) return nullptr;
+  if (answers.front().too_large > 0) return &answers.front();
+  if (std::ranges::any_of(answers, [](const auto& part) { return part.bytes() > 0; })) return nullptr;
   auto large = std::ranges::find_if(answers, [](const auto& part) { return part.too_large > 0; });
-  return large == answers.end() ? 0 : large->too_large;
+  return large == answers.end() ? nullptr : &*large;
 }
 
-}  // namespace
-
-Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& context,
-                                                 const FetchLogRequest& request,
-                                                 const std::vector<FetchFilters::Filter>& filters,
-                                                 size_t first) {
-  const size_t max_bytes = static_cast<size_t>(std::max(0, request.max_bytes));
-  size_t least = kLeastAnswer;
-  while (true) {
-    std::vector<size_t> order;
-    std::vector<ShardParts> shards = by_shard(parts_in_turn(request, filters, first), order);
-    size_t most = 0;
-    for (ShardParts& one : shards) {
-      context.goes_to(one.shard);
-      one.memory = std::max({least, kUsualBatch, std::min(max_bytes, one.memory)});
-      most += one.memory;
-    }
-    const size_t memory = STROM_CO_TRY(co_await context.memory->reserve(least, most, context.deadline));
-    auto read = memory >= most ? co_await read_at_once(std::move(shards), max_bytes)
-                               : co_await read_in_turn(std::move(shards), max_bytes, memory);
-    FetchPartAnswers answers = limit(order, std::move(read), max_bytes);
-    least = missing_memory(answers);
-    if (least == 0) co_return answers;
-  }
-}
-
-// The memory of each is the sum of what its buckets ask for. `order`: where each part went.
-std::vector<FetchReader::ShardParts> FetchReader::by_shard(std::vector<FetchPart> parts,
-                                                           std::vector<size_t>& order) const {
-  std::vector<ShardParts> shards;
-  for (FetchPart& part : parts) {
-    const size_t owner = services_.owner(part.key);
-    const auto found = std::ranges::find(shards, owner, &ShardParts::shard);
-    order.push_back(static_cast<size_t>(found - shards.begin()));
-    if (found == shards.end()) shards.push_back({.shard = owner});
-    ShardParts& one = shards[order.back()];
-    one.memory += part.max_bytes;
-    one.parts.push_back(std::move(part));
-  }
-  return shards;
-}
-
-// Each shard reads up to the limit, before the answer is cut to it.
-Task<std::vector<FetchReader::ShardAnswers>> FetchReader::read_at_once(std::vector<ShardParts> shards,
-                                                                       size_t max_bytes) {
-  std::vector<Task<ShardAnswers>> reads;
-  for (ShardParts& one : shards) {
-    reads.push_back(read_on(one.shard, std::move(one.parts), max_bytes, one.memory));
-  }
-  co_return co_await async::when_all(services_.loop(), std::move(reads));
-}
-
-// When memory is short: each shard has what the ones before it left.
-Task<std::vector<FetchReader::ShardAnswers>> FetchReader::read_in_turn(std::vector<ShardParts> shards,
-                                                                       size_t max_bytes, size_t memory) {
-  std::vector<ShardAnswers> answers;
-  for (ShardParts& one : shards) {
-    answers.push_back(co_await read_on(one.shard, std::move(one.parts), max_bytes, memory));
-    if (answers.back()) memory -= std::min(memory, bytes_of(*answers.back()));
-  }
-  co_return answers;
-}
-
-Task<FetchReader::ShardAnswers> FetchReader::read_on(size_t shard, std::vector<FetchPart> parts,
-                                                     size_t max_bytes, size_t memory) {
-  co_return co_await services_.tablet(
-      shard,
-      [parts = std::move(parts), max_bytes, memory](TabletShard& tablet) mutable {
-        return read_parts(tablet, std::move(parts), max_bytes, memory);
-      },
-      std::nullopt);
-}
-
-// The answers in turn; records beyond the limit of the whole answer stay for the next fetch.
-FetchPartAnswers FetchReader::limit(const std::vector<size_t>& order, std::vector<ShardAnswers> read,
-                                    size_t max_bytes) {
-  std::vector<size_t> next(read.size());
-  FetchPartAnswers answers;
+// Records beyond the limit of the whole answer stay for the next fetch.
+void cut_to(FetchPartAnswers& answers, size_t max_bytes) {
   size_t bytes = 0;
-  for (size_t shard : order) {
-    if (!read[shard]) continue;
-    FetchPartAnswer part = std::move((*read[shard])[next[shard]++]);
+  for (FetchPartAnswer& part : answers) {
     const size_t size = part.bytes();
-    if (bytes > 0 && bytes + size > max_bytes && !part.answer.remote) {
+    if (bytes > 0 && size > 0 && bytes + size > max_bytes) {
       part.answer.records.emplace();
       part.answer_full = true;
       part.last_left_out.reset();
@@ -264,9 +230,89 @@ FetchPartAnswers FetchReader::limit(const std::vector<size_t>& order, std::vecto
     } else {
       bytes += size;
     }
-    answers.push_back(std::move(part));
   }
-  return answers;
+}
+
+// `batch`: the size of the lead's first batch, if an earlier look had no room for it.
+FetchLimits divide(size_t memory, size_t max_bytes, const FetchPart& lead, size_t batch) {
+  const size_t total = std::max(std::min(max_bytes, memory), batch);
+  const size_t claim = std::max(std::min(total, lead.max_bytes), batch);
+  return {std::make_shared<FetchQuota>(total - claim), lead.turn, claim, claim + memory - total,
+          std::nullopt};
+}
+
+}  // namespace
+
+Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& context,
+                                                 const FetchLogRequest& request,
+                                                 const std::vector<FetchFilters::Filter>& filters,
+                                                 size_t first, bool may_wait) {
+  const size_t max_bytes = static_cast<size_t>(std::max(0, request.max_bytes));
+  const replica::FetchWaits& waits = services_.tablet().waits;
+  std::optional<FetchPart> lead;
+  size_t batch = 0;
+  while (true) {
+    std::vector<FetchPart> parts;
+    FetchPartAnswers idle;
+    size_t asked = 0;
+    for (FetchPart& part : parts_in_turn(request, filters, first)) {
+      // A follower's fetch is also its heartbeat for each bucket.
+      if (may_wait && !part.follower && waits.is_idle_at(part.key, part.from)) {
+        idle.push_back(idle_answer(std::move(part)));
+      } else {
+        asked += part.max_bytes;
+        parts.push_back(std::move(part));
+      }
+    }
+    if (parts.empty()) co_return idle;
+    const size_t least = std::max(kLeastAnswer, batch);
+    const size_t most = std::max(least, std::min(max_bytes, asked) + kUsualBatch);
+    const size_t memory = STROM_CO_TRY(co_await context.memory->reserve(least, most, context.deadline));
+    FetchLimits limits = divide(memory, max_bytes, lead ? *lead : parts.front(), batch);
+    if (may_wait) limits.watcher = waits.address();
+    FetchPartAnswers answers = co_await read_on_owners(context, std::move(parts), std::move(limits));
+    if (const FetchPartAnswer* large = short_of_memory(answers)) {
+      lead = large->part;
+      batch = large->too_large;
+      continue;
+    }
+    cut_to(answers, max_bytes);
+    std::ranges::move(idle, std::back_inserter(answers));
+    co_return answers;
+  }
+}
+
+// The answers in turn.
+Task<FetchPartAnswers> FetchReader::read_on_owners(const rpc::RequestContext& context,
+                                                   std::vector<FetchPart> parts, FetchLimits limits) {
+  std::vector<std::pair<size_t, std::vector<FetchPart>>> shards;  // in the order of their first turns
+  for (FetchPart& part : parts) {
+    const size_t owner = services_.owner(part.key);
+    auto found = std::ranges::find(shards, owner, [](const auto& one) { return one.first; });
+    if (found == shards.end()) found = shards.emplace(found, owner, std::vector<FetchPart>());
+    found->second.push_back(std::move(part));
+  }
+  std::vector<Task<FetchPartAnswers>> reads;
+  for (auto& [shard, own] : shards) {
+    context.goes_to(shard);
+    reads.push_back(services_.tablet(
+        shard,
+        [own = std::move(own), limits](TabletShard& tablet) mutable {
+          return read_parts(tablet, std::move(own), std::move(limits));
+        },
+        FetchPartAnswers()));
+  }
+  if (reads.size() == 1) co_return co_await std::move(reads.front());
+  std::vector<FetchPartAnswers> read = co_await async::when_all(services_.loop(), std::move(reads));
+  std::vector<FetchPartAnswer*> in_turn;
+  for (FetchPartAnswers& of_shard : read) {
+    for (FetchPartAnswer& done : of_shard) in_turn.push_back(&done);
+  }
+  std::ranges::sort(in_turn, {}, [](const FetchPartAnswer* done) { return done->part.turn; });
+  FetchPartAnswers answers;
+  answers.reserve(in_turn.size());
+  for (FetchPartAnswer* done : in_turn) answers.push_back(std::move(*done));
+  co_return answers;
 }
 
 Task<Status> FetchReader::add_last_batches(const rpc::RequestContext& context, FetchPartAnswers& answers,
@@ -297,9 +343,9 @@ Task<Result<rpc::Payload>> FetchReader::read_last_batch(const rpc::RequestContex
   const size_t room = bytes == 0 ? reserved : std::min(reserved, max_bytes);
   size_t memory = room - std::min(room, bytes);
   while (true) {
-    ShardAnswers read = co_await read_on(services_.owner(last.key), std::vector<FetchPart>{last}, 1, memory);
-    if (!read) co_return rpc::Payload();
-    FetchPartAnswer& answer = read->front();
+    FetchPartAnswers read = co_await read_on_owners(context, std::vector{last}, divide(memory, 1, last, 0));
+    if (read.empty()) co_return rpc::Payload();
+    FetchPartAnswer& answer = read.front();
     if (answer.too_large == 0 || bytes > 0)
       co_return std::move(answer.answer.records).value_or(rpc::Payload());
     memory =

@@ -25,6 +25,7 @@ struct FetchPart {
   FetchFilters::Filter filter;
   std::optional<replica::Follower> follower = std::nullopt;  // who asks for a copy; nothing: a client reads
   bool read_through = false;                                 // requested by the client
+  size_t turn = 0;  // its place in the order in which the buckets are served
 };
 
 struct FetchPartAnswer {
@@ -43,15 +44,19 @@ struct FetchPartAnswer {
 };
 using FetchPartAnswers = std::vector<FetchPartAnswer>;
 
+struct FetchLimits;
+
 class FetchReader {
  public:
   explicit FetchReader(Services& services) : services_(services) {}
 
   // Reads as much as there is memory for, and waits when that is not enough for a batch. The buckets have
-  // their turn from the `first` on; those of shards that stop are missing.
+  // their turn from the `first` on; those of shards that stop are missing. If the fetch `may_wait`, the
+  // buckets are watched from then on, and a client's idle ones are not read.
   async::Task<Result<FetchPartAnswers>> read(const rpc::RequestContext& context,
                                              const rpc::FetchLogRequest& request,
-                                             const std::vector<FetchFilters::Filter>& filters, size_t first);
+                                             const std::vector<FetchFilters::Filter>& filters, size_t first,
+                                             bool may_wait);
 
   // Some readers know that they have reached an offset only by a batch that does: `to_arrow` of the Python
   // client would wait for ever. So a log's last batch comes with the answer, whether it can match or not.
@@ -59,22 +64,8 @@ class FetchReader {
                                        size_t max_bytes);
 
  private:
-  // Nothing: the shard is stopping and was not asked.
-  using ShardAnswers = std::optional<FetchPartAnswers>;
-  struct ShardParts {
-    size_t shard = 0;
-    std::vector<FetchPart> parts;
-    size_t memory = 0;  // bytes that they may take
-  };
-
-  std::vector<ShardParts> by_shard(std::vector<FetchPart> parts, std::vector<size_t>& order) const;
-  async::Task<std::vector<ShardAnswers>> read_at_once(std::vector<ShardParts> shards, size_t max_bytes);
-  async::Task<std::vector<ShardAnswers>> read_in_turn(std::vector<ShardParts> shards, size_t max_bytes,
-                                                      size_t memory);
-  async::Task<ShardAnswers> read_on(size_t shard, std::vector<FetchPart> parts, size_t max_bytes,
-                                    size_t memory);
-  static FetchPartAnswers limit(const std::vector<size_t>& order, std::vector<ShardAnswers> read,
-                                size_t max_bytes);
+  async::Task<FetchPartAnswers> read_on_owners(const rpc::RequestContext& context,
+                                               std::vector<FetchPart> parts, FetchLimits limits);
   async::Task<Result<rpc::Payload>> read_last_batch(const rpc::RequestContext& context,
                                                     const FetchPartAnswer& part, size_t bytes,
                                                     size_t max_bytes);

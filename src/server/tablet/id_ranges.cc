@@ -35,10 +35,19 @@ Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string cou
                        counter, kMaxAttempts);
 }
 
+Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t count, int64_t least) {
+  std::shared_ptr<async::Turns> queue = home.counters[counter].lock();
+  if (queue == nullptr) home.counters[counter] = queue = std::make_shared<async::Turns>(home.loop);
+  const auto turn = co_await queue->next();
+  auto start = co_await reserve_range(home.metastore, counter, count, least);
+  if (queue.use_count() == 1) home.counters.erase(counter);
+  co_return start;
+}
+
 Task<Result<kv::IdRange>> ColumnIds::reserve_ids(model::TablePath path, int32_t column_id, int64_t count) {
   const std::string counter = model::node_paths::auto_increment_counter(path, column_id);
-  const int64_t start = STROM_CO_TRY(co_await services_->home(
-      [counter, count](Home& home) { return reserve_range(home.metastore, counter, count); }));
+  const int64_t start = STROM_CO_TRY(
+      co_await services_->home([counter, count](Home& home) { return reserve_range(home, counter, count); }));
   // The counter has the last id that was given.
   co_return kv::IdRange{.column_id = column_id, .next = start + 1, .end = start + count + 1};
 }

@@ -11,11 +11,14 @@
 namespace strom::server {
 
 class Services;
+struct Home;
 
 // The start of `count` numbers that nobody else has: [start, start + count), with start >= `least`.
 // Lives on: the home shard.
 async::Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::string counter, int64_t count,
                                            int64_t least = 0);
+// The same, queued behind this process's other reservations from the counter instead of racing them.
+async::Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t count, int64_t least = 0);
 
 // Ids for auto-increment columns: 1, 2, 3, … Lives on: one shard.
 class ColumnIds final : public kv::IdSource {

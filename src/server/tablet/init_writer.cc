@@ -32,7 +32,7 @@ class WriterIds {
       // So the counter keeps up with the clock. IDs stay below 2^53, which JSON tools read exactly.
       const int64_t least = services_.runtime().clock().wall_ms() * kRange;
       auto start = co_await services_.home([least](Home& home) {
-        return reserve_range(home.metastore, std::string(model::node_paths::kWriterIdCounter), kRange, least);
+        return reserve_range(home, std::string(model::node_paths::kWriterIdCounter), kRange, least);
       });
       refilling_ = false;
       refilled_.notify_all();

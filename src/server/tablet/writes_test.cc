@@ -21,7 +21,7 @@ TEST(Writes, OnlyLeadersMindTheDisk) {
   ASSERT_EQ(site.lead(ReplicaSite::order(bucket(1), 0, {0, 1}, 1)), ErrorCode::kNone);
   const auto follower = site.find(bucket(1));
   MetadataCache metadata;
-  replica::FetchWaits waits(site.site.loop(), *site.set);
+  replica::FetchWaits waits(site.site.loop());
   Scanners scanners(*site.site.runtime, 0);
   TabletShard shard{metadata, *site.set, waits, scanners, model::CoordinatorEpoch()};
   EXPECT_TRUE(take_room(shard, *leader, 10).ok());
