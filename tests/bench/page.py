@@ -94,7 +94,7 @@ CPU time is less sensitive to it, and memory hardly at all.
 
 - **Append misses both its CPU and its throughput target.** A bare receive-and-write loop already costs {bare_append_s:.2f} CPU s/GB with buffered I/O,
   which both servers use. Strom adds checksums, fsync of full segments and buffering. With direct I/O the loop costs {bare_direct_s:.2f} CPU s/GB, but
-  that needs a read cache, which Strom lacks. The client takes half of the machine, which caps throughput, and Fluss is measured after JIT
+  [readers lose what writers gain](decisions/0036-no-direct-io.md). The client takes half of the machine, which caps throughput, and Fluss is measured after JIT
   warm-up. [Decision 5](decisions/0005-one-ordered-writer.md) lists rejected optimisations.
 - **A writer faster than the disk stalls** at segment roll, possibly for seconds. Other buckets do not.
 - **Some scans took several times as long as others.** The cause is unknown, and medians hide it. The reader verifies the data; the baseline
@@ -159,7 +159,23 @@ round, and `--write` updates this section.
 - **Upload:** MinIO is paused while a table is written. CPU time and throughput count from its resumption until two local segments are left.
   They include verifying and deleting segments, and exclude MinIO's own CPU time.
 - **Append latency:** one client appends single rows synchronously to another table. The figure is the median p99 of one-second runs, first
-  without uploads and then while a backlog is uploaded. MinIO shares the CPU cores and the disk with the server, which a real store does not.
+  without uploads and then while a backlog is uploaded. MinIO shares the CPU cores and the disk with the server, which a real store does not;
+  the missed target for the p99 includes that contention.
+
+"""
+
+KAFKA_TITLE = "## Kafka\n"
+KAFKA = KAFKA_TITLE + """
+`./dev bench kafka` runs Strom and one Apache Kafka 4.4.0 broker (KRaft, 1 GB heap), each with its own performance tools. `--write` updates
+this section.
+
+{table}
+
+- **Payload:** records of 200 bytes in batches of 1 MB, one partition, no compression, `acks=all`. A GB is 10⁹ bytes of payload. Every
+  workload first runs on another topic, which warms up the JVM.
+- **Scan:** from the page cache. Kafka sends with `sendfile`; Strom reads the batches into memory first.
+- **Latency:** the methods differ. Kafka's `EndToEndLatency` sends each record after it has read the previous one, and only its mean is finer
+  than a millisecond. Strom's tool sends 1,000 rows per second.
 
 """
 
@@ -250,10 +266,20 @@ def with_servers(page, results):
     return render(SERVERS, SERVER_TABLES, results) + (f"\n{title}{rest}" if title else "")
 
 
+def with_section(page, title, text):
+    """The page with one section replaced. A new one goes before that about clusters, which is the last."""
+    before, found, rest = page.partition(title)
+    if not found:
+        return page.replace(CLUSTERS_TITLE, text + CLUSTERS_TITLE)
+    return before + text + "## " + rest.partition("\n## ")[2]
+
+
 def with_remote(page, table):
-    """The page with the section about remote storage regenerated. It precedes the one about clusters."""
-    before, title, clusters = page.partition(CLUSTERS_TITLE)
-    return before.partition(REMOTE_TITLE)[0] + REMOTE.format(table=table) + title + clusters
+    return with_section(page, REMOTE_TITLE, REMOTE.format(table=table))
+
+
+def with_kafka(page, table):
+    return with_section(page, KAFKA_TITLE, KAFKA.format(table=table))
 
 
 def with_clusters(page, results):

@@ -42,7 +42,8 @@ class Server:
         self.options = {"data.dir": str(self.directory / data), "bind.listeners": f"FLUSS://localhost:{self.port}",
                         "server.data-disk.write-limit-ratio": "1",  # the disk of the tests may be fuller than a server likes
                         "strom.http.listen": "",  # never the default port
-                        "strom.shards": "2", **{key.replace("__", "."): value for key, value in options.items()}}
+                        "strom.shards": os.environ.get("STROM_TEST_SHARDS", "2"),
+                        **{key.replace("__", "."): value for key, value in options.items()}}
         self.limits = {}  # of the processes that are started: resource.RLIMIT_… -> number
         self.process, self.log = None, None
         self.starts = 0

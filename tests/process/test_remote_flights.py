@@ -163,4 +163,8 @@ def test_flights_on_s3_read_back_equal(flights, client, tmp_path):
         assert len(found) == count
         for row, source in zip(found, flights.rows[-count:], strict=True):
             assert row == tuple(source[position] for position in positions)
-    assert downloader in flights.relay.take_readers()
+    readers = flights.relay.take_readers()
+    if downloader == "client":
+        assert "client" in readers
+    else:  # the server may have the segments in its cache
+        assert readers <= {"server"}

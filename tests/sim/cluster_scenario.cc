@@ -20,7 +20,8 @@ int32_t servers(const ClusterSettings& settings) { return 3 + static_cast<int32_
 ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* store) {
   const char* usual_segment_bytes = settings.seed % 4 == 0 ? "8kb" : "1024m";
   if (store != nullptr) usual_segment_bytes = "4kb";
-  return {.shards = 1 + settings.seed % 2,
+  const size_t many = settings.seed % 14 == 0 ? 32 : 8;
+  return {.shards = settings.seed % 7 == 0 ? many : 1 + settings.seed % 2,
           .segment_bytes = settings.file_faults ? "1kb" : usual_segment_bytes,
           .sync_before_ack = settings.sync_before_ack,
           .min_in_sync = 2,

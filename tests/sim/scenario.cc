@@ -14,7 +14,8 @@ namespace {
 constexpr async::Duration kSyncedWithin = kFlushInterval + 250ms;
 
 ServerSettings server_settings(const ScenarioSettings& settings) {
-  const size_t shards = settings.shards.value_or(1 + settings.seed % 3);
+  const size_t many = settings.seed % 14 == 0 ? 32 : 8;
+  const size_t shards = settings.shards.value_or(settings.seed % 7 == 0 ? many : 1 + settings.seed % 3);
   return {.shards = shards,
           .segment_bytes = settings.seed % 2 == 0 ? "8kb" : "1024m",
           .sync_before_ack = settings.sync_before_ack};

@@ -27,7 +27,7 @@ struct ScenarioSettings {
   uint64_t seed = 1;
   std::vector<Fault> faults;     // those to choose from; one may stand more than once
   int rounds = 4;                // how many faults there are
-  std::optional<size_t> shards;  // else 1 to 3
+  std::optional<size_t> shards;  // else 1 to 3, sometimes 8 or 32
   bool sync_before_ack = false;  // then a power loss takes nothing that a client knows of
   bool schema_changes = false;
 };

@@ -1,0 +1,82 @@
+#!/usr/bin/env python3
+"""Draws docs/performance.svg from the ratios in docs/performance.md."""
+
+import html
+import math
+import pathlib
+
+DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
+# By peer: section and workload in the page, and the label in the chart.
+HEADLINES = {
+    "Apache Fluss": [
+        ("Log tables", "Append, CPU time per GB", "Append, CPU time"),
+        ("Log tables", "Scan, CPU time per GB", "Scan, CPU time"),
+        ("Primary-key tables", "Update", "Update, CPU time"),
+        ("Primary-key tables", "Batched lookup", "Lookup, CPU time"),
+        ("Primary-key tables", "Prefix lookup", "Prefix lookup, CPU time"),
+        ("Primary-key tables", "Full scan", "Primary-key scan, CPU time"),
+        ("Startup, memory and connections", "Single-row appends", "Small appends, CPU time"),
+        ("Startup, memory and connections", "Idle memory", "Idle memory"),
+        ("Clusters", "Failover time", "Failover time"),
+        ("Remote storage", "Upload, CPU time per GB", "Upload to S3, CPU time"),
+    ],
+    "Apache Kafka": [
+        ("Kafka", "Append, CPU time per GB", "Append, CPU time"),
+        ("Kafka", "Scan, CPU time per GB", "Scan, CPU time"),
+        ("Kafka", "End-to-end latency", "End-to-end latency"),
+        ("Kafka", "Memory after the workloads", "Memory under load"),
+    ],
+}
+WIDTH, ROW, LEFT, RIGHT = 720, 22, 200, 60
+TICKS = (0.1, 0.3, 1, 3, 10, 30, 100)
+BETTER, WORSE = "#1a7f5a", "#c2410c"
+
+
+def ratio(page, section, workload):
+    lines = page.partition(f"\n## {section}\n")[2].partition("\n## ")[0].splitlines()
+    row = next(line for line in lines if line.startswith(f"| {workload}"))
+    return float(row.split("|")[4].replace(",", "").replace("×", ""))
+
+
+def x_of(value):
+    share = math.log(min(max(value, TICKS[0]), TICKS[-1]) / TICKS[0]) / math.log(TICKS[-1] / TICKS[0])
+    return round(LEFT + share * (WIDTH - LEFT - RIGHT), 1)
+
+
+def text(x, y, content, attributes=""):
+    return f'<text x="{x}" y="{y}" {attributes}>{html.escape(content)}</text>'
+
+
+def bar(y, label, value):
+    begin, end = sorted((x_of(1), x_of(value)))
+    yield text(LEFT - 10, y, label, 'text-anchor="end"')
+    yield f'<rect x="{begin}" y="{y - 12}" width="{end - begin:.1f}" height="15" fill="{BETTER if value >= 1 else WORSE}"/>'
+    yield text(end + 5, y, f"{value:.3g} ×")
+
+
+def draw(page):
+    y, bars = 30, []
+    for peer, figures in HEADLINES.items():
+        y += ROW + 6
+        bars.append(text(12, y, f"Against {peer}", 'font-weight="bold"'))
+        for section, workload, label in figures:
+            y += ROW
+            bars += bar(y, label, ratio(page, section, workload))
+    height = y + 44
+    lines = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" font-family="sans-serif" font-size="13">',
+        f'<rect width="{WIDTH}" height="{height}" fill="#fff"/>',
+        text(12, 24, "The peer's cost divided by Strom's, on a logarithmic scale. Above 1 favours Strom."),
+    ]
+    for tick in TICKS:
+        lines.append(f'<path d="M{x_of(tick)} 44V{y + 12}" stroke="{"#333" if tick == 1 else "#ddd"}"/>')
+        lines.append(text(x_of(tick), y + 30, f"{tick} ×", 'text-anchor="middle"'))
+    return "\n".join([*lines, *bars, "</svg>", ""])
+
+
+def write():
+    (DOCS / "performance.svg").write_text(draw((DOCS / "performance.md").read_text()))
+
+
+if __name__ == "__main__":
+    write()
