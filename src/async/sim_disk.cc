@@ -34,7 +34,7 @@ class SimFile final : public File {
   }
 
   std::optional<Result<size_t>> read_cached(uint64_t offset, MutableBytes into) const override {
-    if (image_.world_.chance(0.2)) return std::nullopt;
+    if (image_.world_.chance(image_.cache_miss_chance)) return std::nullopt;
     auto count = read(offset, into);
     if (count.ok() && *count < into.size()) return std::nullopt;
     return count;

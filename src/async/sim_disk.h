@@ -31,6 +31,8 @@ class SimDiskImage {
   // does.
   void break_directory(std::string path) { broken_ = std::move(path); }
   void flip_bit(const std::string& path, uint64_t byte, int bit);
+  // How often read_cached() does not find data in the page cache.
+  double cache_miss_chance = 0.2;
   uint64_t used_bytes() const;
   // By all processes that ever ran.
   uint64_t read_bytes() const { return read_bytes_; }

@@ -32,7 +32,8 @@ def files(server, pattern):
 def flip_bit(file, at):
     data = bytearray(file.read_bytes())
     data[at] ^= 4
-    file.write_bytes(data)
+    with file.open("r+b") as stream:  # a running server must not see it truncated
+        stream.write(data)
 
 
 def wait_until_synced(server, table_id, end):

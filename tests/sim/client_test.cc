@@ -206,6 +206,7 @@ TEST_F(ClientTest, StopsAtADamagedBatch) {
   });
   ASSERT_NE(log, files.end());
   disk.flip_bit(*log, 6000, 0);
+  disk.cache_miss_chance = 0;  // the server would verify a read from disk itself
 
   const auto read = [](Connection* connection) -> Task<Result<std::vector<Error>>> {
     const Deadline until = Deadline::after(connection->loop(), 1min);
