@@ -179,6 +179,11 @@ bool ScanParts::table_columns_only() const {
       request_.columns, [&](const std::string& name) { return is_system_column(request_.table, name); });
 }
 
+bool ScanParts::keeps_expired_rows() const {
+  const model::TableOptions& options = request_.table.options;
+  return source_.use_lake && options.lake_enabled && options.kv_ttl.has_value();
+}
+
 Status ScanParts::check_running() const {
   if (!stopped_ && (cancelled_ == nullptr || !*cancelled_)) return {};
   return make_error(ErrorCode::kRequestTimeOut, "the scan of {} was cancelled", request_.table.path);
@@ -249,32 +254,68 @@ Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
 
 Part ScanParts::merge(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, Offset from,
                       Offset* end) const {
-  return
-      [this, bucket, splits = std::move(splits), from, end] { return open_merge(bucket, splits, from, end); };
+  return [this, bucket, splits = std::move(splits), from, end] {
+    return open_merge(bucket, splits, from, end, {});
+  };
+}
+
+BatchStream ScanParts::only_share(BatchStream rows, std::vector<std::string> key, KeyShare share) {
+  if (share.count == 1) return rows;
+  return transformed(std::move(rows), [key = std::move(key), share](const Batch& batch) -> Result<Batch> {
+    const columnar::Keys keys = STROM_TRY(columnar::Keys::of(*batch, key));
+    std::vector<int32_t> kept;
+    for (size_t row = 0; row < keys.size(); ++row) {
+      if (std::hash<std::string_view>()(keys[row]) % share.count == share.index)
+        kept.push_back(static_cast<int32_t>(row));
+    }
+    return columnar::take(batch, kept);
+  });
+}
+
+Result<BatchStream> ScanParts::open_halves(const tier::SourceBucket& bucket,
+                                           const std::vector<columnar::Split>& splits, Offset from,
+                                           Offset* end, KeyShare share) const {
+  constexpr size_t kMaxShares = 64;
+  if (share.count == kMaxShares) {
+    return make_error(
+        ErrorCode::kRecordTooLarge,
+        "the untiered changes of bucket {} of {} do not fit in {} passes of {} bytes; run `strom "
+        "lake sync`, or raise --merge-memory",
+        bucket.id.bucket, request_.table.path, kMaxShares, source_.merge_bytes);
+  }
+  std::vector<Part> halves;
+  for (const size_t index : {share.index, share.index + share.count}) {
+    halves.emplace_back([this, bucket, splits, from, end, half = KeyShare{index, 2 * share.count}] {
+      return open_merge(bucket, splits, from, end, half);
+    });
+  }
+  return chain(std::move(halves))();
 }
 
 Result<BatchStream> ScanParts::open_merge(const tier::SourceBucket& bucket,
                                           const std::vector<columnar::Split>& splits, Offset from,
-                                          Offset* end) const {
+                                          Offset* end, KeyShare share) const {
   const std::vector<std::string> key = bucket_local_key(request_.table);
   const auto tail = std::make_shared<ChangelogTail>(key);
-  BatchStream changes = STROM_TRY(reader_.read_log(bucket, from, bucket.end));
+  BatchStream changes = only_share(STROM_TRY(reader_.read_log(bucket, from, bucket.end)), key, share);
   while (true) {
     STROM_TRY(check_running());
     Result<Batch> batch = changes();
-    if (batch.code() == ErrorCode::kLogOffsetOutOfRange) return state(bucket, end)();
+    if (batch.code() == ErrorCode::kLogOffsetOutOfRange && !keeps_expired_rows()) return state(bucket, end)();
     if (!batch.ok()) return batch.error();
     if (*batch == nullptr) break;
     STROM_TRY(tail->add(*std::move(batch)));
-    if (tail->memory_bytes() > source_.merge_bytes) return state(bucket, end)();
+    if (tail->memory_bytes() > source_.merge_bytes)
+      return keeps_expired_rows() ? open_halves(bucket, splits, from, end, share) : state(bucket, end)();
   }
   std::vector<Part> parts;
   parts.reserve(splits.size() + 1);
   for (const columnar::Split& split : splits) {
-    parts.emplace_back([open = split.open, schema = lake_schema(key), tail]() -> Result<BatchStream> {
-      return transformed(STROM_TRY(open(schema)),
-                         [tail](const Batch& rows) { return tail->unchanged(rows); });
-    });
+    parts.emplace_back(
+        [open = split.open, schema = lake_schema(key), tail, key, share]() -> Result<BatchStream> {
+          return transformed(only_share(STROM_TRY(open(schema)), key, share),
+                             [tail](const Batch& rows) { return tail->unchanged(rows); });
+        });
   }
   parts.emplace_back([tail]() -> Result<BatchStream> {
     return BatchStream([tail, next = size_t{0}]() mutable -> Result<Batch> {

@@ -42,6 +42,8 @@ class ScanParts {
   const columnar::SchemaPtr& schema() const { return schema_; }
   // Whether the request needs nothing but the table's own columns.
   bool table_columns_only() const;
+  // Row TTL writes no changelog, so a lake table keeps rows that its KV store no longer returns.
+  bool keeps_expired_rows() const;
 
   void stop() { stopped_ = true; }
   // kRequestTimeOut after stop() or cancellation.
@@ -53,13 +55,19 @@ class ScanParts {
   // Sets `end` to the changelog offset that follows the rows.
   Part state(const tier::SourceBucket& bucket, model::Offset* end) const;
   // The splits with the changes in [from, bucket.end) applied. Falls back to state() if those changes are
-  // gone or exceed Source::merge_bytes.
+  // gone or exceed Source::merge_bytes; with keeps_expired_rows(), it merges a share of the keys at a time.
   Part merge(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, model::Offset from,
              model::Offset* end) const;
   // `keys` are rows of the primary key's columns.
   Part lookup(std::vector<format::RowValue> keys) const;
 
  private:
+  // The keys whose hash is `index` modulo `count`.
+  struct KeyShare {
+    size_t index = 0;
+    size_t count = 1;
+  };
+
   ScanParts(const Source& source, ScanRequest request, std::vector<model::Column> read,
             columnar::SchemaPtr schema, const std::atomic<bool>* cancelled);
 
@@ -67,7 +75,12 @@ class ScanParts {
   columnar::BatchStream projected(columnar::BatchStream stream, int32_t bucket) const;
   Result<columnar::BatchStream> open_merge(const tier::SourceBucket& bucket,
                                            const std::vector<columnar::Split>& splits, model::Offset from,
-                                           model::Offset* end) const;
+                                           model::Offset* end, KeyShare share) const;
+  Result<columnar::BatchStream> open_halves(const tier::SourceBucket& bucket,
+                                            const std::vector<columnar::Split>& splits, model::Offset from,
+                                            model::Offset* end, KeyShare share) const;
+  static columnar::BatchStream only_share(columnar::BatchStream rows, std::vector<std::string> key,
+                                          KeyShare share);
   columnar::SchemaPtr lake_schema(std::vector<std::string> extra) const;
 
   const Source& source_;

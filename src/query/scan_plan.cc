@@ -91,7 +91,8 @@ class Planner {
 
   // The keys to look up instead of scanning the servers' buckets.
   std::optional<std::vector<format::RowValue>> lookup_keys() const {
-    if (!merges() || request_.resumable || !parts_.table_columns_only()) return std::nullopt;
+    if (!merges() || request_.resumable || parts_.keeps_expired_rows() || !parts_.table_columns_only())
+      return std::nullopt;
     if (!request_.buckets.empty() || !request_.partitions.entries.empty()) return std::nullopt;
     const size_t limit = std::max<size_t>(kMaxLookups / static_cast<size_t>(table_.bucket_count), 1);
     auto keys = candidate_keys(table_, request_.filter, table_.schema.primary_key(), limit);
@@ -111,7 +112,7 @@ class Planner {
   }
 
   bool servers_hold_everything() const {
-    if (table_.is_partitioned()) return false;
+    if (table_.is_partitioned() || parts_.keeps_expired_rows()) return false;
     return table_.has_primary_key() ||
            std::ranges::all_of(partitions_.at("").buckets,
                                [](const SourceBucket& bucket) { return bucket.start.value == 0; });
@@ -155,6 +156,7 @@ class Planner {
       std::optional<Offset> tiered = lake_end(bucket);
       // The lake keeps the rows of an earlier partition with this name.
       if (!tiered && !splits.empty()) tiered = Offset(0);
+      if (!tiered && parts_.keeps_expired_rows()) tiered = Offset(0);
       Offset& end = plan_->ends[bucket.id] = std::max(bucket.end, tiered.value_or(bucket.end));
       if (tiered && *tiered >= bucket.end) continue;
       if (!tiered || *tiered < bucket.start) {
