@@ -1,5 +1,5 @@
-// strom-lake catalog: creates or alters one lake table for the coordinator. src/tier/README.md has the
-// protocol.
+// strom-lake catalog: creates, alters or evolves one lake table for the coordinator. src/tier/README.md has
+// the protocol.
 #include <iostream>
 
 #include <nlohmann/json.hpp>
@@ -8,6 +8,7 @@
 #include "lake_commands.h"
 #include "lake_options.h"
 #include "lance_catalog.h"
+#include "model/lake_path.h"
 #include "tier/warehouse.h"
 
 namespace strom::app {
@@ -16,6 +17,59 @@ namespace {
 
 Result<model::TableDescriptor> descriptor_of(const nlohmann::json& member) {
   return model::TableDescriptor::parse_json(member.is_string() ? member.get<std::string>() : member.dump());
+}
+
+lake::Evolution evolution_of(const nlohmann::json& committed, lake::Evolution::Mode mode,
+                             const model::TableDescriptor& descriptor) {
+  return {.mode = mode,
+          .table = lake::table_identity(model::TableId(committed.at("table_id").get<int64_t>()),
+                                        model::Timestamp(committed.at("created").get<int64_t>())),
+          .schema_id = model::SchemaId(committed.at("schema_id").get<int32_t>()),
+          .descriptor = descriptor,
+          .first_names = committed.at("first_names").get<std::map<int32_t, std::string>>(),
+          .tiered = committed.at("tiered").get<bool>()};
+}
+
+// The lake table, if there is one, first catches up with the changes that it missed while it was disabled.
+Status enable_lake_table(columnar::Catalog& catalog, const model::TablePath& path,
+                         lake::Evolution evolution) {
+  Status resumed = catalog.evolve_table(path, evolution);
+  evolution.first_names.clear();
+  // An interrupted call leaves a lake table with the current names and no column map.
+  if (resumed.code() == ErrorCode::kInvalidTable && !evolution.tiered)
+    resumed = catalog.evolve_table(path, evolution);
+  if (resumed.code() == ErrorCode::kInvalidTable) {
+    return make_error(ErrorCode::kLakeTableAlreadyExist,
+                      "lake table {} already exists and cannot be reused: {}", path, resumed.error().message);
+  }
+  if (resumed.code() != ErrorCode::kTableNotExist) STROM_TRY(std::move(resumed));
+  STROM_TRY(catalog.create_table(path, evolution.descriptor, true));
+  return catalog.evolve_table(path, evolution);
+}
+
+Status change_lake_table(columnar::Catalog& catalog, const model::TablePath& path,
+                         const model::TableDescriptor& descriptor, const nlohmann::json& request) {
+  using enum lake::Evolution::Mode;
+  const std::string op = request.at("op");
+  if (op == "create" && !request.contains("committed"))
+    return catalog.create_table(path, descriptor, request.value("allow_data", false));
+  if (op == "create")
+    return enable_lake_table(catalog, path, evolution_of(request.at("committed"), kResume, descriptor));
+  if (op == "evolve")
+    return catalog.evolve_table(path, evolution_of(request.at("committed"), kFollow, descriptor));
+  const model::TableDescriptor previous = STROM_TRY(descriptor_of(request.at("previous")));
+  if (op == "check") {
+    lake::Evolution evolution = evolution_of(request.at("committed"), kPrepare, previous);
+    evolution.proposed = descriptor;
+    const Status checked = catalog.evolve_table(path, evolution);
+    if (checked.code() != ErrorCode::kInvalidTable) return checked;
+    return make_error(ErrorCode::kInvalidAlterTable, "cannot alter lake table {}: {}", path,
+                      checked.error().message);
+  }
+  // alter_table() matches columns by name.
+  if (request.contains("committed"))
+    STROM_TRY(catalog.evolve_table(path, evolution_of(request.at("committed"), kFollow, previous)));
+  return catalog.alter_table(path, previous, descriptor);
 }
 
 Status run_catalog_request(const std::string& line) {
@@ -35,8 +89,8 @@ Status run_catalog_request(const std::string& line) {
   }
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1, .remote_threads = 1});
   const tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(runtime, *format, options));
-  if (create) return warehouse.catalog->create_table(path, descriptor, allow_data);
-  return warehouse.catalog->alter_table(path, STROM_TRY(descriptor_of(request.at("previous"))), descriptor);
+  return change_lake_table(*warehouse.catalog, model::lake_path(path, descriptor.properties), descriptor,
+                           request);
 }
 
 int run_catalog() {

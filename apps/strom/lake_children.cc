@@ -20,13 +20,22 @@ std::string child_request(ChildJson request, const model::Properties& options) {
   return request.dump(-1, ' ', false, ChildJson::error_handler_t::replace) + "\n";
 }
 
-ChildJson catalog_request(const coordinator::LakeDdl& ddl) {
-  ChildJson request{{"op", ddl.previous ? "alter" : "create"},
+ChildJson catalog_request(const coordinator::LakeOperation& operation) {
+  constexpr std::string_view kKinds[] = {"create", "alter", "check", "evolve"};  // in the order of Kind
+  const coordinator::LakeDdl& ddl = operation.ddl;
+  ChildJson request{{"op", kKinds[static_cast<size_t>(operation.kind)]},
                     {"database", ddl.path.database},
                     {"table", ddl.path.table},
                     {"descriptor", ChildJson::parse(ddl.descriptor.to_json(), nullptr, false)},
                     {"allow_data", ddl.allow_data}};
   if (ddl.previous) request["previous"] = ChildJson::parse(ddl.previous->to_json(), nullptr, false);
+  if (const auto& table = operation.table) {
+    request["committed"] = {{"table_id", table->id.value},
+                            {"created", table->created.value},
+                            {"schema_id", table->schema_id.value},
+                            {"tiered", table->tiered},
+                            {"first_names", table->first_names}};
+  }
   return request;
 }
 
@@ -86,12 +95,15 @@ Task<Result<ChildOutcome>> LakeChildren::run(ChildSpec spec, async::StopSource* 
       });
 }
 
-Task<Status> LakeChildren::apply(coordinator::LakeDdl ddl, model::Properties options,
+Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Properties options,
                                  async::Deadline deadline) {
+  const coordinator::LakeDdl& ddl = operation.ddl;
   const auto timeout = std::chrono::ceil<Millis>(deadline.at - runtime_.loop(0).now());
-  const ChildOutcome outcome = STROM_CO_TRY(co_await run(
-      {.command = {"catalog"}, .input = child_request(catalog_request(ddl), options), .timeout = timeout},
-      deadline.stop));
+  const ChildOutcome outcome =
+      STROM_CO_TRY(co_await run({.command = {"catalog"},
+                                 .input = child_request(catalog_request(operation), options),
+                                 .timeout = timeout},
+                                deadline.stop));
   if (deadline.stopped())
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
   if (!outcome.timed_out) co_return catalog_response(ddl.path, outcome);

@@ -15,7 +15,7 @@ class LakeChildren final : public coordinator::LakePort {
   LakeChildren(async::Runtime& runtime, std::string executable)
       : runtime_(runtime), executable_(std::move(executable)) {}
 
-  async::Task<Status> apply(coordinator::LakeDdl ddl, model::Properties options,
+  async::Task<Status> apply(coordinator::LakeOperation operation, model::Properties options,
                             async::Deadline deadline) override;
   async::Task<std::string> run_worker(std::string server, model::Properties options,
                                       async::StopSource& stop) override;

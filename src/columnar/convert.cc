@@ -69,6 +69,9 @@ Result<ArrayPtr> convert(const ArrayPtr& array, const TypePtr& type) {
   if (array->type_id() == arrow::Type::TIMESTAMP && type->id() == arrow::Type::TIMESTAMP) {
     return convert_timestamps(array, type);
   }
+  // Arrow's cast would round silently.
+  if (array->type_id() == arrow::Type::DOUBLE && type->id() == arrow::Type::FLOAT)
+    return not_convertible(*array->type(), *type);
   auto options = arrow::compute::CastOptions::Safe();
   options.allow_time_truncate = true;
   return from_arrow(arrow::compute::Cast(*array, type, options));

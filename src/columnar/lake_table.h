@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "columnar/batch.h"
+#include "lake/evolution.h"
 #include "lake/tiering_snapshot.h"
 #include "model/table_info.h"
 
@@ -78,6 +79,9 @@ class LakeTable {
 
   // Reloads the metadata; returns the newest snapshot that a tiering service committed with offsets.
   virtual Result<std::optional<lake::TieringSnapshot>> refresh() = 0;
+  // Whether the table's columns have evolved since that snapshot. Engines that read a snapshot by its ID see
+  // the columns that it was committed with.
+  virtual Result<bool> evolved_since_snapshot() = 0;
 
   // Based on the last refresh(). kInvalidTable with reason and remedy if the lake table's columns, layout or
   // options do not allow writing the server's table.
@@ -100,6 +104,7 @@ class LakeTable {
   virtual Result<std::vector<Split>> plan(int64_t snapshot, const std::vector<ColumnRange>& ranges) = 0;
 };
 
+// A `path` is the table's name in the catalog: model::lake_path().
 class Catalog {
  public:
   virtual ~Catalog() = default;
@@ -111,6 +116,9 @@ class Catalog {
   // Applies added columns and changed properties. Idempotent.
   virtual Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,
                              const model::TableDescriptor& descriptor) = 0;
+  // Changes the columns and the column map in one commit, or nothing. Idempotent. kTableNotExist;
+  // kInvalidTable with the reason.
+  virtual Status evolve_table(const model::TablePath& path, const lake::Evolution& evolution) = 0;
   // kTableNotExist. The catalog outlives the table.
   virtual Result<std::unique_ptr<LakeTable>> open_table(const model::TableInfo& table) = 0;
 };

@@ -64,6 +64,7 @@ class Coordinator {
   bool leads() const { return leads_; }
   Status check_leads() const;  // kNotCoordinatorLeader
   const State& state() const { return state_; }
+  metastore::Metastore& store() { return store_; }  // for reads; events write
   const Settings& settings() const { return config_.settings; }
   // Notified when servers, tables, leaders or options have changed; not for what comes all the time.
   async::WaitList& changed() { return changed_; }

@@ -1,5 +1,6 @@
 #include "iceberg/catalog.h"
 
+#include "iceberg/evolution.h"
 #include "iceberg/table.h"
 #include "iceberg/table_handle.h"
 
@@ -46,6 +47,13 @@ class IcebergCatalog final : public columnar::Catalog {
     if (altered.code() != ErrorCode::kInvalidTable) return altered.error();
     return make_error(ErrorCode::kInvalidAlterTable, "cannot alter table {}: {}", path,
                       altered.error().message);
+  }
+
+  Status evolve_table(const model::TablePath& path, const lake::Evolution& evolution) override {
+    TableHandle table(*metastore_, store_, path);
+    STROM_TRY(
+        table.update([&](const MetadataPtr& metadata) { return evolution_updates(*metadata, evolution); }));
+    return {};
   }
 
   Result<std::unique_ptr<columnar::LakeTable>> open_table(const model::TableInfo& table) override {

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/contains.h"
+#include "lake/column_map.h"
 
 namespace strom::iceberg {
 namespace {
@@ -15,10 +16,6 @@ std::vector<Field> system_fields() {
   return {{.name = kBucketField, .required = true, .kind = Kind::kInt},
           {.name = kOffsetField, .required = true, .kind = Kind::kLong},
           {.name = kTimestampField, .required = true, .kind = Kind::kTimestampTz}};
-}
-
-bool is_system_column(std::string_view name) {
-  return name == kBucketField || name == kOffsetField || name == kTimestampField;
 }
 
 // Rounding would merge distinct keys.
@@ -104,20 +101,13 @@ Result<StringMap> properties_of(const model::TableDescriptor& table) {
     return make_error(ErrorCode::kInvalidConfig, "table option iceberg.{} is '{}'; only '{}' is supported",
                       key, found->second, value);
   }
+  if (properties.contains(lake::kColumnMapProperty)) {
+    return make_error(ErrorCode::kInvalidConfig, "table option iceberg.{} is reserved; remove it",
+                      lake::kColumnMapProperty);
+  }
   properties.erase("format-version");
   STROM_TRY(Options::parse(properties));
   return properties;
-}
-
-Status check_column(const Field& found, const Field& expected) {
-  if (found.type_text() == expected.type_text() && (expected.required || !found.required)) return {};
-  const auto describe = [](const Field& field) {
-    return (field.required ? "required " : "optional ") + field.type_text();
-  };
-  return make_error(
-      ErrorCode::kInvalidTable,
-      "column '{}' of the Iceberg table is {}, expected {}; restore its type or rename it there", found.name,
-      describe(found), describe(expected));
 }
 
 // The Flink connector finds columns by position: the table's come first, the system columns last.
@@ -163,6 +153,21 @@ Status check_primary_key(const Schema& schema, const model::TableDescriptor& tab
 }
 
 }  // namespace
+
+bool is_system_column(std::string_view name) {
+  return name == kBucketField || name == kOffsetField || name == kTimestampField;
+}
+
+Status check_column(const Field& found, const Field& expected) {
+  if (found.type_text() == expected.type_text() && (expected.required || !found.required)) return {};
+  const auto describe = [](const Field& field) {
+    return (field.required ? "required " : "optional ") + field.type_text();
+  };
+  return make_error(
+      ErrorCode::kInvalidTable,
+      "column '{}' of the Iceberg table is {}, expected {}; restore its type or rename it there", found.name,
+      describe(found), describe(expected));
+}
 
 Result<NewTable> new_table(const model::TableDescriptor& table) {
   NewTable result{.properties = STROM_TRY(properties_of(table))};

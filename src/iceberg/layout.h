@@ -16,6 +16,7 @@ namespace strom::iceberg {
 inline constexpr const char* kBucketField = "__bucket";
 inline constexpr const char* kOffsetField = "__offset";
 inline constexpr const char* kTimestampField = "__timestamp";
+bool is_system_column(std::string_view name);
 
 struct NewTable {
   Schema schema;
@@ -33,6 +34,8 @@ Result<NewTable> new_table(const model::TableDescriptor& table);
 Result<Updates> alterations(const Metadata& metadata, const model::TableDescriptor& previous,
                             const model::TableDescriptor& table);
 
+// kInvalidTable, with the remedy, unless `found` can hold the values of `expected`.
+Status check_column(const Field& found, const Field& expected);
 // kInvalidTable, with the remedy, unless rows of the table can be written.
 Status check_columns(const Schema& schema, const model::TableDescriptor& table);
 

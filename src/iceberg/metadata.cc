@@ -26,7 +26,8 @@ void read_snapshots(const Members& in, Metadata& metadata) {
                       .sequence = entry.optional_int64("sequence-number").value_or(0),
                       .timestamp_ms = entry.int64("timestamp-ms"),
                       .manifest_list = entry.text("manifest-list"),
-                      .summary = entry.strings("summary")};
+                      .summary = entry.strings("summary"),
+                      .schema_id = entry.optional_int32("schema-id")};
     const int64_t id = snapshot.id;
     if (!metadata.snapshots.emplace(id, std::move(snapshot)).second)
       throw_malformed("snapshots", "distinct snapshot IDs");

@@ -21,6 +21,7 @@ struct Snapshot {
   int64_t timestamp_ms = 0;
   std::string manifest_list;
   StringMap summary;
+  std::optional<int32_t> schema_id = std::nullopt;  // as read; a new snapshot gets the current one
 
   // Committed by a tiering service, with offsets.
   bool is_tiering() const;

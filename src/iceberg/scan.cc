@@ -3,6 +3,8 @@
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
+#include "columnar/column_view.h"
+#include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
 #include "iceberg/file_reader.h"
 #include "iceberg/pruning.h"
@@ -57,13 +59,15 @@ columnar::Split locate(const Partition& partition, const Layout& layout,
 
 }  // namespace
 
-Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableDescriptor& table,
+Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& info,
                                                int64_t snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges) {
   const MetadataPtr metadata = STROM_TRY(handle.reload());
   if (metadata->snapshot(snapshot) == nullptr) return snapshot_not_found(handle, snapshot);
+  const model::TableDescriptor table = info.descriptor();
   const Layout layout = STROM_TRY(Layout::of(*metadata, table));
-  const Pruner pruner(layout, to_ranges(layout.schema, ranges));
+  const auto view = STROM_TRY(columnar::ColumnView::make(info, lake_columns(*metadata)));
+  const Pruner pruner(layout, to_ranges(layout.schema, view.usable(ranges)));
   auto buckets = [&]() -> Result<Buckets> {
     std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(metadata->snapshot(snapshot)));
     std::erase_if(manifests, [&](const ManifestFile& manifest) { return !pruner.may_match(manifest); });
@@ -88,7 +92,7 @@ Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model:
       splits.push_back(std::move(split));
     }
   }
-  return splits;
+  return view.adapt(std::move(splits));
 }
 
 }  // namespace strom::iceberg

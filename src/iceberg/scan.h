@@ -8,7 +8,7 @@
 
 namespace strom::iceberg {
 
-Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableDescriptor& table,
+Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& table,
                                                int64_t snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges);
 

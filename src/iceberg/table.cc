@@ -1,8 +1,10 @@
 #include "iceberg/table.h"
 
+#include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
 #include "iceberg/scan.h"
 #include "iceberg/transaction.h"
+#include "model/lake_path.h"
 
 namespace strom::iceberg {
 namespace {
@@ -10,7 +12,9 @@ namespace {
 class IcebergTable final : public columnar::LakeTable {
  public:
   IcebergTable(Metastore& metastore, lake::Store& store, const model::TableInfo& table)
-      : state_(std::make_shared<TableState>(TableState{TableHandle(metastore, store, table.path), nullptr})),
+      : state_(std::make_shared<TableState>(TableState{
+            TableHandle(metastore, store, model::lake_path(table.path, table.properties)), nullptr})),
+        info_(table),
         table_(table.descriptor()) {}
 
   Result<std::optional<lake::TieringSnapshot>> refresh() override {
@@ -19,6 +23,13 @@ class IcebergTable final : public columnar::LakeTable {
     if (const Snapshot* newest = state_->base->newest_tiering_snapshot())
       result = {newest->id, newest->summary.at(lake::kOffsetsProperty)};
     return result;
+  }
+
+  Result<bool> evolved_since_snapshot() override {
+    const Metadata& metadata = *state_->base;
+    const Snapshot* newest = metadata.newest_tiering_snapshot();
+    return newest != nullptr && metadata.properties.contains(lake::kColumnMapProperty) &&
+           newest->schema_id.value_or(metadata.schema.id) != metadata.schema.id;
   }
 
   Result<std::unique_ptr<columnar::Transaction>> begin() override {
@@ -42,12 +53,13 @@ class IcebergTable final : public columnar::LakeTable {
 
   Result<std::vector<columnar::Split>> plan(int64_t snapshot,
                                             const std::vector<columnar::ColumnRange>& ranges) override {
-    return plan_scan(state_->handle, table_, snapshot, ranges);
+    return plan_scan(state_->handle, info_, snapshot, ranges);
   }
 
  private:
   Result<Layout> writable_layout() const {
     const Metadata& metadata = *state_->base;
+    STROM_TRY(lake::check_same_schema(lake_columns(metadata), info_));
     STROM_TRY(check_columns(metadata.schema, table_));
     const auto format = metadata.properties.find("write.format.default");
     if (format != metadata.properties.end() && lower_case(format->second) != "parquet") {
@@ -73,6 +85,7 @@ class IcebergTable final : public columnar::LakeTable {
   }
 
   std::shared_ptr<TableState> state_;
+  model::TableInfo info_;
   model::TableDescriptor table_;
 };
 

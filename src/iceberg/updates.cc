@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lake/column_map.h"
+
 namespace strom::iceberg {
 namespace {
 
@@ -34,7 +36,7 @@ std::map<std::string, Json> changed_refs(const Metadata& base, const Updates& up
 Json requirements_of(const Metadata& base, const Updates& updates) {
   Json requirements = Json::array();
   requirements.push_back({{"type", "assert-table-uuid"}, {"uuid", base.uuid}});
-  if (updates.schema || updates.snapshot) {
+  if (updates.schema || updates.snapshot || updates.set_properties.contains(lake::kColumnMapProperty)) {
     requirements.push_back({{"type", "assert-current-schema-id"}, {"current-schema-id", base.schema.id}});
     requirements.push_back({{"type", "assert-default-spec-id"}, {"default-spec-id", base.spec_id}});
   }
@@ -74,7 +76,8 @@ Json next_document(const Metadata& base, const Updates& updates, const MetadataL
   Json document = base.document;
   int64_t now_ms = std::max(log.now_ms, base.last_updated_ms);
   if (updates.schema) {
-    document["schemas"].push_back(schema_to_json(*updates.schema));
+    if (updates.schema->id > base.last_schema_id)
+      document["schemas"].push_back(schema_to_json(*updates.schema));
     document["current-schema-id"] = updates.schema->id;
     document["last-column-id"] = updates.last_column_id;
   }
@@ -112,7 +115,9 @@ bool Updates::empty() const {
 
 Json commit_request(const Metadata& base, const Updates& updates) {
   Json list = Json::array();
-  if (updates.schema) {
+  if (updates.schema && updates.schema->id <= base.last_schema_id) {
+    list.push_back({{"action", "set-current-schema"}, {"schema-id", updates.schema->id}});
+  } else if (updates.schema) {
     list.push_back({{"action", "add-schema"},
                     {"schema", schema_to_json(*updates.schema)},
                     {"last-column-id", updates.last_column_id}});

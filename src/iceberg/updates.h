@@ -12,7 +12,7 @@
 namespace strom::iceberg {
 
 struct Updates {
-  std::optional<Schema> schema;  // becomes the current one
+  std::optional<Schema> schema;  // becomes the current one; added unless the table has had its ID
   int32_t last_column_id = 0;    // with `schema`
   StringMap set_properties;
   std::vector<std::string> remove_properties;

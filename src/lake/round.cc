@@ -41,6 +41,13 @@ class Round {
     co_return written.more;
   }
 
+  // Records of a newer schema would lose its new columns.
+  Task<Result<bool>> schema_is_current() {
+    const model::TableInfo now =
+        STROM_CO_TRY(co_await client::Admin(connection_).table(table_.path, deadline()));
+    co_return now.table_id == table_.table_id&& now.schema_id == table_.schema_id;
+  }
+
  private:
   async::Deadline deadline() {
     return async::Deadline::after(connection_.loop(), kCoordinatorTimeout, &stop_);
@@ -82,13 +89,6 @@ class Round {
     STROM_CO_TRY(co_await load_registered());
     if (registered_ == newest->id) co_return Status();
     co_return make_error(ErrorCode::kFencedTieringEpoch, "another worker is tiering the table");
-  }
-
-  // Records that were written after an ADD COLUMN would lose the new column.
-  Task<Result<bool>> schema_is_current() {
-    const model::TableInfo now =
-        STROM_CO_TRY(co_await client::Admin(connection_).table(table_.path, deadline()));
-    co_return now.table_id == table_.table_id&& now.schema_id == table_.schema_id;
   }
 
   Task<Status> register_snapshot(TieringSnapshot snapshot) {
@@ -133,6 +133,11 @@ Task<Result<bool>> run_round(client::Connection& connection, const model::TableI
   Round round(connection, table, lake, stop);
   Result<bool> outcome = co_await round.run();
   co_await lake.abort();
+  if (!outcome.ok()) {
+    // An ALTER can fail any step. The next round has the new schema.
+    const Result<bool> current = co_await round.schema_is_current();
+    if (current.ok() && !*current) co_return true;
+  }
   co_return outcome;
 }
 

@@ -13,7 +13,7 @@
 namespace strom::lake {
 
 struct Written {
-  model::LakeOffsets offsets;  // of the buckets that advanced; empty if there is nothing to commit
+  model::LakeOffsets offsets;  // at least of the buckets that advanced; empty if there is nothing to commit
   int64_t records = 0;
   bool more = false;  // it stopped before the high watermarks
 };

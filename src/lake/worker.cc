@@ -117,7 +117,9 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
       co_await client::Admin(connection_).table(claim.path, scope_.deadline_after(kHeartbeatTimeout)));
   Table& table = tables_.at(claim.table);
   if (info.table_id != claim.table || !info.options.lake_enabled || table.cancelled) co_return false;
-  if (table.lake == nullptr || info.descriptor() != table.info.descriptor()) table.lake = open_table_(info);
+  if (table.lake == nullptr || info.schema_id != table.info.schema_id ||
+      info.descriptor() != table.info.descriptor())
+    table.lake = open_table_(info);
   table.info = std::move(info);
   co_return co_await run_round(connection_, table.info, *table.lake, scope_.stop_source());
 }

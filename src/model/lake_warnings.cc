@@ -1,5 +1,6 @@
 #include "model/lake_warnings.h"
 
+#include "model/lake_path.h"
 #include "model/table_options.h"
 
 namespace strom::model {
@@ -30,6 +31,11 @@ std::vector<std::string> connector_warnings(const TableDescriptor& table) {
     if (iceberg && is_timestamp && column.type.precision > 6)
       warnings.push_back(fmt::format(
           "Iceberg keeps only microseconds of column '{}'; use precision 6, or Paimon", column.name));
+  }
+  if (table.properties.contains(kLakeDatabaseNameKey) || table.properties.contains(kLakeTableNameKey)) {
+    warnings.emplace_back(
+        "Flink connector 0.9.1 and its tiering job look for the lake table under the table's own name; use "
+        "built-in tiering, and read the lake table through a Paimon catalog");
   }
   const AutoPartitionOptions& automatic = options->auto_partition;
   if (!table.has_primary_key() && automatic.enabled && automatic.num_precreate > 0) {

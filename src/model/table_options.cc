@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "base/quantity.h"
+#include "model/lake_path.h"
 #include "model/names.h"
 
 namespace strom::model {
@@ -103,6 +104,14 @@ Status read_statistics(std::string_view, std::string_view text, StatisticsColumn
   return {};
 }
 
+// lake_path() reads the value.
+Status check_lake_name(std::string_view key, const std::string& value) {
+  const std::optional<std::string> reason = invalid_name_reason(value);
+  if (!reason) return {};
+  return make_error(key == kLakeTableNameKey ? ErrorCode::kInvalidTable : ErrorCode::kInvalidDatabase,
+                    "invalid name '{}' in '{}': {}", value, key, *reason);
+}
+
 // A known key: how its value is read into the options, and whether ALTER TABLE may change it.
 struct Option {
   std::string_view key;
@@ -143,6 +152,8 @@ constexpr auto kOptions = std::to_array<Option>({
     {kLakeHistoricalPartitionKey, true,
      STROM_READ(read_enum(key, value, kBooleans, to.lake_historical_partition))},
     {kLakeFormatKey, false, STROM_READ(read_enum(key, value, kLakeFormats, to.lake_format))},
+    {kLakeDatabaseNameKey, true, STROM_READ(((void)to, check_lake_name(key, value)))},
+    {kLakeTableNameKey, true, STROM_READ(((void)to, check_lake_name(key, value)))},
     {kLakeFreshnessKey, true, STROM_READ(read_duration(key, value, to.lake_freshness))},
     {kLakeAutoCompactionKey, true, STROM_READ(read_enum(key, value, kBooleans, to.lake_auto_compaction))},
     {kLakeAutoExpireSnapshotKey, true,

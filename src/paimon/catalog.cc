@@ -1,5 +1,7 @@
 #include "paimon/catalog.h"
 
+#include "model/lake_path.h"
+#include "paimon/evolution.h"
 #include "paimon/table.h"
 #include "paimon/table_layout.h"
 
@@ -71,11 +73,19 @@ class FileCatalog final : public columnar::Catalog {
     });
   }
 
+  Status evolve_table(const model::TablePath& path, const lake::Evolution& evolution) override {
+    TableDirectory directory(store_, root_of(path));
+    const bool has_snapshots = !STROM_TRY(directory.snapshot_ids()).empty();
+    return update_schema(
+        directory, [&](TableSchema& schema) { return evolve_schema(schema, evolution, has_snapshots); });
+  }
+
   Result<std::unique_ptr<columnar::LakeTable>> open_table(const model::TableInfo& table) override {
-    auto directory = std::make_shared<TableDirectory>(store_, root_of(table.path));
+    auto directory =
+        std::make_shared<TableDirectory>(store_, root_of(model::lake_path(table.path, table.properties)));
     TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
     return std::unique_ptr<columnar::LakeTable>(
-        std::make_unique<Table>(std::move(directory), std::move(schema), table.descriptor()));
+        std::make_unique<Table>(std::move(directory), std::move(schema), table));
   }
 
  private:

@@ -4,8 +4,10 @@
 
 #include <arrow/api.h>
 
+#include "columnar/column_view.h"
 #include "format/bucketing.h"
 #include "paimon/data_reader.h"
+#include "paimon/evolution.h"
 #include "paimon/statistics.h"
 #include "paimon/table_options.h"
 
@@ -173,7 +175,8 @@ class ScanPlanner {
 }  // namespace
 
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
-                                               int64_t snapshot_id, const std::vector<ColumnRange>& ranges) {
+                                               const model::TableInfo& table, int64_t snapshot_id,
+                                               const std::vector<ColumnRange>& ranges) {
   const std::optional<Snapshot> snapshot = STROM_TRY(directory->snapshot(snapshot_id));
   if (!snapshot) {
     return make_error(ErrorCode::kLakeSnapshotNotExist,
@@ -183,9 +186,11 @@ Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirect
   const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
   STROM_TRY(check_readable(*schema));
   const auto live = STROM_TRY(directory->live_files(STROM_TRY(directory->manifests(*snapshot))));
-  ScanPlanner planner(directory, schema, ranges);
+  const auto view = STROM_TRY(columnar::ColumnView::make(table, lake_columns(*schema)));
+  const std::vector<ColumnRange> usable = view.usable(ranges);
+  ScanPlanner planner(directory, schema, usable);
   for (const auto& [bucket, files] : *live) STROM_TRY(planner.add_bucket(bucket, files));
-  return planner.take_splits();
+  return view.adapt(planner.take_splits());
 }
 
 }  // namespace strom::paimon

@@ -6,9 +6,9 @@
 
 namespace strom::paimon {
 
-// See columnar::LakeTable::plan(). Columns are those of the latest schema.
+// See columnar::LakeTable::plan().
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
-                                               int64_t snapshot_id,
+                                               const model::TableInfo& table, int64_t snapshot_id,
                                                const std::vector<columnar::ColumnRange>& ranges);
 
 }  // namespace strom::paimon

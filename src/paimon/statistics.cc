@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "format/row/row_converter.h"
+#include "model/schema_mapping.h"
 #include "paimon/types.h"
 
 namespace strom::paimon {
@@ -69,7 +71,9 @@ Result<Bounds> column_bounds(TableDirectory& directory, const DataFile& file, co
   const TableSchemaPtr schema = STROM_TRY(directory.schema(file.schema_id));
   const auto stored = std::ranges::find(schema->fields, field->id, &Field::id);
   if (stored == schema->fields.end()) return Bounds{.all_null = true};  // added later
-  if (!stored->type || !same_type(stored->type->not_null(), field->type->not_null())) return Bounds();
+  if (!stored->type) return Bounds();
+  const bool widened = model::is_widening(*stored->type, *field->type);
+  if (!widened && !same_type(stored->type->not_null(), field->type->not_null())) return Bounds();
 
   const auto& names = file.statistics_columns;
   const auto index = static_cast<size_t>(names ? std::ranges::find(*names, stored->name) - names->begin()
@@ -79,6 +83,10 @@ Result<Bounds> column_bounds(TableDirectory& directory, const DataFile& file, co
   Bounds bounds{.all_null = statistics.null_counts[index] == file.rows};
   bounds.min = STROM_TRY(decode_binary_field(*stored->type, index, statistics.min));
   bounds.max = STROM_TRY(decode_binary_field(*stored->type, index, statistics.max));
+  if (widened) {
+    bounds.min = format::widen_value(std::move(bounds.min), *field->type);
+    bounds.max = format::widen_value(std::move(bounds.max), *field->type);
+  }
   return bounds;
 }
 

@@ -1,6 +1,9 @@
 #include "paimon/table.h"
 
+#include <algorithm>
+
 #include "paimon/compaction.h"
+#include "paimon/evolution.h"
 #include "paimon/expiry.h"
 #include "paimon/scan.h"
 #include "paimon/table_layout.h"
@@ -14,7 +17,18 @@ Result<std::optional<lake::TieringSnapshot>> Table::refresh() {
   return head_.tiering;
 }
 
+Result<bool> Table::evolved_since_snapshot() {
+  if (!head_.tiering || !schema_->options.contains(lake::kColumnMapProperty)) return false;
+  const std::optional<Snapshot> snapshot = head_.latest->id == head_.tiering->id
+                                               ? head_.latest
+                                               : STROM_TRY(directory_->snapshot(head_.tiering->id));
+  if (!snapshot || snapshot->schema_id >= schema_->id) return false;
+  const TableSchemaPtr committed = STROM_TRY(directory_->schema(snapshot->schema_id));
+  return !std::ranges::equal(committed->fields, schema_->fields, {}, &Field::stored, &Field::stored);
+}
+
 Result<TableVersion> Table::writable_version() {
+  STROM_TRY(lake::check_same_schema(lake_columns(*schema_), table_));
   STROM_TRY(check_writable(*schema_));
   STROM_TRY(check_layout(*schema_, descriptor_, ExtraColumns::kRefuse));
   const TableOptions options = STROM_TRY(parse_options(*schema_));
@@ -50,7 +64,7 @@ Status Table::remove_orphans(int64_t older_than_ms) {
 
 Result<std::vector<columnar::Split>> Table::plan(int64_t snapshot,
                                                  const std::vector<columnar::ColumnRange>& ranges) {
-  return plan_scan(directory_, snapshot, ranges);
+  return plan_scan(directory_, table_, snapshot, ranges);
 }
 
 }  // namespace strom::paimon

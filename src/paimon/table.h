@@ -8,10 +8,14 @@ namespace strom::paimon {
 
 class Table final : public columnar::LakeTable {
  public:
-  Table(std::shared_ptr<TableDirectory> directory, TableSchemaPtr schema, model::TableDescriptor descriptor)
-      : directory_(std::move(directory)), schema_(std::move(schema)), descriptor_(std::move(descriptor)) {}
+  Table(std::shared_ptr<TableDirectory> directory, TableSchemaPtr schema, model::TableInfo table)
+      : directory_(std::move(directory)),
+        schema_(std::move(schema)),
+        table_(std::move(table)),
+        descriptor_(table_.descriptor()) {}
 
   Result<std::optional<lake::TieringSnapshot>> refresh() override;
+  Result<bool> evolved_since_snapshot() override;
   Result<std::unique_ptr<columnar::Transaction>> begin() override;
   Result<std::unique_ptr<columnar::Transaction>> compact(const std::function<bool()>& stop) override;
   Status pin(std::optional<int64_t> snapshot) override;
@@ -25,6 +29,7 @@ class Table final : public columnar::LakeTable {
 
   std::shared_ptr<TableDirectory> directory_;
   TableSchemaPtr schema_;
+  model::TableInfo table_;
   model::TableDescriptor descriptor_;
   TableHead head_;
 };

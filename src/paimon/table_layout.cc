@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "columnar/batch.h"
+#include "lake/column_map.h"
 #include "paimon/types.h"
 
 namespace strom::paimon {
@@ -63,8 +64,8 @@ Result<OptionMap> options_for(const model::TableDescriptor& descriptor) {
     for (const auto& [key, value] : *properties) {
       if (key.starts_with("table.datalake.paimon.")) continue;
       const std::string name = key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key;
-      if (is_one_of(name,
-                    {"bucket", "bucket-key", "path", "partition.legacy-name", "primary-key", "partition"})) {
+      if (is_one_of(name, {"bucket", "bucket-key", "path", "partition.legacy-name", "primary-key",
+                           "partition", lake::kColumnMapProperty})) {
         return make_error(ErrorCode::kInvalidConfig,
                           "property {} cannot be set: it is derived from the table's definition; remove it",
                           key);

@@ -9,6 +9,7 @@
 #include "client/lookuper.h"
 #include "columnar/arrow_status.h"
 #include "format/arrow/writer.h"
+#include "tier/table_reader.h"
 
 namespace strom::query {
 
@@ -16,14 +17,18 @@ namespace {
 
 async::Task<Result<std::vector<format::RowValue>>> find_rows(client::Connection* connection,
                                                              const model::TableInfo* table,
-                                                             client::LookupOptions options,
+                                                             const std::vector<model::Column>* columns,
                                                              std::vector<format::RowValue> keys,
                                                              async::Deadline deadline) {
+  client::LookupOptions options;
+  for (const model::Column& column : *columns) options.columns.push_back(column.name);
   auto lookuper =
       STROM_CO_TRY(co_await client::Lookuper::open(*connection, table->path, std::move(options), deadline));
   Result<std::vector<format::RowValue>> rows =
       make_error(ErrorCode::kTableNotExist, "table {} was recreated during the query", table->path);
-  if (lookuper->table().table_id == table->table_id) {
+  if (const Status same = tier::check_same_columns(lookuper->columns(), *columns); !same.ok()) {
+    rows = same.error();
+  } else if (lookuper->table().table_id == table->table_id) {
     rows = co_await lookuper->lookup_in_every_bucket(std::move(keys), deadline);
   }
   co_await lookuper->close();
@@ -35,14 +40,11 @@ async::Task<Result<std::vector<format::RowValue>>> find_rows(client::Connection*
 Result<columnar::Batch> look_up(const Source& source, const model::TableInfo& table,
                                 const std::vector<model::Column>& columns,
                                 const std::vector<format::RowValue>& keys) {
-  client::LookupOptions options;
   std::vector<model::DataField> fields;
-  for (const model::Column& column : columns) {
-    options.columns.push_back(column.name);
-    fields.push_back({column.name, column.type});
-  }
+  fields.reserve(columns.size());
+  for (const model::Column& column : columns) fields.push_back({column.name, column.type});
   const std::vector<format::RowValue> rows = STROM_TRY(source.ask([&](client::Admin&, async::Deadline until) {
-    return find_rows(&source.connection, &table, options, keys, until);
+    return find_rows(&source.connection, &table, &columns, keys, until);
   }));
   const columnar::SchemaPtr schema = columnar::row_schema(columns);
   if (rows.empty()) return columnar::from_arrow(arrow::RecordBatch::MakeEmpty(schema));

@@ -13,6 +13,16 @@ namespace {
 
 constexpr int kMaxPlans = 8;
 
+// The error, with its likely cause if the table no longer has the scan's schema.
+Error with_schema_change(const ScanParts& parts, const Error& error) {
+  const model::TableInfo& table = parts.request().table;
+  const auto now = parts.source().ask(
+      [&](client::Admin& admin, async::Deadline until) { return admin.table(table.path, until); });
+  if (!now.ok() || now->table_id != table.table_id || now->schema_id == table.schema_id) return error;
+  return make_error(error.code, "{}. Table {} was altered during the scan; run it again", error.message,
+                    table.path);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<UnionScan>> UnionScan::open(const Source& source, ScanRequest request,
@@ -75,7 +85,8 @@ Status UnionScan::recover(const Error& error) {
       (replaced || error.code == ErrorCode::kPartitionNotExists)) {
     return plan();
   }
-  if (!replaced || !plan_->snapshot) return error;
+  if (!replaced || !plan_->snapshot || error.code == ErrorCode::kInvalidColumnProjection)
+    return with_schema_change(*parts_, error);
   return make_error(error.code, "{}. Lake snapshot {} of {} may have expired during the scan; run it again",
                     error.message, *plan_->snapshot, parts_->request().table.path);
 }

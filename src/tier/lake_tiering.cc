@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <semaphore>
 
+#include "model/lake_path.h"
 #include "tier/bucket_copy.h"
 
 namespace strom::tier {
@@ -72,8 +73,15 @@ std::function<bool()> LakeTiering::timer() const {
 
 Task<Result<std::optional<lake::TieringSnapshot>>> LakeTiering::refresh() {
   return blocking([this]() -> Result<std::optional<lake::TieringSnapshot>> {
-    if (lake_ == nullptr)
-      lake_ = STROM_TRY(STROM_TRY(resources_.warehouse_of(table_))->catalog->open_table(table_));
+    if (lake_ == nullptr) {
+      columnar::Catalog& catalog = *STROM_TRY(resources_.warehouse_of(table_))->catalog;
+      // LAKE-10: completes an ALTER that did not reach the lake table.
+      STROM_TRY(catalog.evolve_table(model::lake_path(table_.path, table_.properties),
+                                     {.table = lake::table_identity(table_.table_id, table_.created),
+                                      .schema_id = table_.schema_id,
+                                      .descriptor = table_.descriptor()}));
+      lake_ = STROM_TRY(catalog.open_table(table_));
+    }
     base_ = STROM_TRY(lake_->refresh());
     return base_;
   });
@@ -142,8 +150,9 @@ Result<lake::Written> LakeTiering::copy(const std::vector<BucketPlan>& plans) {
 Task<Result<lake::Written>> LakeTiering::write(model::LakeOffsets tiered) {
   return blocking([this, tiered = std::move(tiered)]() -> Result<lake::Written> {
     const std::vector<BucketPlan> plans = STROM_TRY(plan(tiered));
-    if (plans.empty()) return lake::Written();
+    if (plans.empty() && !STROM_TRY(lake_->evolved_since_snapshot())) return lake::Written();
     transaction_ = STROM_TRY(lake_->begin());
+    if (plans.empty()) return lake::Written{.offsets = tiered};
     return copy(plans);
   });
 }

@@ -189,6 +189,7 @@ Result<BucketState> TableReader::read_state(const SourceBucket& bucket) const {
   }));
   const client::KvScanner& source = *opened;
   auto scanner = std::make_unique<ScannerHandle<client::KvScanner, client::KvRows>>(loop, std::move(opened));
+  STROM_TRY(check_same_columns(source.columns(), columns_));
   std::vector<client::KvRows> first;
   while (first.empty() && !scanner->finished()) first = STROM_TRY(scanner->poll());
   // Recorded before the first page is handed over, and never changed.
@@ -201,6 +202,14 @@ Result<BucketState> TableReader::read_state(const SourceBucket& bucket) const {
                                         [columns = columns_, schema = schema_](const client::KvRows& rows) {
                                           return decode_kv_rows(rows, columns, schema);
                                         })};
+}
+
+Status check_same_columns(const std::vector<model::Column>& found, const std::vector<model::Column>& wanted) {
+  for (size_t i = 0; i < wanted.size(); ++i) {
+    if (i >= found.size() || found[i].id != wanted[i].id || found[i].type != wanted[i].type)
+      return make_error(ErrorCode::kInvalidColumnProjection, "column {} has changed", wanted[i].name);
+  }
+  return {};
 }
 
 Result<std::string> partition_name(const model::TableInfo& table, const std::vector<format::Value>& values) {

@@ -54,6 +54,9 @@ class TableReader {
   columnar::SchemaPtr schema_;
 };
 
+// kInvalidColumnProjection unless the columns that a client found by name in the newest schema are `wanted`.
+Status check_same_columns(const std::vector<model::Column>& found, const std::vector<model::Column>& wanted);
+
 // The server's name of the partition with these typed values.
 Result<std::string> partition_name(const model::TableInfo& table, const std::vector<format::Value>& values);
 

@@ -1,6 +1,7 @@
 #include "tests/fuzz/paimon_files.h"
 
 #include "lake/avro.h"
+#include "lake/column_map.h"
 #include "paimon/partition_path.h"
 #include "paimon/snapshot.h"
 #include "paimon/table_options.h"
@@ -34,6 +35,8 @@ Buffer uncompressed_avro(const Buffer& file) {
 void paimon_files(ByteView input) {
   (void)paimon::Snapshot::parse(input);
   (void)paimon::parse_consumer(input);
+  if (const auto map = lake::ColumnMap::parse(as_text(input)))
+    STROM_CHECK(lake::ColumnMap::parse(map->to_text()).value() == *map, "a column map does not read back");
   if (const auto schema = paimon::TableSchema::parse(input)) {
     (void)paimon::parse_options(*schema);
     (void)paimon::check_writable(*schema);
@@ -62,7 +65,9 @@ std::vector<Buffer> paimon_file_seeds() {
   const paimon::ManifestEntries entries = {{true, std::make_shared<const paimon::DataFile>(file)}};
   const paimon::Manifest manifest = paimon::describe_manifest("m", 1, entries, partition_type).value();
   return {
-      schema.serialize(0), paimon::serialize_consumer(1),
+      schema.serialize(0),
+      paimon::serialize_consumer(1),
+      seed({}, R"({"table":"1@2","schema":3,"highest":4,"fields":[[0,1],[4,7]]})"),
       seed({},
            R"({"version":3,"id":1,"schemaId":0,"baseManifestList":"a","deltaManifestList":"b","timeMillis":1,
                        "commitUser":"__fluss_lake_tiering","properties":{"fluss-offsets":"/o"}})"),

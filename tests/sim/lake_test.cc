@@ -28,7 +28,7 @@ constexpr int32_t kLakeBuckets = 2;
 Deadline lake_deadline(client::Connection& connection) { return Deadline::after(connection.loop(), 5min); }
 
 struct AcceptingCatalog final : coordinator::LakePort {
-  Task<Status> apply(coordinator::LakeDdl, model::Properties, Deadline) override { co_return Status(); }
+  Task<Status> apply(coordinator::LakeOperation, model::Properties, Deadline) override { co_return Status(); }
   Task<std::string> run_worker(std::string, model::Properties, async::StopSource&) override {
     co_return "no built-in worker";
   }

@@ -56,6 +56,7 @@ void Lake::start() {
   if (supervisor_) supervisor_->start(fmt::format("builtin-{}", coordinator_.state().epoch));
   scope_.spawn(follow_tables());
   scope_.spawn(expire_partitions());
+  scope_.spawn(finish_schema_changes());
 }
 
 void Lake::request_stop() {
@@ -156,7 +157,9 @@ Result<LakeHeartbeatResult> Lake::heartbeat(const LakeHeartbeat& request) {
         report(entry, [&] { return schedule_.finish(entry.round, entry.more, entry.size, time); }));
   }
   if (!request.failed.empty() || !request.finished.empty()) log_failures();
-  const auto round = request.request_table ? schedule_.assign(request.worker, time) : std::nullopt;
+  // The Flink job maps columns by position, and would write into a lake table of an older schema.
+  const bool assigns = request.request_table && (request.worker.is_strom || schemas_followed_);
+  const auto round = assigns ? schedule_.assign(request.worker, time) : std::nullopt;
   const TableState* table = round ? coordinator_.state().find_table(round->table) : nullptr;
   if (table != nullptr) result.assigned.emplace(table->path, *round);
   return result;

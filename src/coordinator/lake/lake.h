@@ -68,7 +68,7 @@ class Lake {
   void request_stop();
   async::Task<void> stop();
 
-  // Coordinator::submit() for CreateTable and AlterTable: changes the lake catalog first where needed.
+  // Coordinator::submit() for CreateTable and AlterTable: with the lake catalog's part, if any.
   async::Task<Status> submit_ddl(Event event, std::string client = {});
   Result<LakeHeartbeatResult> heartbeat(const LakeHeartbeat& request);
   LakeRegistry& registry() { return registry_; }
@@ -91,7 +91,12 @@ class Lake {
   void note_worker(const TieringWorker& worker);
   void log_failures();
   // lake_ddl.cc
-  async::Task<Status> apply_ddl(LakeDdl ddl, async::Deadline deadline);
+  async::Deadline catalog_deadline();
+  async::Task<Status> apply_ddl(LakeOperation operation, async::Deadline deadline);
+  // lake_evolution.cc. Nullopt if the table has changed since `ddl` was planned.
+  async::Task<Result<std::optional<LakeOperation>>> operation_for(LakeDdl ddl);
+  async::Task<void> follow_schema(TablePath path);  // the caller has the catalog's turn
+  async::Task<void> finish_schema_changes();
   // lake_expiry.cc
   async::Task<void> expire_partitions();
   async::Task<void> expire_partition(DropPartition event);
@@ -105,8 +110,9 @@ class Lake {
   LakeRegistry registry_;
   TieringSchedule schedule_;
   std::optional<WorkerSupervisor> supervisor_;
-  async::Turns catalog_;  // one catalog call at a time
-  bool loaded_ = false;   // the schedule has the tables
+  async::Turns catalog_;           // one catalog call at a time
+  bool loaded_ = false;            // the schedule has the tables
+  bool schemas_followed_ = false;  // finish_schema_changes() has ended
   std::optional<Timestamp> strom_worker_seen_, flink_job_seen_;
   async::Instant flink_job_logged_{INT64_MIN};
   std::map<TableId, std::string> logged_errors_;

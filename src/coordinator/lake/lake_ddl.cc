@@ -1,5 +1,6 @@
 // CREATE TABLE and ALTER TABLE of lake tables: the catalog first, then the metadata store. A plan that needs
 // a catalog operation returns it instead of taking effect, until the event carries exactly that operation.
+// A change of columns cannot be undone in the lake, so the catalog only checks it first, and applies it last.
 #include "base/contains.h"
 #include "base/logging.h"
 #include "coordinator/lake/lake.h"
@@ -26,17 +27,22 @@ void log_connector_warnings(const LakeDdl& ddl) {
 
 }  // namespace
 
-Task<Status> Lake::apply_ddl(LakeDdl ddl, async::Deadline deadline) {
+async::Deadline Lake::catalog_deadline() {
+  return scope_.deadline_after(coordinator_.settings().options.get(option::kLakeCatalogTimeout));
+}
+
+Task<Status> Lake::apply_ddl(LakeOperation operation, async::Deadline deadline) {
+  const TablePath path = operation.ddl.path;
   if (port_ == nullptr)
     co_return make_error(ErrorCode::kLakeStorageNotConfigured,
                          "this server was built without a lake catalog");
   if (deadline.passed(loop_) || deadline.stopped()) {
     co_return make_error(ErrorCode::kUnknownServerError,
-                         "table {}: timed out waiting for other lake catalog operations; retry", ddl.path);
+                         "table {}: timed out waiting for other lake catalog operations; retry", path);
   }
-  const TablePath path = ddl.path;
   const Status applied = co_await port_->apply(
-      std::move(ddl), lake_config(coordinator_.state(), coordinator_.settings()).child_options(), deadline);
+      std::move(operation), lake_config(coordinator_.state(), coordinator_.settings()).child_options(),
+      deadline);
   if (!applied.ok())
     log_warn("coordinator", "lake catalog operation failed table={} reason={}", path,
              applied.error().message);
@@ -46,20 +52,28 @@ Task<Status> Lake::apply_ddl(LakeDdl ddl, async::Deadline deadline) {
 Task<Status> Lake::submit_ddl(Event event, std::string client) {
   if (!std::holds_alternative<LakeDdl>(STROM_CO_TRY(co_await coordinator_.decide(event, client))))
     co_return Status();
-  const auto deadline =
-      scope_.deadline_after(coordinator_.settings().options.get(option::kLakeCatalogTimeout));
+  const auto deadline = catalog_deadline();
   const auto turn = co_await catalog_.next();
   auto* create = std::get_if<CreateTable>(&event);
   std::optional<LakeDdl>& applied = create != nullptr ? create->applied : std::get<AlterTable>(event).applied;
+  bool lake_follows = false;
   for (int attempt = 0;; ++attempt) {
-    Answer answer = STROM_CO_TRY(co_await coordinator_.decide(event, client));
-    auto* required = std::get_if<LakeDdl>(&answer);
+    Result<Answer> answer = co_await coordinator_.decide(event, client);
+    auto* required = answer.ok() ? std::get_if<LakeDdl>(&*answer) : nullptr;
+    if (required == nullptr && lake_follows) {  // after an error too: the schema may be committed
+      co_await follow_schema(applied->path);
+      (void)request_sync(applied->path);  // for a snapshot with the new schema
+    }
+    if (!answer.ok()) co_return answer.error();
     if (required == nullptr) break;
     if (attempt == kMaxCatalogAttempts) {
       co_return make_error(ErrorCode::kUnknownServerError,
                            "table {} kept changing during the lake catalog operation; retry", required->path);
     }
-    STROM_CO_TRY(co_await apply_ddl(*required, deadline));
+    std::optional<LakeOperation> operation = STROM_CO_TRY(co_await operation_for(*required));
+    if (!operation) continue;
+    lake_follows = operation->kind == LakeOperation::Kind::kCheck;
+    STROM_CO_TRY(co_await apply_ddl(*std::move(operation), deadline));
     applied = std::move(*required);
   }
   if (applied) log_connector_warnings(*applied);

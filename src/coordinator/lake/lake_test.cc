@@ -16,8 +16,8 @@ using namespace std::chrono_literals;
 class FakeLakePort final : public LakePort {
  public:
   explicit FakeLakePort(async::EventLoop& loop) : loop_(loop) {}
-  Task<Status> apply(LakeDdl ddl, model::Properties, async::Deadline) override {
-    applied.push_back(std::move(ddl));
+  Task<Status> apply(LakeOperation operation, model::Properties, async::Deadline) override {
+    applied.push_back(std::move(operation.ddl));
     co_await async::sleep_until(loop_, async::Deadline::after(loop_, 1s));
     co_return Status();
   }

@@ -1,6 +1,7 @@
 #include "coordinator/lake/rules.h"
 
 #include "format/key/key_encoder.h"
+#include "model/lake_path.h"
 #include "model/names.h"
 
 namespace strom::coordinator {
@@ -85,6 +86,12 @@ Status complete_lake_alteration(const LakeConfig& config, const TableState& tabl
                         model::kLakeEnabledKey);
     }
   }
+  const TablePath lake_path = model::lake_path(table.path, table.registration.properties);
+  if ((is_lake_table(table) || table.lake) && model::lake_path(table.path, properties) != lake_path) {
+    return make_error(ErrorCode::kInvalidAlterTable,
+                      "'{}' and '{}' cannot be altered: table {} already has the lake table {}",
+                      model::kLakeDatabaseNameKey, model::kLakeTableNameKey, table.path, lake_path);
+  }
   if (!enables) return {};
   const LakeFormat format = STROM_TRY(stamp_lake_format(config, properties));
   if (!had_format) STROM_TRY(check_same_layout(table_info(table), format));
@@ -93,6 +100,13 @@ Status complete_lake_alteration(const LakeConfig& config, const TableState& tabl
 }
 
 Status check_lake_table(const TableOptions& options, const TableDescriptor& table) {
+  for (const std::string_view key : {model::kLakeDatabaseNameKey, model::kLakeTableNameKey}) {
+    if (!table.properties.contains(key) ||
+        options.lake_format.value_or(LakeFormat::kPaimon) == LakeFormat::kPaimon)
+      continue;
+    return make_error(ErrorCode::kInvalidConfig, "'{}' needs the lake format paimon, found {}; remove it",
+                      key, to_string(*options.lake_format));
+  }
   if (!options.lake_enabled) return {};
   if (!options.lake_format || options.lake_format == LakeFormat::kHudi) {
     return make_error(ErrorCode::kInvalidTable, "'{}' is {}; a lake table needs paimon, iceberg or lance",
@@ -110,6 +124,22 @@ Status check_lake_table(const TableOptions& options, const TableDescriptor& tabl
   return {};
 }
 
+Status check_lake_path_is_free(const State& state, const LakeDdl& ddl) {
+  const TablePath wanted = model::lake_path(ddl.path, ddl.descriptor.properties);
+  const auto format = STROM_TRY(TableOptions::parse(ddl.descriptor.properties)).lake_format;
+  for (const auto& [path, table] : state.tables) {
+    const Properties& properties = table.registration.properties;
+    if (path == ddl.path || !(is_lake_table(table) || table.lake)) continue;
+    if (model::lake_path(path, properties) != wanted ||
+        TableOptions::parse(properties)->lake_format != format)
+      continue;
+    return make_error(ErrorCode::kLakeTableAlreadyExist,
+                      "the lake table {} belongs to table {}; choose another name with '{}'", wanted, path,
+                      model::kLakeTableNameKey);
+  }
+  return {};
+}
+
 // Disabling needs no catalog, so that it works while the catalog is down.
 Result<std::optional<LakeDdl>> required_lake_ddl(const TablePath& path, const TableDescriptor* previous,
                                                  const TableDescriptor& next) {
@@ -120,7 +150,7 @@ Result<std::optional<LakeDdl>> required_lake_ddl(const TablePath& path, const Ta
     return std::optional(LakeDdl{path, next, *previous, false});
   if (next.schema == previous->schema) return std::optional<LakeDdl>();
   return make_error(ErrorCode::kInvalidAlterTable,
-                    "cannot add columns to table {}: the schema of a Lance table is fixed", path);
+                    "cannot alter the columns of table {}: the schema of a Lance table is fixed", path);
 }
 
 }  // namespace strom::coordinator

@@ -20,6 +20,9 @@ Status complete_lake_alteration(const LakeConfig& config, const TableState& tabl
 // What the lake's format demands of a table that has the lake enabled.
 Status check_lake_table(const model::TableOptions& options, const model::TableDescriptor& table);
 
+// kLakeTableAlreadyExist if another table tiers into the lake table that `ddl` creates.
+Status check_lake_path_is_free(const State& state, const LakeDdl& ddl);
+
 // The catalog operation that must precede a table's change from `previous` (null at creation) to `next`.
 Result<std::optional<LakeDdl>> required_lake_ddl(const TablePath& path,
                                                  const model::TableDescriptor* previous,
