@@ -58,7 +58,9 @@ def test_alterations_reach_the_catalog_only_while_the_lake_is_enabled(make_serve
         alter(client, "fluss.t", ENABLE)
         alter(client, "fluss.t", {"table.datalake.freshness": "5s"})
         client.add_column("fluss.t", "d")
-        enable, freshness, column = lake.calls()
+        enable, freshness, check, column = lake.calls()
+        assert (check["op"], column["op"], check["descriptor"]) == ("check", "evolve", column["descriptor"])
+        assert [call["committed"]["schema_id"] for call in lake.calls()] == [2, 2, 2, 3]
         assert (enable["op"], enable["allow_data"]) == ("create", True)
         assert enable["descriptor"]["properties"]["table.datalake.format"] == "paimon"
         assert (freshness["op"], freshness["previous"]) == ("alter", enable["descriptor"])
@@ -72,8 +74,9 @@ def test_alterations_reach_the_catalog_only_while_the_lake_is_enabled(make_serve
         assert "table.datalake.paimon.warehouse" not in properties(client, "fluss.t")
 
 
-def test_concurrent_alterations_reach_the_catalog_in_order(make_server, lake):
-    server = make_server(lake.options).start()
+@pytest.mark.parametrize("tiering, operations", [("builtin", ["check", "evolve"]), ("external", ["alter"])])
+def test_concurrent_alterations_reach_the_catalog_in_order(make_server, lake, tiering, operations):
+    server = make_server({**lake.options, "strom.lake.tiering": tiering}).start()
 
     def add(name):
         with server.client(timeout=60) as client:
@@ -82,7 +85,8 @@ def test_concurrent_alterations_reach_the_catalog_in_order(make_server, lake):
     with server.client() as client, concurrent.futures.ThreadPoolExecutor(4) as pool:
         client.create_table("fluss.t", properties=LAKE)
         list(pool.map(add, "cdef"))
-        calls = lake.calls()
+        assert [call["op"] for call in lake.calls()] == ["create", *operations * 4]
+        calls = [call for call in lake.calls() if call["op"] != "evolve"]
         assert [call["previous"] for call in calls[1:]] == [call["descriptor"] for call in calls[:-1]]
         assert [one["name"] for one in calls[-1]["descriptor"]["schema"]["columns"]] == client.columns("fluss.t")[1]
 

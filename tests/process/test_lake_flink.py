@@ -10,6 +10,7 @@ import pytest
 
 import cli
 import fake_lake
+from evolving import Column, Evolving
 from flink_lake import HERE, ROOT, FlinkError, FlinkLake
 from harness import poll
 from lake import FORMATS, create_lake_table, lake_options, sync
@@ -165,6 +166,27 @@ def test_handover_in_both_directions_keeps_every_row_once(site):
     site.server.wait_for(lambda: "the Flink tiering job gets no tables" in site.server.text(), "did not say why", 120)
     tables[0].sync()
     assert fake_lake.status(site.server, "log")["worker"].startswith("builtin")
+
+
+def test_the_job_continues_a_table_that_evolved_under_builtin_tiering(site):
+    table = Evolving(site.tier_with("builtin").server, "t", [Column(name, "INT") for name in "abc"], keyed=False)
+    table.write()
+    sync(site.server, "t")
+    table.write()
+    table.drop("a")
+    table.rename("b", "a")
+    table.modify("c", "BIGINT")
+    table.add("b", "INT", after="id")
+    site.tier_with("external")
+    table.write()
+    sync(site.server, "t")
+    table.add("d", "INT")
+    table.write()
+    sync(site.server, "t")
+    table.write()
+    table.check_sql()
+    printed = sorted(tuple("null" if value is None else str(value) for _, value in row) for row in table.expected())
+    assert site.session("batch").query("SELECT * FROM t") == printed
 
 
 def test_flink_creates_writes_and_alters_a_lake_table(site):

@@ -281,6 +281,8 @@ def test_rest_catalog(make_server, tmp_path, readers, java):
         java.ask(command="lose_responses", count=round_number % 3)
         change_at_random(server, "t", model, generator)
     cli.strom(server, "table", "alter", "t", "--add-column", "note STRING", "--set", "iceberg.owner=shop")
+    for rename in ("v=w", "w=v"):  # back to a schema that the catalog knows
+        cli.strom(server, "table", "alter", "t", "--rename-column", rename)
     cli.write(server, "upsert", "t", [{"id": 1000, "v": "a", "note": "b"}])
     sync(server, "t")
 
