@@ -1,10 +1,14 @@
 #include "kv/rocks_shared.h"
 
+#include <algorithm>
+#include <bit>
+
 #include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/rate_limiter.h>
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
+#include <sched.h>
 
 #include "base/logging.h"
 
@@ -39,7 +43,20 @@ rocksdb::BlockBasedTableOptions table_options(const RocksConfig& config,
   table.block_cache = std::move(cache);
   table.cache_index_and_filter_blocks = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;
+  // A cache miss then reads one partition of a few KiB, not the megabytes of a file's whole filter or index.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
+  table.metadata_block_size = 4 << 10;
+  table.pin_top_level_index_and_filter = true;
   return table;
+}
+
+// A block that exceeds its cache shard is never cached, and files of earlier versions have whole filters.
+std::shared_ptr<rocksdb::Cache> make_block_cache(size_t bytes) {
+  constexpr size_t kLeastShardBytes = 16 << 20;
+  constexpr int kMostShardBits = 6;
+  const auto bits = static_cast<int>(std::bit_width(bytes / kLeastShardBytes)) - 1;
+  return rocksdb::NewLRUCache(bytes, std::clamp(bits, 0, kMostShardBits));
 }
 
 void set_store_options(rocksdb::Options& options, const RocksConfig& config) {
@@ -75,7 +92,7 @@ RocksConfig RocksConfig::from(const Options& options, int processors) {
 }
 
 RocksShared::RocksShared(async::Worker& pool, const RocksConfig& config)
-    : config_(config), pool_(pool), cache_(rocksdb::NewLRUCache(config.block_cache_bytes)) {
+    : config_(config), pool_(pool), cache_(make_block_cache(config.block_cache_bytes)) {
   options_.env->SetBackgroundThreads(config.threads, rocksdb::Env::LOW);
   options_.env->SetBackgroundThreads(config.threads, rocksdb::Env::HIGH);
   options_.info_log = std::make_shared<RocksLog>();
@@ -99,7 +116,9 @@ RocksShared::RocksShared(async::Worker& pool, const RocksConfig& config)
   options_.fail_if_options_file_error = false;  // RocksFiles lets none be written
 }
 
-RocksShared::~RocksShared() = default;
+RocksShared::~RocksShared() {
+  for (ScratchSlot& slot : scratch_) delete slot.scratch.load();
+}
 
 Stores::Memory RocksShared::memory() const {
   return {.write_buffers = *table_bytes_, .cache = cache_->GetUsage()};
@@ -110,22 +129,22 @@ void RocksShared::limit_writing(int64_t bytes_per_second) {
     options_.rate_limiter->SetBytesPerSecond(bytes_per_second);
 }
 
+std::unique_ptr<LookupScratch> RocksShared::exchange_scratch(std::unique_ptr<LookupScratch> scratch) {
+  ScratchSlot& slot = scratch_[static_cast<size_t>(::sched_getcpu()) % scratch_.size()];
+  return std::unique_ptr<LookupScratch>(slot.scratch.exchange(scratch.release()));
+}
+
 std::unique_ptr<LookupScratch> RocksShared::take_scratch() {
-  std::lock_guard lock(scratch_mutex_);
-  if (scratch_.empty()) return std::make_unique<LookupScratch>();
-  std::unique_ptr<LookupScratch> scratch = std::move(scratch_.back());
-  scratch_.pop_back();
-  return scratch;
+  std::unique_ptr<LookupScratch> scratch = exchange_scratch(nullptr);
+  return scratch != nullptr ? std::move(scratch) : std::make_unique<LookupScratch>();
 }
 
 void RocksShared::give_back(std::unique_ptr<LookupScratch> scratch) {
-  constexpr size_t kKept = 32;
   constexpr size_t kMostKeys = 1024;
   if (scratch->keys.size() > kMostKeys) return;
   for (size_t i = 0; i < scratch->keys.size(); ++i) scratch->values[i].Reset();
   scratch->keys.clear();
-  std::lock_guard lock(scratch_mutex_);
-  if (scratch_.size() < kKept) scratch_.push_back(std::move(scratch));
+  exchange_scratch(std::move(scratch));
 }
 
 void RocksShared::add(const std::string& directory, FlushedStore& store) {

@@ -2,6 +2,7 @@
 // thread.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <functional>
 #include <map>
@@ -89,7 +90,12 @@ class RocksShared : public std::enable_shared_from_this<RocksShared> {
     uint64_t seen = 0;  // its writes when flush_idle() looked
     bool idle = true;   // it has seen to those up to there
   };
+  struct alignas(64) ScratchSlot {
+    std::atomic<LookupScratch*> scratch = nullptr;  // owned
+  };
   std::unique_ptr<LookupScratch> take_scratch();
+  // With the slot of the calling CPU core, so that cores share neither a lock nor a cache line.
+  std::unique_ptr<LookupScratch> exchange_scratch(std::unique_ptr<LookupScratch> scratch);
   void flush_largest();
 
   const RocksConfig config_;
@@ -97,8 +103,7 @@ class RocksShared : public std::enable_shared_from_this<RocksShared> {
   const std::shared_ptr<rocksdb::Cache> cache_;
   rocksdb::Options options_;
 
-  std::mutex scratch_mutex_;
-  std::vector<std::unique_ptr<LookupScratch>> scratch_;
+  std::array<ScratchSlot, 64> scratch_;
 
   std::mutex stores_mutex_;
   std::map<std::string, OpenStore> stores_;
