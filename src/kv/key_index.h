@@ -46,6 +46,10 @@ class KeyIndex {
   // For so many more.
   void reserve(size_t places);
   size_t bytes() const { return bytes_; }
+  // Resizes so many of the tables, in turn, to what they still hold.
+  void shrink(size_t tables) {
+    for (; tables > 0; --tables) make_anew(tables_[next_to_shrink_++ % kTables], 0);
+  }
 
   // Asks for the memory that find() will read for this hash, and doesn't wait for it.
   void fetch_ahead(uint64_t hash) const;
@@ -85,6 +89,7 @@ class KeyIndex {
   Place begin_ = 0;
   Place tidied_ = 0;  // at which place the last table was
   size_t next_to_tidy_ = 0;
+  size_t next_to_shrink_ = 0;
 };
 
 template <size_t kTables>

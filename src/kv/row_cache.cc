@@ -62,6 +62,7 @@ bool RowCache::set(const Key& key, std::optional<ByteView> value) {
   if (!key.bytes.empty()) std::memcpy(row->data(), key.bytes.data(), key.bytes.size());
   row->set_value(value);
   index_.put(key.hash, known, place);
+  if (ring_.end() >= rebalance_at_) rebalance();
   make_room();
   return known == nullptr;
 }
@@ -73,6 +74,30 @@ void RowCache::make_room() {
   if (ring_.end() - ring_.begin() <= room) return;
   ring_.pop_before(ring_.end() - room);
   index_.forget_before(static_cast<uint32_t>(ring_.begin()));
+}
+
+// It borrows before rows become old, which would make reads copy them.
+void RowCache::rebalance() {
+  if (pool_ == nullptr) return;
+  const size_t spare = max_bytes_ - std::min(max_bytes_, 2 * filter_bytes_);  // filters can't shrink
+  if (const size_t excess = std::min(pool_->excess(max_bytes_), spare); excess > 0) {
+    const size_t tables = (kIndexTables * excess + max_bytes_ - 1) / max_bytes_;
+    max_bytes_ -= excess;
+    make_room();
+    index_.shrink(tables);
+    make_room();
+    pool_->give_back(excess);
+  } else if (bytes() > max_bytes_ / 4 * 3 && max_bytes_ < 2 * kMostBytes) {
+    if (!std::exchange(borrows_, true)) pool_->join();
+    max_bytes_ += pool_->borrow(max_bytes_, max_bytes_ / 4);
+  }
+  rebalance_at_ = ring_.end() + static_cast<int64_t>(max_bytes_ / 32 / RowRing::kUnit);
+}
+
+// A filter that has overflowed is lost until its store is empty again, so it does not wait for a loan.
+size_t RowCache::filter_room() const {
+  const size_t most = std::max(max_bytes_, pool_ != nullptr ? pool_->equal_share() : 0) / kForKeys;
+  return most - std::min(most, filter_bytes_);
 }
 
 CachedRows::CachedRows(RowCache& cache, bool store_is_empty)
@@ -127,8 +152,7 @@ void CachedRows::set(const RowCache::Key& key, std::optional<ByteView> value) {
   const bool is_new = cache_.set(key, value);
   if (!is_new || !value || !knows_keys_) return;
   const size_t before = keys_.bytes();
-  const size_t most = cache_.max_bytes_ / kForKeys;
-  knows_keys_ = keys_.add(key.hash, most - std::min(most, cache_.filter_bytes_));
+  knows_keys_ = keys_.add(key.hash, cache_.filter_room());
   cache_.filter_bytes_ += keys_.bytes() - before;
 }
 

@@ -10,11 +10,13 @@
 //   begin               old_                 end
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <span>
 
 #include "kv/key_filter.h"
 #include "kv/key_index.h"
+#include "kv/row_cache_pool.h"
 #include "kv/row_ring.h"
 #include "kv/store.h"
 
@@ -26,14 +28,20 @@ class RowCache {
  public:
   // Bytes with all that the cache needs beside the rows. More than some gigabytes are not used.
   explicit RowCache(size_t max_bytes) : max_bytes_(max_bytes) {}
+  // With as much memory as it can borrow.
+  explicit RowCache(std::shared_ptr<RowCachePool> pool)
+      : pool_(std::move(pool)), max_bytes_(pool_->minimum()), rebalance_at_(0) {}
   RowCache(const RowCache&) = delete;
   RowCache& operator=(const RowCache&) = delete;
 
   size_t bytes() const { return ring_.bytes() + index_.bytes() + filter_bytes_; }
+  // Borrows from the pool or gives back to it. Writes do so themselves; call it periodically for idle shards.
+  void rebalance();
 
  private:
   friend class CachedRows;
-  using Index = KeyIndex<64>;
+  static constexpr size_t kIndexTables = 64;
+  using Index = KeyIndex<kIndexTables>;
   struct Key {
     Key(uint64_t its_state, const HashedKey& key)
         : state(its_state), bytes(key.bytes), hash(key.hash_within(its_state)) {}
@@ -47,8 +55,12 @@ class RowCache {
   // Returns whether the key is new here.
   bool set(const Key& key, std::optional<ByteView> value);
   void make_room();
+  size_t filter_room() const;
 
-  const size_t max_bytes_;
+  const std::shared_ptr<RowCachePool> pool_;  // null: the size is fixed
+  size_t max_bytes_;
+  RowRing::Place rebalance_at_ = INT64_MAX;
+  bool borrows_ = false;
   Index index_;
   RowRing ring_;             // with the rows
   RowRing::Place old_ = 0;   // only grows

@@ -91,6 +91,31 @@ TEST(RowCache, IsNeverWrong) {
   }
 }
 
+// One busy cache gets most of the memory, and gives half of it back, while idle, once another is busy.
+TEST(RowCache, ShardsBorrowFromEachOther) {
+  constexpr size_t kTotal = 1 << 20;
+  const auto pool = std::make_shared<RowCachePool>(kTotal, 32);
+  RowCache first(pool), second(pool);
+  CachedStore stores[] = {{first, false}, {second, false}};
+  const auto fill = [&](CachedStore& store) {
+    for (int key = 0; key < 10'000; ++key) {
+      store.change(std::to_string(key), std::string(200, 'v'));
+      if (key % 500 == 0) first.rebalance();
+      ASSERT_LE(first.bytes() + second.bytes(), kTotal - 30 * pool->minimum());
+    }
+  };
+  fill(stores[0]);
+  EXPECT_GT(first.bytes(), kTotal * 7 / 10);
+  fill(stores[1]);
+  EXPECT_GT(first.bytes(), kTotal / 3);
+  EXPECT_GT(second.bytes(), kTotal / 3);
+  for (CachedStore& store : stores) {
+    int known = 0;
+    for (int key = 9000; key < 10'000; ++key) known += store.check(std::to_string(key)) ? 1 : 0;
+    EXPECT_EQ(known, 1000);
+  }
+}
+
 // A state that began empty and fits is known as a whole: also which keys it does not have.
 TEST(RowCache, KnowsASmallStateAsAWhole) {
   RowCache cache(100'000);

@@ -109,6 +109,8 @@ class ReplicaSet {
   // Where the log ends, if the replica is offline because its log is incomplete.
   std::optional<model::Offset> incomplete_end(const model::TableBucket& bucket) const;
   ReplicaCounts counts() const;
+  // See kv::RowCache::rebalance().
+  void rebalance_row_cache() { states_.rows.rebalance(); }
   const std::map<model::TableBucket, Error>& offline() const { return offline_; }
   TrafficLedger& traffic() { return traffic_; }
   const std::unordered_map<model::TableBucket, std::shared_ptr<Replica>>& replicas() const {

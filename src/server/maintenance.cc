@@ -67,6 +67,7 @@ void Maintenance::start(std::function<void()> checkpointed) {
   scope_.spawn(disks_.run(scope_.stop_source()));
   scope_.spawn(scrubber_.run(scope_.stop_source()));
   scope_.spawn(repeat(kStateIsIdle, &Maintenance::flush_idle_states));
+  scope_.spawn(repeat(kStateIsIdle, &Maintenance::rebalance_row_caches));
   scope_.spawn(repeat(kMetricSampleInterval, &Maintenance::sample_metrics));
   scope_.spawn(repeat(kSchemaLoadInterval, &Maintenance::load_schemas));
 }
@@ -172,6 +173,18 @@ Task<void> Maintenance::flush_idle_states() {
     stores_.flush_idle();
     return true;
   });
+}
+
+Task<void> Maintenance::rebalance_row_caches() {
+  for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
+    co_await services_.tablet(
+        shard,
+        [](TabletShard& tablet) {
+          tablet.replicas.rebalance_row_cache();
+          return true;
+        },
+        false);
+  }
 }
 
 Task<void> Maintenance::sample_metrics() {

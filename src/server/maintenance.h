@@ -39,6 +39,7 @@ class Maintenance {
   async::Task<void> expire_scanners();
   async::Task<void> remove_orphans();
   async::Task<void> flush_idle_states();
+  async::Task<void> rebalance_row_caches();
   async::Task<void> sample_metrics();
   async::Task<void> load_schemas();
 

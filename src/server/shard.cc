@@ -25,7 +25,7 @@ TabletParts::TabletParts(async::Runtime& runtime, size_t index, Shard& home, Sto
                          const replica::ReplicaSet::Config& config)
     : tables(home.metadata),
       buffers{.max_bytes = storage.write_buffer_bytes},
-      rows(storage.row_cache_bytes),
+      rows(storage.row_caches),
       states{runtime, home.loop, storage.stores, ids, snapshots, buffers, rows},
       isr(home.loop, home.peers.coordinator(), config.fetch.server),
       replicas(

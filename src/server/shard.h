@@ -24,7 +24,7 @@ struct TabletParts {
     log::DataDirectories& directories;
     kv::Stores& stores;
     size_t write_buffer_bytes;  // for puts that wait for the watermark or for the store
-    size_t row_cache_bytes;
+    std::shared_ptr<kv::RowCachePool> row_caches;
   };
   // `home` is the shard that gets them.
   TabletParts(async::Runtime& runtime, size_t index, Shard& home, Storage storage,

@@ -82,6 +82,8 @@ Task<Status> TabletRole::open_stores(metastore::Metastore& metastore, MakeStores
                                                 model::ServerId(options_.get(option::kTabletServerId)));
   STROM_CO_TRY(co_await inventory_->open(*directories_));
   stores_ = make_stores(runtime_, *files_);
+  row_caches_ = std::make_shared<kv::RowCachePool>(
+      static_cast<size_t>(options_.get(option::kKvRowCacheSize).bytes), runtime_.shards());
   co_return Status();
 }
 
@@ -104,7 +106,7 @@ void TabletRole::add_parts(Shard& shard, size_t index, model::ServerId server) {
       TabletParts::Storage{.directories = *directories_,
                            .stores = *stores_,
                            .write_buffer_bytes = share(options_.get(option::kRequestMemory)),
-                           .row_cache_bytes = share(options_.get(option::kKvRowCacheSize))},
+                           .row_caches = row_caches_},
       config);
 }
 

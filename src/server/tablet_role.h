@@ -74,6 +74,7 @@ class TabletRole {
   std::unique_ptr<log::DataDirectories> directories_;
   std::unique_ptr<InventoryStore> inventory_;
   std::unique_ptr<kv::Stores> stores_;
+  std::shared_ptr<kv::RowCachePool> row_caches_;
   std::unique_ptr<FailureReports> failures_;  // since the first add_parts()
   std::shared_ptr<ScannerCount> scanner_count_;
   std::unique_ptr<Membership> membership_;
