@@ -86,7 +86,8 @@ TableStatus from_status_message(const proto::PbTableStatus& message) {
           .replication_factor = message.replication_factor(),
           .counts = from_status_message(message.counts()),
           .usage = storage_usage_of(message.usage()),
-          .max_bucket_bytes = message.usage().max_bucket_bytes()};
+          .max_bucket_bytes = message.usage().max_bucket_bytes(),
+          .misrouted_keys = message.usage().misrouted_keys()};
 }
 
 LeaderStatus from_status_message(const proto::PbReplicaStatus& message) {

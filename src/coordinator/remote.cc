@@ -85,7 +85,8 @@ Task<Status> Remote::commit(model::KvSnapshot snapshot, LeaderEpoch leader_epoch
                           .log_offset = snapshot.log_offset,
                           .metadata_path = snapshot.document(),
                           .bytes = snapshot.total_bytes(),
-                          .added_bytes = snapshot.incremental_bytes},
+                          .added_bytes = snapshot.incremental_bytes,
+                          .widened_to = snapshot.widened_to},
                          leader_epoch,
                          coordinator_epoch};
   // A leader that got no response deletes the files three minutes later, so a slow store must not commit

@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "coordinator/lake/rules.h"
+#include "coordinator/validation_kv.h"
 #include "coordinator/validation_rules.h"
 #include "model/names.h"
 
@@ -38,6 +39,9 @@ Status apply_primary_key_defaults(TableDescriptor& table) {
   if (!options.kv_format_version) {
     table.properties.set(model::kKvFormatVersionKey, fmt::to_string(kNewestKvFormatVersion));
   }
+  // Only where it is needed: clients before 1.0.0 can't read snapshots with tags.
+  if (options.kv_ttl && !options.kv_value_layout)
+    table.properties.set(model::kKvValueLayoutKey, fmt::to_string(model::kTaggedValueLayout));
   if (!options.kv_standby_replica) table.properties.set(model::kKvStandbyReplicaKey, "true");
   return {};
 }
@@ -80,6 +84,7 @@ Status validate_table(const TableDescriptor& table, const TableLimits& limits) {
   STROM_TRY(check_key_types(table.schema, table.schema.primary_key(), "primary key"));
   STROM_TRY(check_log_options(options, table.has_primary_key()));
   STROM_TRY(check_merge_options(options, table.schema));
+  STROM_TRY(check_kv_options(options, table));
   STROM_TRY(check_tiering_options(options));
   STROM_TRY(check_partitioning(options, table));
   STROM_TRY(check_column_names(table.schema));

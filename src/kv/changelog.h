@@ -16,7 +16,7 @@
 
 namespace strom::kv {
 
-// Makes the one batch that a put appends. Its rows have the newest schema: older ones are widened with nulls.
+// Makes the one batch that a put appends. Its rows have the newest schema; those of a prefix of it get nulls.
 class ChangelogBuilder {
  public:
   ChangelogBuilder(std::shared_ptr<const TableRows> table, model::WriterId writer,
@@ -45,7 +45,7 @@ struct StateChange {
   model::Offset offset;
   format::ChangeType type = format::ChangeType::kInsert;
   Buffer key;
-  std::optional<Buffer> value;  // as it is stored; nothing: removed
+  std::optional<Buffer> value;  // schema ID and row, without a tag; nothing: removed
 };
 
 // Reads batches that were written with any schema of the table. `keys` encodes the primary key of the newest

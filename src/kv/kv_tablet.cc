@@ -4,57 +4,13 @@
 
 #include "base/logging.h"
 #include "kv/kv_tablet_call.h"
+#include "kv/prefix_reader.h"
 #include "kv/recovery.h"
 
 namespace strom::kv {
 
 using async::Task;
 using model::Offset;
-
-namespace {
-
-// The answer of a prefix lookup is in memory as a whole.
-constexpr size_t kMaxPrefixBytes = 256 << 20;
-
-// The values behind a prefix, in one piece of memory.
-Result<std::vector<Slice>> read_prefix(StoreCursor& cursor, ByteView prefix, size_t& room) {
-  Buffer bytes;
-  std::vector<size_t> sizes;
-  cursor.seek(prefix);
-  while (STROM_TRY(cursor.next())) {
-    if (!as_text(cursor.key()).starts_with(as_text(prefix))) break;
-    const ByteView value = cursor.value();
-    if (value.size() > room) {
-      return make_error(
-          ErrorCode::kRecordTooLarge,
-          "the prefix lookup result exceeds {} bytes; look up fewer prefixes, or scan the table",
-          kMaxPrefixBytes);
-    }
-    room -= value.size();
-    append(bytes, value);
-    sizes.push_back(value.size());
-  }
-  const Slice all = Slice::own(std::move(bytes));
-  std::vector<Slice> values;
-  values.reserve(sizes.size());
-  size_t start = 0;
-  for (size_t size : sizes) {
-    values.push_back(all.sub(start, size));
-    start += size;
-  }
-  return values;
-}
-
-Result<std::vector<std::vector<Slice>>> read_prefixes(std::unique_ptr<StoreCursor> cursor,
-                                                      const std::vector<Slice>& prefixes) {
-  std::vector<std::vector<Slice>> values;
-  values.reserve(prefixes.size());
-  size_t room = kMaxPrefixBytes;
-  for (const Slice& prefix : prefixes) values.push_back(STROM_TRY(read_prefix(*cursor, prefix.view(), room)));
-  return values;
-}
-
-}  // namespace
 
 Task<Result<std::shared_ptr<KvTablet>>> KvTablet::open(TabletSurroundings surroundings, Spec spec,
                                                        log::Log& log, Offset watermark,
@@ -74,9 +30,12 @@ KvTablet::KvTablet(TabletSurroundings surroundings, Spec spec, log::Log& log, Re
       newest_(state.newest),
       turns_(around_.loop),
       scans_(around_.runtime, around_.loop),
-      idle_(around_.loop) {
+      idle_(around_.loop),
+      table_changed_(around_.loop),
+      sweeper_(around_.loop) {
   if (newest_.ids) ids_.add(*newest_.ids);
   track_buffer(0);
+  start_sweeper();
 }
 
 KvTablet::~KvTablet() {
@@ -95,18 +54,29 @@ Status KvTablet::usable() const {
                     "this server is no longer the leader of bucket {}; refresh the metadata", log_.bucket());
 }
 
+Error KvTablet::fail_store(Error error) {
+  log_error("kv", "KV store failed, restart the server to reopen it bucket={} table={} reason={}",
+            log_.bucket(), spec_.path, error.message);
+  broken_ = error;
+  return error;
+}
+
+ValueReader KvTablet::value_reader() const {
+  const std::shared_ptr<const ValueCodec>& values = spec_.table->values();
+  return values->is_transparent() ? ValueReader() : ValueReader(values, wall_time());
+}
+
 Offset KvTablet::apply_until(Offset watermark) {
   const size_t before = buffer_.bytes();
   while (!buffer_.empty() && buffer_.oldest().mark.applied <= watermark && !broken_) {
     const BufferedPut& put = buffer_.oldest();
     Status applied = store_->apply(put);
     if (!applied.ok()) {
-      if (applied.code() != ErrorCode::kStorageBackpressure) {
-        broken_ = applied.error();
-        log_error("kv", "KV store failed, restart the server to reopen it bucket={} table={} reason={}",
-                  log_.bucket(), spec_.path, broken_->message);
-      }
+      if (applied.code() != ErrorCode::kStorageBackpressure) fail_store(applied.error());
       break;
+    }
+    if (written_during_sweep_) {
+      for (const StoreChange& change : put.changes) written_during_sweep_->push_back(change.key.hash);
     }
     rows_.apply(put.changes);
     mark_ = put.mark;
@@ -120,7 +90,9 @@ Task<Result<StoredValues>> KvTablet::lookup(std::vector<Slice> keys) {
   auto self = shared_from_this();
   Call call(*this);
   STROM_CO_TRY(usable());
-  co_return co_await read_store(keys_in(keys), Remember::kYes);
+  StoredValues values = STROM_CO_TRY(co_await read_store(keys_in(keys), Remember::kYes));
+  STROM_CO_TRY(value_reader().read_all(values));
+  co_return values;
 }
 
 Task<Result<StoredValues>> KvTablet::read_store(std::span<const HashedKey> keys, Remember remember) {
@@ -150,15 +122,16 @@ Task<Result<std::vector<std::vector<Slice>>>> KvTablet::prefix_lookup(std::vecto
   Call call(*this);
   STROM_CO_TRY(usable());
   // The cursor is gone when the work is done: the store may be closed then.
-  auto work = [&prefixes, cursor = store_->cursor(CursorUse::kOneCall)]() mutable {
-    return read_prefixes(std::move(cursor), prefixes);
+  auto work = [&prefixes, values = value_reader(), owned = store_->cursor(CursorUse::kOneCall)]() mutable {
+    const std::unique_ptr<StoreCursor> cursor = std::move(owned);
+    return read_prefixes(*cursor, values, prefixes);
   };
   co_return co_await async::run_on(around_.runtime.pool(), around_.loop, std::move(work));
 }
 
 Result<std::shared_ptr<Scan>> KvTablet::scan() {
   STROM_TRY(usable());
-  return scans_.begin(store_->cursor(CursorUse::kScan));
+  return scans_.begin(store_->cursor(CursorUse::kScan), value_reader());
 }
 
 Result<int64_t> KvTablet::row_count() const {
@@ -167,6 +140,20 @@ Result<int64_t> KvTablet::row_count() const {
                     "no row count is available for table {}: its changelog does not distinguish inserts from "
                     "updates ('{}' is 'WAL'), or its KV store was written by an older version",
                     spec_.path, model::kChangelogImageKey);
+}
+
+Task<Result<int64_t>> KvTablet::count_rows() {
+  if (!spec_.table->info()->options.kv_ttl) co_return row_count();
+  const std::shared_ptr<Scan> rows = STROM_CO_TRY(scan());
+  int64_t count = 0;
+  Result<ScanPage> page = ScanPage{.rows = {}, .more = true};
+  while (page.ok() && page->more) {
+    page = co_await rows->next({.bytes = 1 << 20});
+    if (page.ok()) count += page->row_count;
+  }
+  co_await rows->end();
+  if (!page.ok()) co_return page.error();
+  co_return count;
 }
 
 float KvTablet::pressure() const {
@@ -187,6 +174,7 @@ Task<Result<StateMark>> KvTablet::checkpoint(std::string directory) {
 Task<void> KvTablet::stop_calls() {
   closing_ = true;
   co_await scans_.close();
+  co_await sweeper_.stop();
   while (calls_ > 0) co_await idle_.wait(async::Deadline{});
 }
 

@@ -15,12 +15,14 @@
 #include <vector>
 
 #include "async/runtime.h"
+#include "async/scope.h"
 #include "async/task.h"
 #include "async/turns.h"
 #include "kv/changelog.h"
 #include "kv/id_pool.h"
 #include "kv/ports.h"
 #include "kv/pre_write_buffer.h"
+#include "kv/put_merge.h"
 #include "kv/row_cache.h"
 #include "kv/scan.h"
 #include "kv/store.h"
@@ -29,13 +31,13 @@
 
 namespace strom::kv {
 
-class PutMerge;
 struct RecoveredState;
 
 struct PutRequest {
-  Slice records;  // one KV batch, as it came from the client
-  std::vector<int32_t> target_columns = {};
+  Slice records;                             // one KV batch, as it came from the client
+  std::vector<int32_t> target_columns = {};  // positions in the batch's schema
   bool overwrite = false;
+  KeyRouting routing = {};
 };
 
 struct PutResult {
@@ -81,7 +83,7 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   ~KvTablet();
 
   // The table has other options or another newest schema.
-  void set_table(std::shared_ptr<Table> table) { spec_.table = std::move(table); }
+  void set_table(std::shared_ptr<Table> table);
   const std::shared_ptr<Table>& table() const { return spec_.table; }
 
   // Returns when the changelog batch is written. Errors: kSchemaNotExist, kCorruptRecord,
@@ -93,7 +95,8 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   model::Offset apply_until(model::Offset watermark);
   const StateMark& mark() const { return mark_; }  // of the store
 
-  // Values as they are stored (format::KvValue), in the order of the keys.
+  // Lookups and scans return plain values (format::KvValue) with the newest column types, and no expired
+  // rows. In the order of the keys.
   async::Task<Result<StoredValues>> lookup(std::vector<Slice> keys);
   // All values whose key begins with a prefix, for each prefix.
   async::Task<Result<std::vector<std::vector<Slice>>>> prefix_lookup(std::vector<Slice> prefixes);
@@ -104,12 +107,14 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
     StoredValues values;
     std::optional<model::Offset> end;
   };
-  async::Task<Result<Inserted>> lookup_or_insert(std::vector<Slice> keys);
+  async::Task<Result<Inserted>> lookup_or_insert(std::vector<Slice> keys, KeyRouting routing = {});
   // Of all rows that are in the store now; close() ends it. kNotLeaderOrFollower: the tablet is closing.
   Result<std::shared_ptr<Scan>> scan();
 
   // Rows below the watermark. kInvalidTable when they are not counted.
   Result<int64_t> row_count() const;
+  // The same, but under a row TTL it scans the store for the rows that have not expired.
+  async::Task<Result<int64_t>> count_rows();
   uint64_t store_bytes() const { return store_ != nullptr ? store_->size_bytes() : 0; }
   size_t buffered_bytes() const { return buffer_.bytes(); }
   // Why the store fails until the tablet is opened again; nothing while all is well.
@@ -119,6 +124,12 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
 
   // See Store::checkpoint(). Runs on a worker; the tablet goes on.
   async::Task<Result<StateMark>> checkpoint(std::string directory);
+
+  // --- kv_tablet_sweep.cc
+  // The store may still hold rows of a narrow schema, which clients can't read from a snapshot.
+  bool is_widening() const { return mark_.widened_to < spec_.table->schemas().widened_to(); }
+  // Rows deleted or rewritten without a changelog record since the tablet was opened.
+  uint64_t swept_rows() const { return swept_rows_; }
 
   // --- kv_tablet_verify.cc
   // When a read, a compaction or a check finds the store corrupt, the tablet is broken() and `handler` is
@@ -140,6 +151,9 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
 
   KvTablet(TabletSurroundings surroundings, Spec spec, log::Log& log, RecoveredState state);
   Status usable() const;
+  Error fail_store(Error error);
+  model::Timestamp wall_time() const { return model::Timestamp(around_.runtime.clock().wall_ms()); }
+  ValueReader value_reader() const;
   async::Task<void> stop_calls();
   async::Task<Status> release_store(bool flush);
   void track_buffer(size_t before);
@@ -155,7 +169,17 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   static Result<Write> written(const PutMerge& merge, ChangelogBuilder changelog, async::Turns::Turn turn);
   async::Task<Result<Write>> merge(PutRequest request);
   async::Task<Result<log::AppendResult>> append(Write write);
-  async::Task<Result<Inserted>> insert_keys(std::vector<ByteView> keys, async::Turns::Turn turn);
+  async::Task<Result<Inserted>> insert_keys(std::vector<ByteView> keys, KeyRouting routing,
+                                            async::Turns::Turn turn);
+
+  // kv_tablet_sweep.cc
+  bool needs_widening() const { return newest_.widened_to < spec_.table->schemas().widened_to(); }
+  void start_sweeper();
+  async::Task<void> run_sweeper();
+  async::Task<Status> sweep();
+  async::Task<Status> await_earlier_puts();
+  async::Task<Result<std::optional<Buffer>>> sweep_from(Buffer from,
+                                                        std::shared_ptr<const ValueCodec> values);
 
   TabletSurroundings around_;
   Spec spec_;
@@ -171,7 +195,11 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   Scans scans_;
   size_t calls_ = 0;
   bool closing_ = false;
-  async::WaitList idle_;  // calls_ is 0
+  async::WaitList idle_;                                       // calls_ is 0
+  std::optional<std::vector<uint64_t>> written_during_sweep_;  // key hashes, while a worker reads a step
+  uint64_t swept_rows_ = 0;
+  async::WaitList table_changed_;
+  async::TaskScope sweeper_;
 };
 
 }  // namespace strom::kv

@@ -132,7 +132,12 @@ Result<KvTablet::Write> KvTablet::written(const PutMerge& merge, ChangelogBuilde
 
 // The turn ends when the log has given it offsets.
 Task<Result<log::AppendResult>> KvTablet::append(Write write) {
+  Slice batch = Slice::own(std::move(write.batch));
+  // The log stamps the batch in place before it calls back.
+  const Slice stamped = spec_.table->values()->tags_commit_time() ? batch : Slice();
   auto planned = [&](Offset, Offset next) {
+    if (!stamped.empty())
+      write.changes.set_tags(format::LogBatchView::parse(stamped.view()).value().commit_timestamp().value);
     newest_.applied = next;
     if (newest_.row_count) *newest_.row_count += write.added_rows;
     newest_.ids = ids_.current();
@@ -141,8 +146,7 @@ Task<Result<log::AppendResult>> KvTablet::append(Write write) {
     track_buffer(before);
     write.turn.end();
   };
-  co_return co_await log_.append_as_leader(Slice::own(std::move(write.batch)),
-                                           {.check_crc = false, .planned = planned});
+  co_return co_await log_.append_as_leader(std::move(batch), {.check_crc = false, .planned = planned});
 }
 
 Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
@@ -154,9 +158,11 @@ Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
   STROM_CO_TRY(make_room(request.records.size()));
   const std::shared_ptr<Table> table = spec_.table;
   STROM_CO_TRY(check_schema(*table, batch.schema()));
-  const auto merger = STROM_CO_TRY(
-      table->merger({.target_columns = std::move(request.target_columns), .overwrite = request.overwrite}));
-  PutMerge merge(*table, *merger, batch.schema(), records);
+  auto targets = STROM_CO_TRY(table->newest_positions(batch.schema(), std::move(request.target_columns)));
+  const auto merger =
+      STROM_CO_TRY(table->merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
+  const ExpiryCutoff cutoff = table->values()->cutoff(wall_time());
+  PutMerge merge(*table, *merger, batch.schema(), records, cutoff, request.routing);
   STROM_CO_TRY(co_await reserve_ids(merge.ids_needed()));
   const StoredValues old = STROM_CO_TRY(co_await read_newest(merge.keys_to_read()));
   ChangelogBuilder changelog(table->rows(), batch.writer(), batch.sequence());
@@ -174,12 +180,13 @@ Task<Result<PutResult>> KvTablet::put(PutRequest request) {
 }
 
 // None of the keys has a row. The values are in the order of the keys.
-Task<Result<KvTablet::Inserted>> KvTablet::insert_keys(std::vector<ByteView> keys, async::Turns::Turn turn) {
+Task<Result<KvTablet::Inserted>> KvTablet::insert_keys(std::vector<ByteView> keys, KeyRouting routing,
+                                                       async::Turns::Turn turn) {
   const std::shared_ptr<Table> table = spec_.table;
   KeyRows rows;
   for (ByteView key : keys) STROM_CO_TRY(rows.add(*table, key));
   const auto merger = STROM_CO_TRY(table->merger({.target_columns = table->key_columns()}));
-  PutMerge merge(*table, *merger, table->schemas().latest_id(), rows.records());
+  PutMerge merge(*table, *merger, table->schemas().latest_id(), rows.records(), kNothingExpired, routing);
   STROM_CO_TRY(co_await reserve_ids(merge.ids_needed()));
   ChangelogBuilder changelog(table->rows(), model::kNoWriter, model::kNoSequence);
   const StoredValues none(merge.keys_to_read().size());
@@ -191,7 +198,7 @@ Task<Result<KvTablet::Inserted>> KvTablet::insert_keys(std::vector<ByteView> key
   co_return inserted;
 }
 
-Task<Result<KvTablet::Inserted>> KvTablet::lookup_or_insert(std::vector<Slice> keys) {
+Task<Result<KvTablet::Inserted>> KvTablet::lookup_or_insert(std::vector<Slice> keys, KeyRouting routing) {
   auto self = shared_from_this();
   Call call(*this);
   STROM_CO_TRY(usable());
@@ -199,6 +206,7 @@ Task<Result<KvTablet::Inserted>> KvTablet::lookup_or_insert(std::vector<Slice> k
   async::Turns::Turn turn = co_await turns_.next();
   STROM_CO_TRY(usable());
   Inserted found{.values = STROM_CO_TRY(co_await read_newest(wanted)), .end = std::nullopt};
+  STROM_CO_TRY(value_reader().read_all(found.values));
   std::vector<ByteView> missing;
   std::vector<size_t> places;
   for (size_t i = 0; i < wanted.size(); ++i) {
@@ -214,7 +222,8 @@ Task<Result<KvTablet::Inserted>> KvTablet::lookup_or_insert(std::vector<Slice> k
     co_return found;
   }
   STROM_CO_TRY(make_room(0));
-  Inserted inserted = STROM_CO_TRY(for_good(co_await insert_keys(std::move(missing), std::move(turn))));
+  Inserted inserted =
+      STROM_CO_TRY(for_good(co_await insert_keys(std::move(missing), routing, std::move(turn))));
   for (size_t i = 0; i < places.size(); ++i) found.values[places[i]] = std::move(inserted.values[i]);
   found.end = inserted.end;
   co_return found;

@@ -59,6 +59,11 @@ Result<FileMarks> parse_marks(std::string_view json) {
   marks.holds.row_count.reset();
   if (document.contains("row_count")) marks.holds.row_count = STROM_TRY(number(document, "row_count", 0));
   if (document.contains("ids")) marks.holds.ids = STROM_TRY(parse_ids(document["ids"]));
+  if (document.contains("widened_to")) {
+    const int64_t schema = STROM_TRY(number(document, "widened_to", 1));
+    if (schema > INT32_MAX) return malformed("a schema ID 'widened_to'");
+    marks.holds.widened_to = model::SchemaId(static_cast<int32_t>(schema));
+  }
   return marks;
 }
 
@@ -82,6 +87,8 @@ Status MarkFile::write(const FileMarks& marks) const {
     json +=
         fmt::format(R"(,"ids":{{"column_id":{},"next":{},"end":{}}})", ids->column_id, ids->next, ids->end);
   }
+  if (marks.holds.widened_to > model::SchemaId(1))
+    json += fmt::format(R"(,"widened_to":{})", marks.holds.widened_to);
   return replace(std::move(json));
 }
 

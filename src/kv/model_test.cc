@@ -1,6 +1,7 @@
 // INV-6: whatever is put, and whatever crashes, the state is the replay of the changelog up to the offset
 // that it says, and what a simple model makes of the same writes; for each merge engine. Random writes from a
-// seed, several in flight, with kills, power losses, lost states, snapshots and retention in between.
+// seed, several in flight, with kills, power losses, lost states, snapshots, retention, schema changes,
+// writers of older schemas and row TTL in between.
 // STROM_TEST_SCALE=full runs a hundred times as many; STROM_SIM_SEED runs one seed alone.
 #include <cstdlib>
 #include <numeric>
@@ -27,11 +28,9 @@ using testing::ModelWrite;
 using testing::TabletSite;
 
 constexpr int64_t kWritesPerSeed = 5'000;
-
-RowValue widened(RowValue row) {
-  row.fields.resize(testing::kModelColumns);
-  return row;
-}
+constexpr int32_t kLastId = 40;
+// Ages are near a multiple of it, so never near the TTL, although writes take simulated time.
+constexpr int64_t kTimeStepMs = testing::kModelTtlMs / 12 * 5;
 
 std::string text_of(const Model::Rows& rows) {
   std::string text;
@@ -41,22 +40,22 @@ std::string text_of(const Model::Rows& rows) {
 
 // The rows that the changelog makes, each change checked against the row that it changes.
 struct Replay {
-  Model::Rows rows;
+  testing::TimedRows rows;
   Offset next{0};
 
-  void apply(const LoggedChange& change, bool results_only) {
-    const RowValue row = widened(change.row);
+  // `row`: the change's, as a row of the model.
+  void apply(const LoggedChange& change, const RowValue& row, bool results_only) {
     const int32_t id = row.fields[0].get<int32_t>();
-    const auto old = rows.find(id);
+    const RowValue* old = rows.find(id, change.commit_time.value);
     const bool is_before = change.type == ChangeType::kUpdateBefore || change.type == ChangeType::kDelete;
     if (is_before || (change.type == ChangeType::kUpdateAfter && !results_only))
-      ASSERT_NE(old, rows.end()) << "at offset " << change.offset.value;
-    if (change.type == ChangeType::kInsert) ASSERT_EQ(old, rows.end()) << "at offset " << change.offset.value;
-    if (is_before) ASSERT_EQ(testing::text_of(old->second), testing::text_of(row));
+      ASSERT_NE(old, nullptr) << "at offset " << change.offset.value;
+    if (change.type == ChangeType::kInsert) ASSERT_EQ(old, nullptr) << "at offset " << change.offset.value;
+    if (is_before) ASSERT_EQ(testing::text_of(*old), testing::text_of(row));
     if (change.type == ChangeType::kDelete) {
-      rows.erase(id);
+      rows.rows.erase(id);
     } else {
-      rows[id] = row;
+      rows.rows[id] = {row, change.commit_time.value};
     }
   }
 };
@@ -64,7 +63,9 @@ struct Replay {
 class ModelRun {
  public:
   ModelRun(const ModelEngine& engine, uint64_t seed)
-      : engine_(engine), site_(engine.table, seed, segments()), model_(engine) {}
+      : engine_(engine), site_(engine.table, seed, segments()), model_(engine), schemas_(site_) {
+    replay_.rows.options = snapshot_.rows.options = site_.table->info()->options;
+  }
 
   void run() {
     while (written_ < kWritesPerSeed && !::testing::Test::HasFatalFailure()) {
@@ -76,9 +77,11 @@ class ModelRun {
       if (chance(0.005)) lose_state();
       if (chance(0.02)) take_snapshot();
       if (chance(0.05)) check();
-      if (written_ > kWritesPerSeed / 2 && columns() < testing::kModelColumns) add_column();
+      if (written_ > kWritesPerSeed / 5 && chance(0.08)) alter();
+      if (has_ttl() && chance(0.04)) site_.site.world.run_for(std::chrono::milliseconds(kTimeStepMs));
+      if (chance(0.05)) check_snapshot();
     }
-    check();
+    if (!::testing::Test::HasFatalFailure()) check_sweep_finishes();
   }
 
  private:
@@ -91,7 +94,8 @@ class ModelRun {
     return static_cast<int32_t>(site_.site.world.random(0, static_cast<uint64_t>(high - low))) + low;
   }
   bool chance(double probability) { return site_.site.world.chance(probability); }
-  size_t columns() const { return site_.table->schemas().latest().row_type.fields.size(); }
+  bool has_ttl() const { return site_.table->info()->options.kv_ttl.has_value(); }
+  model::SchemaId newest_schema() const { return site_.table->schemas().latest_id(); }
 
   // --- writes
 
@@ -102,27 +106,32 @@ class ModelRun {
     bool again = false;  // the batch before it, once more
   };
   Value maybe(Value value) { return chance(0.2) ? Value() : value; }
-  ModelWrite random_write(const std::vector<int32_t>& targets, bool overwrite);
-  std::vector<int32_t> random_targets(bool overwrite);
+  RowValue random_row();
+  std::vector<int32_t> random_targets(model::SchemaId schema, bool overwrite);
   Put random_put();
   void put_some();
 
   // --- what happens in between
 
   void settle();
-  void add_column();
+  void alter();
   void crash(async::Crash kind);
   void restart();
   void lose_state();
   void after_start(Offset applied_before);
   void take_snapshot();
   void check();
+  void check_lookups(const Model::Rows& expected);
+  // If its mark says that it is widened, clients can read every row.
+  void check_snapshot();
+  void check_sweep_finishes();
   // The state has the puts below the watermark, and none above it but those that it had before.
   void check_watermark(Offset watermark, Offset applied_before);
 
   const ModelEngine& engine_;
   TabletSite site_;
   Model model_;
+  testing::ModelSchemas schemas_;
   Replay replay_;
   Replay snapshot_;        // of the newest one; before it, the changelog may be gone
   std::set<Offset> ends_;  // of the puts, that is of the batches in the log
@@ -132,37 +141,44 @@ class ModelRun {
   int64_t written_ = 0;
 };
 
-ModelWrite ModelRun::random_write(const std::vector<int32_t>& targets, bool overwrite) {
-  ModelWrite write{.row = {}, .targets = targets, .overwrite = overwrite};
-  write.row.removed = chance(0.2);
-  std::vector<Value>& fields = write.row.row.fields;
-  fields = {Value(random(0, 40)), maybe(Value(int64_t{random(0, 9)})), maybe(Value(random(0, 99))),
-            maybe(Value(random(0, 99))), maybe(Value(fmt::format("n{}", random(0, 9))))};
-  if (columns() == testing::kModelColumns) fields.push_back(maybe(Value(fmt::format("{}", random(0, 9)))));
-  return write;
+RowValue ModelRun::random_row() {
+  const int64_t version = has_ttl() ? site_.now_ms() - random(-1, 3) * kTimeStepMs : random(0, 9);
+  return {{Value(random(0, kLastId)), maybe(Value(version)), maybe(Value(random(-99, 99))),
+           maybe(Value(random(-99, 99))), maybe(Value(fmt::format("n{}", random(0, 9)))),
+           maybe(Value(fmt::format("{}", random(0, 9))))}};
 }
 
-std::vector<int32_t> ModelRun::random_targets(bool overwrite) {
+std::vector<int32_t> ModelRun::random_targets(model::SchemaId schema, bool overwrite) {
   if ((!engine_.partial_updates && !overwrite) || chance(0.6)) return {};
-  std::vector<int32_t> targets{0};
-  for (int32_t i = 1; i < static_cast<int32_t>(columns()); ++i) {
-    if (chance(0.5)) targets.push_back(i);
+  std::vector<int32_t> targets;
+  for (int32_t position = 0; const std::optional<size_t> column : schemas_.columns_of(schema)) {
+    if (column == 0U || chance(0.5)) targets.push_back(position);
+    ++position;
   }
   return targets;
 }
 
 ModelRun::Put ModelRun::random_put() {
   const bool overwrite = chance(0.05);
-  Put put{.writes = {}, .request = {.target_columns = random_targets(overwrite), .overwrite = overwrite}};
+  const model::SchemaId schema =
+      chance(0.7) ? newest_schema() : model::SchemaId(random(1, newest_schema().value));
+  Put put{.writes = {},
+          .request = {.target_columns = random_targets(schema, overwrite), .overwrite = overwrite}};
+  ModelWrite write{.row = {}, .overwrite = overwrite};
+  const auto columns = schemas_.columns_of(schema);
+  for (const int32_t position : put.request.target_columns) {
+    if (const auto column = columns[static_cast<size_t>(position)])
+      write.targets.push_back(static_cast<int32_t>(*column));
+  }
   std::vector<testing::PutRow> rows;
   for (int32_t i = random(1, 5); i > 0; --i) {
-    put.writes.push_back(random_write(put.request.target_columns, overwrite));
-    rows.push_back(put.writes.back().row);
-    put.writes.back().row.row = widened(std::move(put.writes.back().row.row));
+    rows.push_back({schemas_.from_model(schema, random_row()), chance(0.2)});
+    write.row = {schemas_.to_model(schema, rows.back().row), rows.back().removed};
+    put.writes.push_back(write);
   }
   put.has_writer = chance(0.1);
-  TabletSite::BatchOptions options;
-  if (put.has_writer) options = {model::WriterId(++writers_), model::BatchSequence(0)};
+  TabletSite::BatchOptions options{.schema = schema};
+  if (put.has_writer) options = {model::WriterId(++writers_), model::BatchSequence(0), schema};
   put.request.records = site_.batch(rows, options);
   return put;
 }
@@ -196,7 +212,7 @@ void ModelRun::put_some() {
       ASSERT_EQ(result->end, *end_before) << "of a batch that was sent twice";
       continue;
     }
-    for (const ModelWrite& write : puts[i].writes) model_.apply(write, result->end);
+    for (const ModelWrite& write : puts[i].writes) model_.apply(write, result->end, site_.now_ms());
     written_ += static_cast<int64_t>(puts[i].writes.size());
   }
 }
@@ -218,9 +234,12 @@ void ModelRun::check_watermark(Offset watermark, Offset applied_before) {
   ASSERT_LE(applied, std::max(below, applied_before)) << "with the watermark " << watermark.value;
 }
 
-void ModelRun::add_column() {
-  site_.table = testing::with_note(*site_.table);
-  site_.tablet->set_table(site_.table);
+void ModelRun::alter() {
+  const std::optional<size_t> dropped = schemas_.alter();
+  if (!dropped) return;
+  model_.drop_column(*dropped);
+  replay_.rows.clear_column(*dropped);
+  snapshot_.rows.clear_column(*dropped);
 }
 
 void ModelRun::crash(async::Crash kind) {
@@ -278,15 +297,61 @@ void ModelRun::check() {
   const bool results_only = site_.table->logs_results_only();
   const StateMark mark = site_.tablet->mark();
   for (const LoggedChange& change : testing::read_log(site_, replay_.next)) {
-    if (change.offset < mark.applied) replay_.apply(change, results_only);
+    if (change.offset < mark.applied)
+      replay_.apply(change, schemas_.to_model(change.schema, change.row), results_only);
   }
   replay_.next = mark.applied;
   Model::Rows state;
-  for (const auto& [key, row] : site_.rows()) state[row.fields[0].get<int32_t>()] = widened(row);
-  ASSERT_EQ(text_of(state), text_of(replay_.rows)) << "at offset " << mark.applied.value;
-  if (!results_only) ASSERT_EQ(mark.row_count, static_cast<int64_t>(state.size()));
+  for (const auto& [key, stored] : site_.rows()) {
+    const RowValue row = schemas_.to_model(newest_schema(), stored);
+    state[row.fields[0].get<int32_t>()] = row;
+  }
+  const int64_t now = site_.now_ms();
+  ASSERT_EQ(text_of(state), text_of(replay_.rows.unexpired(now))) << "at offset " << mark.applied.value;
+  if (!results_only || has_ttl())
+    ASSERT_EQ(site_.run(site_.tablet->count_rows()).value(), static_cast<int64_t>(state.size()));
   if (mark.applied == site_.log->end_offset())
-    ASSERT_EQ(text_of(state), text_of(model_.rows())) << "at the end, offset " << mark.applied.value;
+    ASSERT_EQ(text_of(state), text_of(model_.rows(now))) << "at the end, offset " << mark.applied.value;
+  check_lookups(state);
+}
+
+// An INT key is also the prefix of itself alone.
+void ModelRun::check_lookups(const Model::Rows& expected) {
+  std::vector<Slice> keys;
+  for (int32_t id = 0; id <= kLastId; ++id) {
+    RowValue row{std::vector<Value>(testing::kModelColumns)};
+    row.fields[0] = id;
+    keys.push_back(site_.key(schemas_.from_model(newest_schema(), row)));
+  }
+  const StoredValues values = site_.run(site_.tablet->lookup(keys)).value();
+  const auto lists = site_.run(site_.tablet->prefix_lookup(keys)).value();
+  Model::Rows found;
+  for (size_t id = 0; id < keys.size(); ++id) {
+    ASSERT_EQ(lists[id].size(), values[id] ? 1U : 0U) << "of key " << id;
+    if (!values[id]) continue;
+    ASSERT_EQ(site_.values(lists[id][0].view()), site_.values(values[id]->view()));
+    found[static_cast<int32_t>(id)] = schemas_.to_model(newest_schema(), site_.values(values[id]->view()));
+  }
+  ASSERT_EQ(text_of(found), text_of(expected));
+}
+
+void ModelRun::check_snapshot() {
+  const TabletSite::Snapshot snapshot = site_.snapshot();
+  const Schemas& schemas = site_.table->schemas();
+  if (snapshot.mark.widened_to < schemas.widened_to()) return;
+  for (const Buffer& value : snapshot.values) {
+    const StoredRow row =
+        format::KvValue::parse(ByteView(value).subspan(has_ttl() ? kValueTagSize : 0)).value();
+    ASSERT_FALSE(schemas.find(row.schema)->is_narrow) << "schema " << row.schema.value;
+  }
+}
+
+void ModelRun::check_sweep_finishes() {
+  site_.tablet->apply_until(site_.log->end_offset());
+  site_.site.world.run_for(std::chrono::milliseconds(kTimeStepMs));
+  ASSERT_FALSE(site_.tablet->is_widening());
+  check_snapshot();
+  check();
 }
 
 class ModelTest : public ::testing::TestWithParam<ModelEngine> {

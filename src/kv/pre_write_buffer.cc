@@ -35,10 +35,20 @@ void ChangeCopier::put(const HashedKey& key, ByteView value) {
   std::ranges::copy(value, add(key, value.size()).begin());
 }
 
-void ChangeCopier::put(const HashedKey& key, const format::KvValue& value) {
-  const MutableBytes to = add(key, sizeof(int16_t) + value.row.size());
+void ChangeCopier::put(const HashedKey& key, const format::KvValue& value, std::optional<int64_t> tag) {
+  MutableBytes to = add(key, (tag ? kValueTagSize : 0) + sizeof(int16_t) + value.row.size());
+  if (tag) {
+    store_be(to.data(), *tag);
+    to = to.subspan(kValueTagSize);
+  }
   store_le(to.data(), static_cast<int16_t>(value.schema.value));
   std::ranges::copy(value.row, to.begin() + sizeof(int16_t));
+}
+
+void ChangeCopier::set_tags(int64_t tag) {
+  for (const StoreChange& change : changes_) {
+    if (change.value) store_be(const_cast<uint8_t*>(change.value->data()), tag);  // in `pieces_`
+  }
 }
 
 void ChangeCopier::remove(const HashedKey& key) {

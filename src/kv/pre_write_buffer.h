@@ -21,7 +21,9 @@ class ChangeCopier {
   void reserve(size_t changes, size_t bytes);
   // As the state stores it: format::KvValue::encode().
   void put(const HashedKey& key, ByteView value);
-  void put(const HashedKey& key, const format::KvValue& value);
+  void put(const HashedKey& key, const format::KvValue& value, std::optional<int64_t> tag = std::nullopt);
+  // Replaces the tags of all values, which must have one.
+  void set_tags(int64_t tag);
   void remove(const HashedKey& key);
   BufferedPut finish(const StateMark& mark) &&;
 

@@ -10,11 +10,14 @@ namespace strom::kv {
 using format::ChangeType;
 
 PutMerge::PutMerge(const Table& table, const Merger& merger, model::SchemaId schema,
-                   std::span<const format::KvRecord> records)
+                   std::span<const format::KvRecord> records, ExpiryCutoff cutoff, KeyRouting routing)
     : table_(table),
+      values_(*table.values()),
       merger_(merger),
       schema_(schema),
       records_(records),
+      cutoff_(cutoff),
+      routing_(routing),
       blind_(table.logs_results_only() && !merger.looks_at_old() && table.id_column() == nullptr) {
   KeyIndex<> positions;
   positions.reserve(records.size());
@@ -50,9 +53,30 @@ Result<PutMerge::Key*> PutMerge::key_with_row(size_t record) {
     return old != nullptr ? old->data() : nullptr;
   });
   Key& key = keys_[key_of_record_[record]];
-  if (key.old != nullptr)
-    key.row = STROM_TRY(format::KvValue::parse(std::exchange(key.old, nullptr)->view()));
+  if (key.old != nullptr) {
+    const auto value = STROM_TRY(values_.unexpired(std::exchange(key.old, nullptr)->view(), cutoff_));
+    if (value) key.row = STROM_TRY(values_.mergeable(STROM_TRY(format::KvValue::parse(*value)), made_));
+  } else if (key.tag && *key.tag < cutoff_.value) {
+    key.row.reset();  // an earlier record wrote it with an event time that has already expired
+  }
   return &key;
+}
+
+// After WrittenRows::accept(), which leaves the columns of the record's row in `made_`.
+Status PutMerge::check_routing(const format::KvRecord& record, const Key& key) {
+  std::span<const format::FieldBytes> fields;
+  if (!record.is_delete()) fields = made_.new_fields;
+  const auto bucket = table_.router().bucket_of(record.key, fields, routing_.bucket_count, made_.key);
+  if (!bucket || *bucket == routing_.bucket) return {};
+  if (routing_.misrouted_keys != nullptr) ++*routing_.misrouted_keys;
+  // A row that is already in the wrong bucket can only be deleted there.
+  if (!table_.info()->options.kv_reject_misrouted_keys || (record.is_delete() && key.row)) return {};
+  return make_error(ErrorCode::kCorruptRecord,
+                    "misrouted key: a key of table {} was sent to bucket {}, expected bucket {} of {}; the "
+                    "Python and Rust clients 1.0.0 hash some keys differently from Java. Write with another "
+                    "client, or set '{}' to false",
+                    table_.info()->path, routing_.bucket, *bucket, routing_.bucket_count,
+                    model::kKvRejectMisroutedKeysKey);
 }
 
 Status PutMerge::run(const StoredValues& old, IdPool& ids, ChangelogBuilder& changelog) {
@@ -63,7 +87,11 @@ Status PutMerge::run(const StoredValues& old, IdPool& ids, ChangelogBuilder& cha
     const format::KvRecord& record = records_[i];
     Key& key = *STROM_TRY(key_with_row(i));
     StoredRow written{schema_, record.row};
-    if (!record.is_delete()) written = STROM_TRY(table_.written_rows().accept(record.key, written, made_));
+    if (!record.is_delete()) {
+      written = STROM_TRY(values_.mergeable(written, made_));
+      written = STROM_TRY(table_.written_rows().accept(record.key, written, made_));
+    }
+    if (routing_.bucket_count > 1) STROM_TRY(check_routing(record, key));
     const Merged merged =
         STROM_TRY(record.is_delete() ? merger_.remove(key.row, made_) : merger_.put(key.row, written, made_));
     if (merged.kind == Merged::Kind::kRow) STROM_TRY(put(key, merged, ids, changelog));
@@ -83,6 +111,8 @@ Status PutMerge::put(Key& key, Merged merged, IdPool& ids, ChangelogBuilder& cha
     STROM_TRY(changelog.add(ChangeType::kUpdateAfter, merged.row, merged.fields));
   }
   key.row = merged.row;
+  // The commit time is not known yet, but the row can't have expired by then.
+  if (values_.is_tagged()) key.tag = STROM_TRY(values_.tag_of(merged.row, model::Timestamp(INT64_MAX)));
   key.changed = true;
   return {};
 }
@@ -99,16 +129,17 @@ Status PutMerge::remove(Key& key, ChangelogBuilder& changelog) {
 void PutMerge::copy_changes(ChangeCopier& to) const {
   size_t changes = 0;
   size_t bytes = 0;
+  const size_t header = (values_.is_tagged() ? kValueTagSize : 0) + sizeof(int16_t);
   for (const Key& key : keys_) {
     if (!key.changed) continue;
     ++changes;
-    bytes += key.key.bytes.size() + (key.row ? sizeof(int16_t) + key.row->row.size() : 0);
+    bytes += key.key.bytes.size() + (key.row ? header + key.row->row.size() : 0);
   }
   to.reserve(changes, bytes);
   for (const Key& key : keys_) {
     if (!key.changed) continue;
     if (key.row) {
-      to.put(key.key, *key.row);
+      to.put(key.key, *key.row, key.tag);
     } else {
       to.remove(key.key);
     }

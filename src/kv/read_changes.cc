@@ -3,6 +3,7 @@
 #include "base/endian.h"
 #include "format/arrow/encoded_reader.h"
 #include "format/log_batch_records.h"
+#include "format/row/row_converter.h"
 #include "kv/changelog.h"
 #include "kv/recode_fields.h"
 
@@ -25,12 +26,17 @@ class ChangeReader {
     changes_.reserve(static_cast<size_t>(batch.record_count()));
   }
 
+  // For a batch whose schema is not a prefix of the newest.
+  Status convert_from(const model::DataType& row_type);
   Status read_arrow(const model::DataType& row_type);
   Status read_rows(const model::DataType& row_type);
   std::vector<StateChange> take() { return std::move(changes_); }
 
  private:
   Status add(ChangeType type);
+  // Where the fields of a record are read into.
+  std::vector<FieldBytes>& logged_fields() { return sources_.empty() ? fields_ : old_fields_; }
+  Status convert_fields();
 
   const format::LogBatchView& batch_;
   const TableRows& table_;
@@ -39,7 +45,33 @@ class ChangeReader {
   std::vector<FieldBytes> fields_;
   std::vector<StateChange> changes_;
   int32_t next_ = 0;
+  // Set by convert_from().
+  const model::DataType* old_type_ = nullptr;
+  std::vector<model::ColumnSource> sources_;
+  std::vector<FieldBytes> old_fields_;
+  std::vector<Buffer> widened_;
 };
+
+Status ChangeReader::convert_from(const model::DataType& row_type) {
+  old_type_ = &row_type;
+  sources_ = STROM_TRY(model::map_columns(row_type, table_.schemas->latest().row_type));
+  old_fields_.resize(row_type.fields.size());
+  widened_.resize(sources_.size());
+  return {};
+}
+
+Status ChangeReader::convert_fields() {
+  for (size_t i = 0; i < sources_.size(); ++i) {
+    if (!sources_[i].index) continue;
+    const size_t source = *sources_[i].index;
+    fields_[i] = old_fields_[source];
+    if (!sources_[i].widened || fields_[i].is_null()) continue;
+    const model::DataType& wide = table_.schemas->latest().row_type.fields[i].type;
+    fields_[i] = STROM_TRY(
+        format::widen_field(table_.format, old_type_->fields[source].type, wide, fields_[i], widened_[i]));
+  }
+  return {};
+}
 
 Status ChangeReader::add(ChangeType type) {
   const model::Offset offset = batch_.base_offset() + next_++;
@@ -48,6 +80,7 @@ Status ChangeReader::add(ChangeType type) {
     return make_error(ErrorCode::kCorruptRecord, "unexpected append-only record at changelog offset {}",
                       offset);
   }
+  if (!sources_.empty()) STROM_TRY(convert_fields());
   StateChange& change = changes_.emplace_back();
   change.offset = offset;
   change.type = type;
@@ -76,7 +109,7 @@ Status ChangeReader::read_arrow(const model::DataType& row_type) {
     const auto type = format::change_type_of(records.change_types[i]);
     if (!type)
       return make_error(ErrorCode::kCorruptRecord, "change type {} is unknown", records.change_types[i]);
-    STROM_TRY(rows.read(i, fields_));
+    STROM_TRY(rows.read(i, logged_fields()));
     STROM_TRY(add(*type));
   }
   return {};
@@ -84,14 +117,13 @@ Status ChangeReader::read_arrow(const model::DataType& row_type) {
 
 Status ChangeReader::read_rows(const model::DataType& row_type) {
   const RowLayout logged(format::row_format(table_.options.log_format), row_type);
-  std::vector<Buffer> storage(fields_.size());
+  const std::span<FieldBytes> fields = std::span(logged_fields()).first(logged.arity());
+  std::vector<Buffer> storage(fields.size());
   format::RowRecordIterator records(batch_.records(), batch_.record_count());
   while (STROM_TRY(records.next())) {
-    STROM_TRY(logged.split(records.record().row, fields_));
-    if (logged.format() != table_.format) {
-      STROM_TRY(
-          recode_fields(table_.schemas->latest().row_type, logged.format(), table_.format, fields_, storage));
-    }
+    STROM_TRY(logged.split(records.record().row, fields));
+    if (logged.format() != table_.format)
+      STROM_TRY(recode_fields(row_type, logged.format(), table_.format, fields, storage));
     STROM_TRY(add(records.record().change));
   }
   return {};
@@ -108,6 +140,7 @@ Result<std::vector<StateChange>> read_changes(const format::LogBatchView& batch,
                       batch.base_offset(), batch.schema(), table.schemas->latest_id());
   }
   ChangeReader reader(batch, table, keys);
+  if (!schema->is_prefix) STROM_TRY(reader.convert_from(schema->row_type));
   const bool arrow = table.options.log_format == model::LogFormat::kArrow;
   STROM_TRY(arrow ? reader.read_arrow(schema->row_type) : reader.read_rows(schema->row_type));
   return reader.take();

@@ -36,6 +36,7 @@ struct Replayed {
 struct Decoder {
   std::shared_ptr<const TableRows> rows;
   const format::KeyEncoder& keys;
+  const ValueCodec& values;
   std::optional<size_t> id_column;
   Offset watermark;
 
@@ -59,7 +60,9 @@ Status Decoder::decode_batch(const format::LogBatchView& batch, Replayed& replay
   replayed.end = batch.next_offset();
   for (const StateChange& change : STROM_TRY(read_changes(batch, *rows, keys))) {
     if (change.value) {
-      replayed.changes.put(ByteView(change.key), ByteView(*change.value));
+      const StoredRow row = STROM_TRY(format::KvValue::parse(*change.value));
+      const auto tag = STROM_TRY(values.tag_of(row, batch.commit_timestamp()));
+      replayed.changes.put(ByteView(change.key), row, tag);
     } else {
       replayed.changes.remove(ByteView(change.key));
     }
@@ -196,7 +199,12 @@ Task<Status> Recovery::open() {
   auto work = [this] { return around_.stores.open(spec_.directory, log_.end_offset()); };
   state_.store = STROM_CO_TRY(co_await async::run_on(around_.runtime.pool(), around_.loop, work));
   state_.applied = state_.store->opened_at();
-  if (spec_.table->logs_results_only()) state_.applied.row_count.reset();
+  if (!spec_.table->maintains_row_count()) state_.applied.row_count.reset();
+  // Replay writes rows of the newest schema that this server knows; a snapshot may know a newer one.
+  const Schemas& schemas = spec_.table->schemas();
+  state_.applied.widened_to = state_.applied.applied == Offset(0)
+                                  ? schemas.widened_to()
+                                  : std::min(state_.applied.widened_to, schemas.latest_id());
   co_return Status();
 }
 
@@ -293,8 +301,11 @@ Task<Status> Recovery::install(StateMark mark) {
 
 Task<Status> Recovery::replay() {
   const Table& table = *spec_.table;
-  Decoder decoder{
-      .rows = table.rows(), .keys = table.keys(), .id_column = std::nullopt, .watermark = watermark_};
+  Decoder decoder{.rows = table.rows(),
+                  .keys = table.keys(),
+                  .values = *table.values(),
+                  .id_column = std::nullopt,
+                  .watermark = watermark_};
   if (const model::Column* column = table.id_column())
     decoder.id_column = table.schemas().latest().schema->index_of(column->name);
   state_.newest = state_.applied;

@@ -11,14 +11,19 @@ class RocksCursor final : public StoreCursor {
   const StateMark& mark() const override { return view_.mark; }
 
   Result<bool> next() override {
-    if (++steps_ == kManySteps) pause();  // what follows goes past the cache
-    if (ended_) return false;
-    if (placed_) {
-      step();
-    } else {
-      place();
+    count_steps(1);
+    return advance({}) || STROM_TRY(check_files());
+  }
+
+  Result<bool> next_batch(const RowBatch::Request& request, RowBatch& batch) override {
+    count_steps(last_batch_);  // before the batch, which a pause would invalidate
+    batch.start(request);
+    last_batch_ = 0;
+    while (advance(as_text(request.prefix))) {
+      ++last_batch_;
+      if (!(is_change_ ? batch.add(key_, value_) : batch.add_transient(key_, value_))) return true;
     }
-    return settle();
+    return check_files();
   }
 
   void seek(ByteView key) override {
@@ -40,6 +45,24 @@ class RocksCursor final : public StoreCursor {
   ByteView value() const override { return value_; }
 
  private:
+  // A long scan would evict what lookups need from the block cache.
+  void count_steps(int64_t steps) {
+    steps_ += steps;
+    if (steps_ >= kManySteps && std::exchange(view_.fill_cache, false)) pause();
+  }
+
+  // False: there are no more rows with the prefix, or the files have failed.
+  bool advance(std::string_view prefix) {
+    if (ended_) return false;
+    if (placed_) {
+      step();
+    } else {
+      place();
+    }
+    ended_ = !settle(prefix);
+    return !ended_;
+  }
+
   // Tables that went to files meanwhile are read there, and need no memory any more.
   void open() {
     Runs runs;
@@ -56,7 +79,7 @@ class RocksCursor final : public StoreCursor {
     changes_.emplace(std::move(runs));
     rocksdb::ReadOptions options;
     options.snapshot = view_.files.get();
-    options.fill_cache = steps_ < kManySteps;
+    options.fill_cache = view_.fill_cache;
     rows_.reset(db_.NewIterator(options));
   }
 
@@ -76,26 +99,25 @@ class RocksCursor final : public StoreCursor {
   }
 
   // An I/O error, such as running out of file descriptors, is no reason to discard the store.
-  Error failure(const rocksdb::Status& status) {
+  Result<bool> check_files() {
+    const rocksdb::Status status = rows_ != nullptr ? rows_->status() : rocksdb::Status::OK();
+    if (status.ok()) return false;
     if (status.IsCorruption()) return marks_.damaged(status);
     return make_error(ErrorCode::kKvStorage, "failed to scan the KV store: {}", status.ToString());
   }
 
   // Finds the next key that has a row. A change hides what the files have of its key.
-  Result<bool> settle() {
+  bool settle(std::string_view prefix) {
     while (true) {
       const PlacedChange* change = changes_->at();
-      if (!rows_->Valid() && !rows_->status().ok()) return failure(rows_->status());
-      if (change == nullptr && !rows_->Valid()) {
-        ended_ = true;
-        return false;
-      }
+      if (!rows_->Valid() && (change == nullptr || !rows_->status().ok())) return false;
       const auto order = change == nullptr ? std::strong_ordering::greater
                          : !rows_->Valid() ? std::strong_ordering::less
                                            : as_text(change->key()) <=> rows_->key().ToStringView();
       is_change_ = order <= 0;
       is_in_files_ = order >= 0;
       key_ = is_change_ ? change->key() : as_bytes(rows_->key().ToStringView());
+      if (!as_text(key_).starts_with(prefix)) return false;
       if (!is_change_) {
         value_ = as_bytes(rows_->value().ToStringView());
         return true;
@@ -121,7 +143,7 @@ class RocksCursor final : public StoreCursor {
   std::string from_;        // where they will be placed,
   bool is_behind_ = false;  // or behind that key
   bool ended_ = false;
-  int64_t steps_ = 0;
+  int64_t steps_ = 0, last_batch_ = 0;
 };
 
 }  // namespace

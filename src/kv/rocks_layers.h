@@ -60,6 +60,7 @@ struct RocksView {
   Runs open;                                         // of the open table
   std::vector<std::shared_ptr<SealedTable>> sealed;  // oldest first
   FilesSnapshot files;                               // that have at least what lies before `sealed`
+  bool fill_cache = true;
 };
 
 std::unique_ptr<StoreCursor> make_rocks_cursor(rocksdb::DB& db, FlushMarks& marks, RocksView view);

@@ -313,7 +313,8 @@ std::unique_ptr<StoreCursor> RocksStore::cursor(CursorUse use) {
   RocksView view{.mark = applied_,
                  .open = open_->runs(),
                  .sealed = {sealed_.begin(), sealed_.end()},
-                 .files = take_snapshot(*db_)};
+                 .files = take_snapshot(*db_),
+                 .fill_cache = use != CursorUse::kSweep};
   return make_rocks_cursor(*db_, *marks_, std::move(view));
 }
 

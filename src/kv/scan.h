@@ -12,6 +12,7 @@
 #include "async/task.h"
 #include "async/wait_list.h"
 #include "kv/store.h"
+#include "kv/value_codec.h"
 
 namespace strom::kv {
 
@@ -24,7 +25,8 @@ struct ScanPage {
 class Scan {
  public:
   // `runtime` and `loop` outlive it.
-  Scan(async::Runtime& runtime, async::EventLoop& loop, std::unique_ptr<StoreCursor> cursor);
+  Scan(async::Runtime& runtime, async::EventLoop& loop, std::unique_ptr<StoreCursor> cursor,
+       ValueReader values = {});
   Scan(const Scan&) = delete;
   Scan& operator=(const Scan&) = delete;
   ~Scan();  // after end()
@@ -63,7 +65,7 @@ class Scans {
   Scans(async::Runtime& runtime, async::EventLoop& loop) : runtime_(runtime), loop_(loop) {}
 
   // kNotLeaderOrFollower after close().
-  Result<std::shared_ptr<Scan>> begin(std::unique_ptr<StoreCursor> cursor);
+  Result<std::shared_ptr<Scan>> begin(std::unique_ptr<StoreCursor> cursor, ValueReader values = {});
   // Ends all; no other begins.
   async::Task<void> close();
 

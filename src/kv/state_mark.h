@@ -20,8 +20,9 @@ struct IdRange {
 
 struct StateMark {
   model::Offset applied{0};             // the state has all changes below it and none from it on (INV-6)
-  std::optional<int64_t> row_count{0};  // nothing: not known, as with the changelog image WAL
+  std::optional<int64_t> row_count{0};  // nothing: not known, as with the changelog image WAL or row TTL
   std::optional<IdRange> ids;
+  model::SchemaId widened_to{1};  // no row has a narrower column type than this schema
   friend bool operator==(const StateMark&, const StateMark&) = default;
 };
 

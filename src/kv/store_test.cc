@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <future>
+#include <random>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -104,6 +105,40 @@ TEST_P(StoreContract, CursorsShowOneState) {
   EXPECT_EQ(shown, log_.rows(1000));
   cursor.reset();
   EXPECT_EQ(rows_of(*store).value(), log_.rows(5000));
+}
+
+// Batches of any size give the rows of a prefix, whether they are in memory or in files, small or large.
+TEST_P(StoreContract, BatchesHaveTheRowsOfAPrefix) {
+  std::mt19937 random(5);
+  const auto store = site_.open();
+  std::map<std::string, std::string> rows;
+  for (int64_t offset = 1; offset <= 1500; ++offset) {
+    const std::string key = fmt::format("{}/common/{}", random() % 12, random() % 90);
+    const std::string value(random() % 200 == 0 ? 17'000 : random() % 30,
+                            static_cast<char>('a' + offset % 26));
+    const StoreChange change{as_bytes(key),
+                             random() % 5 == 0 ? std::nullopt : std::optional(as_bytes(value))};
+    ASSERT_TRUE(apply(*store, {&change, 1}, at(offset)).ok());
+    rows[key] = value;
+    if (!change.value) rows.erase(key);
+    if (offset % 400 == 0) ASSERT_TRUE(store->flush().ok());
+  }
+  const auto cursor = store->cursor(CursorUse::kOneCall);
+  RowBatch batch;
+  for (const std::string prefix : {"1", "", "1/", "7/common/8", "x", "0/", "3/d", "11/common/"}) {
+    std::vector<std::pair<std::string, std::string>> found, expected;
+    std::ranges::copy_if(rows, std::back_inserter(expected),
+                         [&](auto& row) { return row.first.starts_with(prefix); });
+    cursor->seek(as_bytes(prefix));
+    for (bool more = true; more;) {
+      const RowBatch::Request request{as_bytes(prefix), 1 + random() % 200,
+                                      random() % 2 == 0 ? 100 : SIZE_MAX};
+      more = cursor->next_batch(request, batch).value();
+      ASSERT_LE(batch.rows().size(), request.rows);
+      for (const auto& [key, value] : batch.rows()) found.emplace_back(to_string(key), to_string(value));
+    }
+    EXPECT_TRUE(found == expected) << "prefix " << prefix;
+  }
 }
 
 // After a kill the store has at least what was flushed, and says exactly from where on the changelog is due.

@@ -34,7 +34,34 @@ Result<std::shared_ptr<Table>> Table::make(std::shared_ptr<const model::TableInf
   table->keys_ = std::make_unique<const format::KeyEncoder>(
       STROM_TRY(key_encoder(*table->info_, table->schemas().latest().row_type)));
   table->written_rows_ = std::make_unique<const WrittenRows>(table->rows_, *table->keys_);
+  table->values_ = STROM_TRY(ValueCodec::make(table->rows_));
+  table->router_ =
+      std::make_unique<const KeyRouter>(*table->info_, table->schemas().latest().row_type, *table->keys_);
   return table;
+}
+
+Result<std::vector<int32_t>> Table::newest_positions(model::SchemaId schema,
+                                                     std::vector<int32_t> targets) const {
+  const format::RowConverter* converter = values_->converter(schema);
+  if (converter == nullptr || targets.empty()) return targets;
+  const std::vector<model::ColumnSource>& sources = converter->sources();
+  const size_t columns = schemas().find(schema)->row_type.fields.size();
+  std::vector<bool> targeted(columns);
+  for (const int32_t target : targets) {
+    if (target < 0 || static_cast<size_t>(target) >= columns) {
+      return make_error(ErrorCode::kInvalidTargetColumn,
+                        "target column index {} (zero-based) is out of range: schema {} has {} columns",
+                        target, schema, columns);
+    }
+    targeted[static_cast<size_t>(target)] = true;
+  }
+  std::vector<int32_t> positions;
+  for (size_t i = 0; i < sources.size(); ++i) {
+    if (sources[i].index && targeted[*sources[i].index]) positions.push_back(static_cast<int32_t>(i));
+  }
+  if (!positions.empty()) return positions;  // none would mean all
+  return make_error(ErrorCode::kInvalidTargetColumn,
+                    "the target columns must include the whole primary key, but all of them were dropped");
 }
 
 Result<std::shared_ptr<const Merger>> Table::merger(const MergeRequest& request) {

@@ -19,7 +19,9 @@ Task<Result<std::optional<StateMark>>> CopiedSnapshot::restore(model::PhysicalTa
 
 std::shared_ptr<Table> make_table(const TableSpec& spec) {
   const model::TableRegistration registration{
-      .table_id = model::TableId(7), .bucket_keys = spec.schema.primary_key(), .properties = spec.properties};
+      .table_id = model::TableId(7),
+      .bucket_keys = spec.bucket_keys.empty() ? spec.schema.primary_key() : spec.bucket_keys,
+      .properties = spec.properties};
   auto info = std::make_shared<const model::TableInfo>(
       model::make_table_info({"db", "t"}, registration, {model::SchemaId(1), spec.schema}).value());
   std::shared_ptr<const model::Schema> schema(info, &info->schema);
@@ -27,14 +29,28 @@ std::shared_ptr<Table> make_table(const TableSpec& spec) {
       .value();
 }
 
-std::shared_ptr<Table> with_column(const Table& table, std::string name, model::DataType type) {
+std::shared_ptr<Table> with_columns(const Table& table, std::vector<model::Column> columns) {
   auto info = std::make_shared<model::TableInfo>(*table.info());
-  info->schema = model::SchemaBuilder(info->schema).column(std::move(name), std::move(type)).build().value();
-  info->schema_id = model::SchemaId(2);
-  std::map<model::SchemaId, std::shared_ptr<const model::Schema>> all{
-      {model::SchemaId(1), table.schemas().find(model::SchemaId(1))->schema},
-      {model::SchemaId(2), std::shared_ptr<const model::Schema>(info, &info->schema)}};
+  int32_t highest = info->schema.highest_field_id();
+  for (model::Column& column : columns) {
+    if (column.id == model::kNoFieldId) column.id = ++highest;
+  }
+  info->schema = model::Schema::make({.columns = std::move(columns),
+                                      .primary_key = info->schema.primary_key(),
+                                      .auto_increment_columns = info->schema.auto_increment_columns(),
+                                      .highest_field_id = highest})
+                     .value();
+  info->schema_id = info->schema_id.next();
+  std::map<model::SchemaId, std::shared_ptr<const model::Schema>> all;
+  for (const auto& [id, entry] : table.schemas().all()) all[id] = entry.schema;
+  all[info->schema_id] = std::shared_ptr<const model::Schema>(info, &info->schema);
   return Table::make(info, std::make_shared<const Schemas>(std::move(all))).value();
+}
+
+std::shared_ptr<Table> with_column(const Table& table, std::string name, model::DataType type) {
+  std::vector<model::Column> columns = table.info()->schema.columns();
+  columns.push_back({.name = std::move(name), .type = std::move(type)});
+  return with_columns(table, std::move(columns));
 }
 
 TabletSite::TabletSite(const TableSpec& spec, uint64_t seed, log::LogConfig config)
@@ -106,15 +122,18 @@ void TabletSite::lose_state() {
 }
 
 Slice TabletSite::batch(const std::vector<PutRow>& rows, BatchOptions options) const {
-  const auto& newest = table->schemas().latest();
-  format::KvBatchBuilder builder(
-      {.schema = table->schemas().latest_id(), .writer = options.writer, .sequence = options.sequence});
+  const model::SchemaId schema = options.schema.value_or(table->schemas().latest_id());
+  const model::DataType& row_type = table->schemas().find(schema)->row_type;
+  const auto keys =
+      format::KeyEncoder::make(table->keys().encoding(), row_type, table->info()->schema.primary_key())
+          .value();
+  format::KvBatchBuilder builder({.schema = schema, .writer = options.writer, .sequence = options.sequence});
   for (const PutRow& row : rows) {
-    const Buffer key = table->keys().encode(row.row).value();
+    const Buffer key = keys.encode(row.row).value();
     if (row.removed) {
       builder.remove(key);
     } else {
-      builder.put(key, format::encode_row(table->rows()->format, newest.row_type, row.row).value());
+      builder.put(key, format::encode_row(table->rows()->format, row_type, row.row).value());
     }
   }
   return Slice::own(std::move(builder).finish());
@@ -129,9 +148,30 @@ Result<PutResult> TabletSite::put(PutRequest request) {
 RowValue TabletSite::values(ByteView stored) const {
   const StoredRow row = format::KvValue::parse(stored).value();
   const auto* schema = table->schemas().find(row.schema);
-  RowValue values = format::decode_row(table->rows()->format, schema->row_type, row.row).value();
-  values.fields.resize(table->schemas().latest().row_type.fields.size());
+  const RowValue decoded = format::decode_row(table->rows()->format, schema->row_type, row.row).value();
+  const auto sources = model::map_columns(schema->row_type, table->schemas().latest().row_type).value();
+  RowValue values;
+  for (const model::ColumnSource& source : sources) {
+    STROM_CHECK(!source.widened, "a client got a row of the narrow schema {}", row.schema);
+    values.fields.push_back(source.index ? decoded.fields[*source.index] : format::Value());
+  }
   return values;
+}
+
+void TabletSite::alter(std::vector<model::Column> columns) {
+  table = with_columns(*table, std::move(columns));
+  tablet->set_table(table);
+}
+
+TabletSite::Snapshot TabletSite::snapshot() {
+  const std::string path = "/data/inspected";
+  STROM_CHECK(site.runtime->disk().remove_all(path).ok());
+  Snapshot snapshot{.mark = run(tablet->checkpoint(path)).value(), .values = {}};
+  stores->adopt(path, snapshot.mark).value();
+  const auto copy = stores->open(path, log::testing::kNoBound).value();
+  for (const auto cursor = copy->cursor(CursorUse::kOneCall); cursor->next().value();)
+    snapshot.values.emplace_back(cursor->value().begin(), cursor->value().end());
+  return snapshot;
 }
 
 std::map<std::string, RowValue> TabletSite::rows() {
@@ -187,7 +227,9 @@ std::vector<LoggedChange> read_log(TabletSite& site, Offset from,
         for (size_t i = 0; i < rows->size(); ++i) {
           changes.push_back({.offset = batch.base_offset() + static_cast<int64_t>(i),
                              .type = format::change_type_of(records.change_types[i]).value(),
-                             .row = std::move((*rows)[i])});
+                             .row = std::move((*rows)[i]),
+                             .schema = batch.schema(),
+                             .commit_time = batch.commit_timestamp()});
         }
       }
       if (end_of_batch) end_of_batch(batch.next_offset(), batch.record_count());

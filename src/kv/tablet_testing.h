@@ -52,9 +52,12 @@ class CopiedSnapshot final : public SnapshotSource {
 struct TableSpec {
   model::Schema schema;
   model::Properties properties = {};
+  std::vector<std::string> bucket_keys = {};  // none: the primary key
 };
 std::shared_ptr<Table> make_table(const TableSpec& spec);
-// The same table with one more column, of schema 2.
+// The same table with one more schema, which has these columns.
+std::shared_ptr<Table> with_columns(const Table& table, std::vector<model::Column> columns);
+// The same table with one more column.
 std::shared_ptr<Table> with_column(const Table& table, std::string name, model::DataType type);
 
 // One row of a put; the values of a removed one are those of its key, the others null.
@@ -82,6 +85,7 @@ class TabletSite {
   struct BatchOptions {
     model::WriterId writer = model::kNoWriter;
     model::BatchSequence sequence = model::kNoSequence;
+    std::optional<model::SchemaId> schema = std::nullopt;  // of the rows; unset: the newest
   };
   Slice batch(const std::vector<PutRow>& rows, BatchOptions options) const;
   Slice batch(const std::vector<PutRow>& rows) const { return batch(rows, {}); }
@@ -90,11 +94,21 @@ class TabletSite {
   Result<PutResult> put(PutRequest request);
   Result<PutResult> put(const std::vector<PutRow>& rows) { return put(PutRequest{.records = batch(rows)}); }
 
-  // The values of a stored row, with null for columns that were added later.
+  // Gives the tablet a new schema.
+  void alter(std::vector<model::Column> columns);
+  // The values of a row that a lookup or scan returned, mapped to the newest schema as the Java client does:
+  // by column ID, and only from equal types.
   RowValue values(ByteView stored) const;
   // All rows that a scan shows, by their keys' bytes.
   std::map<std::string, RowValue> rows();
   std::optional<RowValue> lookup(const RowValue& key);
+  // What a client would find in a snapshot that is taken now.
+  struct Snapshot {
+    StateMark mark;
+    std::vector<Buffer> values;
+  };
+  Snapshot snapshot();
+  int64_t now_ms() const { return site.world.clock().wall_ms(); }
   // "+I(1, a) -U(1, a)": what the changelog says from `from` on. "[]" is a batch without records.
   std::string changelog(Offset from = Offset(0));
 
@@ -130,6 +144,8 @@ struct LoggedChange {
   Offset offset;
   format::ChangeType type = format::ChangeType::kInsert;
   RowValue row;
+  model::SchemaId schema;
+  model::Timestamp commit_time;
 };
 // All from `from` on; the log format is ARROW. `end_of_batch`, if given, is called behind each batch.
 std::vector<LoggedChange> read_log(TabletSite& site, Offset from = Offset(0),

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "model/json.h"
 #include "model/remote_paths.h"
+#include "model/table_options.h"
 
 namespace strom::model {
 namespace {
@@ -135,6 +136,8 @@ std::string KvSnapshot::to_json() const {
   json["log_offset"] = log_offset.value;
   if (row_count) json["row_count"] = *row_count;
   if (!ids.empty()) json["auto_inc_id_range"] = json_of(ids);
+  if (widened_to > SchemaId(1)) json["widened_to"] = widened_to.value;
+  if (tagged_values) json["value_layout"] = kTaggedValueLayout;
   return dump_json(json);
 }
 
@@ -152,6 +155,11 @@ Result<KvSnapshot> KvSnapshot::parse_json(std::string_view text) {
                       .log_offset = Offset(STROM_TRY(document.int64("log_offset"))),
                       .row_count = STROM_TRY(document.optional_int64("row_count")),
                       .ids = STROM_TRY(ids_from(document))};
+  if (document.find("widened_to") != nullptr)
+    snapshot.widened_to = SchemaId(STROM_TRY(document.int32("widened_to")));
+  if (snapshot.widened_to < SchemaId(1))
+    return make_error(kCode, "snapshot: invalid 'widened_to': {}", snapshot.widened_to);
+  snapshot.tagged_values = STROM_TRY(document.optional_int64("value_layout")) == kTaggedValueLayout;
   return snapshot;
 }
 

@@ -13,6 +13,7 @@ std::string KvSnapshotNode::to_json() const {
             {"metadata_path", metadata_path}};
   if (bytes != 0) json["bytes"] = bytes;
   if (added_bytes != 0) json["added_bytes"] = added_bytes;
+  if (widened_to != SchemaId(1)) json["widened_to"] = widened_to.value;
   return dump_json(json);
 }
 
@@ -26,6 +27,7 @@ Result<KvSnapshotNode> KvSnapshotNode::parse_json(std::string_view text) {
   node.metadata_path = STROM_TRY(object.text("metadata_path"));
   node.bytes = static_cast<uint64_t>(STROM_TRY(object.optional_int64("bytes")).value_or(0));
   node.added_bytes = static_cast<uint64_t>(STROM_TRY(object.optional_int64("added_bytes")).value_or(0));
+  if (object.find("widened_to") != nullptr) node.widened_to = SchemaId(STROM_TRY(object.int32("widened_to")));
   return node;
 }
 

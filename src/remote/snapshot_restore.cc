@@ -14,7 +14,10 @@ namespace {
 constexpr size_t kAtOnce = 4;
 
 kv::StateMark mark_of(const KvSnapshot& snapshot) {
-  kv::StateMark mark{.applied = snapshot.log_offset, .row_count = snapshot.row_count, .ids = std::nullopt};
+  kv::StateMark mark{.applied = snapshot.log_offset,
+                     .row_count = snapshot.row_count,
+                     .ids = std::nullopt,
+                     .widened_to = snapshot.widened_to};
   if (!snapshot.ids.empty()) {
     const model::KvSnapshotIds& ids = snapshot.ids.front();  // a table has one such column at most
     mark.ids = kv::IdRange{ids.column_id, ids.start, ids.end + 1};

@@ -54,7 +54,9 @@ class Upload {
                  .id = what_.id,
                  .location = what_.bucket_dir + "/" + remote_paths::snapshot_dir(what_.id),
                  .log_offset = what_.mark.applied,
-                 .row_count = what_.mark.row_count};
+                 .row_count = what_.mark.row_count,
+                 .widened_to = what_.mark.widened_to,
+                 .tagged_values = what_.tagged_values};
     if (const auto& ids = what_.mark.ids) snapshot_.ids.push_back({ids->column_id, ids->next, ids->end - 1});
     Status done = co_await copy_all();
     if (done.ok()) co_return std::move(snapshot_);

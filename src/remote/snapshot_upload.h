@@ -22,6 +22,7 @@ struct SnapshotUpload {
   std::string bucket_dir;  // URI: remote_paths::kv_dir() below the root
   std::string checkpoint;  // local directory
   kv::StateMark mark;      // what it holds
+  bool tagged_values = false;
   // The last snapshot that was committed, with those of its files that are there.
   std::optional<model::KvSnapshot> base = std::nullopt;
   // The store has been open since `base`, so a name stands for the same content. Else content is compared: a

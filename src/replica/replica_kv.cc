@@ -20,6 +20,12 @@ int64_t rows_in_put(const kv::PutRequest& request) {
   return batch.ok() ? batch->record_count() : 0;
 }
 
+kv::KeyRouting key_routing_of(const Replica& replica) {
+  return {.bucket = replica.bucket().bucket,
+          .bucket_count = replica.bucket_count(),
+          .misrouted_keys = &replica.table_traffic().misrouted_keys};
+}
+
 }  // namespace
 
 Result<std::shared_ptr<kv::KvTablet>> Replica::open_kv() const {
@@ -119,6 +125,7 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   STROM_CO_TRY(check_in_sync(acks));
   STROM_CO_TRY(check_not_sealed());
   const RunningWrite running(running_writes_);
+  request.routing = key_routing_of(*this);
   auto put = co_await kv->put(std::move(request));
   if (!put.ok()) co_return refusal(std::move(put).error());
   note_append();
@@ -134,7 +141,7 @@ Task<Result<kv::StoredValues>> Replica::lookup_or_insert(std::vector<Slice> keys
   STROM_CO_TRY(check_in_sync(acks));
   STROM_CO_TRY(check_not_sealed());
   const RunningWrite running(running_writes_);
-  auto found = STROM_CO_TRY(co_await kv->lookup_or_insert(std::move(keys)));
+  auto found = STROM_CO_TRY(co_await kv->lookup_or_insert(std::move(keys), key_routing_of(*this)));
   note_append();
   if (acks == Acks::kAll && found.end) STROM_CO_TRY(co_await wait_for_replicas(*found.end, deadline));
   co_return std::move(found.values);

@@ -57,6 +57,7 @@ struct Traffic {
     writes.add(other.writes);
     bytes_out += other.bytes_out;
     rows_out += other.rows_out;
+    misrouted_keys += other.misrouted_keys;
     fetches.add(other.fetches);
     lookups.add(other.lookups);
   }
@@ -64,7 +65,8 @@ struct Traffic {
   WriteTraffic writes;
   int64_t bytes_out = 0;
   int64_t rows_out = 0;
-  LatencyHistogram fetches;  // of reads that found records
+  int64_t misrouted_keys = 0;  // upserts and deletes of keys that belong in another bucket
+  LatencyHistogram fetches;    // of reads that found records
   LatencyHistogram lookups;
 };
 

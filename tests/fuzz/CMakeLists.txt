@@ -36,6 +36,7 @@ fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/pay
              src/server/convert/metadata.cc src/server/convert/names.cc src/server/convert/predicate.cc
              src/server/convert/servers.cc src/server/metadata_cache.cc)
 fuzz_sources(kv puts.cc src/kv/changelog.cc src/kv/pre_write_buffer.cc src/kv/put_merge.cc src/kv/read_changes.cc
+             src/kv/key_router.cc src/kv/value_codec.cc
              src/kv/schemas.cc src/kv/table.cc src/kv/merge/aggregate_field.cc src/kv/merge/aggregation.cc
              src/kv/merge/bitmap.cc src/kv/merge/bitmap64.cc src/kv/merge/bitmap_containers.cc src/kv/merge/first_row.cc
              src/kv/merge/last_row.cc src/kv/merge/merger.cc src/kv/merge/newest_rows.cc

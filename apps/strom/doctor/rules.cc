@@ -49,6 +49,7 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   check_bucket_counts(evidence, limits, found);
   check_skew(evidence, found);
   check_tiering_lag(evidence, limits, found);
+  check_misrouted_keys(evidence, found);
   check_clients(evidence, found);
   Findings sorted;
   for (const Level level : {Level::kError, Level::kWarning, Level::kNote}) {

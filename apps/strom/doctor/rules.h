@@ -54,6 +54,7 @@ void check_bucket_counts(const Evidence& evidence, const Thresholds& limits, Fin
 bool may_be_skewed(const client::TableStatus& table);
 void check_skew(const Evidence& evidence, Findings& findings);
 void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findings& findings);
+void check_misrouted_keys(const Evidence& evidence, Findings& findings);
 void check_clients(const Evidence& evidence, Findings& findings);
 
 // All rules; errors come first.

@@ -6,6 +6,7 @@
 #include "base/quantity.h"
 #include "doctor/rules.h"
 #include "health_report.h"
+#include "model/table_options.h"
 
 namespace strom::app::doctor {
 
@@ -187,6 +188,20 @@ void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findi
          fmt::format("{} has an upload backlog of {}", table.path,
                      bytes_text(table.usage.upload_backlog_bytes)),
          "Check the store's availability and bandwidth, or lower remote.log.task-interval-duration."});
+  }
+}
+
+void check_misrouted_keys(const Evidence& evidence, Findings& findings) {
+  for (const TableStatus& table : evidence.tables) {
+    if (table.misrouted_keys == 0) continue;
+    findings.push_back(
+        {Level::kWarning, "misrouted-keys",
+         fmt::format("{} writes to {} went to the wrong bucket since the servers started; unless they were "
+                     "rejected, other clients miss these rows and can store their keys twice",
+                     table.misrouted_keys, table.path),
+         fmt::format("The Python and Rust clients 1.0.0 hash some keys differently from Java. If other "
+                     "clients use the table, reject such writes: `strom table alter {} --set {}=true`.",
+                     table.path, model::kKvRejectMisroutedKeysKey)});
   }
 }
 

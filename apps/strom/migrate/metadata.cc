@@ -20,8 +20,8 @@ void check_table_properties(const coordinator::TableState& table, Findings& find
     if (key == kValueLayoutKey && value == "1") continue;
     if (key == kValueLayoutKey || key.starts_with("table.kv.ttl")) {
       findings.error(
-          "table {} has {}={}, but row TTL and tagged KV values are not supported; copy its rows to a table "
-          "without it, and drop it",
+          "table {} has {}={}, but KV values that Fluss has tagged can't be migrated; copy its rows to a new "
+          "table on Strom, and drop it",
           table.path, key, value);
     } else if (model::is_table_property(key) && !model::is_known_table_option(key) &&
                !key.starts_with("table.datalake.")) {

@@ -30,7 +30,7 @@ class EngineMerger : public Merger {
   model::DeleteBehavior deletes_;
 };
 
-// Cuts rows of any schema of a table into the columns of the newest one, and joins such columns.
+// Cuts rows whose schema is a prefix of the newest into the columns of that one, and joins such columns.
 class NewestRows {
  public:
   explicit NewestRows(std::shared_ptr<const TableRows> table);

@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "format/kv_batch.h"
+#include "format/row/row_converter.h"
 #include "format/row/row_layout.h"
 #include "kv/schemas.h"
 #include "model/table_options.h"
@@ -31,6 +32,7 @@ class MadeRows {
   std::vector<format::FieldBytes> new_fields;
   std::vector<Buffer> values;  // of single fields
   Buffer key;                  // that a row has
+  format::RowConverter::Scratch conversion;
 
  private:
   std::vector<std::unique_ptr<uint8_t[]>> chunks_;
@@ -51,6 +53,7 @@ struct Merged {
 class Merger {
  public:
   virtual ~Merger() = default;
+  // The schemas of both rows are prefixes of the newest: ValueCodec::mergeable().
   // `old`: nothing when the key has no row. `made` has the columns of `row`. kInvalidTargetColumn,
   // kDeletionDisabled, kCorruptRecord: the whole batch fails.
   virtual Result<Merged> put(const std::optional<StoredRow>& old, const StoredRow& row,

@@ -29,13 +29,19 @@ Task<Result<model::KvSnapshot>> read_snapshot(Services& services, model::TableBu
   co_return model::KvSnapshot::parse_json(as_text(*document));
 }
 
-Task<Result<proto::GetKvSnapshotMetadataResponse>> get(Services& services,
+Task<Result<proto::GetKvSnapshotMetadataResponse>> get(Services& services, rpc::ApiVersion version,
                                                        proto::GetKvSnapshotMetadataRequest request) {
   const model::TableBucket bucket = table_bucket(request);
   const auto snapshot = co_await read_snapshot(services, bucket, request.snapshot_id());
   if (!snapshot.ok()) {  // clients know one code here, whatever the reason
     co_return make_error(ErrorCode::kKvSnapshotNotExist, "failed to read snapshot {} of bucket {}: {}",
                          request.snapshot_id(), bucket, snapshot.error().message);
+  }
+  if (snapshot->tagged_values && version == 0) {
+    co_return make_error(ErrorCode::kUnsupportedVersion,
+                         "snapshot {} of bucket {} has the tagged value layout of row TTL, which this client "
+                         "can't read; use a Fluss 1.0 or later client, or read the changelog",
+                         request.snapshot_id(), bucket);
   }
   proto::GetKvSnapshotMetadataResponse response;
   response.set_log_offset(snapshot->log_offset.value);
@@ -53,8 +59,9 @@ Task<Result<proto::GetKvSnapshotMetadataResponse>> get(Services& services,
 
 void serve_get_kv_snapshot_metadata(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kGetKvSnapshotMetadata>(
-      dispatcher, [&services](rpc::RequestContext, proto::GetKvSnapshotMetadataRequest request) {
-        return get(services, std::move(request));
+      dispatcher,
+      [&services](const rpc::RequestContext& context, proto::GetKvSnapshotMetadataRequest request) {
+        return get(services, context.version, std::move(request));
       });
 }
 

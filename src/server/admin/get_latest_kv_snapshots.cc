@@ -2,6 +2,7 @@
 // partitions.
 #include "coordinator/load.h"
 #include "coordinator/read_nodes.h"
+#include "kv/schemas.h"
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -30,6 +31,15 @@ Status check_request(const model::TableInfo& table, bool has_partition) {
   return {};
 }
 
+// The least KvSnapshotNode::widened_to of a snapshot that clients with the newest schema can read.
+Task<Result<model::SchemaId>> read_widened_to(metastore::Metastore& store,
+                                              std::shared_ptr<const model::TableInfo> table) {
+  if (table->schema_id == model::SchemaId(1)) co_return table->schema_id;
+  auto schemas = STROM_CO_TRY(co_await read_schemas(store, table->path));
+  schemas.try_emplace(table->schema_id, table, &table->schema);
+  co_return kv::Schemas(std::move(schemas)).widened_to();
+}
+
 Task<Result<proto::GetLatestKvSnapshotsResponse>> read_latest(metastore::Metastore& store,
                                                               async::EventLoop& loop, model::TablePath path,
                                                               std::optional<std::string> partition_name) {
@@ -53,11 +63,19 @@ Task<Result<proto::GetLatestKvSnapshotsResponse>> read_latest(metastore::Metasto
   auto found = co_await async::for_each(
       loop, std::move(buckets), coordinator::kNodesAtOnce,
       [&store](model::TableBucket bucket) { return coordinator::read_kv_snapshots(store, bucket); });
+  const model::SchemaId widened_to = STROM_CO_TRY(co_await read_widened_to(store, table));
   for (int32_t id = 0; auto& one : found) {
     const auto snapshots = STROM_CO_TRY(std::move(one));
     proto::PbKvSnapshot& entry = *response.add_latest_snapshots();
     entry.set_bucket_id(id++);
     if (snapshots.empty()) continue;
+    if (snapshots.front().widened_to < widened_to) {
+      co_return make_error(
+          ErrorCode::kKvSnapshotNotExist,
+          "the latest snapshot of bucket {} of table {} predates the widening of a column in "
+          "schema {}; retry once the leader has rewritten its rows and taken a new snapshot",
+          entry.bucket_id(), path, widened_to);
+    }
     entry.set_snapshot_id(snapshots.front().id);
     entry.set_log_offset(snapshots.front().log_offset.value);
   }

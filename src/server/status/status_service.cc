@@ -35,6 +35,7 @@ void merge_table_usage(const proto::PbTableUsage& part, proto::PbTableUsage& sum
   sum.set_bytes_out(sum.bytes_out() + part.bytes_out());
   sum.set_rows_in(sum.rows_in() + part.rows_in());
   sum.set_rows_out(sum.rows_out() + part.rows_out());
+  if (part.has_misrouted_keys()) sum.set_misrouted_keys(sum.misrouted_keys() + part.misrouted_keys());
 }
 
 void set_listener_address(std::string_view listener, proto::PbClusterServer& server) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/logging.h"
 #include "server/status/metrics_text.h"
 
 namespace strom::server {
@@ -116,6 +117,16 @@ void TableMetrics::count_uploads(const ServerSample& sample) {
   uploads_ = std::move(current);
 }
 
+// Here the counts of all shards meet, so that each table gets one warning.
+void TableMetrics::warn_of_misrouted_keys(const ServerSample& sample) {
+  for (const auto& [id, table] : sample.tables) {
+    if (table.traffic.misrouted_keys == 0 || std::exchange(tables_[id].warned_of_misrouted_keys, true))
+      continue;
+    log_warn("server", "keys were sent to the wrong bucket, run strom doctor table={} keys={}", table.path,
+             table.traffic.misrouted_keys);
+  }
+}
+
 void TableMetrics::add_buckets(const ServerSample& sample, TrafficSeries& series) {
   const bool next_window = ++samples_ % kSamplesPerMinute == 0;
   std::map<model::TableBucket, LatencyWindow> windows;
@@ -141,6 +152,7 @@ void TableMetrics::add_buckets(const ServerSample& sample, TrafficSeries& series
 void TableMetrics::publish(const ServerSample& sample) {
   std::erase_if(tables_, [&](const auto& entry) { return !sample.tables.contains(entry.first); });
   count_uploads(sample);
+  warn_of_misrouted_keys(sample);
   auto series = std::make_shared<TrafficSeries>();
   series->server = {.labels = server_label_,
                     .traffic = sample.traffic,

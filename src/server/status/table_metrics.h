@@ -30,6 +30,7 @@ class TableMetrics {
   struct History {
     UploadTotals uploads;
     std::deque<RatedCounts> counts{RatedCounts()};  // of the last minute, oldest first
+    bool warned_of_misrouted_keys = false;
   };
   // A bucket's write latencies before the window that is shown, and before the one that is filling.
   struct LatencyWindow {
@@ -40,6 +41,7 @@ class TableMetrics {
   async::Task<void> run();
   void publish(const ServerSample& sample);
   void count_uploads(const ServerSample& sample);
+  void warn_of_misrouted_keys(const ServerSample& sample);
   void add_buckets(const ServerSample& sample, TrafficSeries& series);
   std::string labels_of(const model::TablePath& table) const;
 

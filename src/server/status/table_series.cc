@@ -75,6 +75,9 @@ void write_traffic_families(const TableFamilies& all, const TableFamilies& keyed
               [](const TableSeries& t) { return t.traffic.bytes_out; });
   all.counter("writeErrorsTotal", "Number of appends and puts that a replica rejected or that timed out.",
               [](const TableSeries& t) { return t.traffic.writes.failures; });
+  keyed.counter("misroutedKeysTotal",
+                "Number of upserts and deletes that clients sent to another bucket than their key's.",
+                [](const TableSeries& t) { return t.traffic.misrouted_keys; });
   all.histogram("writeTimeMs",
                 "Latency of an append or put to one bucket, with replication, in milliseconds.",
                 [](const TableSeries& t) { return t.traffic.writes.latency; });

@@ -16,7 +16,10 @@ namespace {
 Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
   auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(co_await replica->catch_up());
-  if (replica->table().has_primary_key()) co_return STROM_CO_TRY(replica->kv())->row_count();
+  if (replica->table().has_primary_key()) {
+    const auto tablet = STROM_CO_TRY(replica->kv());
+    co_return co_await tablet->count_rows();
+  }
   const model::Offset start = STROM_CO_TRY(co_await replica->tiers().start());
   co_return replica->high_watermark() - start;
 }

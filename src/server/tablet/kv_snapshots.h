@@ -3,8 +3,9 @@
 //     checkpoint (on the bucket's shard) -> upload -> commit through the coordinator -> the log may go up to
 //     it
 // A few at a time; the first of each bucket comes at a moment of its own, so that they spread over the
-// interval. Lives on: the home shard. Format: docs/formats/kv-snapshot.md. Upstream counterparts:
-// kv/snapshot/{PeriodicSnapshotManager,KvTabletSnapshotTarget}.
+// interval. After a column was widened, clients can't read the latest snapshot, so it is replaced without
+// waiting for the interval. Lives on: the home shard. Format: docs/formats/kv-snapshot.md. Upstream
+// counterparts: kv/snapshot/{PeriodicSnapshotManager,KvTabletSnapshotTarget}.
 #pragma once
 
 #include <map>
@@ -63,16 +64,23 @@ class KvSnapshots {
     std::weak_ptr<const void> store;        // what `base` was taken of
     std::set<std::string> corrupt_files;    // remote names of files of `base` that failed the scrub
     std::optional<async::Instant> scrub_at;
+    uint64_t swept_rows = 0;                 // of `store` when `base` was taken
+    model::SchemaId widened_to{1};           // of the store
+    model::SchemaId snapshot_widened_to{1};  // no snapshot needs replacing for a widening up to here
+    async::Instant widening_retry{};
   };
   using BucketRef = std::shared_ptr<Bucket>;
+  enum class Occasion : uint8_t { kInterval, kWidening };
 
   async::Task<void> run();
   async::Task<void> find_buckets();
   std::vector<BucketRef> due_buckets(async::Duration interval) const;
-  async::Task<Status> look_at(BucketRef bucket);
-  async::Task<void> look_at_due(BucketRef bucket);
+  std::vector<BucketRef> widened_buckets() const;
+  async::Task<void> start_snapshots(std::vector<BucketRef> buckets, Occasion occasion);
+  async::Task<Status> look_at(BucketRef bucket, Occasion occasion);
+  async::Task<void> look_at_due(BucketRef bucket, Occasion occasion);
   // kv_snapshots_take.cc
-  async::Task<Status> take_if_changed(Bucket& bucket);
+  async::Task<Status> take_if_changed(Bucket& bucket, Occasion occasion);
   async::Task<Status> take(Bucket& bucket, std::string directory);
   async::Task<Status> tidy(Bucket& bucket, model::LeaderEpoch epoch);
   async::Task<Status> commit(const model::KvSnapshot& snapshot, model::LeaderEpoch epoch, Bucket& bucket);

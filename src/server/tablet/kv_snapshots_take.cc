@@ -39,26 +39,39 @@ struct Checkpoint {
   kv::StateMark mark;
   model::LeaderEpoch epoch;
   std::weak_ptr<const void> store;
+  uint64_t swept_rows = 0;
+  bool tagged_values = false;
 };
 
 struct Progress {
   model::Offset applied;  // up to where the state has the changelog
   model::LeaderEpoch epoch;
   std::string state;  // its directory
+  std::weak_ptr<const void> store;
+  uint64_t swept_rows = 0;
+  model::SchemaId widened_to;
+  bool is_widening = false;
 };
 
 Result<Progress> progress_of(TabletShard& shard, const TableBucket& bucket) {
   const auto replica = STROM_TRY(shard.replicas.find(bucket));
-  return Progress{STROM_TRY(replica->kv())->mark().applied, replica->leader_epoch(),
-                  model::local_paths::kv_dir_beside(replica->log().path())};
+  const auto state = STROM_TRY(replica->kv());
+  return Progress{.applied = state->mark().applied,
+                  .epoch = replica->leader_epoch(),
+                  .state = model::local_paths::kv_dir_beside(replica->log().path()),
+                  .store = state,
+                  .swept_rows = state->swept_rows(),
+                  .widened_to = state->mark().widened_to,
+                  .is_widening = state->is_widening()};
 }
 
 Task<Result<Checkpoint>> make_checkpoint(TabletShard& shard, TableBucket bucket, std::string directory) {
   const auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   const model::LeaderEpoch epoch = replica->leader_epoch();
   const auto state = STROM_CO_TRY(replica->kv());
+  const uint64_t swept_rows = state->swept_rows();
   const kv::StateMark mark = STROM_CO_TRY(co_await state->checkpoint(std::move(directory)));
-  co_return Checkpoint{mark, epoch, state};
+  co_return Checkpoint{mark, epoch, state, swept_rows, state->table()->values()->is_tagged()};
 }
 
 Task<Status> verify_checkpoint_file(TabletShard& shard, TableBucket bucket, std::string path) {
@@ -98,15 +111,24 @@ bool same(const std::weak_ptr<const void>& a, const std::weak_ptr<const void>& b
 
 }  // namespace
 
-Task<Status> KvSnapshots::take_if_changed(Bucket& bucket) {
+Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
   const size_t owner = services_.owner(bucket.id);
   const auto progress = co_await services_.tablet(
       owner, [id = bucket.id](TabletShard& shard) { return progress_of(shard, id); }, Services::stopping);
   if (!progress.ok()) co_return Status();  // it is not led any more, or not ready yet
+  // Clients could not read it, and it might replace one that an earlier leader has already widened.
+  if (progress->is_widening) co_return Status();
   STROM_CO_TRY(co_await tidy(bucket, progress->epoch));
   const bool replace = STROM_CO_TRY(co_await base_needs_replacing(bucket, progress->epoch));
   const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));
-  if (!changed && !replace) co_return Status();
+  const bool narrow = bucket.base && bucket.base->widened_to < progress->widened_to;
+  // Clients that read a snapshot see its expired rows.
+  const uint64_t swept_before = same(bucket.store, progress->store) ? bucket.swept_rows : 0;
+  const bool swept = bucket.base && progress->swept_rows > swept_before;
+  if (!narrow && !replace) {
+    bucket.snapshot_widened_to = progress->widened_to;
+    if (occasion == Occasion::kWidening || (!changed && !swept)) co_return Status();
+  }
   const std::string directory = async::join_path(progress->state, kCheckpointDir);
   co_await remove_local(directory);  // a crash may have left one
   Status taken = co_await take(bucket, directory);
@@ -135,6 +157,7 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
        .bucket_dir = remote_dir(bucket),
        .checkpoint = directory,
        .mark = checkpoint.mark,
+       .tagged_values = checkpoint.tagged_values,
        .base = bucket.base,
        .same_store = same(bucket.store, checkpoint.store),
        .stop = &scope_.stop_source(),
@@ -154,6 +177,8 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
            snapshot.incremental_bytes, (scope_.loop().now() - begin).count() / 1'000'000);
   bucket.base = std::move(snapshot);
   bucket.store = checkpoint.store;
+  bucket.swept_rows = checkpoint.swept_rows;
+  bucket.snapshot_widened_to = checkpoint.mark.widened_to;
   co_return Status();
 }
 
