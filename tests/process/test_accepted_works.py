@@ -26,6 +26,8 @@ OPTIONS = {
     "table.log.tiered.local-segments": ["1", "2147483647"],
     "table.kv.format": ["COMPACTED", "INDEXED"],
     "table.kv.format-version": ["-1", "0", "1", "2"],
+    "table.kv.value-layout-version": ["0", "1", "2"],
+    "table.kv.ttl": ["0ms", "1d", "9223372036854775807ms"],
     "table.changelog.image": ["FULL", "WAL"],
     "table.merge-engine": ["first_row", "aggregation"],
     "table.auto-increment.cache-size": ["1", "1000000000000"],

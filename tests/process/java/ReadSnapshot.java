@@ -11,7 +11,7 @@ import org.apache.fluss.metadata.TablePath;
 import org.apache.fluss.row.InternalRow;
 import org.apache.fluss.utils.CloseableIterator;
 
-/** ReadSnapshot BOOTSTRAP DATABASE TABLE: prints the latest snapshot of bucket 0 of an (INT, STRING) table. */
+/** ReadSnapshot BOOTSTRAP DATABASE TABLE: prints the latest snapshot of bucket 0 of an (INT, STRING[, BIGINT]) table. */
 public final class ReadSnapshot {
     private static final long DEADLINE_MS = 60_000;
 
@@ -48,10 +48,14 @@ public final class ReadSnapshot {
         try (BatchScanner scanner = table.newScan().createBatchScanner(bucket, snapshot)) {
             CloseableIterator<InternalRow> batch;
             while ((batch = scanner.pollBatch(Duration.ofSeconds(1))) != null) {
-                batch.forEachRemaining(row -> rows.add(row.getInt(0) + "=" + row.getString(1)));
+                batch.forEachRemaining(row -> rows.add(text(row)));
                 batch.close();
             }
         }
         return rows;
+    }
+
+    private static String text(InternalRow row) {
+        return row.getInt(0) + "=" + row.getString(1) + (row.getFieldCount() > 2 ? " " + row.getLong(2) : "");
     }
 }
