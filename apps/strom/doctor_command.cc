@@ -68,7 +68,11 @@ Status read_bucket_rows(Session& session, const client::TableStatus& table, doct
     return status.buckets({.table = table.path, .with_leader_status = true}, until);
   }));
   std::vector<int64_t> rows(static_cast<size_t>(table.bucket_count));
+  // Bucket IDs are comparable only among partitions with one bucket count.
+  std::map<model::PhysicalTablePath, size_t> counts;
+  for (const client::BucketStatus& bucket : buckets) ++counts[bucket.path];
   for (const client::BucketStatus& bucket : buckets) {
+    if (counts[bucket.path] != rows.size()) continue;
     const auto index = static_cast<size_t>(bucket.bucket.value);
     if (!bucket.leader_status || index >= rows.size()) return {};  // partial counts would look skewed
     rows[index] += bucket.leader_status->usage.rows;

@@ -35,6 +35,7 @@ Status list(const Arguments& arguments, Session& session) {
     Json values = Json::object();
     for (const auto& [key, value] : info.partition.spec().entries) values[key] = value;
     json.push_back({{"id", info.id.value}, {"name", info.partition.name()}, {"values", std::move(values)}});
+    if (info.bucket_count) json.back()["bucket_count"] = *info.bucket_count;
   }
   return print_json(json);
 }

@@ -136,12 +136,17 @@ Status alter(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   const auto columns = STROM_TRY(parse_columns(arguments.columns));
   const auto changes = STROM_TRY(parse_changes(arguments.set, arguments.unset));
-  if (columns.empty() && changes.empty()) {
+  if (columns.empty() && changes.empty() && arguments.buckets == 0) {
     return make_error(ErrorCode::kInvalidConfig, "nothing to change: specify --add-column, --set or --unset");
   }
   if (!columns.empty()) {
     STROM_TRY(
         session.ask([&](Admin& admin, Deadline until) { return admin.add_columns(path, columns, until); }));
+  }
+  if (arguments.buckets != 0) {
+    STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
+      return admin.set_bucket_count(path, arguments.buckets, until);
+    }));
   }
   if (changes.empty()) return {};
   STROM_TRY(
@@ -243,6 +248,11 @@ Command add_table_command(CLI::App& app) {
       ->add_option("--add-column", arguments->columns,
                    "Column to add after the existing ones, as 'name TYPE'; may be repeated.")
       ->allow_extra_args(false);
+  alter_app
+      ->add_option("--buckets", arguments->buckets,
+                   "Number of buckets of the partitions that are created from now on. Java clients before "
+                   "1.0.0 and the Python and Rust clients cannot use a rescaled table.")
+      ->check(CLI::PositiveNumber);
   alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
       ->allow_extra_args(false);
   alter_app

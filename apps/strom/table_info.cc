@@ -31,6 +31,7 @@ Json table_json(const model::TableInfo& table) {
           {"partition_keys", table.partition_keys},
           {"bucket_keys", table.bucket_keys},
           {"bucket_count", table.bucket_count},
+          {"bucket_count_epoch", table.bucket_count_epoch},
           {"properties", json_of(table.properties)},
           {"custom_properties", json_of(table.custom_properties)},
           {"created", time_text(table.created)},
@@ -60,8 +61,9 @@ Status print_table(Output output, const model::TableInfo& table) {
     if (column.agg_function) line("aggregate", fmt::format("{}={}", column.name, column.agg_function->type));
   }
   if (table.is_partitioned()) line("partitions", "by " + list(table.partition_keys));
-  line("buckets",
-       std::to_string(table.bucket_count) + (table.has_bucket_key() ? " by " + list(table.bucket_keys) : ""));
+  line("buckets", std::to_string(table.bucket_count) +
+                      (table.has_bucket_key() ? " by " + list(table.bucket_keys) : "") +
+                      (table.is_rescaled() ? " in new partitions; the table was rescaled" : ""));
   for (const auto* properties : {&table.properties, &table.custom_properties}) {
     for (const auto& [key, value] : *properties) line("property", fmt::format("{}={}", key, value));
   }

@@ -30,6 +30,7 @@ Task<Numbers> ask_offsets(Channel channel, std::shared_ptr<const Placement> plac
   request.set_follower_server_id(model::kNoServer.value);
   request.set_table_id(placement->table.value);
   if (placement->partition) request.set_partition_id(placement->partition->value);
+  request.set_routing_bucket_count(placement->bucket_count());
   for (model::BucketId bucket : buckets) request.add_bucket_id(bucket.value);
   request.set_offset_type(position.kind == Position::Kind::kEarliest ? kEarliest
                           : position.kind == Position::Kind::kLatest ? kLatest
@@ -54,6 +55,7 @@ Task<Numbers> ask_stats(Channel channel, std::shared_ptr<const Placement> placem
   for (model::BucketId bucket : buckets) {
     auto* asked = request.add_buckets_req();
     asked->set_bucket_id(bucket.value);
+    asked->set_routing_bucket_count(placement->bucket_count());
     if (placement->partition) asked->set_partition_id(placement->partition->value);
   }
   auto response =

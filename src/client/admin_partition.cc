@@ -24,7 +24,18 @@ PartitionInfo info_of(const proto::PbPartitionInfo& from) {
     info.partition.keys.push_back(entry.key());
     info.partition.values.push_back(entry.value());
   }
+  if (from.has_bucket_count()) info.bucket_count = from.bucket_count();
   return info;
+}
+
+Task<Result<std::vector<PartitionInfo>>> request_partitions(Connection& connection,
+                                                            proto::ListPartitionInfosRequest request,
+                                                            Deadline deadline) {
+  auto response =
+      STROM_CO_TRY(co_await ask_any<ApiKey::kListPartitionInfos>(connection, std::move(request), deadline));
+  std::vector<PartitionInfo> partitions;
+  for (const auto& partition : response.partitions_info()) partitions.push_back(info_of(partition));
+  co_return partitions;
 }
 
 }  // namespace
@@ -35,11 +46,15 @@ Task<Result<std::vector<PartitionInfo>>> Admin::list_partitions(model::TablePath
   proto::ListPartitionInfosRequest request;
   set_path(request.mutable_table_path(), path);
   if (!filter.entries.empty()) set_spec(request.mutable_partial_partition_spec(), filter);
-  auto response =
-      STROM_CO_TRY(co_await ask_any<ApiKey::kListPartitionInfos>(connection_, std::move(request), deadline));
-  std::vector<PartitionInfo> partitions;
-  for (const auto& partition : response.partitions_info()) partitions.push_back(info_of(partition));
-  co_return partitions;
+  co_return co_await request_partitions(connection_, std::move(request), deadline);
+}
+
+Task<Result<std::vector<PartitionInfo>>> Admin::list_all_partitions(model::TablePath path,
+                                                                    Deadline deadline) {
+  proto::ListPartitionInfosRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_include_system_partitions(true);
+  co_return co_await request_partitions(connection_, std::move(request), deadline);
 }
 
 Task<Status> Admin::create_partition(model::TablePath path, model::PartitionSpec spec, IfExists if_exists,

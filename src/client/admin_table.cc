@@ -30,6 +30,7 @@ Result<model::TableInfo> info_of(const model::TablePath& path, const proto::GetT
   if (response.has_remote_data_dir()) info.remote_data_dir = response.remote_data_dir();
   info.created = model::Timestamp(response.created_time());
   info.modified = model::Timestamp(response.modified_time());
+  info.bucket_count_epoch = response.bucket_count_epoch();
   return info;
 }
 
@@ -96,6 +97,22 @@ Task<Status> Admin::add_columns(model::TablePath path, std::vector<model::Column
   }
   co_return co_await order<ApiKey::kAlterTable>(connection_, std::move(request), Repeat::kUnlessSent,
                                                 deadline);
+}
+
+Task<Status> Admin::set_bucket_count(model::TablePath path, int32_t bucket_count, Deadline deadline) {
+  proto::AlterTableRequest request;
+  set_path(request.mutable_table_path(), path);
+  request.set_ignore_if_not_exists(false);
+  request.mutable_modify_bucket_count()->set_new_bucket_count(bucket_count);
+  STROM_CO_TRY(
+      co_await order<ApiKey::kAlterTable>(connection_, std::move(request), Repeat::kAlways, deadline));
+  // Servers that predate the field skip it.
+  const int32_t found = STROM_CO_TRY(co_await table(path, deadline)).bucket_count;
+  if (found == bucket_count) co_return Status();
+  co_return make_error(ErrorCode::kUnsupportedVersion,
+                       "table {} has the bucket count {}, expected {}: it was altered concurrently, or the "
+                       "server does not support rescaling",
+                       path, found, bucket_count);
 }
 
 Task<Status> Admin::drop_table(model::TablePath path, IfMissing if_missing, Deadline deadline) {

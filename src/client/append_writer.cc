@@ -27,7 +27,8 @@ class LogProtocol final : public WriteProtocol {
     for (BatchRequest::Part& part : request.parts) {
       message.buckets.push_back({.partition = part.bucket.partition,
                                  .bucket = part.bucket.bucket,
-                                 .records = std::move(part.batch)});
+                                 .records = std::move(part.batch),
+                                 .routing_bucket_count = part.bucket_count});
     }
     const auto response = STROM_CO_TRY(co_await rpc::call_as<rpc::ProduceLogResponse>(
         *channel, rpc::ApiKey::kProduceLog, std::move(message), deadline));

@@ -115,7 +115,8 @@ Task<Result<std::vector<BatchAnswer>>> BatchSender::ask(model::ServerId leader, 
 Task<void> BatchSender::send(Request request) {
   BatchRequest message{
       .acks = options_.acks, .table = table_.table_id, .timeout = connection_.server_timeout(), .parts = {}};
-  for (const Request::Part& part : request.parts) message.parts.push_back({part.bucket, part.batch->bytes});
+  for (const Request::Part& part : request.parts)
+    message.parts.push_back({part.bucket, part.batch->bytes, part.target->placement->bucket_count()});
   const auto answers = co_await ask(request.leader, std::move(message));
   for (const Request::Part& part : request.parts) {
     Result<model::Offset> offset = make_error(ErrorCode::kNetwork, "the response is missing {}", part.bucket);

@@ -84,6 +84,7 @@ Task<Status> KvScanner::add_buckets_of(model::PhysicalTablePath path, Deadline d
     for (int32_t i = 0; i < placement->bucket_count(); ++i) chosen.emplace_back(i);
   }
   for (const model::BucketId id : chosen) {
+    if (id.value >= placement->bucket_count() && table_.is_rescaled()) continue;  // others may have it
     if (id.value < 0 || id.value >= placement->bucket_count()) {
       co_return make_error(ErrorCode::kUnknownTableOrBucket, "{} has buckets 0 to {}, found {}", path,
                            placement->bucket_count() - 1, id);

@@ -22,12 +22,15 @@ Result<Slice> records_of(Response& response) {
   return response.has_records() ? Slice::own(std::move(*response.mutable_records())) : Slice();
 }
 
-Task<Result<Slice>> limit_scan(Channel channel, model::TableBucket bucket, int32_t limit, Deadline deadline) {
+Task<Result<Slice>> limit_scan(Channel channel, const Placement* placement, model::BucketId id, int32_t limit,
+                               Deadline deadline) {
+  const model::TableBucket bucket = placement->bucket(id);
   proto::LimitScanRequest request;
   request.set_table_id(bucket.table.value);
   if (bucket.partition) request.set_partition_id(bucket.partition->value);
   request.set_bucket_id(bucket.bucket.value);
   request.set_limit(limit);
+  request.set_routing_bucket_count(placement->bucket_count());
   auto response =
       STROM_CO_TRY(co_await rpc::call<ApiKey::kLimitScan>(*channel, std::move(request), deadline));
   co_return records_of(response);
@@ -59,7 +62,8 @@ Task<Result<KvScanner::Page>> KvScanner::ask_first(const Bucket* bucket, Deadlin
   Channel channel = STROM_CO_TRY(co_await connection_.metadata().server(*leader, deadline));
   if (options_.limit) {
     co_return Page{.bucket = key,
-                   .records = STROM_CO_TRY(co_await limit_scan(channel, key, *options_.limit, deadline))};
+                   .records = STROM_CO_TRY(
+                       co_await limit_scan(channel, placement.get(), bucket->id, *options_.limit, deadline))};
   }
   if (!channel->highest_version(ApiKey::kScanKv).ok()) {
     co_return make_error(ErrorCode::kUnsupportedVersion,
@@ -70,6 +74,7 @@ Task<Result<KvScanner::Page>> KvScanner::ask_first(const Bucket* bucket, Deadlin
   asked->set_table_id(key.table.value);
   if (key.partition) asked->set_partition_id(key.partition->value);
   asked->set_bucket_id(key.bucket.value);
+  asked->set_routing_bucket_count(placement->bucket_count());
   request.set_call_seq_id(0);
   request.set_batch_size_bytes(options_.page_bytes);
   auto response = STROM_CO_TRY(co_await rpc::call<ApiKey::kScanKv>(*channel, std::move(request), deadline));

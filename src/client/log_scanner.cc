@@ -38,6 +38,7 @@ Task<Result<std::unique_ptr<LogScanner>>> LogScanner::open_range(Connection& con
   if (source->placement->partition != range.bucket.partition) {
     co_return make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated", source->path);
   }
+  source->bucket_count = source->placement->bucket_count();
   source->buckets.push_back(std::make_unique<Bucket>(Bucket{.source = *source,
                                                             .key = range.bucket,
                                                             .next = range.from,
@@ -112,6 +113,7 @@ Task<Status> LogScanner::add_source(model::PhysicalTablePath path, Position from
   }
   for (const model::BucketId id : chosen) {
     const auto index = static_cast<size_t>(id.value);
+    if (id.value >= 0 && index >= ends.size() && table_.is_rescaled()) continue;  // others may have it
     if (index >= ends.size()) {
       co_return make_error(ErrorCode::kUnknownTableOrBucket, "{} has buckets 0 to {}, found {}", path,
                            ends.size() - 1, id);
@@ -124,6 +126,7 @@ Task<Status> LogScanner::add_source(model::PhysicalTablePath path, Position from
                                         .from_earliest = from.kind == Position::Kind::kEarliest,
                                         .backoff = Backoff(connection_.options().retry)}));
   }
+  source->bucket_count = source->placement->bucket_count();
   sources_.push_back(std::move(source));
   co_return Status();
 }

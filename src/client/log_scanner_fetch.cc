@@ -105,7 +105,8 @@ rpc::FetchLogRequest LogScanner::request_for(const Fetch& fetch) const {
     table.buckets.push_back({.partition = bucket->key.partition,
                              .bucket = bucket->key.bucket,
                              .fetch_offset = bucket->next,
-                             .max_fetch_bytes = options_.bucket_bytes});
+                             .max_fetch_bytes = options_.bucket_bytes,
+                             .routing_bucket_count = bucket->source.bucket_count});
   }
   return {.max_bytes = options_.request_bytes,
           .tables = {std::move(table)},

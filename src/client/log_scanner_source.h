@@ -15,6 +15,7 @@ struct LogScanner::Source {
   std::vector<std::unique_ptr<Bucket>> buckets;
   bool locating = false;  // locate() runs
   bool gone = false;      // the partition was dropped
+  int32_t bucket_count = 0;
 };
 
 struct LogScanner::Bucket {

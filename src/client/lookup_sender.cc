@@ -111,7 +111,8 @@ Task<void> LookupSender::send(model::ServerId leader, std::vector<Question> ques
   std::ranges::sort(questions, {}, &Question::bucket);
   std::vector<BucketKeys> buckets;
   for (const Question& question : questions) {
-    if (buckets.empty() || buckets.back().bucket != question.bucket) buckets.push_back({question.bucket, {}});
+    if (buckets.empty() || buckets.back().bucket != question.bucket)
+      buckets.push_back({question.bucket, {}, question.bucket_count});
     buckets.back().keys.push_back(question.key);
   }
   std::vector<size_t> counts;

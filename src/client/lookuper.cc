@@ -27,8 +27,10 @@ Task<Answers> ask_keys(Channel channel, std::vector<LookupSender::BucketKeys> ke
     request.timeout = insert_within;
   }
   for (auto& part : keys) {
-    request.buckets.push_back(
-        {.partition = part.bucket.partition, .bucket = part.bucket.bucket, .keys = std::move(part.keys)});
+    request.buckets.push_back({.partition = part.bucket.partition,
+                               .bucket = part.bucket.bucket,
+                               .keys = std::move(part.keys),
+                               .routing_bucket_count = part.bucket_count});
   }
   auto response = STROM_CO_TRY(co_await rpc::call_as<rpc::LookupResponse>(*channel, rpc::ApiKey::kLookup,
                                                                           std::move(request), deadline));
@@ -53,8 +55,10 @@ LookupSender::Ask asking_keys(std::optional<Millis> insert_within) {
 Task<Answers> ask_prefixes(Channel channel, std::vector<LookupSender::BucketKeys> keys, Deadline deadline) {
   rpc::PrefixLookupRequest request{.table = keys.front().bucket.table, .buckets = {}};
   for (auto& part : keys) {
-    request.buckets.push_back(
-        {.partition = part.bucket.partition, .bucket = part.bucket.bucket, .prefixes = std::move(part.keys)});
+    request.buckets.push_back({.partition = part.bucket.partition,
+                               .bucket = part.bucket.bucket,
+                               .prefixes = std::move(part.keys),
+                               .routing_bucket_count = part.bucket_count});
   }
   auto response = STROM_CO_TRY(co_await rpc::call_as<rpc::PrefixLookupResponse>(
       *channel, rpc::ApiKey::kPrefixLookup, std::move(request), deadline));
@@ -227,7 +231,7 @@ Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const st
       continue;
     }
     if (sender->is_full(*leader)) STROM_CO_TRY(co_await sender->room(*leader, deadline));
-    sender->add(*leader, {placement->bucket(bucket), std::move(key), round, i});
+    sender->add(*leader, {placement->bucket(bucket), std::move(key), round, i, placement->bucket_count()});
   }
   co_return Status();
 }

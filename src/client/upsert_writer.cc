@@ -37,7 +37,8 @@ class KvProtocol final : public WriteProtocol {
     for (BatchRequest::Part& part : request.parts) {
       message.buckets.push_back({.partition = part.bucket.partition,
                                  .bucket = part.bucket.bucket,
-                                 .records = part.batch.flatten()});
+                                 .records = part.batch.flatten(),
+                                 .routing_bucket_count = part.bucket_count});
     }
     const auto response = STROM_CO_TRY(co_await rpc::call_as<rpc::PutKvResponse>(
         *channel, rpc::ApiKey::kPutKv, std::move(message), deadline));

@@ -2,6 +2,7 @@
 #include "coordinator/admission.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
+#include "coordinator/rescale.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
 
@@ -69,6 +70,8 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   descriptor.properties = altered.registration.properties;
   descriptor.custom_properties = altered.registration.custom_properties;
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
+  const model::TableOptions options = STROM_TRY(model::TableOptions::parse(descriptor.properties));
+  STROM_TRY(check_options_after_rescale(table, options));
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
@@ -90,8 +93,9 @@ Plan plan_alter_table(const State& state, const Settings& settings, const AlterT
     }
     return refused;
   }
-  auto made = event.columns.empty() ? alter_properties(state, settings, *table, event, now)
-                                    : alter_columns(state, settings, *table, event);
+  auto made = event.rescale           ? plan_rescale(state, settings, *table, event, now)
+              : event.columns.empty() ? alter_properties(state, settings, *table, event, now)
+                                      : alter_columns(state, settings, *table, event);
   if (made.ok()) return std::move(*made);
   refused.reply = std::move(made).error();
   return refused;

@@ -95,6 +95,8 @@ Plan plan_create_partition(const State& state, const Settings& settings, const C
   const TableId table_id = (*table)->id();
   const PartitionId id(state.next_partition_id);
   PartitionState partition{made->name, {table_id, id, take_remote_dir(state, settings, plan)}, {}};
+  if ((*table)->registration.bucket_count_epoch > 0)
+    partition.registration.bucket_count = (*table)->registration.bucket_count;
   model::PartitionAssignment document{table_id, made->assignment};
   plan.writes.push_back(
       Operation::put(std::string(node_paths::kPartitionIdCounter), model::encode_counter(id.value + 1)));

@@ -47,6 +47,17 @@ void add_snapshot_offsets(const State& state, NotifyLeaders& notice) {
     const auto place = state.find_bucket(told.bucket);
     if (place && !place->bucket->snapshots.empty())
       told.snapshot_offset = place->bucket->snapshots.back().log_offset;
+    if (place && place->partition != nullptr)
+      told.bucket_count = place->table->registration.bucket_count_of(place->partition->registration);
+  }
+}
+
+void add_bucket_counts(const State& state, MetadataUpdate& update) {
+  for (MetadataUpdate::Partition& told : update.partitions) {
+    const TableState* table = state.find_table(told.table);
+    if (table == nullptr) continue;
+    if (const auto found = table->partitions.find(told.name); found != table->partitions.end())
+      told.bucket_count = table->registration.bucket_count_of(found->second.registration);
   }
 }
 
@@ -70,6 +81,7 @@ std::shared_ptr<Delivery> Sender::send(const State& state, std::vector<Send> sen
   };
   for (Send& send : sends) {
     if (auto* news = std::get_if<UpdateMetadata>(&send)) {
+      add_bucket_counts(state, news->update);
       for (ServerId server : news->servers)
         enqueue(receiver(server), {*news, state.epoch, state.servers, delivery});
       continue;

@@ -9,7 +9,13 @@ namespace strom::paimon {
 
 Result<DataTarget> data_target(const WriteContext& context, const BucketKey& bucket) {
   const std::string path = STROM_TRY(bucket_path(*context.base.schema, bucket));
-  return DataTarget{.bucket = bucket, .directory = context.base.directory->path(path)};
+  // A partition keeps its bucket count when the table's changes.
+  const DataFiles& existing = context.base.files_of(bucket);
+  const auto configured = static_cast<int32_t>(context.base.options.buckets);
+  return DataTarget{
+      .bucket = bucket,
+      .directory = context.base.directory->path(path),
+      .total_buckets = configured < 0 || existing.empty() ? configured : existing.front()->total_buckets};
 }
 
 DataWriter::DataWriter(WriteContext& context, DataTarget target)
@@ -68,7 +74,7 @@ Result<DataFilePtr> DataWriter::describe(const columnar::ParquetFile& written, c
   const FileLayout& layout = context_.layout;
   const TableOptions& options = context_.base.options;
   DataFile file{.location = target_.bucket,
-                .total_buckets = static_cast<int32_t>(options.buckets),
+                .total_buckets = target_.total_buckets,
                 .name = file_name_of(written.path),
                 .bytes = written.bytes,
                 .rows = written.rows,

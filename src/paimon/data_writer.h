@@ -26,6 +26,7 @@ struct DataTarget {
   bool compacted = false;
   bool single_file = false;    // else a new file starts at the target size
   int64_t first_sequence = 0;  // log tables, whose files do not store it
+  int32_t total_buckets = -1;  // of the partition
 };
 
 Result<DataTarget> data_target(const WriteContext& context, const BucketKey& bucket);

@@ -156,6 +156,7 @@ class ScanPlanner {
     columnar::Split split{.partition = partition, .bucket = bucket};
     for (const SortedRun& run : runs) {
       for (const DataFilePtr& file : run) split.rows += file->rows;
+      if (!run.empty()) split.bucket_count = std::max(run.front()->total_buckets, 0);
     }
     split.open = [directory = directory_, layout = layout_,
                   runs = std::move(runs)](const columnar::SchemaPtr& wanted) {

@@ -158,7 +158,10 @@ Status check_layout(const TableSchema& schema, const model::TableDescriptor& des
   STROM_TRY(check_same("the partition keys", schema.partition_keys, descriptor.partition_keys));
   OptionMap wanted = bucket_options(descriptor);
   const std::string default_key = fmt::format("{}", fmt::join(schema.sort_keys(), ","));
-  STROM_TRY(check_same("the bucket count", {schema.option("bucket", "-1")}, {wanted["bucket"]}));
+  // With partitions, the option is only the count of the next one; each file has its partition's.
+  const std::string count = schema.option("bucket", "-1");
+  if (!descriptor.is_partitioned() || descriptor.bucket_keys().empty() || count.starts_with('-'))
+    STROM_TRY(check_same("the bucket count", {count}, {wanted["bucket"]}));
   STROM_TRY(check_same("the bucket key", {schema.option("bucket-key", default_key)}, {wanted["bucket-key"]}));
   if (descriptor.is_partitioned())
     STROM_TRY(

@@ -134,6 +134,21 @@ class KeyBucketWriter final : public columnar::BucketWriter {
   DataFiles added_;
 };
 
+// Rows that were hashed with another count would put one key into two buckets.
+Status check_partition_bucket_count(const LiveFiles& files, const DataTarget& target) {
+  for (auto at = files.lower_bound({target.bucket.partition, 0});
+       at != files.end() && at->first.partition == target.bucket.partition; ++at) {
+    if (at->second.empty()) continue;
+    const int32_t found = at->second.front()->total_buckets;
+    if (found <= 0 || found == target.total_buckets) return {};
+    return make_error(ErrorCode::kInvalidTable,
+                      "the Paimon partition has {} buckets, but the server's has {}; drop the partition from "
+                      "the Paimon table, or rewrite it there with {} buckets",
+                      found, target.total_buckets, target.total_buckets);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<columnar::BucketWriter>> Transaction::write_bucket(const columnar::LakeBucket& bucket,
@@ -142,6 +157,10 @@ Result<std::unique_ptr<columnar::BucketWriter>> Transaction::write_bucket(const 
   BucketKey key{.bucket = context_.base.options.buckets < 0 ? 0 : bucket.bucket};
   key.partition = STROM_TRY(encode_binary_row(schema.row_type(schema.partition_keys), bucket.partition));
   DataTarget target = STROM_TRY(data_target(context_, key));
+  if (context_.base.options.buckets > 0 && bucket.bucket_count > 0) {
+    target.total_buckets = bucket.bucket_count;
+    STROM_TRY(check_partition_bucket_count(*context_.base.files, target));
+  }
   const DataFiles& existing = context_.base.files_of(key);
   for (const DataFilePtr& file : existing)
     target.first_sequence = std::max(target.first_sequence, file->max_sequence + 1);

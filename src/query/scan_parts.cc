@@ -62,7 +62,7 @@ columnar::SchemaPtr schema_of(const model::TableInfo& table, const std::vector<s
 Status validate_selection(const ScanRequest& request) {
   const model::TableInfo& table = request.table;
   for (const int32_t bucket : request.buckets) {
-    if (bucket >= 0 && bucket < table.bucket_count) continue;
+    if (bucket >= 0 && (bucket < table.bucket_count || table.is_rescaled())) continue;
     return make_error(ErrorCode::kUnknownTableOrBucket, "{} has buckets 0 to {}, found {}", table.path,
                       table.bucket_count - 1, bucket);
   }

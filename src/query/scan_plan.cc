@@ -43,6 +43,7 @@ class Planner {
       if (!merges()) {
         STROM_TRY(plan_log(name, partition));
       } else if (!keys || partition.buckets.empty()) {
+        STROM_TRY(check_bucket_counts(name, partition));
         plan_current_rows(partition);
       }
     }
@@ -146,6 +147,22 @@ class Planner {
       if (table_.is_partitioned() && !wants_partition(name)) continue;
       if (split.bucket >= 0 && !wants_bucket(split.bucket)) continue;
       partitions_[name].splits[split.bucket].push_back(std::move(split));
+    }
+    return {};
+  }
+
+  // Rows are merged bucket by bucket, but the lake may hold an earlier partition of this name.
+  Status check_bucket_counts(const std::string& name, const PartitionContent& partition) const {
+    if (partition.buckets.empty()) return {};
+    const int32_t expected = partition.buckets.front().bucket_count;
+    for (const auto& [bucket, splits] : partition.splits) {
+      if (splits.empty() || splits.front().bucket_count == 0 || splits.front().bucket_count == expected)
+        continue;
+      return make_error(
+          ErrorCode::kInvalidTable,
+          "partition {} of {} has {} buckets, but {} in the lake; drop it from the lake table, or "
+          "use --no-lake to read only what the servers hold",
+          name, table_.path, expected, splits.front().bucket_count);
     }
     return {};
   }

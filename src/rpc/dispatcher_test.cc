@@ -94,7 +94,7 @@ TEST(Dispatcher, UnknownKeysAndVersions) {
   register_samples(dispatcher);
   EXPECT_EQ(ask(dispatcher, ApiKey::kScanKv, 0, Slice()).error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_EQ(ask(dispatcher, ApiKey(7), 0, Slice()).error().code, ErrorCode::kUnsupportedVersion);
-  EXPECT_EQ(ask(dispatcher, ApiKey::kProduceLog, 1, Slice()).error().code, ErrorCode::kUnsupportedVersion);
+  EXPECT_EQ(ask(dispatcher, ApiKey::kProduceLog, 2, Slice()).error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_EQ(ask(dispatcher, ApiKey::kProduceLog, -1, Slice()).error().code, ErrorCode::kUnsupportedVersion);
   EXPECT_EQ(ask(dispatcher, ApiKey::kApiVersions, 1, bytes(kVersionsRequest)).error().code,
             ErrorCode::kUnsupportedVersion);

@@ -56,7 +56,7 @@ TEST_F(PeerChannelTest, FindsItsServer) {
   EXPECT_TRUE(call().starts_with("NETWORK_EXCEPTION")) << call();
   server_.world().fabric().heal("server", "client");
   EXPECT_EQ(call(), "hello");
-  EXPECT_EQ(channel_.highest_version(ApiKey::kPutKv).value(), 2);
+  EXPECT_EQ(channel_.highest_version(ApiKey::kPutKv).value(), 3);
 }
 
 // What the server does not serve is refused without asking it.

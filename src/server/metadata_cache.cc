@@ -33,7 +33,9 @@ void MetadataCache::apply(const MetadataNews& news) {
   for (const auto& partition : news.partitions) {
     auto table = tables_.find(partition.table);
     if (table == tables_.end()) continue;
-    table->second.partitions[partition.name].id = partition.id;
+    Partition& known = table->second.partitions[partition.name];
+    known.id = partition.id;
+    if (partition.bucket_count > 0) known.bucket_count = partition.bucket_count;
     partitions_[partition.id] = {partition.table, partition.name};
   }
   for (const auto& bucket : news.buckets) {

@@ -43,8 +43,8 @@ class ChunkWriter {
 
  private:
   Status open(std::vector<format::Value> partition) {
-    writer_ = STROM_TRY(
-        copy_.transaction.write_bucket({std::move(partition), plan_.source.id.bucket.value}, plan_.mode));
+    writer_ = STROM_TRY(copy_.transaction.write_bucket(
+        {std::move(partition), plan_.source.id.bucket.value, plan_.source.bucket_count}, plan_.mode));
     return {};
   }
 

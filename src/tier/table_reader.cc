@@ -55,7 +55,8 @@ Task<Result<std::vector<SourceBucket>>> buckets_of(client::Connection& connectio
     buckets.push_back({{table, partition, model::BucketId(static_cast<int32_t>(i))},
                        path.partition,
                        (*starts)[i],
-                       (*ends)[i]});
+                       (*ends)[i],
+                       placement->bucket_count()});
   }
   co_return buckets;
 }

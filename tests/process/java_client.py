@@ -10,8 +10,8 @@ COMMAND_LIMIT_S = 300  # the first command waits for the client's download and c
 
 
 class JavaClient:
-    def __init__(self, version, port):
-        command = [ROOT / "tests/compat/java/program", "--client", version, "--main", "Driver", f"localhost:{port}"]
+    def __init__(self, version, port, main="Driver"):
+        command = [ROOT / "tests/compat/java/program", "--client", version, "--main", main, f"localhost:{port}"]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def __enter__(self):

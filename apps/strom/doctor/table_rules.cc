@@ -133,7 +133,8 @@ void check_bucket_counts(const Evidence& evidence, const Thresholds& limits, Fin
       {Level::kWarning, "too-few-buckets",
        fmt::format("a bucket is larger than {}, and one CPU core serves each bucket",
                    bytes_text(limits.bucket_bytes)),
-       "Recreate the tables with more buckets or with partitions, or lower table.log.ttl."},
+       "Give new partitions more buckets with `strom table alter --buckets`, recreate unpartitioned tables "
+       "with more buckets, or lower table.log.ttl."},
       [&](const TableStatus& table) { return table.max_bucket_bytes > limits.bucket_bytes; }, findings);
   report_tables(
       evidence,

@@ -137,6 +137,7 @@ export interface Table extends TablePath {
   partition_keys: string[];
   bucket_keys: string[];
   bucket_count: number;
+  rescaled: boolean;
   replication_factor: number | null;
   lake_format: string | null;
   options: Record<string, string>;
@@ -150,7 +151,7 @@ export interface Schemas extends Page {
 }
 
 export interface Partitions extends Page {
-  partitions: { id: Int64; name: string; values: string[] }[];
+  partitions: { id: Int64; name: string; values: string[]; bucket_count: number }[];
 }
 
 export interface Bucket extends Placement {

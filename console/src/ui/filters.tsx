@@ -35,7 +35,7 @@ export function SearchFilter({ query, name, label }: Props) {
   return <input type="search" aria-label={label} aria-keyshortcuts="/" placeholder={label} {...useTypedParameter(query, name)} />;
 }
 
-export function NumberFilter({ query, name, label, max }: Props & { max: number }) {
+export function NumberFilter({ query, name, label, max }: Props & { max?: number | undefined }) {
   return (
     <label class="field">
       <span>{label}</span>

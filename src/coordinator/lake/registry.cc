@@ -23,11 +23,19 @@ bool has_deletion_vectors(const TableState& table) {
   return value != nullptr && model::equal_ignoring_case(*value, "true");
 }
 
+// A dropped partition of a rescaled table may have had any count.
+int32_t bucket_count_for(const State& state, const TableState& table, const TableBucket& bucket) {
+  if (table.registration.bucket_count_epoch == 0) return table.registration.bucket_count;
+  const auto place = state.find_bucket({bucket.table, bucket.partition, BucketId(0)});
+  if (!place || place->partition == nullptr) return INT32_MAX;
+  return table.registration.bucket_count_of(place->partition->registration);
+}
+
 // Leaves out the buckets of dropped partitions, so that the file does not grow without bound.
 Status keep_existing_buckets(const State& state, const TableState& table, LakeOffsets& offsets) {
   for (const auto& [bucket, offset] : offsets) {
     if (bucket.partition.has_value() == table.is_partitioned() && bucket.bucket.value >= 0 &&
-        bucket.bucket.value < table.registration.bucket_count) {
+        bucket.bucket.value < bucket_count_for(state, table, bucket)) {
       continue;
     }
     return make_error(ErrorCode::kUnknownTableOrBucket, "table {} has no bucket {}", table.path, bucket);

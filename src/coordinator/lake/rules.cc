@@ -33,7 +33,7 @@ Result<LakeFormat> stamp_lake_format(const LakeConfig& config, Properties& prope
 // Stored rows must stay in their buckets, and stored keys must keep their bytes.
 Status check_same_layout(const model::TableInfo& table, LakeFormat format) {
   std::string_view differs;
-  if (table.has_bucket_key() && table.bucket_count > 1 &&
+  if (table.has_bucket_key() && (table.bucket_count > 1 || table.is_rescaled()) &&
       format::bucket_key_encoding(format) != format::bucket_key_encoding(std::nullopt)) {
     differs = "assigns rows to buckets";
   } else if (table.has_primary_key()) {

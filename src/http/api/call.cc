@@ -79,7 +79,8 @@ Task<Result<model::TableInfo>> ApiCall::table(model::TablePath path) {
                              .custom_properties = descriptor.custom_properties,
                              .remote_data_dir = found.remote_data_dir(),
                              .created = model::Timestamp(found.created_time()),
-                             .modified = model::Timestamp(found.modified_time())};
+                             .modified = model::Timestamp(found.modified_time()),
+                             .bucket_count_epoch = found.bucket_count_epoch()};
 }
 
 Task<Result<model::Schema>> ApiCall::schema(model::TablePath path, model::SchemaId id) {
@@ -103,6 +104,7 @@ Task<Result<std::vector<client::PartitionInfo>>> ApiCall::partitions(model::Tabl
       info.partition.keys.push_back(entry.key());
       info.partition.values.push_back(entry.value());
     }
+    if (listed.has_bucket_count()) info.bucket_count = listed.bucket_count();
     std::string name = info.partition.name();
     by_name.emplace(std::move(name), std::move(info));
   }

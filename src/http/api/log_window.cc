@@ -85,7 +85,8 @@ Task<Result<Slice>> LogWindow::fetch(LogRange range, Deadline deadline) {
   request.tables[0].buckets.push_back({.partition = range.bucket.partition,
                                        .bucket = range.bucket.bucket,
                                        .fetch_offset = range.from,
-                                       .max_fetch_bytes = kFetchBytes});
+                                       .max_fetch_bytes = kFetchBytes,
+                                       .routing_bucket_count = range.bucket_count});
   auto response = STROM_CO_TRY(co_await rpc::call_as<rpc::FetchLogResponse>(**channel, rpc::ApiKey::kFetchLog,
                                                                             std::move(request), deadline));
   if (response.tables.empty() || response.tables[0].buckets.empty())

@@ -14,7 +14,8 @@ struct LogRange {
   model::ServerId leader;
   model::Offset from;
   model::Offset to;
-  std::optional<model::Timestamp> last_write;  // no record is newer
+  std::optional<model::Timestamp> last_write;          // no record is newer
+  std::optional<int32_t> bucket_count = std::nullopt;  // of its partition, if the table was rescaled
 };
 
 // The offsets [from, to) of one batch.

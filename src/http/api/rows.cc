@@ -42,7 +42,8 @@ Result<Cursor> cursor_of(const ApiCall& call, const model::TableInfo& table) {
                       cursor.table, table.path, table.table_id);
   }
   Cursor cursor{.table = table.table_id, .partition = call.text("partition")};
-  if (const auto bucket = STROM_TRY(call.integer("bucket", 0, table.bucket_count - 1)))
+  const int32_t last_bucket = table.is_rescaled() ? INT32_MAX : table.bucket_count - 1;
+  if (const auto bucket = STROM_TRY(call.integer("bucket", 0, last_bucket)))
     cursor.bucket = model::BucketId(*bucket);
   return cursor;
 }
@@ -60,6 +61,7 @@ class RowReader {
   Task<Result<Json>> read() {
     auto buckets = STROM_CO_TRY(co_await read_buckets(call_, table_.path, cursor_.partition));
     follow(std::move(buckets));
+    if (table_.is_rescaled()) STROM_CO_TRY(co_await add_bucket_counts());
     LogWindow window(call_, tail_ ? LogWindow::Keep::kOldest : LogWindow::Keep::kNewest, limit_);
     STROM_CO_TRY(co_await window.read(ranges_));
     for (const BatchPart& part : window.parts()) {
@@ -78,6 +80,14 @@ class RowReader {
   }
 
  private:
+  Task<Status> add_bucket_counts() {
+    const auto partitions = STROM_CO_TRY(co_await call_.partitions(table_.path));
+    std::map<std::optional<model::PartitionId>, std::optional<int32_t>> counts;
+    for (const client::PartitionInfo& partition : partitions) counts[partition.id] = partition.bucket_count;
+    for (LogRange& range : ranges_) range.bucket_count = counts[range.bucket.partition];
+    co_return Status();
+  }
+
   // Chooses the buckets of the next cursor, and what to read of each.
   void follow(std::vector<BucketStatus> buckets) {
     if (cursor_.bucket) {

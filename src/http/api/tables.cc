@@ -183,6 +183,7 @@ ApiTask get_table(ApiCall& call) {
                {"prefix_key", std::move(prefix_key)},
                {"partition_keys", table.partition_keys},
                {"bucket_keys", table.bucket_keys},
+               {"rescaled", table.is_rescaled()},
                {"options", properties_json(table.properties)},
                {"custom_properties", properties_json(table.custom_properties)}});
   co_return body;
@@ -221,7 +222,8 @@ ApiTask list_partitions(ApiCall& call) {
   for (const client::PartitionInfo& info : page.of(partitions)) {
     list.push_back({{"id", std::to_string(info.id.value)},
                     {"name", info.partition.name()},
-                    {"values", info.partition.values}});
+                    {"values", info.partition.values},
+                    {"bucket_count", info.bucket_count.value_or(table.bucket_count)}});
   }
   co_return body;
 }

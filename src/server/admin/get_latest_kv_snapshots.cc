@@ -48,6 +48,7 @@ Task<Result<proto::GetLatestKvSnapshotsResponse>> read_latest(metastore::Metasto
   proto::GetLatestKvSnapshotsResponse response;
   response.set_table_id(table->table_id.value);
   std::optional<model::PartitionId> partition_id;
+  int32_t bucket_count = table->bucket_count;
   if (partition_name) {
     auto partition = STROM_CO_TRY(co_await read_partition(store, path, *partition_name));
     if (!partition) {
@@ -55,10 +56,11 @@ Task<Result<proto::GetLatestKvSnapshotsResponse>> read_latest(metastore::Metasto
                            *partition_name, path);
     }
     partition_id = partition->partition_id;
+    bucket_count = table->bucket_count_of(*partition);
     response.set_partition_id(partition->partition_id.value);
   }
   std::vector<model::TableBucket> buckets;
-  for (int32_t id = 0; id < table->bucket_count; ++id)
+  for (int32_t id = 0; id < bucket_count; ++id)
     buckets.push_back({table->table_id, partition_id, model::BucketId(id)});
   auto found = co_await async::for_each(
       loop, std::move(buckets), coordinator::kNodesAtOnce,

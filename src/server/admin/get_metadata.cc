@@ -70,12 +70,17 @@ void write_partition(const model::TableInfo& table, const std::string& name, mod
                      const MetadataCache::Buckets& buckets, proto::MetadataResponse& response) {
   proto::PbPartitionMetadata& message = *response.add_partition_metadata();
   write(table.table_id, name, id, message);
-  message.set_bucket_count(table.bucket_count);
+  message.set_bucket_count(static_cast<int32_t>(buckets.size()));
   for (const auto& [bucket_id, bucket] : buckets) write(bucket, *message.add_bucket_metadata());
 }
 
 bool is_complete(const MetadataCache::Buckets& buckets, const model::TableInfo& table) {
   return buckets.size() == static_cast<size_t>(table.bucket_count);
+}
+
+bool is_complete(const MetadataCache::Partition& partition, const model::TableInfo& table) {
+  if (partition.bucket_count == 0) return !table.is_rescaled() && is_complete(partition.buckets, table);
+  return partition.buckets.size() == static_cast<size_t>(partition.bucket_count);
 }
 
 Task<Status> add_table(Services& services, TablePath path, proto::MetadataResponse& response) {
@@ -94,7 +99,7 @@ Task<Status> add_partition(Services& services, PhysicalTablePath path, proto::Me
   const MetadataCache::Table* cached = services.metadata().find(path.path);
   if (cached != nullptr) {
     auto partition = cached->partitions.find(path.partition.value_or(""));
-    if (partition != cached->partitions.end() && is_complete(partition->second.buckets, *cached->info)) {
+    if (partition != cached->partitions.end() && is_complete(partition->second, *cached->info)) {
       write_partition(*cached->info, partition->first, partition->second.id, partition->second.buckets,
                       response);
       co_return Status();

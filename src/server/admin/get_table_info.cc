@@ -37,6 +37,7 @@ async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::
   response.set_table_json(STROM_CO_TRY(co_await with_lake_catalog(services, *table)).to_json());
   response.set_created_time(table->created.value);
   response.set_modified_time(table->modified.value);
+  if (table->is_rescaled()) response.set_bucket_count_epoch(table->bucket_count_epoch);
   response.set_remote_data_dir(table->remote_data_dir.value_or(services.facts().remote_data_dir));
   co_return response;
 }

@@ -20,8 +20,10 @@ struct Listing {
 std::optional<Listing> cached_listing(const MetadataCache::Table* table) {
   if (table == nullptr || !table->info->is_partitioned()) return std::nullopt;
   Listing listing{.table = table->info, .partitions = {}, .from_cache = true};
-  for (const auto& [name, partition] : table->partitions)
+  for (const auto& [name, partition] : table->partitions) {
     listing.partitions[name].partition_id = partition.id;
+    if (partition.bucket_count > 0) listing.partitions[name].bucket_count = partition.bucket_count;
+  }
   return listing;
 }
 
@@ -59,7 +61,7 @@ async::Task<Result<proto::ListPartitionInfosResponse>> list(Services& services,
     if (!listing.from_cache) {
       message.set_remote_data_dir(registration.remote_data_dir.value_or(services.facts().remote_data_dir));
     }
-    message.set_bucket_count(table.bucket_count);
+    message.set_bucket_count(table.bucket_count_of(registration));
   }
   co_return response;
 }

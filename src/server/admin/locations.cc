@@ -78,8 +78,8 @@ Task<Result<LocatedPartition>> locate_partition(Metastore& store, async::EventLo
   auto registration = STROM_CO_TRY(co_await read_partition(store, path.path, path.partition.value_or("")));
   if (!registration) co_return no_partition(path);
   LocatedPartition partition{*table, registration->partition_id, {}};
-  partition.buckets = STROM_CO_TRY(
-      co_await read_buckets(store, loop, (*table)->table_id, partition.id, (*table)->bucket_count));
+  partition.buckets = STROM_CO_TRY(co_await read_buckets(store, loop, (*table)->table_id, partition.id,
+                                                         (*table)->bucket_count_of(*registration)));
   co_return partition;
 }
 

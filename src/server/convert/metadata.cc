@@ -14,6 +14,7 @@ void write(const model::TableInfo& table, proto::PbTableMetadata& message) {
   message.set_created_time(table.created.value);
   message.set_modified_time(table.modified.value);
   if (table.remote_data_dir) message.set_remote_data_dir(*table.remote_data_dir);
+  if (table.is_rescaled()) message.set_bucket_count_epoch(table.bucket_count_epoch);
 }
 
 void write(model::TableId table, std::string_view name, model::PartitionId id,
@@ -40,6 +41,7 @@ Result<model::TableInfo> table_info(const proto::PbTableMetadata& message) {
                                                                std::move(remote_data_dir),
                                                                model::Timestamp(message.created_time())));
   registration.modified = model::Timestamp(message.modified_time());
+  registration.bucket_count_epoch = message.bucket_count_epoch();
   return model::make_table_info(table_path(message.table_path()), registration,
                                 {model::SchemaId(message.schema_id()), std::move(descriptor.schema)});
 }
@@ -87,7 +89,7 @@ void add_partition(const proto::PbPartitionMetadata& message, MetadataNews& news
     news.dropped_partitions.push_back({table, message.partition_name(), id});
     return;
   }
-  news.partitions.push_back({table, message.partition_name(), id});
+  news.partitions.push_back({table, message.partition_name(), id, message.bucket_count()});
   for (const proto::PbBucketMetadata& bucket : message.bucket_metadata()) {
     news.buckets.push_back({{table, id, model::BucketId(bucket.bucket_id())}, bucket_metadata(bucket)});
   }

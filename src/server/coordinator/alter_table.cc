@@ -57,9 +57,13 @@ Result<coordinator::AlterTable> alteration(const proto::AlterTableRequest& reque
                       event.path);
   }
   if (request.has_modify_bucket_count()) {
-    return make_error(ErrorCode::kInvalidAlterTable,
-                      "altering the bucket count of table {} is not supported; create a new table",
-                      event.path);
+    if (request.config_changes_size() > 0 || columns) {
+      return make_error(ErrorCode::kInvalidAlterTable,
+                        "the bucket count of table {} can't be altered together with options or columns; "
+                        "send a request for it alone",
+                        event.path);
+    }
+    event.rescale = coordinator::Rescale{request.modify_bucket_count().new_bucket_count()};
   }
   return event;
 }
@@ -83,7 +87,7 @@ Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string cl
   auto event = STROM_CO_TRY(alteration(request));
   if (changes_columns_otherwise(request)) {
     STROM_CO_TRY(co_await refuse_column_change(services, std::move(event)));
-  } else if (!event.set.empty() || !event.reset.empty() || !event.columns.empty()) {
+  } else if (!event.set.empty() || !event.reset.empty() || !event.columns.empty() || event.rescale) {
     STROM_CO_TRY(co_await submit(services, std::move(event), std::move(client)));
   }
   co_return proto::AlterTableResponse();

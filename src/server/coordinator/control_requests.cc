@@ -34,7 +34,9 @@ class UpdateWriter {
   }
   void add(const MetadataUpdate::Partition& partition) {
     partitions_[partition.id] = request_.partition_metadata_size();
-    write(partition.table, partition.name, partition.id, *request_.add_partition_metadata());
+    proto::PbPartitionMetadata& message = *request_.add_partition_metadata();
+    write(partition.table, partition.name, partition.id, message);
+    if (partition.bucket_count > 0) message.set_bucket_count(partition.bucket_count);
   }
   void add(const BucketLeadership& bucket) {
     auto& message = bucket.bucket.partition ? *partition_of(bucket).add_bucket_metadata()
@@ -99,6 +101,7 @@ proto::NotifyLeaderAndIsrRequest notify_leaders_request(model::CoordinatorEpoch 
     if (bucket.leadership.loss_epoch.value >= 0) message.set_loss_epoch(bucket.leadership.loss_epoch.value);
     if (bucket.snapshot_offset.value > 0) message.set_snapshot_offset(bucket.snapshot_offset.value);
     if (bucket.accept_loss) message.set_accept_loss(true);
+    if (bucket.bucket_count > 0) message.set_bucket_count(bucket.bucket_count);
   }
   return request;
 }

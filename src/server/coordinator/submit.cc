@@ -1,6 +1,7 @@
 #include "server/coordinator/submit.h"
 
 #include "coordinator/lake/lake.h"
+#include "coordinator/rescale.h"
 
 namespace strom::server {
 
@@ -15,6 +16,9 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
   if (std::holds_alternative<coordinator::CreateTable>(event) ||
       std::holds_alternative<coordinator::AlterTable>(event)) {
     const auto lake = home.lake;
+    if (auto* alter = std::get_if<coordinator::AlterTable>(&event); alter != nullptr && alter->rescale)
+      co_return co_await coordinator::submit_rescale(*coordinator, *lake, std::move(*alter),
+                                                     std::move(client));
     co_return co_await lake->submit_ddl(std::move(event), std::move(client));
   }
   co_return co_await coordinator->submit(std::move(event), std::move(client));

@@ -5,6 +5,7 @@
 #include "async/join.h"
 #include "server/tablet/fetch_quota.h"
 #include "server/tablet/remote_fetch.h"
+#include "server/tablet/routing.h"
 
 namespace strom::server {
 
@@ -91,6 +92,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   if (part.follower) {
     co_return co_await read_copy(std::move(*replica), std::move(done), budget, largest_first);
   }
+  if (Status routed = check_routing(shard, **replica, part.routing_bucket_count); !routed.ok())
+    co_return failed(std::move(done), std::move(routed).error());
   if (part.from == rpc::kFetchFromEarliest && (*replica)->is_leader()) {
     const auto start = co_await (*replica)->tiers().start();
     if (!start.ok()) co_return failed(std::move(done), start.error());
@@ -198,6 +201,7 @@ std::vector<FetchPart> parts_in_turn(const FetchLogRequest& request,
                        projection,
                        filters[t]});
       parts.back().read_through = request.read_through;
+      parts.back().routing_bucket_count = bucket.routing_bucket_count;
       if (request.follower != model::kNoServer) {
         parts.back().follower = {request.follower, request.follower_incarnation, bucket.leader_epoch};
       }

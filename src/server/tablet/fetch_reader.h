@@ -26,6 +26,7 @@ struct FetchPart {
   std::optional<replica::Follower> follower = std::nullopt;  // who asks for a copy; nothing: a client reads
   bool read_through = false;                                 // requested by the client
   size_t turn = 0;  // its place in the order in which the buckets are served
+  std::optional<int32_t> routing_bucket_count = std::nullopt;
 };
 
 struct FetchPartAnswer {

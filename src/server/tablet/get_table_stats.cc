@@ -6,6 +6,7 @@
 #include "server/convert/names.h"
 #include "server/handlers.h"
 #include "server/lake/offsets.h"
+#include "server/tablet/routing.h"
 
 namespace strom::server {
 
@@ -26,13 +27,15 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
 
 using BucketStats = proto::PbTableStatsRespForBucket;
 
-Task<Result<BucketStats>> bucket_stats(TabletShard& shard, model::TableBucket bucket, bool log_sizes) {
+Task<Result<BucketStats>> bucket_stats(TabletShard& shard, model::TableBucket bucket, RoutingCount routing,
+                                       bool log_sizes) {
+  auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  STROM_CO_TRY(check_routing(shard, *replica, routing));
   BucketStats stats;
   if (!log_sizes) {
     stats.set_row_count(STROM_CO_TRY(co_await row_count(shard, bucket)));
     co_return stats;
   }
-  auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(co_await replica->catch_up());
   const auto remote = STROM_CO_TRY(co_await replica->tiers().remote());
   stats.set_local_log_bytes(static_cast<int64_t>(replica->log().size_bytes()));
@@ -40,9 +43,11 @@ Task<Result<BucketStats>> bucket_stats(TabletShard& shard, model::TableBucket bu
   co_return stats;
 }
 
-Task<Result<BucketStats>> ask(Services& services, model::TableBucket bucket, bool log_sizes) {
+Task<Result<BucketStats>> ask(Services& services, model::TableBucket bucket, RoutingCount routing,
+                              bool log_sizes) {
   co_return co_await services.tablet(
-      services.owner(bucket), [=](TabletShard& shard) { return bucket_stats(shard, bucket, log_sizes); },
+      services.owner(bucket),
+      [=](TabletShard& shard) { return bucket_stats(shard, bucket, routing, log_sizes); },
       Services::stopping);
 }
 
@@ -62,7 +67,7 @@ Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
   for (const auto& asked : request.buckets_req()) {
     const model::TableBucket bucket = table_bucket(model::TableId(request.table_id()), asked);
     tasks.push_back(request.lake_lag() ? lake_stats(services, bucket)
-                                       : ask(services, bucket, request.log_sizes()));
+                                       : ask(services, bucket, routing_count_of(asked), request.log_sizes()));
   }
   const auto counts = co_await async::when_all(services.loop(), std::move(tasks));
   proto::GetTableStatsResponse response;

@@ -19,7 +19,7 @@ void count_found_row(replica::Traffic& traffic, const Slice& row) {
 
 Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
                                                      const model::TableBucket& bucket,
-                                                     rpc::ApiVersion version) {
+                                                     rpc::ApiVersion version, RoutingCount routing) {
   auto replica = STROM_TRY(shard.replicas.find_existing(bucket));
   if (version == 0 && needs_version_1(replica->table())) {
     return make_error(
@@ -27,6 +27,7 @@ Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
         "the client is too old for the key encoding of table {}; use a Fluss 0.9 or later client",
         replica->table().path);
   }
+  STROM_TRY(check_routing(shard, *replica, routing));
   return replica;
 }
 

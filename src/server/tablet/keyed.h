@@ -3,14 +3,15 @@
 
 #include "rpc/api.h"
 #include "server/context.h"
+#include "server/tablet/routing.h"
 
 namespace strom::server {
 
-// Errors of ReplicaSet::find(). kUnsupportedVersion: a client that speaks `version` encodes the table's keys
-// as older servers did, and would miss its rows.
+// Errors of ReplicaSet::find() and check_routing(). kUnsupportedVersion: a client that speaks `version`
+// encodes the table's keys as older servers did, and would miss its rows.
 Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
                                                      const model::TableBucket& bucket,
-                                                     rpc::ApiVersion version);
+                                                     rpc::ApiVersion version, RoutingCount routing);
 
 // Counts a lookup that began at `began`, and the rows that it found.
 void count_lookup(const replica::Replica& replica, async::Instant began, const kv::StoredValues& values);

@@ -1,6 +1,6 @@
 // LIMIT_SCAN: some rows of a bucket, for bounded reads with a limit: the last records of a log table, the
-// first rows of a primary-key table. Errors are in the answer's body, except that there are too many bytes:
-// Java clients take an error in the body for no rows.
+// first rows of a primary-key table. Errors are in the answer's body, except too many bytes and wrong
+// routing: Java clients take an error in the body for no rows.
 #include "rpc/messages/limit_scan.h"
 
 #include "format/kv_batch.h"
@@ -8,6 +8,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
+#include "server/tablet/routing.h"
 
 namespace strom::server {
 
@@ -42,8 +43,10 @@ Task<Result<Rows>> first_rows(std::shared_ptr<replica::Replica> replica, int64_t
   co_return Rows{{.is_log_table = false, .records = Slice::own(std::move(page->rows))}};
 }
 
-Task<Result<Rows>> some_rows(TabletShard& shard, model::TableBucket bucket, int64_t limit, size_t max_bytes) {
+Task<Result<Rows>> some_rows(TabletShard& shard, model::TableBucket bucket, RoutingCount routing,
+                             int64_t limit, size_t max_bytes) {
   auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  STROM_CO_TRY(check_routing(shard, *replica, routing));
   if (replica->table().has_primary_key()) co_return co_await first_rows(replica, limit, max_bytes);
   auto records = co_await replica->last_records(limit, max_bytes);
   if (records.code() == ErrorCode::kRecordTooLarge)
@@ -54,14 +57,15 @@ Task<Result<Rows>> some_rows(TabletShard& shard, model::TableBucket bucket, int6
 
 // How much that is shows when it is read: each try has more memory than the one before.
 Task<Result<LimitScanResponse>> rows_in_memory(Services& services, rpc::RequestContext context,
-                                               model::TableBucket bucket, int64_t limit) {
+                                               model::TableBucket bucket, RoutingCount routing,
+                                               int64_t limit) {
   size_t most = kFirstTry * kStep;
   for (size_t least = kFirstTry;; least = std::min(least * kStep, kMostBytes)) {
     const size_t memory =
         STROM_CO_TRY(co_await context.memory->reserve(least, std::max(least, most), context.deadline));
     auto rows = STROM_CO_TRY(co_await services.tablet(
         services.owner(bucket),
-        [bucket, limit, memory](TabletShard& shard) { return some_rows(shard, bucket, limit, memory); },
+        [=](TabletShard& shard) { return some_rows(shard, bucket, routing, limit, memory); },
         Services::stopping));
     if (rows.expected == 0) co_return std::move(rows.answer);
     if (memory >= kMostBytes) {
@@ -74,8 +78,11 @@ Task<Result<LimitScanResponse>> rows_in_memory(Services& services, rpc::RequestC
 
 Task<Result<LimitScanResponse>> limit_scan(Services& services, rpc::RequestContext context,
                                            proto::LimitScanRequest request) {
-  auto rows = co_await rows_in_memory(services, std::move(context), table_bucket(request), request.limit());
-  if (rows.ok() || rows.code() == ErrorCode::kRecordTooLarge) co_return rows;
+  auto rows = co_await rows_in_memory(services, std::move(context), table_bucket(request),
+                                      routing_count_of(request), request.limit());
+  if (rows.ok() || rows.code() == ErrorCode::kRecordTooLarge ||
+      rows.code() == ErrorCode::kInvalidBucketRouting)
+    co_return rows;
   co_return LimitScanResponse{.error = std::move(rows).error()};
 }
 

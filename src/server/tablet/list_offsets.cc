@@ -4,6 +4,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
+#include "server/tablet/routing.h"
 
 namespace strom::server {
 
@@ -20,6 +21,7 @@ struct Question {
   bool follower = false;  // asked by another server: the log's end instead of the watermark
   std::optional<model::Timestamp> timestamp;
   model::Timestamp now;
+  RoutingCount routing;
 };
 
 Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
@@ -30,6 +32,7 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
     co_return make_error(ErrorCode::kNotLeaderOrFollower,
                          "this server is not the leader of bucket {}; refresh the metadata", question.bucket);
   }
+  if (!question.follower) STROM_CO_TRY(check_routing(shard, *replica, question.routing));
   switch (question.type) {
     case kEarliest:
       co_return co_await replica->tiers().start();
@@ -73,7 +76,8 @@ Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto:
         .type = request.offset_type(),
         .follower = request.follower_server_id() >= 0,
         .timestamp = std::nullopt,
-        .now = services.now()};
+        .now = services.now(),
+        .routing = routing_count_of(request)};
     if (request.has_starttimestamp()) question.timestamp = model::Timestamp(request.starttimestamp());
     tasks.push_back(ask(services, std::move(question)));
   }

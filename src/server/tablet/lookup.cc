@@ -21,10 +21,11 @@ struct LookupPart {
   std::vector<Slice> keys;
   rpc::ApiVersion version;
   std::optional<WriteTerms> insert;  // of keys that have no row
+  RoutingCount routing;
 };
 
 Task<Result<kv::StoredValues>> look_up_keys(TabletShard& shard, LookupPart part) {
-  auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version));
+  auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version, part.routing));
   const async::Instant began = replica->loop().now();
   kv::StoredValues values;
   if (part.insert) {
@@ -59,8 +60,11 @@ Task<Result<LookupResponse>> lookup(Services& services, rpc::RequestContext cont
   std::vector<LookupPart> parts;
   for (auto& bucket : request.buckets) {
     response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
-    parts.push_back(
-        {{request.table, bucket.partition, bucket.bucket}, std::move(bucket.keys), context.version, insert});
+    parts.push_back({{request.table, bucket.partition, bucket.bucket},
+                     std::move(bucket.keys),
+                     context.version,
+                     insert,
+                     bucket.routing_bucket_count});
   }
   auto found = co_await on_owners(services, context, std::move(parts), look_up_keys);
   services.tablet().requests.lookup.count(found);

@@ -19,11 +19,12 @@ struct PrefixPart {
   model::TableBucket bucket;
   std::vector<Slice> prefixes;
   rpc::ApiVersion version;
+  RoutingCount routing;
 };
 using ValueLists = std::vector<std::vector<Slice>>;
 
 Task<Result<ValueLists>> look_up_prefixes(TabletShard& shard, PrefixPart part) {
-  auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version));
+  auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version, part.routing));
   const async::Instant began = replica->loop().now();
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
   ValueLists lists = STROM_CO_TRY(co_await tablet->prefix_lookup(std::move(part.prefixes)));
@@ -37,8 +38,10 @@ Task<Result<PrefixLookupResponse>> prefix_lookup(Services& services, rpc::Reques
   std::vector<PrefixPart> parts;
   for (auto& bucket : request.buckets) {
     response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
-    parts.push_back(
-        {{request.table, bucket.partition, bucket.bucket}, std::move(bucket.prefixes), context.version});
+    parts.push_back({{request.table, bucket.partition, bucket.bucket},
+                     std::move(bucket.prefixes),
+                     context.version,
+                     bucket.routing_bucket_count});
   }
   auto found = co_await on_owners(services, context, std::move(parts), look_up_prefixes);
   services.tablet().requests.prefix_lookup.count(found);

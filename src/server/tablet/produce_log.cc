@@ -6,6 +6,7 @@
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
 #include "server/tablet/client_errors.h"
+#include "server/tablet/routing.h"
 #include "server/tablet/writes.h"
 
 namespace strom::server {
@@ -21,6 +22,7 @@ struct AppendPart {
   Slice records;
   WriteTerms terms;
   ClientKind client;
+  RoutingCount routing;
 };
 
 Error not_appended(Error error, TabletShard& shard, const AppendPart& part) {
@@ -38,8 +40,9 @@ Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) 
   if (!replica.ok()) {
     return async::ready<Result<replica::AppendAnswer>>(not_appended(std::move(replica).error(), shard, part));
   }
-  Status room = take_room(shard, **replica, part.records.size());
-  if (!room.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(room).error());
+  Status accepted = check_append_routing(shard, **replica, part.routing);
+  if (accepted.ok()) accepted = take_room(shard, **replica, part.records.size());
+  if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(accepted).error());
   return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline);
 }
 
@@ -52,8 +55,11 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
   const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
     response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
-    parts.push_back(
-        {{request.table, bucket.partition, bucket.bucket}, bucket.records.flatten(), terms, client});
+    parts.push_back({{request.table, bucket.partition, bucket.bucket},
+                     bucket.records.flatten(),
+                     terms,
+                     client,
+                     bucket.routing_bucket_count});
   }
   auto answers = co_await on_owners(services, context, std::move(parts), append);
   for (size_t i = 0; i < answers.size(); ++i) {

@@ -30,6 +30,7 @@ struct PutPart {
   WriteTerms terms;
   rpc::ApiVersion version;
   ClientKind client;
+  RoutingCount routing;
 };
 
 Error not_put(Error error, TabletShard& shard, const PutPart& part) {
@@ -42,7 +43,7 @@ Error not_put(Error error, TabletShard& shard, const PutPart& part) {
 }
 
 Task<Result<kv::PutResult>> put_rows(TabletShard& shard, PutPart part) {
-  auto found = find_keyed(shard, part.bucket, part.version);
+  auto found = find_keyed(shard, part.bucket, part.version, part.routing);
   if (!found.ok()) co_return not_put(std::move(found).error(), shard, part);
   const auto replica = std::move(found).value();
   STROM_CO_TRY(take_room(shard, *replica, part.rows.records.size()));
@@ -82,7 +83,8 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
                      {std::move(bucket.records), request.target_columns, overwrite},
                      terms,
                      context.version,
-                     client});
+                     client,
+                     bucket.routing_bucket_count});
   }
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows);
   services.tablet().requests.put_kv.count(outcomes);

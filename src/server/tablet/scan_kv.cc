@@ -4,6 +4,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
+#include "server/tablet/routing.h"
 #include "server/tablet/scanners.h"
 
 namespace strom::server {
@@ -33,9 +34,10 @@ Result<ScanCall> scan_call(const proto::ScanKvRequest& request) {
   return close ? ScanCall::kClose : request.has_scanner_id() ? ScanCall::kNext : ScanCall::kOpen;
 }
 
-Task<Result<ScannerPage>> open_scanner_on(TabletShard& shard, model::TableBucket bucket,
+Task<Result<ScannerPage>> open_scanner_on(TabletShard& shard, model::TableBucket bucket, RoutingCount routing,
                                           std::optional<int64_t> limit, size_t max_bytes) {
   auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  STROM_CO_TRY(check_routing(shard, *replica, routing));
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
   co_return co_await shard.scanners.open(bucket, STROM_CO_TRY(tablet->scan()), limit, max_bytes);
 }
@@ -47,8 +49,8 @@ Task<Result<ScannerPage>> open_scanner(Services& services, proto::PbScanReqForBu
   if (request.has_limit()) limit = request.limit();
   co_return co_await services.tablet(
       services.owner(bucket),
-      [bucket, limit, max_bytes](TabletShard& shard) {
-        return open_scanner_on(shard, bucket, limit, max_bytes);
+      [bucket, routing = routing_count_of(request), limit, max_bytes](TabletShard& shard) {
+        return open_scanner_on(shard, bucket, routing, limit, max_bytes);
       },
       Services::stopping);
 }

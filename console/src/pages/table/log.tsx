@@ -80,7 +80,7 @@ export function LogTab({ table, query }: TabProps) {
     <>
       <div class="row toolbar">
         <PartitionFilter table={table} query={query} />
-        <NumberFilter query={query} name="bucket" label="Bucket" max={table.bucket_count - 1} />
+        <NumberFilter query={query} name="bucket" label="Bucket" max={table.rescaled ? undefined : table.bucket_count - 1} />
         <LimitFilter query={query} />
         <button type="button" class="end" onClick={log.reload}>
           <Icon name="refresh" />

@@ -26,12 +26,13 @@ function Properties({ title, values }: { title: string; values: Record<string, s
 
 export function OptionsTab({ table }: TabProps) {
   const list = (names: string[]) => names.join(", ") || "None";
+  const bucketsLabel = table.rescaled ? "Buckets per new partition" : "Buckets per partition";
   return (
     <>
       <Card title="Definition">
         <dl class="facts columns padded">
           <Fact label="Table ID">{table.id}</Fact>
-          <Fact label={table.partition_keys.length > 0 ? "Buckets per partition" : "Buckets"}>{count(table.bucket_count)}</Fact>
+          <Fact label={table.partition_keys.length > 0 ? bucketsLabel : "Buckets"}>{count(table.bucket_count)}</Fact>
           <Fact label="Replication factor">{count(table.replication_factor)}</Fact>
           <Fact label="Schema ID">{table.schema_id}</Fact>
           <Fact label="Primary key">{list(table.primary_key)}</Fact>

@@ -23,6 +23,7 @@ function columnsOf(table: Table): GridColumn<Partition>[] {
     { title: "Partition", class: "name", cell: ({ name }) => name },
     { title: "ID", class: "number", cell: ({ id }) => id },
     ...table.partition_keys.map((title, index) => ({ title, class: "mono", cell: ({ values }: Partition) => values[index] })),
+    { title: "Buckets", class: "number", cell: ({ bucket_count }) => bucket_count },
     { title: "Show", class: "wide", cell: links },
   ];
 }
