@@ -24,7 +24,6 @@ namespace {
 
 using ChildClock = std::chrono::steady_clock;
 
-constexpr size_t kMaxChildOutput = size_t{1} << 20;
 constexpr size_t kMaxChildLine = size_t{16} << 10;
 constexpr int kBackgroundNice = 10;
 constexpr int kBackgroundOomScore = 500;
@@ -42,12 +41,15 @@ class RunningChild {
   explicit RunningChild(const ChildSpec& spec) : spec_(spec), unsent_(spec.input) {}
   Status spawn();
   ChildOutcome wait();
+  // Errors of ResidentChild::ask(), without a message.
+  Result<std::string> ask(std::string_view request, std::chrono::milliseconds timeout);
+  ChildOutcome kill();
 
  private:
   bool has_exited() const;
   void exchange(int timeout_ms);
   // Returns whether there was anything.
-  static bool read_some(Descriptor& pipe, std::string& text);
+  bool read_some(Descriptor& pipe, std::string& text) const;
   void take_error_lines(bool last);
 
   const ChildSpec& spec_;
@@ -105,12 +107,12 @@ bool RunningChild::has_exited() const {
          info.si_pid != 0;
 }
 
-bool RunningChild::read_some(Descriptor& pipe, std::string& text) {
+bool RunningChild::read_some(Descriptor& pipe, std::string& text) const {
   if (pipe.get() < 0) return false;
   std::array<char, 65536> buffer{};  // all that a pipe holds
   const ssize_t size = ::read(pipe.get(), buffer.data(), buffer.size());
   if (size == 0 || (size < 0 && errno != EAGAIN && errno != EINTR)) pipe.reset();
-  if (size > 0 && text.size() < kMaxChildOutput) text.append(buffer.data(), static_cast<size_t>(size));
+  if (size > 0 && text.size() < spec_.max_output) text.append(buffer.data(), static_cast<size_t>(size));
   return size > 0;
 }
 
@@ -170,7 +172,53 @@ ChildOutcome RunningChild::wait() {
   return std::move(outcome_);
 }
 
+Result<std::string> RunningChild::ask(std::string_view request, std::chrono::milliseconds timeout) {
+  const ChildClock::time_point until = ChildClock::now() + timeout;
+  unsent_ = request;
+  while (!outcome_.output.ends_with('\n')) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - ChildClock::now()).count();
+    if (left <= 0) return Error{ErrorCode::kRequestTimeOut, {}};
+    if (outcome_.output.size() >= spec_.max_output) return Error{ErrorCode::kRecordTooLarge, {}};
+    if (stopping_ || pipes_[1].get() < 0) return Error{ErrorCode::kNetwork, {}};
+    exchange(static_cast<int>(std::min<int64_t>(left, kChildPollMs)));
+  }
+  unsent_ = {};
+  return std::exchange(outcome_.output, {});
+}
+
+ChildOutcome RunningChild::kill() {
+  kill_at_ = ChildClock::now();
+  return wait();
+}
+
 }  // namespace
+
+struct ResidentChild::Process {
+  explicit Process(ChildSpec given) : spec(std::move(given)), child(spec) {}
+  const ChildSpec spec;
+  RunningChild child;
+};
+
+ResidentChild::ResidentChild(std::unique_ptr<Process> process) : process_(std::move(process)) {}
+
+ResidentChild::~ResidentChild() {
+  if (process_ != nullptr) process_->child.kill();
+}
+
+Result<std::unique_ptr<ResidentChild>> ResidentChild::start(ChildSpec spec) {
+  spec.keep_input_open = true;
+  auto process = std::make_unique<Process>(std::move(spec));
+  STROM_TRY(process->child.spawn());
+  return std::unique_ptr<ResidentChild>(new ResidentChild(std::move(process)));
+}
+
+Result<std::string> ResidentChild::ask(std::string_view request, std::chrono::milliseconds timeout) {
+  Result<std::string> response = process_->child.ask(request, timeout);
+  if (response.ok()) return response;
+  const ChildOutcome outcome = std::exchange(process_, nullptr)->child.kill();
+  return make_error(response.code(), "ended with {}{}{:.1000}", outcome.exit,
+                    outcome.last_error_line.empty() ? "" : ": ", outcome.last_error_line);
+}
 
 Result<ChildOutcome> run_child(const ChildSpec& spec) {
   RunningChild child(spec);

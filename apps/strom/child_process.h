@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,10 +34,11 @@ struct ChildSpec {
   std::optional<std::chrono::milliseconds> timeout = std::nullopt;
   int stop_fd = -1;  // when it is readable, the child's input is closed, and it is killed two seconds later
   std::function<void(std::string_view)> on_error_line = nullptr;
+  size_t max_output = size_t{1} << 20;
 };
 
 struct ChildOutcome {
-  std::string output;  // at most 1 MiB
+  std::string output;  // about ChildSpec::max_output at most
   std::string last_error_line;
   std::string exit;  // "status 1", "signal 9"
   bool timed_out = false;
@@ -45,5 +47,22 @@ struct ChildOutcome {
 // The child has its own process group, which is killed at the end, and inherits no other file descriptors.
 // With `background`, the calling thread keeps the low priority. kLakeStorageNotConfigured: it did not start.
 Result<ChildOutcome> run_child(const ChildSpec& spec);
+
+// A child like those of run_child() that stays, and answers each line of input with one line. It is killed
+// when this object is destroyed. One thread at a time.
+class ResidentChild {
+ public:
+  static Result<std::unique_ptr<ResidentChild>> start(ChildSpec spec);
+  ~ResidentChild();
+
+  // `request` ends with a newline. After an error the child is gone: kRequestTimeOut, kRecordTooLarge if the
+  // response exceeds `max_output`, kNetwork if the child exited or was stopped.
+  Result<std::string> ask(std::string_view request, std::chrono::milliseconds timeout);
+
+ private:
+  struct Process;
+  explicit ResidentChild(std::unique_ptr<Process> process);
+  std::unique_ptr<Process> process_;
+};
 
 }  // namespace strom::app

@@ -6,19 +6,28 @@
 #include "async/runtime.h"
 #include "child_process.h"
 #include "coordinator/lake/ports.h"
+#include "lake_lookups.h"
 
 namespace strom::app {
 
 class LakeChildren final : public coordinator::LakePort {
  public:
   // `executable` is strom.lake.executable; empty selects the default.
-  LakeChildren(async::Runtime& runtime, std::string executable)
-      : runtime_(runtime), executable_(std::move(executable)) {}
+  LakeChildren(async::Runtime& runtime, std::string executable, size_t lookup_processes)
+      : runtime_(runtime),
+        executable_(std::move(executable)),
+        lookups_(runtime, executable_, lookup_processes) {}
 
   async::Task<Status> apply(coordinator::LakeOperation operation, model::Properties options,
                             async::Deadline deadline) override;
   async::Task<std::string> run_worker(std::string server, model::Properties options,
                                       async::StopSource& stop) override;
+  async::Task<Result<coordinator::LakeRows>> look_up(coordinator::LakeLookup lookup,
+                                                     model::Properties options,
+                                                     async::Instant deadline) override {
+    return lookups_.look_up(std::move(lookup), std::move(options), deadline);
+  }
+  void stop_lookups() override { lookups_.stop(); }
 
  private:
   // `spec.command` has only the arguments.
@@ -26,6 +35,7 @@ class LakeChildren final : public coordinator::LakePort {
 
   async::Runtime& runtime_;
   const std::string executable_;
+  LakeLookups lookups_;
 };
 
 }  // namespace strom::app

@@ -168,7 +168,8 @@ int run_server(const Arguments& arguments) {
   auto make_stores = [rocks](async::Runtime& of, log::FileCache& files) {
     return kv::make_rocks_stores(files, of.pool(), rocks);
   };
-  LakeChildren lake(runtime, options->get(option::kLakeExecutable));
+  LakeChildren lake(runtime, options->get(option::kLakeExecutable),
+                    static_cast<size_t>(options->get(option::kLakeLookupProcesses)));
   const server::Backends backends{
       .open_metastore = metastore_of(arguments, *options), .make_stores = make_stores, .lake = &lake};
   // A process of a cluster may have to wait for ZooKeeper, or for the end of a session, for minutes.

@@ -29,7 +29,7 @@ struct BucketLine {
 Result<std::vector<model::PhysicalTablePath>> parts_of(const model::TableInfo& table, Session& session) {
   if (!table.is_partitioned()) return std::vector<model::PhysicalTablePath>{{table.path, std::nullopt}};
   const auto partitions = STROM_TRY(session.ask(
-      [&](Admin& admin, Deadline until) { return admin.list_partitions(table.path, {}, until); }));
+      [&](Admin& admin, Deadline until) { return admin.list_all_partitions(table.path, until); }));
   std::vector<model::PhysicalTablePath> parts;
   parts.reserve(partitions.size());
   for (const auto& info : partitions) parts.push_back({table.path, info.partition.name()});

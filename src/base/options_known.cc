@@ -64,7 +64,7 @@ constexpr std::string_view kUnused[] = {
     // Primary-key tables.
     "kv.*",
     "server.buffer.*",
-    // Lake tables: catalog options are passed through; historical partitions are not supported.
+    // Lake tables: catalog options are passed through; strom.lake.lookup.* replaces the other two.
     "datalake.*",
     "server.historical-partition.*",
     "netty.server.max-queued-historical-requests",

@@ -28,6 +28,7 @@ class LogProtocol final : public WriteProtocol {
       message.buckets.push_back({.partition = part.bucket.partition,
                                  .bucket = part.bucket.bucket,
                                  .records = std::move(part.batch),
+                                 .original_partition_name = std::move(part.original_partition),
                                  .routing_bucket_count = part.bucket_count});
     }
     const auto response = STROM_CO_TRY(co_await rpc::call_as<rpc::ProduceLogResponse>(

@@ -42,15 +42,18 @@ BatchSender::BatchSender(Connection& connection, model::TableInfo table,
 BatchSender::~BatchSender() = default;
 
 Task<Status> BatchSender::start(Deadline deadline) {
-  if (options_.idempotent) {
-    proto::InitWriterRequest request;
-    set_path(request.add_table_path(), table_.path);
-    auto response =
-        STROM_CO_TRY(co_await ask_any<ApiKey::kInitWriter>(connection_, std::move(request), deadline));
-    queue_settings_.writer = model::WriterId(response.writer_id());
-  }
+  queue_settings_.writer = STROM_CO_TRY(co_await new_writer_id(deadline));
   scope_.spawn(run());
   co_return Status();
+}
+
+Task<Result<model::WriterId>> BatchSender::new_writer_id(Deadline deadline) {
+  if (!options_.idempotent) co_return model::kNoWriter;
+  proto::InitWriterRequest request;
+  set_path(request.add_table_path(), table_.path);
+  auto response =
+      STROM_CO_TRY(co_await ask_any<ApiKey::kInitWriter>(connection_, std::move(request), deadline));
+  co_return model::WriterId(response.writer_id());
 }
 
 BatchSender::Target* BatchSender::ready_target(const std::string& partition) {
@@ -62,16 +65,29 @@ BatchSender::Target* BatchSender::ready_target(const std::string& partition) {
 Task<Result<BatchSender::Target*>> BatchSender::target(std::string partition, Deadline deadline) {
   STROM_CO_TRY(co_await room(deadline));
   if (auto found = targets_.find(partition); found != targets_.end()) co_return found->second.get();
-  model::PhysicalTablePath path{table_.path, std::nullopt};
-  if (table_.is_partitioned()) path.partition = partition;
-  auto placement = STROM_CO_TRY(co_await place(path, deadline));
-  auto& added = targets_[std::move(partition)];
-  if (added == nullptr) {
-    added = std::make_unique<Target>(Target{.path = std::move(path)});
-    added->queues.resize(placement->leaders.size());
-    added->placement = std::move(placement);
+  auto made = STROM_CO_TRY(co_await make_target(partition, deadline));
+  co_return targets_.try_emplace(std::move(partition), std::move(made)).first->second.get();
+}
+
+Task<Result<std::unique_ptr<BatchSender::Target>>> BatchSender::make_target(std::string partition,
+                                                                            Deadline deadline) {
+  auto made =
+      std::make_unique<Target>(Target{.path = {table_.path, std::nullopt}, .settings = queue_settings_});
+  if (table_.is_partitioned()) made->path.partition = partition;
+  auto placement = co_await place(made->path, deadline);
+  // The coordinator refuses to create an expired partition; the leader checks that it is one.
+  const bool absent = placement.code() == ErrorCode::kPartitionSpecInvalid ||
+                      placement.code() == ErrorCode::kPartitionNotExists;
+  if (absent && table_.options.lake_historical_partition &&
+      model::is_partition_time(table_.options.auto_partition, partition)) {
+    made->path.partition = model::kHistoricalPartition;
+    made->original_partition = std::move(partition);
+    made->settings.writer = STROM_CO_TRY(co_await new_writer_id(deadline));
+    placement = co_await place(made->path, deadline);
   }
-  co_return added.get();
+  made->placement = STROM_CO_TRY(std::move(placement));
+  made->queues.resize(made->placement->leaders.size());
+  co_return made;
 }
 
 // Waits until less than memory_bytes are taken.
@@ -94,7 +110,8 @@ Task<Status> BatchSender::room(Deadline deadline) {
 Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::PhysicalTablePath path,
                                                                   Deadline deadline) {
   Backoff backoff(connection_.options().retry);
-  const bool create = options_.create_partitions && path.partition && !targets_.contains(*path.partition);
+  const bool create = options_.create_partitions && path.partition &&
+                      path.partition != model::kHistoricalPartition && !targets_.contains(*path.partition);
   while (true) {
     auto placement =
         co_await connection_.metadata().placement(path, table_.table_id, connection_.attempt(deadline));
@@ -113,7 +130,7 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
 
 BatchQueue& BatchSender::queue(Target& target, model::BucketId bucket) {
   auto& queue = target.queues.at(static_cast<size_t>(bucket.value));
-  if (queue == nullptr) queue = std::make_unique<BatchQueue>(queue_settings_, memory_);
+  if (queue == nullptr) queue = std::make_unique<BatchQueue>(target.settings, memory_);
   return *queue;
 }
 

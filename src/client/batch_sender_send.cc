@@ -116,7 +116,8 @@ Task<void> BatchSender::send(Request request) {
   BatchRequest message{
       .acks = options_.acks, .table = table_.table_id, .timeout = connection_.server_timeout(), .parts = {}};
   for (const Request::Part& part : request.parts)
-    message.parts.push_back({part.bucket, part.batch->bytes, part.target->placement->bucket_count()});
+    message.parts.push_back({part.bucket, part.batch->bytes, part.target->placement->bucket_count(),
+                             part.target->original_partition});
   const auto answers = co_await ask(request.leader, std::move(message));
   for (const Request::Part& part : request.parts) {
     Result<model::Offset> offset = make_error(ErrorCode::kNetwork, "the response is missing {}", part.bucket);
@@ -126,6 +127,7 @@ Task<void> BatchSender::send(Request request) {
     } else {
       for (const BatchAnswer& answer : *answers) {
         if (answer.bucket != part.bucket.bucket || answer.partition != part.bucket.partition) continue;
+        if (answer.original_partition != part.target->original_partition) continue;
         offset = answer.offset;
         pressure = answer.pressure;
       }

@@ -8,6 +8,10 @@ namespace strom::client {
 // The table, or one of its partitions.
 struct BatchSender::Target {
   model::PhysicalTablePath path;
+  // Set if `path` is the historical partition. Several targets then share its buckets, so each has a writer
+  // ID.
+  std::optional<std::string> original_partition;
+  QueueSettings settings;
   std::shared_ptr<const Placement> placement;
   std::vector<std::unique_ptr<BatchQueue>> queues;  // by bucket; null until a row needs it
   std::optional<model::BucketId> chosen;            // by any_bucket()

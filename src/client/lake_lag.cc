@@ -52,7 +52,7 @@ Task<Result<LakeLags>> LakeClient::lag(model::TablePath path, Deadline deadline)
   const model::TableInfo table = STROM_CO_TRY(co_await admin.table(path, deadline));
   std::vector<model::PhysicalTablePath> parts;
   if (table.is_partitioned()) {
-    const auto partitions = STROM_CO_TRY(co_await admin.list_partitions(path, {}, deadline));
+    const auto partitions = STROM_CO_TRY(co_await admin.list_all_partitions(path, deadline));
     for (const PartitionInfo& info : partitions) parts.push_back({path, info.partition.name()});
   } else {
     parts.push_back({path, std::nullopt});

@@ -29,6 +29,7 @@ void settle_bucket(std::span<const LookupSender::Question> questions,
   for (size_t i = 0; answers.ok() && i < answers->size(); ++i) {
     LookupSender::BucketValues& answer = (*answers)[i];
     if (answer.bucket != bucket.bucket || answer.partition != bucket.partition) continue;
+    if (answer.original_partition != questions.front().original_partition) continue;
     if (answer.error) {
       values = *answer.error;
     } else {
@@ -108,11 +109,13 @@ Task<Result<std::vector<LookupSender::BucketValues>>> LookupSender::ask(model::S
 }
 
 Task<void> LookupSender::send(model::ServerId leader, std::vector<Question> questions) {
-  std::ranges::sort(questions, {}, &Question::bucket);
+  std::ranges::sort(questions, {},
+                    [](const Question& one) { return std::tie(one.bucket, one.original_partition); });
   std::vector<BucketKeys> buckets;
   for (const Question& question : questions) {
-    if (buckets.empty() || buckets.back().bucket != question.bucket)
-      buckets.push_back({question.bucket, {}, question.bucket_count});
+    if (buckets.empty() || buckets.back().bucket != question.bucket ||
+        buckets.back().original_partition != question.original_partition)
+      buckets.push_back({question.bucket, {}, question.bucket_count, question.original_partition});
     buckets.back().keys.push_back(question.key);
   }
   std::vector<size_t> counts;

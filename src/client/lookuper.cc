@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/admin.h"
+#include "model/historical.h"
 #include "rpc/messages/lookup.h"
 #include "rpc/messages/prefix_lookup.h"
 #include "rpc/typed.h"
@@ -30,14 +31,15 @@ Task<Answers> ask_keys(Channel channel, std::vector<LookupSender::BucketKeys> ke
     request.buckets.push_back({.partition = part.bucket.partition,
                                .bucket = part.bucket.bucket,
                                .keys = std::move(part.keys),
+                               .original_partition_name = std::move(part.original_partition),
                                .routing_bucket_count = part.bucket_count});
   }
   auto response = STROM_CO_TRY(co_await rpc::call_as<rpc::LookupResponse>(*channel, rpc::ApiKey::kLookup,
                                                                           std::move(request), deadline));
   std::vector<LookupSender::BucketValues> found;
   for (auto& bucket : response.buckets) {
-    auto& to =
-        found.emplace_back(LookupSender::BucketValues{bucket.partition, bucket.bucket, bucket.error, {}});
+    auto& to = found.emplace_back(LookupSender::BucketValues{
+        bucket.partition, bucket.bucket, bucket.error, {}, bucket.original_partition_name});
     for (auto& value : bucket.values) {
       auto& values = to.values.emplace_back();
       if (value) values.push_back(*std::move(value));
@@ -212,10 +214,16 @@ Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const st
   for (size_t i = 0; i < rows->size(); ++i) {
     if (round->values[i]) continue;
     const RowValue& row = (*rows)[i];
-    std::string partition = STROM_CO_TRY(keys->partition(row));
+    const std::string partition = STROM_CO_TRY(keys->partition(row));
     const auto known = places_.find(partition);
     auto place_found = known != places_.end() ? Result<std::shared_ptr<const Placement>>(known->second)
-                                              : co_await place(std::move(partition), deadline);
+                                              : co_await place(partition, deadline);
+    std::optional<std::string> original;
+    if (place_found.code() == ErrorCode::kPartitionNotExists && sender == &whole_ && routing == nullptr &&
+        may_be_in_lake(partition)) {
+      original = partition;
+      place_found = co_await place(std::string(model::kHistoricalPartition), deadline);
+    }
     if (place_found.code() == ErrorCode::kPartitionNotExists) {
       round->values[i].emplace();
       continue;
@@ -231,7 +239,8 @@ Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const st
       continue;
     }
     if (sender->is_full(*leader)) STROM_CO_TRY(co_await sender->room(*leader, deadline));
-    sender->add(*leader, {placement->bucket(bucket), std::move(key), round, i, placement->bucket_count()});
+    sender->add(*leader, {placement->bucket(bucket), std::move(key), round, i, placement->bucket_count(),
+                          std::move(original)});
   }
   co_return Status();
 }
@@ -242,6 +251,11 @@ Task<Result<std::shared_ptr<const Placement>>> Lookuper::place(std::string parti
   auto placement = STROM_CO_TRY(co_await connection_.placement(std::move(path), table_.table_id, deadline));
   places_[std::move(partition)] = placement;
   co_return placement;
+}
+
+bool Lookuper::may_be_in_lake(const std::string& partition) const {
+  const model::Timestamp now(connection_.runtime().clock().wall_ms());
+  return table_.options.lake_historical_partition && model::is_past_partition(table_, partition, now);
 }
 
 void Lookuper::forget_places() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "coordinator/lake/historical.h"
 #include "coordinator/plan.h"
 
 namespace strom::coordinator {
@@ -53,6 +54,7 @@ std::vector<Event> auto_partition_events(const TableState& table, Timestamp now,
     log_warn("coordinator", "auto-partitioning skipped table={} reason={}", table.path, zone.error().message);
     return events;
   }
+  if (auto event = historical_partition_event(table)) events.push_back(*std::move(event));
   add_expired(table, info.options.auto_partition, *zone, now, events);
   add_ahead(table, info.options.auto_partition, *zone, now, max_partitions, events);
   return events;

@@ -1,5 +1,6 @@
 // Altering a table: properties, or columns added at the end.
 #include "coordinator/admission.h"
+#include "coordinator/lake/historical.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
 #include "coordinator/rescale.h"
@@ -58,6 +59,7 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
                                      altered.registration.properties));
   std::erase(table_keys, model::kLakeFormatKey);  // may be set when the lake is first enabled
   STROM_TRY(validate_alter_properties(current, table_keys));
+  STROM_TRY(check_bucket_count_property(table, event.set));
   Plan plan;
   if (altered.registration.properties == table.registration.properties &&
       altered.registration.custom_properties == table.registration.custom_properties) {
@@ -72,6 +74,7 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   const model::TableOptions options = STROM_TRY(model::TableOptions::parse(descriptor.properties));
   STROM_TRY(check_options_after_rescale(table, options));
+  STROM_TRY(check_historical_alteration(table, options));
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};

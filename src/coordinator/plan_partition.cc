@@ -29,11 +29,13 @@ Error partition_exists(const TableState& table, const std::string& name) {
 // What a new partition must satisfy besides its name.
 Status check_limits(const Settings& settings, const TableState& table, const std::string& name) {
   if (table.partitions.contains(name)) return partition_exists(table, name);
-  if (table.partitions.size() >= static_cast<size_t>(settings.max_partition_num)) {
+  const size_t system = table.partitions.count(std::string(model::kHistoricalPartition));
+  if (name != model::kHistoricalPartition &&
+      table.partitions.size() - system >= static_cast<size_t>(settings.max_partition_num)) {
     return make_error(
         ErrorCode::kPartitionMaxNum,
         "table {} has reached the limit of {} partitions (max.partition.num); drop some or raise the limit",
-        table.path, table.partitions.size());
+        table.path, table.partitions.size() - system);
   }
   if (table.registration.bucket_count > settings.max_bucket_num) {
     return make_error(ErrorCode::kBucketMaxNum,
@@ -62,11 +64,13 @@ struct NewPartition {
 
 Result<NewPartition> check(const State& state, const Settings& settings, const TableState& table,
                            const CreatePartition& event, const Input& input) {
-  auto resolved = STROM_TRY(model::resolve_partition(event.path, table.registration.partition_keys,
-                                                     event.spec, model::PartitionUse::kNew));
+  const auto use = event.historical ? model::PartitionUse::kExisting : model::PartitionUse::kNew;
+  auto resolved =
+      STROM_TRY(model::resolve_partition(event.path, table.registration.partition_keys, event.spec, use));
   NewPartition made{resolved.name(), {}};
   if (event.ignore_if_exists && table.partitions.contains(made.name)) return made;
-  STROM_TRY(check_time(table, resolved, input.now));
+  if (event.historical && !table_info(table).options.lake_historical_partition) return made;  // altered since
+  if (!event.historical) STROM_TRY(check_time(table, resolved, input.now));
   STROM_TRY(check_partition_directory(made.name, PartitionId(state.next_partition_id)));
   const int32_t replication_factor = table_info(table).options.replication_factor.value_or(1);
   made.assignment = STROM_TRY(assign_replicas(table.registration.bucket_count, replication_factor,
@@ -143,6 +147,13 @@ Plan plan_drop_partition(const State& state, const Settings& settings, const Dro
     return plan;
   }
   const PartitionState& partition = found->second;
+  if (partition.name == model::kHistoricalPartition &&
+      table_info(**table).options.lake_historical_partition) {
+    plan.reply = make_error(ErrorCode::kPartitionSpecInvalid,
+                            "the historical partition of table {} is in use; set {}=false", event.path,
+                            model::kLakeHistoricalPartitionKey);
+    return plan;
+  }
   if (event.expiry && !may_expire(**table, partition, *event.expiry, now)) return plan;
   const PartitionId id = partition.registration.partition_id;
   plan.writes.push_back(Operation::remove_tree(node_paths::partition(event.path, partition.name)));

@@ -1,5 +1,6 @@
 // Which tables can be rescaled, and what each step writes.
 #include "coordinator/admission.h"
+#include "coordinator/lake/historical.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/rescale.h"
 #include "coordinator/validation.h"
@@ -9,6 +10,7 @@ namespace strom::coordinator {
 
 namespace {
 
+constexpr std::string_view kBucketNumProperty = "bucket.num";
 constexpr std::string_view kIcebergBucketCount =
     "the partition spec of an Iceberg table hashes the bucket key with one bucket count for all partitions";
 
@@ -21,8 +23,7 @@ std::string rescale_obstacle(const TableState& table, const model::TableInfo& in
     return "it uses the aggregation merge engine, and a running Flink sink could no longer undo its writes "
            "after a failure. Copy the rows into a new table";
   }
-  if (info.options.lake_historical_partition ||
-      table.partitions.contains(std::string(model::kHistoricalPartition))) {
+  if (info.options.lake_historical_partition || has_historical_partition(table)) {
     return fmt::format(
         "its historical partition must have the bucket count of every expired partition. Set {}=false first",
         model::kLakeHistoricalPartitionKey);
@@ -84,6 +85,8 @@ Result<Plan> plan_rescale(const State& state, const Settings& settings, const Ta
   const model::TableDescriptor previous = info.descriptor();
   model::TableDescriptor descriptor = previous;
   descriptor.distribution->bucket_count = count;
+  if (descriptor.custom_properties.contains(kBucketNumProperty))
+    descriptor.custom_properties.set(kBucketNumProperty, std::to_string(count));
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
   if (needs_routing_fence(table)) STROM_TRY(check_leaders_reachable(state, table));
@@ -98,8 +101,19 @@ Result<Plan> plan_rescale(const State& state, const Settings& settings, const Ta
   if (event.rescale->fenced || !needs_routing_fence(table)) {
     registration.initial_bucket_count = registration.initial_bucket_count.value_or(info.bucket_count);
     registration.bucket_count = count;
+    registration.custom_properties = descriptor.custom_properties;
   }
   return store_rescaled(state, std::move(altered), now);
+}
+
+Status check_bucket_count_property(const TableState& table, const model::Properties& set) {
+  const std::string* count = set.find(kBucketNumProperty);
+  if (count == nullptr || *count == std::to_string(table.registration.bucket_count)) return {};
+  return make_error(
+      ErrorCode::kInvalidAlterTable,
+      "the property {} does not change the bucket count of table {}, which is {}; use `strom table "
+      "alter --buckets`, or TableChange.modifyBucketCount() of the Java client",
+      kBucketNumProperty, table.path, table.registration.bucket_count);
 }
 
 Status check_options_after_rescale(const TableState& table, const model::TableOptions& options) {

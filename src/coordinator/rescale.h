@@ -23,6 +23,9 @@ Result<Plan> plan_rescale(const State& state, const Settings& settings, const Ta
 // Whether a table, which may be rescaled, can get these options. Pure.
 Status check_options_after_rescale(const TableState& table, const model::TableOptions& options);
 
+// Engines pass `bucket.num` on as a custom property, which would change nothing. Pure.
+Status check_bucket_count_property(const TableState& table, const model::Properties& set);
+
 // All steps. Both references outlive the task.
 async::Task<Status> submit_rescale(Coordinator& coordinator, Lake& lake, AlterTable event,
                                    std::string client);

@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 
+#include "coordinator/lake/historical.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/validation_kv.h"
 #include "coordinator/validation_rules.h"
@@ -90,6 +91,7 @@ Status validate_table(const TableDescriptor& table, const TableLimits& limits) {
   STROM_TRY(check_column_names(table.schema));
   STROM_TRY(check_statistics(options, table.schema));
   STROM_TRY(check_lake_table(options, table));
+  STROM_TRY(check_historical_table(options, table));
   return check_key_encoding(options, table);
 }
 

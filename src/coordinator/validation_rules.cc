@@ -210,12 +210,6 @@ Status check_tiering_options(const TableOptions& options) {
     return make_error(kConfig, "'{}' must not be longer than '{}'", model::kLogLocalTtlKey,
                       model::kLogTtlKey);
   }
-  if (options.lake_historical_partition) {
-    return make_error(
-        kConfig,
-        "'{}' is not supported: lookups do not read expired partitions from the lake; expected false",
-        model::kLakeHistoricalPartitionKey);
-  }
   return {};
 }
 

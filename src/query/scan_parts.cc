@@ -13,6 +13,7 @@
 #include "format/change_type.h"
 #include "query/changelog_tail.h"
 #include "query/key_lookup.h"
+#include "tier/historical_rows.h"
 
 namespace strom::query {
 
@@ -225,9 +226,25 @@ BatchStream ScanParts::projected(BatchStream stream, int32_t bucket) const {
                      [this, bucket](const Batch& batch) { return project(batch, bucket); });
 }
 
+Result<BatchStream> ScanParts::read_changes(const tier::SourceBucket& bucket, Offset from) const {
+  if (!bucket.is_historical()) return reader_.read_log(bucket, from, bucket.end);
+  const model::TableInfo& table = request_.table;
+  const std::string& key = table.partition_keys.front();
+  std::vector<model::Column> columns = read_;
+  if (std::ranges::count(columns, key, &model::Column::name) == 0) columns.push_back(*table.schema.find(key));
+  BatchStream changes = STROM_TRY(
+      tier::TableReader(source_.connection, table, std::move(columns)).read_log(bucket, from, bucket.end));
+  const std::string* wanted = request_.partitions.find(key);
+  if (wanted == nullptr) return changes;
+  return transformed(std::move(changes), [&table, wanted](const Batch& batch) -> Result<Batch> {
+    const auto parts = STROM_TRY(tier::split_by_partition(table, batch));
+    return parts.contains(*wanted) ? parts.at(*wanted) : batch->Slice(0, 0);
+  });
+}
+
 Part ScanParts::log(const tier::SourceBucket& bucket, Offset from) const {
   return [this, bucket, from]() -> Result<BatchStream> {
-    return projected(STROM_TRY(reader_.read_log(bucket, from, bucket.end)), bucket.id.bucket.value);
+    return projected(STROM_TRY(read_changes(bucket, from)), bucket.id.bucket.value);
   };
 }
 
@@ -295,18 +312,20 @@ Result<BatchStream> ScanParts::open_halves(const tier::SourceBucket& bucket,
 Result<BatchStream> ScanParts::open_merge(const tier::SourceBucket& bucket,
                                           const std::vector<columnar::Split>& splits, Offset from,
                                           Offset* end, KeyShare share) const {
-  const std::vector<std::string> key = bucket_local_key(request_.table);
+  const bool state_has_rows = !bucket.is_historical() && !keeps_expired_rows();
+  const std::vector<std::string> key =
+      bucket.is_historical() ? request_.table.schema.primary_key() : bucket_local_key(request_.table);
   const auto tail = std::make_shared<ChangelogTail>(key);
-  BatchStream changes = only_share(STROM_TRY(reader_.read_log(bucket, from, bucket.end)), key, share);
+  BatchStream changes = only_share(STROM_TRY(read_changes(bucket, from)), key, share);
   while (true) {
     STROM_TRY(check_running());
     Result<Batch> batch = changes();
-    if (batch.code() == ErrorCode::kLogOffsetOutOfRange && !keeps_expired_rows()) return state(bucket, end)();
+    if (batch.code() == ErrorCode::kLogOffsetOutOfRange && state_has_rows) return state(bucket, end)();
     if (!batch.ok()) return batch.error();
     if (*batch == nullptr) break;
     STROM_TRY(tail->add(*std::move(batch)));
     if (tail->memory_bytes() > source_.merge_bytes)
-      return keeps_expired_rows() ? open_halves(bucket, splits, from, end, share) : state(bucket, end)();
+      return state_has_rows ? state(bucket, end)() : open_halves(bucket, splits, from, end, share);
   }
   std::vector<Part> parts;
   parts.reserve(splits.size() + 1);

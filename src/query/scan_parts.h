@@ -55,7 +55,8 @@ class ScanParts {
   // Sets `end` to the changelog offset that follows the rows.
   Part state(const tier::SourceBucket& bucket, model::Offset* end) const;
   // The splits with the changes in [from, bucket.end) applied. Falls back to state() if those changes are
-  // gone or exceed Source::merge_bytes; with keeps_expired_rows(), it merges a share of the keys at a time.
+  // gone or exceed Source::merge_bytes; with keeps_expired_rows(), or in the historical partition, it merges
+  // a share of the keys at a time.
   Part merge(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, model::Offset from,
              model::Offset* end) const;
   // `keys` are rows of the primary key's columns.
@@ -73,6 +74,8 @@ class ScanParts {
 
   Result<columnar::Batch> project(const columnar::Batch& batch, int32_t bucket) const;
   columnar::BatchStream projected(columnar::BatchStream stream, int32_t bucket) const;
+  // [from, bucket.end) as change batches; of the historical partition, only those of the wanted partitions.
+  Result<columnar::BatchStream> read_changes(const tier::SourceBucket& bucket, model::Offset from) const;
   Result<columnar::BatchStream> open_merge(const tier::SourceBucket& bucket,
                                            const std::vector<columnar::Split>& splits, model::Offset from,
                                            model::Offset* end, KeyShare share) const;

@@ -21,15 +21,14 @@ constexpr size_t kMaxLookups = 16'384;  // keys times buckets
 struct PartitionContent {
   std::vector<SourceBucket> buckets;
   std::map<int32_t, std::vector<Split>> splits;  // by bucket; -1 mixes buckets
+  int32_t bucket_count = 0;                      // on the servers; 0 if unknown
+  int32_t lake_bucket_count = 0;
 };
 
 class Planner {
  public:
   explicit Planner(const ScanParts& parts)
-      : parts_(parts),
-        request_(parts.request()),
-        table_(request_.table),
-        candidates_(candidate_buckets(table_, request_.filter)) {}
+      : parts_(parts), request_(parts.request()), table_(request_.table) {}
 
   Result<std::shared_ptr<ScanPlan>> plan() {
     // In this order, the snapshot holds whatever retention removed from the listing. It may also be ahead of
@@ -39,6 +38,7 @@ class Planner {
     const auto keys = lookup_keys();
     if (keys) plan_->parts.push_back(parts_.lookup(*keys));
     if (snapshot_ && needs_lake(keys)) STROM_TRY(add_lake());
+    if (merges() && (!keys || needs_lake(keys))) plan_historical_rows();
     for (auto& [name, partition] : partitions_) {
       if (!merges()) {
         STROM_TRY(plan_log(name, partition));
@@ -47,11 +47,13 @@ class Planner {
         plan_current_rows(partition);
       }
     }
+    if (!merges()) STROM_TRY(plan_historical_log());
     return plan_;
   }
 
   Result<std::shared_ptr<ScanPlan>> plan_after(const ScanPlan& previous) {
     STROM_TRY(list_buckets());
+    partitions_[std::string(model::kHistoricalPartition)] = historical_;
     for (const auto& [name, partition] : partitions_) {
       for (const SourceBucket& bucket : partition.buckets) {
         const auto known = previous.ends.find(bucket.id);
@@ -70,16 +72,30 @@ class Planner {
            partition_may_match(table_, request_.filter, name);
   }
 
-  bool wants_bucket(int32_t bucket) const {
-    return (request_.buckets.empty() || request_.buckets.contains(bucket)) &&
-           (!candidates_ || candidates_->contains(bucket));
+  // `count` is that of the bucket's partition, or 0 for the table's.
+  bool wants_bucket(int32_t bucket, int32_t count) {
+    if (!request_.buckets.empty() && !request_.buckets.contains(bucket)) return false;
+    const auto [known, added] = candidates_.try_emplace(count);
+    if (added) {
+      model::TableInfo counted = table_;
+      if (count > 0) counted.bucket_count = count;
+      known->second = candidate_buckets(counted, request_.filter);
+    }
+    return !known->second || known->second->contains(bucket);
   }
 
   Status list_buckets() {
-    const auto wanted = [this](const std::string& name) { return wants_partition(name); };
+    // Its rows are changes to the lake's partitions, so they are read whenever the lake is.
+    const bool historical = parts_.source().use_lake && !(table_.has_primary_key() && request_.changelog);
+    const auto wanted = [&](const std::string& name) {
+      return name == model::kHistoricalPartition ? historical : wants_partition(name);
+    };
     for (SourceBucket& bucket : STROM_TRY(parts_.reader().buckets(wanted))) {
-      PartitionContent& partition = partitions_[bucket.partition.value_or("")];
-      if (wants_bucket(bucket.id.bucket.value)) partition.buckets.push_back(std::move(bucket));
+      PartitionContent& partition =
+          bucket.is_historical() ? historical_ : partitions_[bucket.partition.value_or("")];
+      partition.bucket_count = bucket.bucket_count;
+      if (wants_bucket(bucket.id.bucket.value, bucket.bucket_count))
+        partition.buckets.push_back(std::move(bucket));
     }
     return {};
   }
@@ -145,7 +161,8 @@ class Planner {
     for (Split& split : *splits) {
       const std::string name = STROM_TRY(tier::partition_name(table_, split.partition));
       if (table_.is_partitioned() && !wants_partition(name)) continue;
-      if (split.bucket >= 0 && !wants_bucket(split.bucket)) continue;
+      if (split.bucket_count > 0) partitions_[name].lake_bucket_count = split.bucket_count;
+      if (split.bucket >= 0 && !wants_bucket(split.bucket, split.bucket_count)) continue;
       partitions_[name].splits[split.bucket].push_back(std::move(split));
     }
     return {};
@@ -153,18 +170,13 @@ class Planner {
 
   // Rows are merged bucket by bucket, but the lake may hold an earlier partition of this name.
   Status check_bucket_counts(const std::string& name, const PartitionContent& partition) const {
-    if (partition.buckets.empty()) return {};
-    const int32_t expected = partition.buckets.front().bucket_count;
-    for (const auto& [bucket, splits] : partition.splits) {
-      if (splits.empty() || splits.front().bucket_count == 0 || splits.front().bucket_count == expected)
-        continue;
-      return make_error(
-          ErrorCode::kInvalidTable,
-          "partition {} of {} has {} buckets, but {} in the lake; drop it from the lake table, or "
-          "use --no-lake to read only what the servers hold",
-          name, table_.path, expected, splits.front().bucket_count);
-    }
-    return {};
+    const int32_t in_lake = partition.lake_bucket_count;
+    if (partition.bucket_count == 0 || in_lake == 0 || in_lake == partition.bucket_count) return {};
+    return make_error(
+        ErrorCode::kInvalidTable,
+        "partition {} of {} has {} buckets, but {} in the lake; drop it from the lake table, or "
+        "use --no-lake to read only what the servers hold",
+        name, table_.path, partition.bucket_count, in_lake);
   }
 
   void plan_current_rows(PartitionContent& partition) {
@@ -185,6 +197,22 @@ class Planner {
     }
     for (auto& [bucket, splits] : partition.splits) {
       for (Split& split : splits) plan_->parts.push_back(parts_.split(std::move(split)));
+    }
+  }
+
+  // Takes the splits of the partitions that only the lake has, in each bucket that has changes for them.
+  void plan_historical_rows() {
+    for (const SourceBucket& bucket : historical_.buckets) {
+      const Offset tiered = lake_end(bucket).value_or(bucket.start);
+      Offset& end = plan_->ends[bucket.id] = std::max(bucket.end, tiered);
+      if (tiered >= bucket.end) continue;
+      std::vector<Split> splits;
+      for (auto& [name, partition] : partitions_) {
+        if (partition.bucket_count > 0) continue;
+        std::ranges::move(std::exchange(partition.splits[bucket.id.bucket.value], {}),
+                          std::back_inserter(splits));
+      }
+      plan_->parts.push_back(parts_.merge(bucket, std::move(splits), tiered, &end));
     }
   }
 
@@ -262,6 +290,16 @@ class Planner {
     return {};
   }
 
+  // What it had before is read from the lake, in the original partitions.
+  Status plan_historical_log() {
+    const auto firsts = STROM_TRY(first_offsets(std::string(model::kHistoricalPartition), historical_));
+    for (const SourceBucket& bucket : historical_.buckets) {
+      const Offset first(firsts.at(bucket.id.bucket.value));
+      add_log(plan_->parts, bucket, std::max(first, lake_end(bucket).value_or(bucket.start)));
+    }
+    return {};
+  }
+
   void add_log(std::vector<Part>& to, const SourceBucket& bucket, Offset from) {
     plan_->ends[bucket.id] = std::max(from, bucket.end);
     if (from < bucket.end) to.push_back(parts_.log(bucket, from));
@@ -284,10 +322,11 @@ class Planner {
   const ScanParts& parts_;
   const ScanRequest& request_;
   const model::TableInfo& table_;
-  const std::optional<std::set<int32_t>> candidates_;
+  std::map<int32_t, std::optional<std::set<int32_t>>> candidates_;  // by bucket count
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
   std::optional<model::LakeSnapshot> snapshot_;
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
+  PartitionContent historical_;
 };
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "model/historical.h"
 
 namespace strom::replica {
 
@@ -29,7 +30,9 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
 
 Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not closed", log_->bucket()); }
 
-void Replica::set_table(std::shared_ptr<const model::TableInfo> table) { table_ = std::move(table); }
+void Replica::set_table(std::shared_ptr<const model::TableInfo> table) {
+  table_ = model::table_as_stored(path_, std::move(table));
+}
 
 Status Replica::check_order(const model::LeaderAndIsr& next) const {
   if (next.leader_epoch < state_.leader_epoch) {

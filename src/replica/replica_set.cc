@@ -6,6 +6,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "kv/store_directory.h"
+#include "model/historical.h"
 #include "replica/log_opener.h"
 
 namespace strom::replica {
@@ -153,6 +154,7 @@ Task<Status> ReplicaSet::carry_out(Leadership order) {
 
 Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order) {
   auto table = STROM_CO_TRY(co_await tables_.table(order.path.path, order.bucket.table));
+  table = model::table_as_stored(order.path, std::move(table));
   auto log = STROM_CO_TRY(co_await open_log(order, table));
   log::LogDirectory& directory = log->directory();
   const std::string state = directory.state_path(order.path, order.bucket);

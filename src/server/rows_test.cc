@@ -96,15 +96,15 @@ TEST_F(Rows, LookupsInsert) {
   EXPECT_THAT(lookup(lookup_request(0, "\2")), ElementsAre(inserted));
 }
 
-// What lives on in a lake only is not served, and says so.
-TEST_F(Rows, HistoricalPartitionsAreRefused) {
+TEST_F(Rows, OnlyTheHistoricalPartitionTakesAnOriginalPartition) {
   auto written = put_request(0, {row(1, 'a')});
   written.buckets[0].original_partition_name = "2024";
   auto asked = lookup_request(0, "\1");
   asked.buckets[0].original_partition_name = "2024";
-  for (const Error& error : {ask_as<rpc::PutKvResponse>(ApiKey::kPutKv, written).error(),
-                             ask_as<rpc::LookupResponse>(ApiKey::kLookup, asked).error()}) {
-    EXPECT_EQ(error.code, ErrorCode::kUnsupportedVersion);
+  for (const Error& error :
+       {ask_as<rpc::PutKvResponse>(ApiKey::kPutKv, written).value().buckets.at(0).error.value(),
+        ask_as<rpc::LookupResponse>(ApiKey::kLookup, asked).value().buckets.at(0).error.value()}) {
+    EXPECT_EQ(error.code, ErrorCode::kPartitionSpecInvalid);
     EXPECT_THAT(error.message, HasSubstr("2024"));
   }
 }

@@ -3,6 +3,8 @@
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
 
+#include "tier/historical_rows.h"
+
 namespace strom::tier {
 
 using columnar::Batch;
@@ -75,6 +77,7 @@ model::Offset offset_after(const arrow::RecordBatch& changes) {
 
 Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
                            std::optional<std::vector<format::Value>> partition) {
+  if (plan.source.is_historical()) return copy_historical_bucket(copy, plan);
   const bool from_log = plan.mode == columnar::WriteMode::kChanges;
   BucketState source =
       from_log ? BucketState{plan.source.end,

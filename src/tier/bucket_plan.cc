@@ -20,7 +20,7 @@ Result<std::optional<BucketPlan>> plan_bucket(const model::TableInfo& table, con
         describe(source), from, source.end);
   }
   if (from >= source.start) return std::optional(BucketPlan{source, WriteMode::kChanges, from});
-  if (table.has_primary_key()) {
+  if (table.has_primary_key() && !source.is_historical()) {
     return std::optional(BucketPlan{source, tiered ? WriteMode::kReplace : WriteMode::kBackfill, from});
   }
   const std::string* accepted = table.custom_properties.find(kAcceptGapsKey);

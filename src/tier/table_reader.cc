@@ -134,17 +134,32 @@ Result<std::vector<SourceBucket>> TableReader::buckets(
   }
   client::Admin admin(connection_);
   auto partitions = STROM_TRY(async::run_blocking(
-      loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, kPatience)); }));
+      loop, [&] { return admin.list_all_partitions(table_.path, Deadline::after(loop, kPatience)); }));
   if (wanted)
     std::erase_if(partitions,
                   [&](const client::PartitionInfo& info) { return !wanted(info.partition.name()); });
+  std::vector<SourceBucket> all;
+  const auto historical =
+      std::ranges::find(partitions, model::kHistoricalPartition,
+                        [](const client::PartitionInfo& info) { return info.partition.name(); });
+  if (historical != partitions.end()) {
+    // In this order, no partition is listed for which the historical one has rows.
+    all = STROM_TRY(async::run_blocking(loop, [&] {
+      return buckets_of(connection_, table_.table_id, {table_.path, historical->partition.name()},
+                        historical->id);
+    }));
+    partitions = STROM_TRY(async::run_blocking(
+        loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, kPatience)); }));
+    std::erase_if(partitions, [&](const client::PartitionInfo& info) {
+      return wanted && !wanted(info.partition.name());
+    });
+  }
   auto lists = async::run_blocking(loop, [&] {
     return async::for_each(
         loop, std::move(partitions), kPartitionsAtOnce, [this](const client::PartitionInfo& info) {
           return buckets_of(connection_, table_.table_id, {table_.path, info.partition.name()}, info.id);
         });
   });
-  std::vector<SourceBucket> all;
   for (auto& list : lists) std::ranges::move(STROM_TRY(std::move(list)), std::back_inserter(all));
   return all;
 }

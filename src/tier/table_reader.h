@@ -39,7 +39,8 @@ class TableReader {
 
   const columnar::SchemaPtr& schema() const { return schema_; }
 
-  // All buckets of the partitions that exist and that `wanted`, if set, accepts by name.
+  // All buckets of the partitions that exist, the historical one included, and that `wanted`, if set, accepts
+  // by name.
   Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {}) const;
   // The records in [from, to); with `to` nullopt, the stream follows the log and yields an empty batch while
   // it is idle. kLogOffsetOutOfRange if records are no longer there.

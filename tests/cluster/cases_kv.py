@@ -69,7 +69,7 @@ def errors_of_buckets(directory):
         insert = table.lookup_body([(9,)], insert=b"")
         expect(error_of(lambda: client.call(wire.LOOKUP, insert)).message, "acks")
         dropped = wire.number(1, table.id) + wire.blob(2, wire.number(2, 0) + wire.text(4, "2024"))
-        expect(error_of(lambda: client.call(wire.LOOKUP, dropped)).message, "2024", "historical")
+        expect(error_of(lambda: table.found(client.call(wire.LOOKUP, dropped))).message, "2024", "historical")
         server.stop()
 
 

@@ -234,7 +234,7 @@ def later_features_are_refused(directory):
             client.create_database("db")
             historical = {"table.datalake.historical-partition.enabled": "true"}
             error = error_of(lambda: client.create_table("db.l", properties=historical))
-            expect(error.message, "lake", "not support")
+            expect(error.message, "requires table.datalake.enabled")
             error = error_of(lambda: client.call(AUTHENTICATE, wire.text(1, "PLAIN") + wire.blob(2, b"\0user\0password")))
             assert error.code == AUTHENTICATION_FAILED, error
             assert client.tables("db") == []

@@ -40,8 +40,8 @@ void check_table_options(const coordinator::TableState& table, Findings& finding
         table.path, model::kKvFormatVersionKey, *options.kv_format_version, kNewestKvFormat);
   }
   if (options.lake_historical_partition) {
-    findings.error("table {} has {}=true, which is not supported; set it to false", table.path,
-                   model::kLakeHistoricalPartitionKey);
+    findings.error("table {} has {}=true, and its historical partition cannot be migrated; set it to false",
+                   table.path, model::kLakeHistoricalPartitionKey);
   }
   if (!options.lake_enabled) return;
   if (options.lake_format == model::LakeFormat::kHudi) {

@@ -8,6 +8,7 @@
 
 #include "async/deadline.h"
 #include "async/task.h"
+#include "base/bytes.h"
 #include "coordinator/event.h"
 
 namespace strom::coordinator {
@@ -33,6 +34,17 @@ struct LakeOperation {
   std::optional<Table> table = std::nullopt;  // absent during CREATE TABLE
 };
 
+// Keys of one bucket of a partition that exists only in the lake.
+struct LakeLookup {
+  std::shared_ptr<const model::TableInfo> table;
+  std::string partition;
+  model::BucketId bucket;
+  std::vector<Slice> keys;
+  std::optional<int64_t> registered_snapshot = std::nullopt;  // the lake must have this one or a later one
+};
+// One for each key, as format::KvValue in the schema of the lookup's table.
+using LakeRows = std::vector<std::optional<Slice>>;
+
 class LakePort {
  public:
   virtual ~LakePort() = default;
@@ -43,6 +55,14 @@ class LakePort {
   // ended.
   virtual async::Task<std::string> run_worker(std::string server, model::Properties options,
                                               async::StopSource& stop) = 0;
+  // Reads the newest tiering snapshot; tablet servers call it. kHistoricalPartitionThrottled if a retry may
+  // help.
+  virtual async::Task<Result<LakeRows>> look_up(LakeLookup lookup, model::Properties, async::Instant) {
+    co_return make_error(ErrorCode::kLakeStorageNotConfigured, "this server cannot read lake table {}",
+                         lookup.table->path);
+  }
+  // Fails running and later lookups, so that a shutdown does not wait for them.
+  virtual void stop_lookups() {}
 };
 
 }  // namespace strom::coordinator

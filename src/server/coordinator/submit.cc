@@ -1,5 +1,6 @@
 #include "server/coordinator/submit.h"
 
+#include "coordinator/lake/historical.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/rescale.h"
 
@@ -10,6 +11,15 @@ namespace {
 // The numbers of the wire.
 enum class OptionChange : int32_t { kSet = 0, kDelete = 1 };
 
+// Writers fail if it is missing, so a DDL returns only when it exists. Auto-partitioning retries after a
+// failure.
+async::Task<void> await_historical_partition(coordinator::Coordinator& active, model::TablePath path) {
+  const coordinator::TableState* table = active.state().find_table(path);
+  auto event = table != nullptr ? coordinator::historical_partition_event(*table) : std::nullopt;
+  if (event && std::holds_alternative<coordinator::CreatePartition>(*event))
+    (void)co_await active.submit(*std::move(event));
+}
+
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return no_coordinator();
@@ -19,7 +29,12 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
     if (auto* alter = std::get_if<coordinator::AlterTable>(&event); alter != nullptr && alter->rescale)
       co_return co_await coordinator::submit_rescale(*coordinator, *lake, std::move(*alter),
                                                      std::move(client));
-    co_return co_await lake->submit_ddl(std::move(event), std::move(client));
+    const model::TablePath path = std::holds_alternative<coordinator::CreateTable>(event)
+                                      ? std::get<coordinator::CreateTable>(event).path
+                                      : std::get<coordinator::AlterTable>(event).path;
+    STROM_CO_TRY(co_await lake->submit_ddl(std::move(event), std::move(client)));
+    co_await await_historical_partition(*coordinator, path);
+    co_return Status();
   }
   co_return co_await coordinator->submit(std::move(event), std::move(client));
 }

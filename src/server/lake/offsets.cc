@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "coordinator/lake/snapshot_reader.h"
+#include "server/tablet/historical_buckets.h"
 
 namespace strom::server {
 
@@ -36,6 +37,7 @@ bool apply_lake_snapshot(TabletShard& shard, const model::LakeSnapshot& snapshot
 // Returns the tables whose offsets are to be loaded.
 Task<LakeTablePaths> refresh_lake_lags(TabletShard& shard, model::Timestamp now, bool reload) {
   LakeTablePaths tables;
+  if (shard.historical != nullptr) shard.historical->release();
   std::vector<std::shared_ptr<replica::Replica>> leaders;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
     if (!replica->table().options.lake_enabled) continue;

@@ -19,7 +19,8 @@ Result<ShardSample> sample_shard(TabletShard& shard, model::Timestamp now) {
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
     sample.replicas.push_back(sample_replica(*replica, now));
     if (sample.tables.contains(bucket.table)) continue;
-    const model::TableInfo& table = replica->table();
+    const MetadataCache::Table* cached = shard.metadata.find(bucket.table);
+    const model::TableInfo& table = cached != nullptr ? *cached->info : replica->table();
     sample.tables[bucket.table] = {table.path, table.has_primary_key(), table.options.lake_enabled, {}, {}};
   }
   replica::TrafficLedger& ledger = shard.replicas.traffic();
@@ -84,7 +85,7 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
   if (const kv::KvTablet* store = replica.state_if_open()) {
     sample.kv_bytes = static_cast<int64_t>(store->store_bytes());
     sample.rows = store->mark().row_count;
-  } else if (!replica.table().has_primary_key() && sample.log_start) {
+  } else if (!replica.table().has_primary_key() && !replica.is_historical() && sample.log_start) {
     sample.rows = sample.high_watermark - start;
   }
   return sample;

@@ -5,6 +5,7 @@
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
 #include "server/tablet/client_errors.h"
+#include "server/tablet/historical.h"
 #include "server/tablet/keyed.h"
 #include "server/tablet/writes.h"
 
@@ -22,13 +23,22 @@ struct LookupPart {
   rpc::ApiVersion version;
   std::optional<WriteTerms> insert;  // of keys that have no row
   RoutingCount routing;
+  std::shared_ptr<const HistoricalTarget> historical;
 };
 
 Task<Result<kv::StoredValues>> look_up_keys(TabletShard& shard, LookupPart part) {
   auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version, part.routing));
   const async::Instant began = replica->loop().now();
   kv::StoredValues values;
-  if (part.insert) {
+  if (part.historical) {
+    if (part.insert) {
+      co_return make_error(
+          ErrorCode::kInvalidTable,
+          "insert-if-not-exists is not supported for the historical partition of {}; upsert the rows",
+          replica->path().path);
+    }
+    values = STROM_CO_TRY(co_await look_up_historical(shard, replica, part.historical, std::move(part.keys)));
+  } else if (part.insert) {
     uint64_t bytes = 0;
     for (const Slice& key : part.keys) bytes += key.size();
     STROM_CO_TRY(take_room(shard, *replica, bytes));
@@ -54,17 +64,19 @@ Result<std::optional<WriteTerms>> insert_terms(const Services& services, const r
 }
 
 Task<Result<LookupResponse>> lookup(Services& services, rpc::RequestContext context, LookupRequest request) {
-  STROM_CO_TRY(refuse_historical(request.buckets));
   const auto insert = STROM_CO_TRY(insert_terms(services, context, request));
   LookupResponse response;
   std::vector<LookupPart> parts;
   for (auto& bucket : request.buckets) {
-    response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
+    response.buckets.push_back({.partition = bucket.partition,
+                                .bucket = bucket.bucket,
+                                .original_partition_name = bucket.original_partition_name});
     parts.push_back({{request.table, bucket.partition, bucket.bucket},
                      std::move(bucket.keys),
                      context.version,
                      insert,
-                     bucket.routing_bucket_count});
+                     bucket.routing_bucket_count,
+                     historical_target(services, context, bucket.original_partition_name)});
   }
   auto found = co_await on_owners(services, context, std::move(parts), look_up_keys);
   services.tablet().requests.lookup.count(found);

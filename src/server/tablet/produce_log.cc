@@ -6,6 +6,7 @@
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
 #include "server/tablet/client_errors.h"
+#include "server/tablet/historical.h"
 #include "server/tablet/routing.h"
 #include "server/tablet/writes.h"
 
@@ -23,6 +24,7 @@ struct AppendPart {
   WriteTerms terms;
   ClientKind client;
   RoutingCount routing;
+  std::shared_ptr<const HistoricalTarget> historical;
 };
 
 Error not_appended(Error error, TabletShard& shard, const AppendPart& part) {
@@ -41,6 +43,7 @@ Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) 
     return async::ready<Result<replica::AppendAnswer>>(not_appended(std::move(replica).error(), shard, part));
   }
   Status accepted = check_append_routing(shard, **replica, part.routing);
+  if (accepted.ok()) accepted = check_historical_write(shard, **replica, part.historical.get(), false);
   if (accepted.ok()) accepted = take_room(shard, **replica, part.records.size());
   if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(accepted).error());
   return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline);
@@ -48,18 +51,20 @@ Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) 
 
 Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestContext context,
                                              ProduceLogRequest request) {
-  STROM_CO_TRY(refuse_historical(request.buckets));
   const WriteTerms terms = STROM_CO_TRY(accept_write(services, context, request.acks, request.timeout));
   ProduceLogResponse response;
   std::vector<AppendPart> parts;
   const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
-    response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
+    response.buckets.push_back({.partition = bucket.partition,
+                                .bucket = bucket.bucket,
+                                .original_partition_name = bucket.original_partition_name});
     parts.push_back({{request.table, bucket.partition, bucket.bucket},
                      bucket.records.flatten(),
                      terms,
                      client,
-                     bucket.routing_bucket_count});
+                     bucket.routing_bucket_count,
+                     historical_target(services, context, bucket.original_partition_name)});
   }
   auto answers = co_await on_owners(services, context, std::move(parts), append);
   for (size_t i = 0; i < answers.size(); ++i) {

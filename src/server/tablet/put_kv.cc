@@ -9,6 +9,7 @@
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
 #include "server/tablet/client_errors.h"
+#include "server/tablet/historical.h"
 #include "server/tablet/keyed.h"
 #include "server/tablet/writes.h"
 
@@ -31,6 +32,7 @@ struct PutPart {
   rpc::ApiVersion version;
   ClientKind client;
   RoutingCount routing;
+  std::shared_ptr<const HistoricalTarget> historical;
 };
 
 Error not_put(Error error, TabletShard& shard, const PutPart& part) {
@@ -46,7 +48,10 @@ Task<Result<kv::PutResult>> put_rows(TabletShard& shard, PutPart part) {
   auto found = find_keyed(shard, part.bucket, part.version, part.routing);
   if (!found.ok()) co_return not_put(std::move(found).error(), shard, part);
   const auto replica = std::move(found).value();
+  STROM_CO_TRY(check_historical_write(shard, *replica, part.historical.get(), true));
   STROM_CO_TRY(take_room(shard, *replica, part.rows.records.size()));
+  if (part.historical)
+    co_return co_await put_historical(shard, replica, part.historical, std::move(part.rows), part.terms);
   co_return co_await replica->put(std::move(part.rows), part.terms.acks, part.terms.deadline);
 }
 
@@ -71,20 +76,22 @@ void write_outcome(Result<kv::PutResult> outcome, rpc::ApiVersion version, Clien
 }
 
 Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext context, PutKvRequest request) {
-  STROM_CO_TRY(refuse_historical(request.buckets));
   const bool overwrite = STROM_CO_TRY(overwrites(request.agg_mode));
   const WriteTerms terms = STROM_CO_TRY(accept_write(services, context, request.acks, request.timeout));
   PutKvResponse response;
   std::vector<PutPart> parts;
   const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
-    response.buckets.push_back({.partition = bucket.partition, .bucket = bucket.bucket});
+    response.buckets.push_back({.partition = bucket.partition,
+                                .bucket = bucket.bucket,
+                                .original_partition_name = bucket.original_partition_name});
     parts.push_back({{request.table, bucket.partition, bucket.bucket},
                      {std::move(bucket.records), request.target_columns, overwrite},
                      terms,
                      context.version,
                      client,
-                     bucket.routing_bucket_count});
+                     bucket.routing_bucket_count,
+                     historical_target(services, context, bucket.original_partition_name)});
   }
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows);
   services.tablet().requests.put_kv.count(outcomes);

@@ -1,0 +1,107 @@
+// strom-lake historical-lookup: finds keys in lake tables for a tablet server, one request per line, until
+// its input ends or is idle. src/tier/README.md has the protocol.
+#include <cstdio>
+#include <iostream>
+#include <map>
+
+#include <nlohmann/json.hpp>
+#include <poll.h>
+#include <unistd.h>
+
+#include "async/system_runtime.h"
+#include "lake_commands.h"
+#include "lake_options.h"
+#include "tier/lake_lookup.h"
+#include "tier/warehouse.h"
+
+namespace strom::app {
+
+namespace {
+
+constexpr int kLookupIdleMs = 5 * 60 * 1000;
+constexpr size_t kMaxOpenLookupTables = 16;
+
+class LookupServer {
+ public:
+  Result<std::vector<std::optional<Buffer>>> answer(const std::string& line) {
+    const auto request = nlohmann::json::parse(line);
+    tier::KeyLookup lookup{.partition = request.at("partition"),
+                           .bucket = request.at("bucket"),
+                           .registered_snapshot = request.at("snapshot")};
+    for (const auto& key : request.at("keys"))
+      lookup.keys.push_back(from_hex(key.get_ref<const std::string&>()));
+    const std::string identity = fmt::format("{} {} {}", request.at("registration").dump(),
+                                             request.at("schema_id").dump(), request.at("options").dump());
+    if (!tables_.contains(identity)) {
+      if (tables_.size() >= kMaxOpenLookupTables) tables_.clear();
+      tables_.emplace(identity, STROM_TRY(open(request, STROM_TRY(parse_piped_options(line)))));
+    }
+    const OpenTable& table = tables_.at(identity);
+    auto rows = tier::look_up_in_lake(*table.lake, table.info, lookup);
+    if (!rows.ok()) tables_.erase(identity);
+    return rows;
+  }
+
+ private:
+  struct OpenTable {
+    model::TableInfo info;
+    tier::Warehouse warehouse;
+    std::unique_ptr<columnar::LakeTable> lake;
+  };
+
+  Result<OpenTable> open(const nlohmann::json& request, const model::Properties& options) {
+    const auto registration =
+        STROM_TRY(model::TableRegistration::parse_json(request.at("registration").get<std::string>()));
+    model::SchemaInfo schema{model::SchemaId(request.at("schema_id").get<int32_t>()),
+                             STROM_TRY(model::Schema::parse_json(request.at("schema").get<std::string>()))};
+    OpenTable table;
+    table.info = STROM_TRY(model::make_table_info({request.at("database"), request.at("table")}, registration,
+                                                  std::move(schema)));
+    table.warehouse = STROM_TRY(tier::open_warehouse(runtime_, table.info, options));
+    table.lake = STROM_TRY(table.warehouse.catalog->open_table(table.info));
+    return table;
+  }
+
+  async::SystemRuntime runtime_{{.shards = 1, .pool_threads = 1, .remote_threads = 1}};
+  std::map<std::string, OpenTable> tables_;
+};
+
+nlohmann::json lookup_result(LookupServer& server, const std::string& line) {
+  try {
+    const auto rows = server.answer(line);
+    if (!rows.ok()) {
+      // A file that is reported as corrupt stays so, whatever clients make of that code.
+      const bool retry = rows.code() == ErrorCode::kLakeSnapshotNotExist ||
+                         (is_retriable(rows.code()) && rows.code() != ErrorCode::kCorruptRecord);
+      return {{"message", rows.error().message}, {"retry", retry}};
+    }
+    nlohmann::json values = nlohmann::json::array();
+    for (const auto& row : *rows) values.push_back(row ? nlohmann::json(to_hex(*row)) : nlohmann::json());
+    return {{"values", std::move(values)}};
+  } catch (const nlohmann::json::exception& malformed) {
+    return {{"message", fmt::format("malformed lookup request: {}", malformed.what())}, {"retry", false}};
+  }
+}
+
+// The server sends a request only after the previous response, so the stream buffers nothing in between.
+int serve_lake_lookups() {
+  std::ios::sync_with_stdio(false);
+  LookupServer server;
+  pollfd input{STDIN_FILENO, POLLIN, 0};
+  for (std::string line; ::poll(&input, 1, kLookupIdleMs) != 0 && std::getline(std::cin, line);) {
+    fmt::print("{}\n",
+               lookup_result(server, line).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+    if (std::fflush(stdout) != 0) return 1;
+  }
+  return 0;
+}
+
+}  // namespace
+
+Command add_lake_lookup_command(CLI::App& app) {
+  app.add_subcommand("historical-lookup",
+                     "Look up keys of historical partitions in the lake. Tablet servers run this.");
+  return serve_lake_lookups;
+}
+
+}  // namespace strom::app

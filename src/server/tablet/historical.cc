@@ -1,0 +1,226 @@
+#include "server/tablet/historical.h"
+
+#include "coordinator/lake/config.h"
+#include "coordinator/lake/ports.h"
+#include "coordinator/read_nodes.h"
+#include "kv/put_merge.h"
+#include "model/historical.h"
+#include "model/node_paths.h"
+#include "server/dynamic_options.h"
+#include "server/tablet/historical_buckets.h"
+
+namespace strom::server {
+
+using async::Task;
+
+namespace {
+
+// The table, if the request is one that the replica serves.
+Result<const MetadataCache::Table*> historical_table(const TabletShard& shard,
+                                                     const replica::Replica& replica,
+                                                     const HistoricalTarget& target) {
+  if (!replica.is_historical()) {
+    return make_error(ErrorCode::kPartitionSpecInvalid,
+                      "the request for {} names the original partition {:.200}; expected that only for {}",
+                      replica.path(), target.partition, model::kHistoricalPartition);
+  }
+  const MetadataCache::Table* table = shard.metadata.find(replica.bucket().table);
+  if (table == nullptr || !replica.is_leader()) {
+    return make_error(ErrorCode::kNotLeaderOrFollower,
+                      "this server is not the leader of bucket {}; refresh the metadata", replica.bucket());
+  }
+  if (!table->info->options.lake_historical_partition) {
+    return make_error(ErrorCode::kPartitionSpecInvalid,
+                      "partition {:.200} does not exist, and table {} has {}=false", target.partition,
+                      table->info->path, model::kLakeHistoricalPartitionKey);
+  }
+  if (!table->partitions.contains(target.partition)) return table;
+  // The client may have heard of the drop before this server.
+  if (model::is_expired_partition(*table->info, target.partition, target.services->now())) {
+    return make_error(ErrorCode::kHistoricalPartitionThrottled,
+                      "partition {} of {} is not dropped yet; retry", target.partition, table->info->path);
+  }
+  return make_error(ErrorCode::kPartitionAlreadyExists,
+                    "partition {} of {} exists, but the request is for the lake; reopen the table",
+                    target.partition, table->info->path);
+}
+
+Task<Result<kv::StoredValues>> look_up_at_home(Home& home, const ServerFacts* facts,
+                                               coordinator::LakeLookup lookup, async::Instant deadline) {
+  if (facts->lake == nullptr)
+    co_return make_error(ErrorCode::kLakeStorageNotConfigured,
+                         "this server was built without a lake catalog");
+  const auto node =
+      co_await coordinator::read_node(home.metastore, model::node_paths::lake_table(lookup.table->table_id));
+  if (!node.ok()) co_return Error{ErrorCode::kHistoricalPartitionThrottled, node.error().message};
+  if (!node->empty()) {
+    const auto lake = STROM_CO_TRY(model::LakeTableNode::parse_json(*node));
+    if (lake.latest() != nullptr) lookup.registered_snapshot = lake.latest()->id;
+  }
+  const Options& options = home.options->current();
+  const coordinator::LakeConfig config(options, facts->remote_data_dir, facts->standalone);
+  deadline = std::min(deadline, home.loop.now() + options.get(option::kLakeLookupTimeout));
+  co_return co_await facts->lake->look_up(std::move(lookup), config.child_options(), deadline);
+}
+
+// The rows that the tail has, and the keys that it says nothing about.
+struct TailRows {
+  kv::StoredValues values;
+  std::vector<size_t> missing;  // positions in `values`
+  coordinator::LakeLookup lookup;
+};
+
+template <class Keys>
+TailRows read_tail(const HistoricalTurn& turn, const replica::Replica& replica, const std::string& partition,
+                   const Keys& keys) {
+  TailRows rows{
+      kv::StoredValues(keys.size()), {}, {turn.table()->info(), partition, replica.bucket().bucket, {}}};
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const ByteView key = keys[i];
+    if (const std::optional<Slice>* changed = turn.tail().find(partition, key)) {
+      rows.values[i] = *changed;
+    } else {
+      rows.missing.push_back(i);
+      rows.lookup.keys.push_back(Slice::own(Buffer(key.begin(), key.end())));
+    }
+  }
+  return rows;
+}
+
+// The lake's newest snapshot has at least what the tail had released when `rows` were read.
+Task<Result<kv::StoredValues>> complete_from_lake(async::EventLoop& loop, const HistoricalTarget* target,
+                                                  TailRows rows) {
+  if (rows.missing.empty()) co_return std::move(rows.values);
+  auto ask = [facts = &target->services->facts(), lookup = std::move(rows.lookup),
+              deadline = target->deadline](Home& home) mutable {
+    return look_up_at_home(home, facts, std::move(lookup), deadline);
+  };
+  kv::StoredValues found = STROM_CO_TRY(co_await target->services->home_from(loop, std::move(ask)));
+  for (size_t i = 0; i < rows.missing.size(); ++i) rows.values[rows.missing[i]] = std::move(found[i]);
+  co_return std::move(rows.values);
+}
+
+Task<Status> check_tail_memory(TabletShard& shard, async::EventLoop& loop, const Services* services) {
+  const auto limit = STROM_CO_TRY(co_await services->home_from(loop, [](Home& home) {
+    return Result<int64_t>(home.options->current().get(option::kLakeHistoricalMemory).bytes);
+  }));
+  const size_t used = shard.historical->release();
+  if (std::cmp_less(used, limit)) co_return Status();
+  co_return make_error(ErrorCode::kHistoricalPartitionThrottled,
+                       "{} bytes of changes to historical partitions are not tiered yet, the limit is {} "
+                       "(strom.lake.historical-memory); retry after the next lake commit",
+                       used, limit);
+}
+
+// Clients retry a corrupt record forever, but one with a valid checksum stays invalid.
+template <class Outcome>
+Outcome not_retriable(Outcome outcome) {
+  if (outcome.code() != ErrorCode::kCorruptRecord) return outcome;
+  return Error{ErrorCode::kUnknownServerError, outcome.error().message};
+}
+
+// A row of another partition would be merged with the wrong one, and tiered into its own.
+Status check_rows_partition(const kv::Table& table, ByteView changelog, const std::string& partition) {
+  for (const HistoricalChange& change : STROM_TRY(read_historical_changes(table, changelog))) {
+    if (change.partition == partition) continue;
+    return make_error(ErrorCode::kPartitionSpecInvalid,
+                      "a row belongs to partition {:.200}, but the request names {}", change.partition,
+                      partition);
+  }
+  return {};
+}
+
+Result<format::KvBatchView> parse_historical_put(ByteView bytes) {
+  const auto batch = STROM_TRY(format::KvBatchView::parse(bytes));
+  if (batch.size() != bytes.size()) {
+    return make_error(ErrorCode::kUnknownServerError,
+                      "{} trailing bytes after the KV batch; expected one batch per put",
+                      bytes.size() - batch.size());
+  }
+  STROM_TRY(batch.check_crc());
+  return batch;
+}
+
+}  // namespace
+
+std::shared_ptr<const HistoricalTarget> historical_target(const Services& services,
+                                                          const rpc::RequestContext& context,
+                                                          const std::optional<std::string>& partition) {
+  if (!partition) return nullptr;
+  return std::make_shared<const HistoricalTarget>(
+      HistoricalTarget{&services, *partition, context.deadline.at});
+}
+
+Status check_historical_write(const TabletShard& shard, const replica::Replica& replica,
+                              const HistoricalTarget* target, bool keyed) {
+  if (target == nullptr) {
+    if (!replica.is_historical()) return {};
+    return make_error(ErrorCode::kPartitionSpecInvalid, "a write to {} must name its original partition",
+                      replica.path());
+  }
+  const model::TableInfo& table = *STROM_TRY(historical_table(shard, replica, *target))->info;
+  if (keyed != table.has_primary_key()) {
+    return make_error(keyed ? ErrorCode::kNonPrimaryKeyTable : ErrorCode::kInvalidTable,
+                      "table {} has {} primary key: use {}", table.path, keyed ? "no" : "a",
+                      keyed ? "appends (PRODUCE_LOG)" : "upserts (PUT_KV)");
+  }
+  if (model::is_expired_partition(table, target->partition, target->services->now())) return {};
+  return make_error(
+      ErrorCode::kPartitionSpecInvalid,
+      "partition {:.200} of table {} is not a time past its retention, so it is not historical; "
+      "create it and write to it directly",
+      target->partition, table.path);
+}
+
+Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<replica::Replica> replica,
+                                           std::shared_ptr<const HistoricalTarget> target,
+                                           kv::PutRequest request, WriteTerms terms) {
+  const auto batch = STROM_CO_TRY(parse_historical_put(request.records.view()));
+  const std::vector<format::KvRecord> records = STROM_CO_TRY(not_retriable(batch.records()));
+  const HistoricalTurn turn = STROM_CO_TRY(co_await HistoricalTurn::take(shard, replica, target));
+  STROM_CO_TRY(co_await check_tail_memory(shard, replica->loop(), target->services));
+  kv::Table& table = *turn.table();
+  if (table.schemas().find(batch.schema()) == nullptr) {
+    co_return make_error(
+        ErrorCode::kSchemaNotExist,
+        "the rows have schema ID {}, but the latest of table {} on this server is {}; retry if "
+        "the table was just altered",
+        batch.schema(), table.info()->path, table.schemas().latest_id());
+  }
+  const auto merger = STROM_CO_TRY(
+      table.merger({.target_columns = std::move(request.target_columns), .overwrite = request.overwrite}));
+  kv::PutMerge merge(table, *merger, batch.schema(), records);
+  const kv::StoredValues old = STROM_CO_TRY(co_await complete_from_lake(
+      replica->loop(), target.get(), read_tail(turn, *replica, target->partition, merge.keys_to_read())));
+  kv::ChangelogBuilder changelog(table.rows(), batch.writer(), batch.sequence());
+  kv::IdPool no_ids;
+  STROM_CO_TRY(not_retriable(merge.run(old, no_ids, changelog)));
+  const int32_t offsets = std::max(changelog.record_count(), 1);
+  Buffer changes = STROM_CO_TRY(std::move(changelog).finish());
+  STROM_CO_TRY(not_retriable(check_rows_partition(table, changes, target->partition)));
+  STROM_CO_TRY(turn.check_still_leads());
+  const auto appended =
+      STROM_CO_TRY(co_await replica->append(Slice::own(std::move(changes)), terms.acks, terms.deadline));
+  co_return kv::PutResult{std::min(appended.base_offset + offsets, replica->log().end_offset())};
+}
+
+Task<Result<kv::StoredValues>> look_up_historical(TabletShard& shard,
+                                                  std::shared_ptr<replica::Replica> replica,
+                                                  std::shared_ptr<const HistoricalTarget> target,
+                                                  std::vector<Slice> keys) {
+  if (!STROM_CO_TRY(historical_table(shard, *replica, *target))->info->has_primary_key())
+    co_return make_error(ErrorCode::kNonPrimaryKeyTable, "table {} has no primary key", replica->path().path);
+  HistoricalTurn turn = STROM_CO_TRY(co_await HistoricalTurn::take(shard, replica, target));
+  std::vector<ByteView> views;
+  views.reserve(keys.size());
+  for (const Slice& key : keys) views.push_back(key.view());
+  TailRows rows = read_tail(turn, *replica, target->partition, views);
+  const model::Offset end = std::min(turn.tail().end(), replica->log().end_offset());
+  turn.end();
+  // The tail includes changes that are not replicated yet.
+  STROM_CO_TRY(co_await replica->wait_until_committed(end, target->deadline));
+  STROM_CO_TRY(turn.check_still_leads());
+  co_return co_await complete_from_lake(replica->loop(), target.get(), std::move(rows));
+}
+
+}  // namespace strom::server
