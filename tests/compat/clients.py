@@ -43,6 +43,7 @@ CAPABILITIES = [
     ("Column projection, filter pushdown", r"(old/)?project|filter"),
     ("Listing offsets", r"(old/)?offsets"),
     ("Appends, compression, log formats", r"append|produce/|compressions|log[-_]formats|writes/|old/"),
+    ("Calls of the Spark connector", r"spark/"),
     ("Log scans, long polling", r"scan[-_]|fetch/|long-poll|reads/"),
 ]
 

@@ -16,6 +16,6 @@ final class Suites {
                 new Filters(), new Fetches(), new Produces(), new Metadata(), new LongPoll(), new ClusterConfigs(),
                 new KvTables(), new KvTypes(), new KvWrites(), new KvPartialUpdates(), new KvLookups(), new KvScans(),
                 new KvChangelogs(), new KvMergeEngines(), new KvAggregations(), new KvNumbers(), new KvPartitions(), new KvSnapshots(),
-                new Producers());
+                new Producers(), new SparkCalls());
     }
 }
