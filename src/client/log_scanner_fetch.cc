@@ -96,6 +96,7 @@ Task<void> LogScanner::locate(Source* source) {
 
 rpc::FetchLogRequest LogScanner::request_for(const Fetch& fetch) const {
   rpc::FetchLogRequest::Table table{.table = table_.table_id, .projection_enabled = fetch.projected};
+  table.reader_schema = table_.schema_id;
   if (fetch.projected) table.projected_fields = needed_;
   if (encoded_filter_) {
     table.filter_predicate = encoded_filter_;
@@ -185,7 +186,7 @@ Task<Status> LogScanner::accept(Bucket* bucket, Slice records, bool projected) {
 void LogScanner::retry(Bucket& bucket, const Error& error, bool projected) {
   const Instant now = connection_.loop().now();
   if (projected && error.code == ErrorCode::kInvalidColumnProjection) {
-    project_ = false;  // a batch is older than a chosen column: read whole rows
+    project_ = false;  // the server cannot project a batch of another schema: read whole rows
     return;
   }
   if (error.code == ErrorCode::kLogOffsetOutOfRange && bucket.from_earliest) {
@@ -219,6 +220,7 @@ Task<Result<std::shared_ptr<const RowMapping>>> LogScanner::mapping(model::Schem
     const Deadline deadline = connection_.attempt(scope_.until_stopped());
     stored = STROM_CO_TRY(co_await Admin(connection_).schema(table_.path, schema, deadline)).schema;
   }
+  STROM_CO_TRY(check_readable(stored, columns_));
   if (projected) stored = STROM_CO_TRY(needed_of(stored));
   auto made = std::make_shared<RowMapping>(map_rows(stored, columns_, table_.options.log_format));
   if (options_.filter) made->filter = options_.filter->for_schema(table_.schema, stored);

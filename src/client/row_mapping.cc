@@ -4,6 +4,8 @@
 
 #include <fmt/ranges.h>
 
+#include "format/row/row_converter.h"
+
 namespace strom::client {
 
 namespace {
@@ -36,19 +38,33 @@ std::optional<format::RowValue> RowMapping::apply(const format::RowValue& row) c
   for (const auto& source : sources) {
     chosen.fields.push_back(source ? row.fields[*source] : format::Value());
   }
+  for (const auto& [index, type] : widened)
+    chosen.fields[index] = format::widen_value(std::move(chosen.fields[index]), type);
   return chosen;
 }
 
 RowMapping map_rows(const model::Schema& stored, const std::vector<model::Column>& wanted,
                     model::LogFormat format) {
   const auto& columns = stored.columns();
-  std::vector<std::optional<size_t>> sources;
+  RowMapping mapping{.format = format, .stored = stored.row_type()};
   for (const model::Column& column : wanted) {
     const auto found = std::ranges::find(columns, column.id, &model::Column::id);
-    auto& source = sources.emplace_back();
-    if (found != columns.end()) source = static_cast<size_t>(found - columns.begin());
+    auto& source = mapping.sources.emplace_back();
+    if (found == columns.end()) continue;
+    source = static_cast<size_t>(found - columns.begin());
+    if (model::is_widening(found->type, column.type))
+      mapping.widened.emplace_back(mapping.sources.size() - 1, column.type);
   }
-  return {format, stored.row_type(), std::move(sources)};
+  return mapping;
+}
+
+Status check_readable(const model::Schema& stored, const std::vector<model::Column>& wanted) {
+  std::vector<model::DataField> fields;
+  fields.reserve(wanted.size());
+  for (const model::Column& column : wanted)
+    fields.push_back({.name = column.name, .type = column.type, .id = column.id});
+  STROM_TRY(model::map_columns(stored.row_type(), model::DataType::row(std::move(fields))));
+  return {};
 }
 
 Result<std::vector<model::Column>> columns_of(const model::TableInfo& table,

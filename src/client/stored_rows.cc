@@ -37,6 +37,7 @@ void StoredRows::add(model::SchemaId id, const model::Schema& schema) {
 
 Task<Status> StoredRows::learn(model::SchemaId schema, Deadline deadline) {
   const auto found = STROM_CO_TRY(co_await Admin(connection_).schema(path_, schema, deadline));
+  STROM_CO_TRY(check_readable(found.schema, wanted_));
   if (!knows(schema)) add(schema, found.schema);
   co_return Status();
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "format/row/row_codec.h"
+#include "format/row/row_converter.h"
 
 namespace strom::format {
 
@@ -57,9 +58,7 @@ bool holds(Operator op, const Value& value, const Value& literal) {
   }
 }
 
-bool matches_row(const Comparison& test, const RowValue& row) {
-  static const Value kNull;
-  const Value& value = test.column && *test.column < row.fields.size() ? row.fields[*test.column] : kNull;
+bool matches_value(const Comparison& test, const Value& value) {
   if (is_null_test(test.op)) return value.is_null() == (test.op == Operator::kIsNull);
   if (value.is_null()) return false;
   auto equals = [&](const Value& literal) {
@@ -71,6 +70,25 @@ bool matches_row(const Comparison& test, const RowValue& row) {
            std::ranges::none_of(test.literals, &Value::is_null);
   }
   return !test.literals[0].is_null() && holds(test.op, value, test.literals[0]);
+}
+
+bool matches_row(const Comparison& test, const RowValue& row) {
+  static const Value kNull;
+  const Value& value = test.column && *test.column < row.fields.size() ? row.fields[*test.column] : kNull;
+  return test.stored_type ? matches_value(test, widen_value(value, test.type)) : matches_value(test, value);
+}
+
+// Values are compared in the wider of the two types.
+void compare_with_column(Comparison& test, size_t index, const DataType& type) {
+  if (model::is_widening(type, test.type)) {
+    test.stored_type = type;
+  } else if (model::is_widening(test.type, type)) {
+    test.type = type;
+    for (Value& literal : test.literals) literal = widen_value(std::move(literal), type);
+  } else if (type.root != test.type.root) {
+    return;
+  }
+  test.column = index;
 }
 
 std::optional<Operator> opposite(Operator op) {
@@ -119,7 +137,7 @@ std::optional<Predicate> Predicate::negated() const {
   if (const auto* test = std::get_if<Comparison>(&node)) {
     const std::optional<Operator> op = opposite(test->op);
     if (!op) return std::nullopt;
-    return Predicate{Comparison{*op, test->column, test->type, test->literals}};
+    return Predicate{Comparison{*op, test->column, test->type, test->literals, test->stored_type}};
   }
   const auto* all = std::get_if<AllOf>(&node);
   std::vector<Predicate> parts;
@@ -138,9 +156,9 @@ Predicate Predicate::for_schema(const Schema& from, const Schema& to) const {
     const int32_t id = from.columns()[*test->column].id;
     auto found = std::ranges::find(to.columns(), id, &model::Column::id);
     test->column.reset();
-    if (found != to.columns().end() && found->type.root == test->type.root) {
-      test->column = static_cast<size_t>(found - to.columns().begin());
-    }
+    test->stored_type.reset();
+    if (found != to.columns().end())
+      compare_with_column(*test, static_cast<size_t>(found - to.columns().begin()), found->type);
     return moved;
   }
   auto* all = std::get_if<AllOf>(&moved.node);

@@ -4,6 +4,7 @@
 
 #include "format/predicate.h"
 #include "format/row/row_codec.h"
+#include "format/row/row_converter.h"
 
 namespace strom::format {
 
@@ -96,7 +97,10 @@ bool may_match_batch(const Comparison& test, const BatchStatistics& statistics, 
   if (test.op == Operator::kIsNull) return nulls > 0;
   if (nulls == record_count) return false;
   if (test.op == Operator::kIsNotNull) return true;
-  const std::optional<Bounds> bounds = read_bounds(test.type, statistics, index);
+  std::optional<Bounds> bounds =
+      read_bounds(test.stored_type ? *test.stored_type : test.type, statistics, index);
+  if (bounds && test.stored_type)
+    bounds = Bounds{widen_value(bounds->min, test.type), widen_value(bounds->max, test.type)};
   return !bounds || may_hold(test, *bounds);
 }
 

@@ -11,12 +11,22 @@ namespace {
 struct Checked {
   Result<SegmentRead> read;
   bool damaged = false;
+  std::optional<model::SchemaId> min_schema = std::nullopt;
 };
+
+std::optional<model::SchemaId> lowest_schema(ByteView batches) {
+  std::optional<model::SchemaId> lowest;
+  format::LogBatchIterator each(batches, format::PartialTail::kAllowed);
+  for (auto more = each.next(); more.ok() && *more; more = each.next())
+    lowest = std::min(lowest.value_or(each.batch().schema()), each.batch().schema());
+  return lowest;
+}
 
 Checked check(FileCache& files, const SegmentView& view, const ReadRequest& request, BatchPosition start) {
   SegmentIo io(files, SegmentIo::Mode::kBlocking);
   auto read = read_segment(io, view, request, start);
   if (!read.ok()) return {std::move(read), io.damaged()};
+  const auto min_schema = lowest_schema(read->result.records.view());
   // The last batch must end where the segment and its file do.
   const bool stuck = read->result.records.empty();
   const bool at_end = read->result.next_offset == view.end;
@@ -26,7 +36,7 @@ Checked check(FileCache& files, const SegmentView& view, const ReadRequest& requ
         "{} is corrupt at byte {}: its {} bytes should end at offset {}, but a batch there ends at {}",
         view.paths->log, read->end_position, view.bytes, view.end, read->result.next_offset));
   }
-  return {std::move(read), io.damaged()};
+  return {std::move(read), io.damaged(), min_schema};
 }
 
 }  // namespace
@@ -57,7 +67,8 @@ async::Task<Result<ScrubStep>> Log::scrub(ScrubStep last, size_t max_bytes) {
   const ReadResult& result = checked.read->result;
   ScrubStep step{.next = {result.next_offset, checked.read->end_position},
                  .generation = generation,
-                 .bytes = result.records.size()};
+                 .bytes = result.records.size(),
+                 .min_schema = checked.min_schema};
   if (step.next.offset == view.end) step.next.position = 0;  // the next segment's first batch
   co_return step;
 }

@@ -19,6 +19,7 @@ Json remote_segment_to_json(const RemoteSegment& segment) {
   if (segment.logical_end != segment.end) json["logical_end_offset"] = segment.logical_end.value;
   json["max_timestamp"] = segment.max_timestamp.value;
   json["size_in_bytes"] = segment.bytes;
+  if (segment.min_schema) json["min_schema_id"] = segment.min_schema->value;
   return json;
 }
 
@@ -47,6 +48,8 @@ Result<RemoteSegment> parse_remote_segment(const Json& json) {
                       segment.logical_end);
   }
   segment.bytes = static_cast<uint64_t>(bytes);
+  if (const auto schema = STROM_TRY(object.optional_int32("min_schema_id")))
+    segment.min_schema.emplace(*schema);
   return segment;
 }
 

@@ -123,19 +123,22 @@ Task<Status> LogUploader::clean_up(bool has_work) {
   co_return co_await remove(std::move(orphans));
 }
 
-// Every replica deletes its own segment once the copy exists, so the copy must not be corrupt.
-Task<Status> LogUploader::check_segment(log::SegmentInfo segment) {
+// Every replica deletes its own segment once the copy exists, so the copy must not be corrupt. Returns the
+// lowest schema ID of its batches.
+Task<Result<std::optional<model::SchemaId>>> LogUploader::check_segment(log::SegmentInfo segment) {
+  std::optional<model::SchemaId> min_schema;
   log::ScrubStep step{.next = {segment.base_offset, 0}};
   while (!step.done && step.next.offset < segment.end_offset) {
     if (round_.cancelled()) co_return upload_cancelled();
     step = STROM_CO_TRY(co_await log_.local().scrub(step, kUploadCheckBytes));
+    if (step.min_schema && (!min_schema || *step.min_schema < *min_schema)) min_schema = step.min_schema;
   }
   // Fails if the scrub has found corruption.
   STROM_CO_TRY(co_await log_.local().read({.from = segment.base_offset,
                                            .upper_bound = segment.end_offset,
                                            .max_bytes = 0,
                                            .at_least_one_batch = false}));
-  if (!step.done) co_return Status();
+  if (!step.done) co_return min_schema;
   co_return make_error(ErrorCode::kLogStorage, "segment {} is not fsynced yet", segment.base_offset);
 }
 
@@ -164,7 +167,7 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment) {
 }
 
 Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
-  STROM_CO_TRY(co_await check_segment(segment));
+  const auto min_schema = STROM_CO_TRY(co_await check_segment(segment));
   const async::Instant begin = store_.loop().now();
   RemoteSegment copy{.id = new_id(),
                      .start = segment.base_offset,
@@ -172,7 +175,8 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
                      .logical_start = segment.base_offset,
                      .logical_end = segment.end_offset,
                      .max_timestamp = segment.max_timestamp,
-                     .bytes = segment.bytes};
+                     .bytes = segment.bytes,
+                     .min_schema = min_schema};
   const Status uploaded = co_await upload_files(copy);
   if (!uploaded.ok()) {
     (void)co_await remove({.segments = {copy.id}});  // otherwise the next round's cleanup does it

@@ -65,7 +65,7 @@ class LogUploader {
   std::string new_id() const;
   async::Task<Result<Listing>> list_orphans();
   async::Task<Status> clean_up(bool has_work);
-  async::Task<Status> check_segment(log::SegmentInfo segment);
+  async::Task<Result<std::optional<model::SchemaId>>> check_segment(log::SegmentInfo segment);
   async::Task<Status> upload_files(const model::RemoteSegment& segment);
   async::Task<Result<model::RemoteSegment>> upload(log::SegmentInfo segment);
   // On rejection, deletes the manifest and the segments in `added`.

@@ -1,6 +1,8 @@
 // The reading half of Replica: fetches, offsets by time, the last records.
 #include <algorithm>
 
+#include "format/batch_converter.h"
+#include "replica/read_conversion.h"
 #include "replica/replica.h"
 #include "rpc/yield.h"
 
@@ -19,6 +21,10 @@ Error no_projection(const model::TableBucket& bucket, std::string_view format) {
   return make_error(ErrorCode::kInvalidColumnProjection,
                     "bucket {}: column projection requires the ARROW log format; the table's format is {}",
                     bucket, format);
+}
+
+async::Worker* pool_of(const Replica::Config& config) {
+  return config.states == nullptr ? nullptr : &config.states->runtime.pool();
 }
 
 }  // namespace
@@ -52,6 +58,8 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                          bucket());
   }
   const Offset watermark = high_watermark_;
+  ReadSchema target{.id = spec.schema.value_or(table_->schema_id), .format = table_->options.log_format};
+  if (spec.project) target.positions = std::move(spec.projection);
   Offset start = log_->start_offset();
   if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
   if (spec.from < start || spec.from > log_->end_offset()) {
@@ -68,12 +76,15 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                            .largest_batch = spec.largest_batch,
                            .filter = arrow ? spec.filter : nullptr};
   const async::Instant began = loop_.now();
-  auto read = spec.project
-                  ? co_await read_projected(std::move(request), {.id = table_->schema_id,
-                                                                 .positions = std::move(spec.projection)})
-                  : co_await tiers_.read(std::move(request));
+  auto read = spec.project ? co_await read_projected(request, target) : co_await tiers_.read(request);
   if (!read.ok()) co_return std::move(read).error();
-  if (!read->records.empty()) table_traffic().fetches.observe(loop_.now() - began);
+  if (auto pending = ReadConversion::pending(target, read->records.view()); pending.empty()) {
+    answer.records = rpc::Payload(std::move(read->records));
+  } else {
+    ReadConversion conversion(*schemas_, target, loop_, pool_of(config_));
+    answer.records = STROM_CO_TRY(co_await conversion.convert(std::move(pending), request, *read));
+  }
+  if (!answer.records.empty()) table_traffic().fetches.observe(loop_.now() - began);
   answer.next = read->next_offset;
   answer.first = std::max(spec.from, read->base_offset);
   answer.too_large = read->too_large;
@@ -82,20 +93,21 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   }
   // What was left out took time, and the reader may want many buckets: others have their turn first.
   if (answer.first > spec.from) co_await rpc::Yield{loop_};
-  answer.records = rpc::Payload(std::move(read->records));
   co_return answer;
 }
 
-// Most batches are written with the newest schema. A plan for another one is made when a batch needs it.
+// Most batches are written with the reader's schema. A plan for another one is made when a batch needs it,
+// and keeps the columns from which ReadConversion makes the wanted ones.
 Task<Result<log::ReadResult>> Replica::read_projected(log::ReadRequest request, ReadSchema target) {
   log::Projection plans;
-  model::SchemaId schema = target.id;
+  plans[target.id] = STROM_CO_TRY(co_await schemas_->projection(target.id, target.positions));
   while (true) {
-    plans[schema] = STROM_CO_TRY(co_await schemas_->projection(schema, target.positions));
     request.projection = std::make_shared<const log::Projection>(plans);
     auto read = co_await tiers_.read(request);
     if (!read.ok() || !read->records.empty() || !read->unknown_schema) co_return read;
-    schema = *read->unknown_schema;
+    const model::SchemaId other = *read->unknown_schema;
+    const auto converter = STROM_CO_TRY(co_await schemas_->converter(other, target));
+    plans[other] = STROM_CO_TRY(co_await schemas_->projection(other, converter->source_positions()));
   }
 }
 
@@ -123,23 +135,27 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
   const Offset end = high_watermark_;
   Offset from = end - limit;
   if (from < log_->start_offset()) from = std::max(from, STROM_CO_TRY(co_await tiers_.start()));
+  const ReadSchema target{.id = table_->schema_id, .format = table_->options.log_format};
+  ReadConversion conversion(*schemas_, target, loop_, pool_of(config_));
   rpc::Payload records;
   while (from < end) {
     const size_t left = max_bytes - records.size();
-    auto read = co_await tiers_.read({.from = from,
-                                      .upper_bound = end,
-                                      .max_bytes = std::min(left, kScanReadBytes),
-                                      .largest_batch = left});
+    const log::ReadRequest request{
+        .from = from, .upper_bound = end, .max_bytes = std::min(left, kScanReadBytes), .largest_batch = left};
+    auto read = co_await tiers_.read(request);
     if (!read.ok()) co_return std::move(read).error();
+    rpc::Payload batches(read->records);
+    if (auto pending = ReadConversion::pending(target, read->records.view()); !pending.empty())
+      batches = STROM_CO_TRY(co_await conversion.convert(std::move(pending), request, *read));
     if (read->too_large > 0) {
       co_return make_error(
           ErrorCode::kRecordTooLarge,
           "the last {} records of bucket {} exceed {} bytes; lower the limit, or scan the log", limit,
           bucket(), max_bytes);
     }
-    if (read->records.empty()) break;
+    if (batches.empty()) break;
     from = read->next_offset;
-    records.add(std::move(read->records));
+    records.add(batches);
   }
   co_return records;
 }

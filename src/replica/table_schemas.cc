@@ -1,5 +1,7 @@
 #include "replica/table_schemas.h"
 
+#include "format/batch_converter.h"
+
 namespace strom::replica {
 
 async::Task<Result<std::shared_ptr<const model::Schema>>> TableSchemas::schema(model::SchemaId id) {
@@ -34,6 +36,20 @@ async::Task<Result<std::shared_ptr<const format::ProjectionPlan>>> TableSchemas:
   if (plans_.size() >= kMaxPlans) plans_.erase(plans_.begin());
   plans_[std::move(key)] = plan;
   co_return plan;
+}
+
+async::Task<Result<std::shared_ptr<const format::BatchConverter>>> TableSchemas::converter(
+    model::SchemaId id, ReadSchema target) {
+  std::tuple key(id, target.id, std::move(target.positions));
+  const auto found = converters_.find(key);
+  if (found != converters_.end()) co_return found->second;
+  const auto from = STROM_CO_TRY(co_await schema(id));
+  const auto to = STROM_CO_TRY(co_await schema(target.id));
+  auto made = std::make_shared<const format::BatchConverter>(
+      STROM_CO_TRY(format::BatchConverter::make(target.format, *from, *to, std::get<2>(key))));
+  if (converters_.size() >= kMaxPlans) converters_.erase(converters_.begin());
+  converters_[std::move(key)] = made;
+  co_return made;
 }
 
 }  // namespace strom::replica

@@ -34,6 +34,7 @@ void ConnectionHost::serve(std::unique_ptr<async::Connection> connection, Connec
     return connection->close();
   }
   info.id = ConnectionId(++next_id_);
+  info.opened = loop().now();
   ++connections_;
   go_on({std::move(connection), std::make_shared<const ConnectionInfo>(std::move(info))});
 }

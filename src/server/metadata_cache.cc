@@ -2,7 +2,21 @@
 
 #include <algorithm>
 
+#include "model/schema_mapping.h"
+
 namespace strom::server {
+
+namespace {
+
+// When the layout last changed, once `known` is replaced by `next`.
+std::optional<async::Instant> last_layout_change(const MetadataCache::Table& known,
+                                                 const model::TableInfo& next, async::Instant now) {
+  const bool changes = known.info != nullptr && known.info->schema_id != next.schema_id &&
+                       model::changes_layout(known.info->schema, next.schema);
+  return changes ? now : known.layout_changed;
+}
+
+}  // namespace
 
 void MetadataCache::apply(const MetadataNews& news) {
   if (news.coordinator) coordinator_ = news.coordinator;
@@ -25,8 +39,10 @@ void MetadataCache::apply(const MetadataNews& news) {
       drop(known->second);  // dropped and made again
     paths_[info->path] = info->table_id;
     Table& table = tables_[info->table_id];
-    table.info = info;
     const auto kept = previous.find(info->table_id);
+    table.layout_changed =
+        last_layout_change(kept != previous.end() ? kept->second : table, *info, news.received);
+    table.info = info;
     if (kept != previous.end()) table.schemas.merge(kept->second.schemas);
     table.schemas.try_emplace(info->schema_id, info, &info->schema);
   }

@@ -3,6 +3,7 @@
 #include "base/endian.h"
 #include "format/arrow/ipc_stream.h"
 #include "format/arrow/reader.h"
+#include "format/batch_converter.h"
 #include "format/log_batch.h"
 #include "format/log_batch_layout.h"
 #include "format/log_batch_records.h"
@@ -189,6 +190,40 @@ void projections(ByteView input) {
   const auto found = LogBatchView::parse(bytes);
   STROM_CHECK(found.ok() && found->size() == bytes.size(), "a projected batch is none");
   check_projected(*batch, *found, table, chosen);
+}
+
+void conversions(ByteView input) {
+  Choices choices(input);
+  const golden::Table& table = choose_table(choices);
+  const unsigned low = choices.byte();
+  const Chosen chosen(table, low | choices.byte() << 8U);
+  model::Schema::Parts parts{.highest_field_id = table.schema.highest_field_id()};
+  for (const int32_t position : chosen.positions) {
+    model::Column& column = parts.columns.emplace_back(table.schema.columns()[static_cast<size_t>(position)]);
+    for (const auto& wider :
+         {model::DataType::big_int(), model::DataType::float64(), model::DataType::bytes()}) {
+      if (model::is_widening(column.type, wider)) column.type = wider;
+    }
+  }
+  const auto to = model::SchemaBuilder(model::Schema::make(std::move(parts)).value())
+                      .column("added by the fuzzer", model::DataType::string())
+                      .build();
+  const Slice source = Slice::own(sealed(choices.rest()));
+  const auto batch = LogBatchView::parse(source.view());
+  if (!batch.ok() || static_cast<size_t>(batch->record_count()) > kLimits.values) return;
+  format::Conversion conversion{.target = model::SchemaId(batch->schema().value ^ 1)};
+  conversion.converters[batch->schema()] = std::make_shared<const format::BatchConverter>(
+      format::BatchConverter::make(model::LogFormat::kArrow, table.schema, *to).value());
+  const auto converted = format::convert_batches(source, conversion);
+  if (!converted.ok()) return;
+
+  Buffer bytes;
+  for (const Slice& part : converted->parts) append(bytes, part.view());
+  const auto found = LogBatchView::parse(bytes);
+  STROM_CHECK(found.ok() && found->size() == bytes.size() && found->crc_ok() &&
+                  found->next_offset() == batch->next_offset(),
+              "a converted batch is invalid");
+  (void)read_arrow(*found, to->row_type());
 }
 
 std::vector<Buffer> projection_seeds() {

@@ -25,4 +25,7 @@ std::vector<Buffer> arrow_file_seeds();
 void projections(ByteView input);
 std::vector<Buffer> projection_seeds();
 
+// A batch in a schema with dropped, widened and added columns. Its inputs are those of projections().
+void conversions(ByteView input);
+
 }  // namespace strom::fuzz

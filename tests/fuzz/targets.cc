@@ -28,6 +28,7 @@ std::span<const Target> targets() {
       {"arrow_messages", arrow_messages, arrow_message_seeds},
       {"arrow_files", arrow_files, arrow_file_seeds},
       {"projections", projections, projection_seeds},
+      {"conversions", conversions, projection_seeds},
       {"rows", rows, row_seeds},
       {"keys", keys, key_seeds},
       {"kv_batches", kv_batches, kv_batch_seeds},

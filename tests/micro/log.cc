@@ -3,6 +3,7 @@
 
 #include "client/log_batch_encoder.h"
 #include "format/arrow/reader.h"
+#include "format/batch_converter.h"
 #include "format/batch_filter.h"
 #include "format/projection.h"
 #include "tests/micro/cases.h"
@@ -40,6 +41,29 @@ Case project(const model::TableInfo& table, const std::vector<int32_t>& position
       }};
 }
 
+// The table's schema after `edit` has changed its columns.
+template <class Edit>
+model::Schema edited(const model::TableInfo& table, Edit edit) {
+  std::vector<model::Column> columns = table.schema.columns();
+  edit(columns);
+  return model::Schema::make({.columns = std::move(columns)}).value();
+}
+
+// A fetch of one batch from the page cache: the copy that the kernel makes, and the conversion to `newest`.
+Case fetch(const std::string& name, const model::TableInfo& table,
+           const std::optional<model::Schema>& newest) {
+  format::Conversion conversion{.target = newest ? table.schema_id.next() : table.schema_id};
+  if (newest) {
+    conversion.converters[table.schema_id] = std::make_shared<const format::BatchConverter>(
+        format::BatchConverter::make(table.options.log_format, table.schema, *newest).value());
+  }
+  return {"log/fetch_" + name, 1, [conversion, batch = make_batch(table)] {
+            const Slice read = Slice::copy(batch.bytes);
+            if (!format::other_schemas(read.view(), conversion.target).empty())
+              format::convert_batches(read, conversion).value();
+          }};
+}
+
 Case filter(model::TableInfo table) {
   table.options.statistics = {.mode = model::StatisticsColumns::Mode::kAll};
   const auto condition =
@@ -75,9 +99,25 @@ Case decode(const model::TableInfo& table) {
 std::vector<Case> log_cases() {
   const model::TableInfo plain = events(ArrowCompression::kNone);
   const model::TableInfo compressed = events(ArrowCompression::kZstd);
+  const model::Schema added =
+      model::SchemaBuilder(compressed.schema).column("note", model::DataType::string()).build().value();
+  const model::Schema dropped = edited(compressed, [](auto& columns) { columns.erase(columns.begin() + 9); });
+  const model::Schema narrow =
+      edited(compressed, [](auto& columns) { columns[2].type = model::DataType::integer(); });
+  const model::Schema widened =
+      edited(compressed, [](auto& columns) { columns[2].type = model::DataType::big_int(); });
+  model::TableInfo with_integer = compressed;
+  with_integer.schema = narrow;
+  model::TableInfo compacted = plain;
+  compacted.options.log_format = model::LogFormat::kCompacted;
   return {{"log/check_batch", 1, [batch = make_batch(plain)] { check(batch.bytes); }},
           check_small_batches(plain),
           project(compressed, {0, 9, 15}),
+          fetch("current", compressed, std::nullopt),
+          fetch("added", compressed, added),
+          fetch("dropped", compressed, dropped),
+          fetch("widened", with_integer, widened),
+          fetch("added_rows", compacted, added),
           filter(compressed),
           encode(plain),
           decode(plain)};

@@ -150,4 +150,25 @@ size_t append_encoded_buffer(RawBuffer& to, Compression compression, int level, 
   return kRawLengthSize + size;
 }
 
+void append_encoded_zeros(RawBuffer& to, Compression compression, size_t size) {
+  if (compression == Compression::kNone) return to.append_zeros(size);
+  if (compression != Compression::kZstd || size == 0) {
+    append_encoded_buffer(to, compression, kDefaultZstdLevel, Buffer(size));
+    return;
+  }
+  // A frame of run-length blocks (RFC 8878), with a 4-byte content size and a window of 128 KiB.
+  constexpr uint8_t kFrameStart[] = {0x28, 0xb5, 0x2f, 0xfd, 0x80, 0x38};
+  constexpr size_t kMaxBlock = 128 << 10;
+  constexpr uint32_t kRunLengthBlock = 2;
+  store_le(to.extend(kRawLengthSize), static_cast<int64_t>(size));
+  to.append(kFrameStart);
+  store_le(to.extend(4), static_cast<uint32_t>(size));
+  while (size > 0) {
+    const size_t block = std::min(size, kMaxBlock);
+    size -= block;
+    // Three bytes of block header, then the byte to repeat.
+    store_le(to.extend(4), static_cast<uint32_t>(block << 3) | kRunLengthBlock | (size == 0 ? 1U : 0U));
+  }
+}
+
 }  // namespace strom::format::arrow

@@ -29,4 +29,7 @@ Result<ByteView> decode_buffer(Compression compression, ByteView stored, size_t&
 // would make longer is stored as it is; an empty one becomes 8 zero bytes, as Arrow's Java writer does.
 size_t append_encoded_buffer(RawBuffer& to, Compression compression, int level, ByteView raw);
 
+// The same for a buffer of `size` zeros. With Zstandard it takes constant time.
+void append_encoded_zeros(RawBuffer& to, Compression compression, size_t size);
+
 }  // namespace strom::format::arrow

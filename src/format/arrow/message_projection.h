@@ -31,12 +31,6 @@ class MessageProjection {
   // A new head has at most so many bytes.
   size_t largest_head() const { return forms_.back().bytes.size(); }
 
- private:
-  // Neighbouring columns that are kept, as ranges of the flattened layout.
-  struct Range {
-    size_t first = 0;
-    size_t count = 0;
-  };
   // A head whose numbers are still to be filled in, and where they are.
   struct Form {
     Buffer bytes;
@@ -45,8 +39,15 @@ class MessageProjection {
     size_t nodes = 0;
     size_t buffers = 0;
   };
-  static void add(std::vector<Range>& ranges, size_t first, size_t count);
   static Form make_form(size_t nodes, size_t buffers, Compression compression);
+
+ private:
+  // Neighbouring columns that are kept, as ranges of the flattened layout.
+  struct Range {
+    size_t first = 0;
+    size_t count = 0;
+  };
+  static void add(std::vector<Range>& ranges, size_t first, size_t count);
 
   std::vector<Range> nodes_;
   std::vector<Range> buffers_;

@@ -81,7 +81,8 @@ Task<Result<Slice>> LogWindow::fetch(LogRange range, Deadline deadline) {
   if (!channel.ok()) co_return failed_servers_[range.leader] = channel.error();
 
   rpc::FetchLogRequest request{.max_bytes = kFetchBytes, .read_through = true};
-  request.tables.push_back({.table = range.bucket.table});
+  // No batch is older than the first schema, so all arrive as stored. The caller maps their columns.
+  request.tables.push_back({.table = range.bucket.table, .reader_schema = model::SchemaId(1)});
   request.tables[0].buckets.push_back({.partition = range.bucket.partition,
                                        .bucket = range.bucket.bucket,
                                        .fetch_offset = range.from,

@@ -146,6 +146,7 @@ class RowReader {
     if (!mappings_.contains(id)) {
       model::Schema stored = table_.schema;
       if (id != table_.schema_id) stored = STROM_CO_TRY(co_await call_.schema(table_.path, id));
+      STROM_CO_TRY(client::check_readable(stored, table_.schema.columns()));
       mappings_[id] = std::make_shared<client::RowMapping>(
           client::map_rows(stored, table_.schema.columns(), table_.options.log_format));
     }

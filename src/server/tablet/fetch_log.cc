@@ -26,13 +26,15 @@ constexpr async::Duration kDefaultWait = std::chrono::milliseconds(100);
 // The fetches of one shard's connections.
 class FetchLogHandler {
  public:
-  explicit FetchLogHandler(Services& services) : services_(services), filters_(services), reader_(services) {}
+  explicit FetchLogHandler(Services& services)
+      : services_(services), filters_(services), layouts_(services), reader_(services) {}
 
   Task<Result<FetchLogResponse>> fetch(rpc::RequestContext context, FetchLogRequest request) {
     // The Rust and Python clients drop the session token, so their downloads from S3 would never succeed.
     if (context.connection->client_software == "fluss-rust" &&
         services_.facts().remote_data_dir.starts_with("s3"))
       request.read_through = true;
+    if (layouts_.is_due(context, request)) STROM_CO_TRY(co_await layouts_.verify(context, request));
     const std::vector<FetchFilters::Filter> filters = STROM_CO_TRY(co_await filters_.of(request));
     const async::Instant until = wait_until(context, request);
     // More than fits is never there.
@@ -139,6 +141,7 @@ class FetchLogHandler {
 
   Services& services_;
   FetchFilters filters_;
+  LayoutVerifier layouts_;
   FetchReader reader_;
   FetchTurns turns_;
 };

@@ -74,8 +74,9 @@ Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, Fetch
   co_return done;
 }
 
-Task<FetchPartAnswer> read_remote_info(replica::Replica& replica, FetchPartAnswer done) {
-  auto info = co_await remote_fetch_info(replica, done.next);
+Task<FetchPartAnswer> read_remote_info(replica::Replica& replica, FetchPartAnswer done,
+                                       model::SchemaId schema) {
+  auto info = co_await remote_fetch_info(replica, done.next, schema);
   if (!info.ok()) co_return failed(std::move(done), std::move(info).error());
   done.answer.high_watermark = replica.high_watermark();
   done.answer.log_start_offset = model::Offset(0);
@@ -94,6 +95,9 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   }
   if (Status routed = check_routing(shard, **replica, part.routing_bucket_count); !routed.ok())
     co_return failed(std::move(done), std::move(routed).error());
+  if (Status current = check_reader_layout(shard.metadata, part.key.table, part.origin); !current.ok())
+    co_return failed(std::move(done), std::move(current).error());
+  const model::SchemaId schema = part.origin.schema.value_or((*replica)->table().schema_id);
   if (part.from == rpc::kFetchFromEarliest && (*replica)->is_leader()) {
     const auto start = co_await (*replica)->tiers().start();
     if (!start.ok()) co_return failed(std::move(done), start.error());
@@ -101,9 +105,9 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   }
   if (done.next < (*replica)->log().start_offset() && !part.read_through && !shard.read_through &&
       (*replica)->is_leader()) {
-    const auto download = co_await clients_download((*replica)->tiers());
+    const auto download = co_await clients_download((*replica)->tiers(), done.next, schema);
     if (!download.ok()) co_return failed(std::move(done), download.error());
-    if (*download) co_return co_await read_remote_info(**replica, std::move(done));
+    if (*download) co_return co_await read_remote_info(**replica, std::move(done), schema);
   }
   replica::FetchSpec spec{.from = done.next,
                           .max_bytes = std::min(part.max_bytes, budget),
@@ -111,7 +115,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
                           .largest_batch = largest_first,
                           .projection = part.projection ? *part.projection : std::vector<int32_t>(),
                           .project = part.project,
-                          .filter = part.filter};
+                          .filter = part.filter,
+                          .schema = schema};
   auto read = co_await (*replica)->fetch(std::move(spec));
   if (!read.ok()) co_return failed(std::move(done), std::move(read).error());
   done.answer.high_watermark = read->high_watermark;
@@ -184,7 +189,7 @@ FetchPartAnswer idle_answer(FetchPart part) {
 }
 
 // The parts in the order in which they are looked at, from the `first` on.
-std::vector<FetchPart> parts_in_turn(const FetchLogRequest& request,
+std::vector<FetchPart> parts_in_turn(const rpc::RequestContext& context, const FetchLogRequest& request,
                                      const std::vector<FetchFilters::Filter>& filters, size_t first) {
   std::vector<FetchPart> parts;
   for (size_t t = 0; t < request.tables.size(); ++t) {
@@ -202,6 +207,7 @@ std::vector<FetchPart> parts_in_turn(const FetchLogRequest& request,
                        filters[t]});
       parts.back().read_through = request.read_through;
       parts.back().routing_bucket_count = bucket.routing_bucket_count;
+      parts.back().origin = {context.connection->opened, table.reader_schema};
       if (request.follower != model::kNoServer) {
         parts.back().follower = {request.follower, request.follower_incarnation, bucket.leader_epoch};
       }
@@ -259,7 +265,7 @@ Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& cont
     std::vector<FetchPart> parts;
     FetchPartAnswers idle;
     size_t asked = 0;
-    for (FetchPart& part : parts_in_turn(request, filters, first)) {
+    for (FetchPart& part : parts_in_turn(context, request, filters, first)) {
       // A follower's fetch is also its heartbeat for each bucket.
       if (may_wait && !part.follower && waits.is_idle_at(part.key, part.from)) {
         idle.push_back(idle_answer(std::move(part)));

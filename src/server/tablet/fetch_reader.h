@@ -10,6 +10,7 @@
 #include "rpc/messages/fetch_log.h"
 #include "server/context.h"
 #include "server/tablet/fetch_filter.h"
+#include "server/tablet/reader_layout.h"
 
 namespace strom::server {
 
@@ -27,6 +28,7 @@ struct FetchPart {
   bool read_through = false;                                 // requested by the client
   size_t turn = 0;  // its place in the order in which the buckets are served
   std::optional<int32_t> routing_bucket_count = std::nullopt;
+  FetchOrigin origin = {};
 };
 
 struct FetchPartAnswer {

@@ -6,10 +6,14 @@
 
 namespace strom::server {
 
-// Whether clients download this log's remote segments, unless they ask for read-through.
-async::Task<Result<bool>> clients_download(remote::TieredLog& log);
+// Whether clients download the remote segment that holds `from`, unless they ask for read-through. The server
+// itself reads a segment with batches older than the reader's `schema`, to convert them.
+async::Task<Result<bool>> clients_download(remote::TieredLog& log, model::Offset from,
+                                           model::SchemaId schema);
 
-// `from` is before the local start. Errors: those of remote::TieredLog::download().
-async::Task<Result<rpc::RemoteLogFetchInfo>> remote_fetch_info(replica::Replica& replica, model::Offset from);
+// `from` is before the local start. The list ends before a segment with batches older than `schema`. Errors:
+// those of remote::TieredLog::download().
+async::Task<Result<rpc::RemoteLogFetchInfo>> remote_fetch_info(replica::Replica& replica, model::Offset from,
+                                                               model::SchemaId schema);
 
 }  // namespace strom::server

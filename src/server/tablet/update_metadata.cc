@@ -27,7 +27,9 @@ Task<Status> apply_on(Services& services, size_t shard, std::shared_ptr<const Me
 Task<Result<proto::UpdateMetadataResponse>> update_metadata(Services& services,
                                                             proto::UpdateMetadataRequest request) {
   STROM_CO_TRY(co_await check_order(services, request));
-  auto news = std::make_shared<const MetadataNews>(STROM_CO_TRY(metadata_news(request)));
+  MetadataNews decoded = STROM_CO_TRY(metadata_news(request));
+  decoded.received = services.loop().now();
+  auto news = std::make_shared<const MetadataNews>(std::move(decoded));
   std::vector<Task<Status>> tasks;
   for (size_t shard = 0; shard < services.tablet_shards(); ++shard)
     tasks.push_back(apply_on(services, shard, news));
