@@ -3,11 +3,13 @@
 
 #include <fmt/format.h>
 
+#include "column_arguments.h"
 #include "commands.h"
 #include "health_report.h"
 #include "lake_commands.h"
 #include "listing.h"
 #include "load/load_file.h"
+#include "model/schema_mapping.h"
 #include "model/type_text.h"
 #include "session.h"
 #include "table_info.h"
@@ -24,6 +26,7 @@ struct Arguments {
   Output output = Output::kTable;
   std::string name;  // of the table; of the database for `list`
   std::vector<std::string> columns;
+  ColumnArguments altered;
   std::vector<std::string> primary_key;
   std::string auto_increment;
   std::vector<std::string> aggregates;
@@ -131,17 +134,25 @@ Status create(const Arguments& arguments, Session& session) {
   return {};
 }
 
-// The servers take one kind of change at a time: columns first, since they are refused more often.
+// The servers take one kind of change at a time: columns first, since they are refused more often, but after
+// the property that allows layout changes.
 Status alter(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
-  const auto columns = STROM_TRY(parse_columns(arguments.columns));
+  const auto columns = STROM_TRY(parse_column_changes(arguments.altered));
   const auto changes = STROM_TRY(parse_changes(arguments.set, arguments.unset));
   if (columns.empty() && changes.empty() && arguments.buckets == 0) {
-    return make_error(ErrorCode::kInvalidConfig, "nothing to change: specify --add-column, --set or --unset");
+    return make_error(ErrorCode::kInvalidConfig,
+                      "nothing to change: specify --add-column, --rename-column, --drop-column, "
+                      "--modify-column, --buckets, --set or --unset");
   }
   if (!columns.empty()) {
+    const auto opt_in = std::ranges::find(changes, model::kLayoutChangesKey, &client::PropertyChange::key);
+    if (opt_in != changes.end() && opt_in->value) {
+      STROM_TRY(session.ask(
+          [&](Admin& admin, Deadline until) { return admin.alter_table(path, {*opt_in}, until); }));
+    }
     STROM_TRY(
-        session.ask([&](Admin& admin, Deadline until) { return admin.add_columns(path, columns, until); }));
+        session.ask([&](Admin& admin, Deadline until) { return admin.alter_columns(path, columns, until); }));
   }
   if (arguments.buckets != 0) {
     STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
@@ -243,11 +254,8 @@ Command add_table_command(CLI::App& app) {
       ->excludes("--buckets");
   CLI::App* create_app = add(*group, "create", "Create a table.", *arguments);
   add_create_options(*create_app, *arguments);
-  CLI::App* alter_app = add(*group, "alter", "Add columns to a table, or change its properties.", *arguments);
-  alter_app
-      ->add_option("--add-column", arguments->columns,
-                   "Column to add after the existing ones, as 'name TYPE'; may be repeated.")
-      ->allow_extra_args(false);
+  CLI::App* alter_app = add(*group, "alter", "Change a table's columns or properties.", *arguments);
+  add_column_options(*alter_app, arguments->altered);
   alter_app
       ->add_option("--buckets", arguments->buckets,
                    "Number of buckets of the partitions that are created from now on. Java clients before "

@@ -1,5 +1,6 @@
 #include "client/admin.h"
 #include "client/call.h"
+#include "rpc/column_position.h"
 #include "rpc/proto/table.pb.h"
 
 namespace strom::client {
@@ -10,7 +11,34 @@ using rpc::ApiKey;
 
 namespace {
 
-constexpr int32_t kLastColumn = 0;  // column_position_type
+template <class Message>
+void set_column_position(Message& message, const std::optional<model::ColumnPosition>& position) {
+  if (!position) return message.set_column_position_type(rpc::kColumnLast);
+  message.set_column_position_type(position->after ? rpc::kColumnAfter : rpc::kColumnFirst);
+  if (position->after) message.set_after_column(*position->after);
+}
+
+void write_added_column(const model::AddColumn& change, proto::PbAddColumn& message) {
+  const model::Column& column = change.column;
+  message.set_column_name(column.name);
+  message.set_data_type_json(column.type.to_json());
+  if (column.comment) message.set_comment(*column.comment);
+  set_column_position(message, change.position);
+  if (!column.agg_function) return;
+  message.set_agg_function_type(column.agg_function->type);
+  for (const auto& [key, value] : column.agg_function->parameters) {
+    auto* parameter = message.add_agg_function_params();
+    parameter->set_key(key);
+    parameter->set_value(value);
+  }
+}
+
+void write_modified_column(const model::ModifyColumn& change, proto::PbModifyColumn& message) {
+  message.set_column_name(change.name);
+  if (change.type) message.set_data_type_json(change.type->to_json());
+  if (change.comment) message.set_comment(*change.comment);
+  set_column_position(message, change.position);
+}
 
 Result<model::TableInfo> info_of(const model::TablePath& path, const proto::GetTableInfoResponse& response) {
   auto descriptor = STROM_TRY(model::TableDescriptor::parse_json(response.table_json()));
@@ -85,16 +113,23 @@ Task<Status> Admin::alter_table(model::TablePath path, std::vector<PropertyChang
 
 Task<Status> Admin::add_columns(model::TablePath path, std::vector<model::Column> columns,
                                 Deadline deadline) {
+  model::ColumnChanges changes;
+  for (model::Column& column : columns) changes.add.push_back({std::move(column)});
+  return alter_columns(std::move(path), std::move(changes), deadline);
+}
+
+Task<Status> Admin::alter_columns(model::TablePath path, model::ColumnChanges changes, Deadline deadline) {
   proto::AlterTableRequest request;
   set_path(request.mutable_table_path(), path);
   request.set_ignore_if_not_exists(false);
-  for (const model::Column& column : columns) {
-    auto* added = request.add_add_columns();
-    added->set_column_name(column.name);
-    added->set_data_type_json(column.type.to_json());
-    if (column.comment) added->set_comment(*column.comment);
-    added->set_column_position_type(kLastColumn);
+  for (const model::RenameColumn& change : changes.rename) {
+    auto* renamed = request.add_rename_columns();
+    renamed->set_old_column_name(change.from);
+    renamed->set_new_column_name(change.to);
   }
+  for (const std::string& name : changes.drop) request.add_drop_columns()->set_column_name(name);
+  for (const auto& change : changes.modify) write_modified_column(change, *request.add_modify_columns());
+  for (const auto& change : changes.add) write_added_column(change, *request.add_add_columns());
   co_return co_await order<ApiKey::kAlterTable>(connection_, std::move(request), Repeat::kUnlessSent,
                                                 deadline);
 }

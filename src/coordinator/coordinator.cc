@@ -1,5 +1,7 @@
 #include "coordinator/coordinator.h"
 
+#include <algorithm>
+
 #include "base/logging.h"
 #include "coordinator/event_subject.h"
 #include "coordinator/load.h"
@@ -17,6 +19,7 @@ namespace {
 
 constexpr size_t kMaxQueuedEvents = 1024;
 constexpr async::Duration kToldWithin = 5s;  // how long an answer waits for the servers to have heard
+constexpr async::Duration kLayoutConfirmedWithin = 25s;  // below the request timeout of clients
 // Paths and data of one part. ZooKeeper takes a megabyte at most, and has as much again to say of small
 // nodes.
 constexpr size_t kMaxCommitBytes = 256 * 1024;
@@ -45,6 +48,15 @@ bool is_routine(const Event& event) {
 bool asks_for_metadata(const Event& event) {
   return is_one_of<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
                    CreatePartition, DropPartition, AlterClusterConfigs>(event);
+}
+
+// A leader that has not heard of a new layout would apply projections to the wrong columns.
+bool may_change_layout(const Event& event) {
+  const auto* alter = std::get_if<AlterTable>(&event);
+  if (alter == nullptr) return false;
+  const auto positioned = [](const model::AddColumn& add) { return add.position.has_value(); };
+  return !alter->columns.drop.empty() || !alter->columns.modify.empty() ||
+         std::ranges::any_of(alter->columns.add, positioned);
 }
 
 // The operator must hear of it: rows that were acknowledged may be gone. INV-12.
@@ -178,6 +190,14 @@ Task<Status> Coordinator::outcome_of(std::shared_ptr<Pending> pending) {
 Task<Result<Answer>> Coordinator::answer_of(std::shared_ptr<Pending> pending) {
   const bool adjusts_isr = std::holds_alternative<AdjustIsr>(pending->event);
   STROM_CO_TRY(co_await outcome_of(pending));
+  if (may_change_layout(pending->event)) {
+    co_await pending->told->wait(scope_.deadline_after(kLayoutConfirmedWithin));
+    if (pending->told->finished()) co_return std::move(pending->answer);
+    co_return make_error(ErrorCode::kUnknownServerError,
+                         "the new schema of table {} is committed, but a tablet server has not confirmed it; "
+                         "restart readers once `strom doctor` shows that all servers respond",
+                         std::get<AlterTable>(pending->event).path);
+  }
   // A leader's writes wait for an ISR shrink, so it must not wait for the cache of the lagging server.
   if (!adjusts_isr) co_await pending->told->wait(scope_.deadline_after(kToldWithin));
   co_return std::move(pending->answer);

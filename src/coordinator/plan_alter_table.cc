@@ -1,9 +1,10 @@
-// Altering a table: properties, or columns added at the end.
+// Altering a table: its properties or its columns.
 #include "coordinator/admission.h"
 #include "coordinator/lake/historical.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
 #include "coordinator/rescale.h"
+#include "coordinator/schema_change.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
 
@@ -24,20 +25,26 @@ Result<Plan> alter_columns(const State& state, const Settings& settings, const T
                            const AlterTable& event) {
   STROM_TRY(check_field_ids(table.schema));
   TableState altered = table;
-  std::vector<model::Column> added;
-  for (const model::AddColumn& add : event.columns.add) added.push_back(add.column);
-  altered.schema = STROM_TRY(add_columns(table.schema, added, table_info(table).options.merge_engine));
+  altered.schema = STROM_TRY(change_columns(table_info(table), event.columns));
   Plan plan;
   if (altered.schema == table.schema) return plan;
+  STROM_TRY(admit_schema(state, settings, table, altered.schema));
+  model::Properties& custom = altered.registration.custom_properties;
+  if (!event.columns.drop.empty()) custom = fit_computed_columns(custom, altered.schema.columns().size());
   const model::TableDescriptor previous = table_info(table).descriptor();
   model::TableDescriptor descriptor = previous;
   descriptor.schema = altered.schema;
+  descriptor.custom_properties = custom;
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
   altered.schema_id = table.schema_id.next();
   plan.writes.push_back(Operation::create(model::node_paths::schema(table.path, altered.schema_id),
                                           to_buffer(altered.schema.to_json())));
+  if (custom != table.registration.custom_properties) {
+    plan.writes.push_back(
+        Operation::set(model::node_paths::table(table.path), to_buffer(altered.registration.to_json())));
+  }
   tell_table(state, altered, plan);
   plan.changes.push_back(PutTable{std::move(altered)});
   return plan;

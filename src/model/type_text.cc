@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/text_cursor.h"
+#include "model/column_change_text.h"
 
 namespace strom::model {
 namespace {
@@ -79,6 +80,19 @@ class Parser {
     if (!in_.take_word("COMMENT")) return std::optional<std::string>();
     if (!in_.next_is('\'')) return expected("a comment in 'quotes'");
     return std::optional(STROM_TRY(quoted()));
+  }
+
+  Result<std::optional<ColumnPosition>> position() {
+    if (in_.take_word("FIRST")) return std::optional(ColumnPosition{});
+    if (in_.take_word("AFTER")) return std::optional(ColumnPosition{STROM_TRY(name())});
+    return std::optional<ColumnPosition>();
+  }
+
+  bool at_comment_or_position() {
+    const size_t begin = in_.position();
+    const bool found = in_.take_word("COMMENT") || in_.take_word("FIRST") || in_.take_word("AFTER");
+    in_.go_back(begin);
+    return found;
   }
 
   Status end() const { return in_.at_end() ? Status() : expected("the end"); }
@@ -160,6 +174,30 @@ Result<Column> parse_column(std::string_view text) {
   STROM_TRY(parser.end());
   STROM_TRY(validate(column.type));
   return column;
+}
+
+Result<AddColumn> parse_add_column(std::string_view text) {
+  Parser parser(text);
+  AddColumn change;
+  change.column.name = STROM_TRY(parser.name());
+  change.column.type = STROM_TRY(parser.type());
+  change.column.comment = STROM_TRY(parser.comment());
+  change.position = STROM_TRY(parser.position());
+  STROM_TRY(parser.end());
+  STROM_TRY(validate(change.column.type));
+  return change;
+}
+
+Result<ModifyColumn> parse_modify_column(std::string_view text) {
+  Parser parser(text);
+  ModifyColumn change;
+  change.name = STROM_TRY(parser.name());
+  if (!parser.at_comment_or_position()) change.type = STROM_TRY(parser.type());
+  change.comment = STROM_TRY(parser.comment());
+  change.position = STROM_TRY(parser.position());
+  STROM_TRY(parser.end());
+  if (change.type) STROM_TRY(validate(*change.type));
+  return change;
 }
 
 }  // namespace strom::model

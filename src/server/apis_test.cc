@@ -180,10 +180,10 @@ TEST_F(Apis, OtherAlterationsAreRefused) {
   EXPECT_EQ(ask<ApiKey::kAlterTable>(both).code(), ErrorCode::kInvalidAlterTable);
   auto first = alteration("t");
   add_column(first, "age", 1);
-  EXPECT_EQ(ask<ApiKey::kAlterTable>(first).code(), ErrorCode::kUnknownServerError);
+  EXPECT_EQ(ask<ApiKey::kAlterTable>(first).code(), ErrorCode::kInvalidAlterTable);
   auto drop = alteration("t");
   drop.add_drop_columns()->set_column_name("day");
-  EXPECT_EQ(ask<ApiKey::kAlterTable>(drop).code(), ErrorCode::kUnknownServerError);
+  EXPECT_EQ(ask<ApiKey::kAlterTable>(drop).code(), ErrorCode::kInvalidAlterTable);
   auto buckets = alteration("t");
   buckets.mutable_modify_bucket_count()->set_new_bucket_count(9);
   EXPECT_EQ(ask<ApiKey::kAlterTable>(buckets).code(), ErrorCode::kInvalidAlterTable);

@@ -10,6 +10,7 @@
 #include "model/auto_partition.h"
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
+#include "model/column_change_text.h"
 #include "model/kv_snapshot.h"
 #include "model/kv_snapshot_node.h"
 #include "model/lake_table_node.h"
@@ -200,6 +201,8 @@ void quantities(std::string_view text) {
 
 void column_types(std::string_view text) {
   (void)parse_column(text);
+  (void)parse_add_column(text);
+  (void)parse_modify_column(text);
   const auto type = parse_type(text);
   if (!type.ok()) return;
   const auto again = parse_type(type->to_string());
