@@ -167,6 +167,19 @@ def test_lake_rows_keep_every_type_and_follow_added_columns(server):
     assert found() == [{**live[0], "note": "late"}, {**live[1], "note": None}]
 
 
+def test_rows_of_the_lake_and_of_the_log_follow_column_changes(server):
+    create_expired(server, properties={"strom.schema.layout-changes": "true"})
+    write(server, "upsert", "t", [(0, OLD, 7, "late")])
+    for change in (("--drop-column", "b"), ("--modify-column", "a BIGINT"), ("--rename-column", "a=total")):
+        strom(server, "table", "alter", "t", *change)
+    cli.write(server, "upsert", "t", [{"id": 2, "day": OLD, "total": 1 << 40}])
+    expected = ordered([(0, OLD, 7), (1, OLD, 1), (2, OLD, 1 << 40)])
+    for _ in range(2):
+        assert lookup(server, "t", expected) == expected
+        assert [row for row in scan(server, "t", "--partition", f"day={OLD}") if row[0] < 3] == expected
+        lake.sync(server, "t")
+
+
 def test_tables_that_cannot_have_a_historical_partition_are_refused(server):
     def refusal(*arguments, columns=COLUMNS, partition_by="day", **changes):
         words = [word for column in columns for word in ("--column", column)]
@@ -178,6 +191,7 @@ def test_tables_that_cannot_have_a_historical_partition_are_refused(server):
     expect(refusal(**{"table.auto-partition.enabled": "false"}), "requires table.auto-partition.enabled=true")
     expect(refusal(partition_by="day,b", **{"table.auto-partition.key": "day"}), "exactly one partition key")
     expect(refusal(*KEYED, "--auto-increment", "a"), "auto-increment")
+    expect(refusal(*KEYED, **{"table.kv.ttl": "1d"}), "without table.kv.ttl")
     create(server, "t", *KEYED, properties=OPTIONS)
     expect(failure(server, "table", "alter", "t", "--buckets", 3), "historical partition must have the bucket count")
     expect(failure(server, "table", "alter", "t", "--set", f"{RETENTION}=31"), "cannot retain more partitions")

@@ -187,8 +187,9 @@ Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<r
         "the table was just altered",
         batch.schema(), table.info()->path, table.schemas().latest_id());
   }
-  const auto merger = STROM_CO_TRY(
-      table.merger({.target_columns = std::move(request.target_columns), .overwrite = request.overwrite}));
+  auto targets = STROM_CO_TRY(table.newest_positions(batch.schema(), std::move(request.target_columns)));
+  const auto merger =
+      STROM_CO_TRY(table.merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
   kv::PutMerge merge(table, *merger, batch.schema(), records);
   const kv::StoredValues old = STROM_CO_TRY(co_await complete_from_lake(
       replica->loop(), target.get(), read_tail(turn, *replica, target->partition, merge.keys_to_read())));
