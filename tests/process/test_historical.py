@@ -16,13 +16,30 @@ import wire
 from cli import failure, strom
 from harness import error_of, expect
 from partitioned import (
-    COLUMNS, KEYED, LAKE, Java, alter, await_dropped, create, days_ago, lookup, ordered, partition_ids, rows_of, scan, write,
-)  # fmt: skip
+    COLUMNS,
+    KEYED,
+    LAKE,
+    Java,
+    alter,
+    await_dropped,
+    create,
+    days_ago,
+    lookup,
+    ordered,
+    partition_ids,
+    rows_of,
+    scan,
+    write,
+)
 from rows import Gone, Table
 
 HISTORICAL, RETENTION = "table.datalake.historical-partition.enabled", "table.auto-partition.num-retention"
-AUTOMATIC = {"table.auto-partition.enabled": "true", "table.auto-partition.time-zone": "UTC",
-             "table.auto-partition.num-precreate": "0", RETENTION: "30"}  # fmt: skip
+AUTOMATIC = {
+    "table.auto-partition.enabled": "true",
+    "table.auto-partition.time-zone": "UTC",
+    "table.auto-partition.num-precreate": "0",
+    RETENTION: "30",
+}
 OPTIONS = {**LAKE, **AUTOMATIC, HISTORICAL: "true"}
 QUICK = {"auto-partition.check.interval": "20ms"}
 OLD, OLDER, NEVER, TODAY = days_ago(10), days_ago(11), days_ago(40), days_ago(0)
@@ -50,21 +67,27 @@ def create_expired(target, command="upsert", properties=None):
 
 
 def lookup_processes(server):
-    children = (pid for path in pathlib.Path(f"/proc/{server.process.pid}/task").glob("*/children") for pid in path.read_text().split())
+    children = (
+        pid for path in pathlib.Path(f"/proc/{server.process.pid}/task").glob("*/children") for pid in path.read_text().split()
+    )
     return [int(pid) for pid in children if b"historical-lookup" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()]
 
 
 ENGINES = {
     "last-row": ((), {}),
-    "aggregation": (("--aggregate", "a=sum", "--aggregate", "b=listagg"), {"table.merge-engine": "aggregation",
-                                                                           "table.delete.behavior": "allow"}),
+    "aggregation": (
+        ("--aggregate", "a=sum", "--aggregate", "b=listagg"),
+        {"table.merge-engine": "aggregation", "table.delete.behavior": "allow"},
+    ),
     "first-row": ((), {"table.merge-engine": "first_row"}),
     "versioned": ((), {"table.merge-engine": "versioned", "table.merge-engine.versioned.ver-column": "a"}),
     "results-only": ((), {"table.changelog.image": "wal", "table.log.format": "COMPACTED"}),
-}  # fmt: skip
+}
 
 
-@pytest.mark.parametrize("engine", [name if name == "aggregation" else pytest.param(name, marks=pytest.mark.full) for name in ENGINES])
+@pytest.mark.parametrize(
+    "engine", [name if name == "aggregation" else pytest.param(name, marks=pytest.mark.full) for name in ENGINES]
+)
 def test_expired_partitions_behave_like_live_ones(server, engine):
     """The same random writes go to a table whose partitions have expired and to one whose partitions stay."""
     chance, (arguments, properties) = random.Random(engine), ENGINES[engine]
@@ -94,7 +117,9 @@ def test_expired_partitions_behave_like_live_ones(server, engine):
         assert lookup(server, "t", keys) == scan(server, "t") == scan(server, "model")
     assert scan(server, "t", "--partition", f"day={OLD}") == scan(server, "model", "--partition", f"day={OLD}")
     for condition in (f"id IN (1, 2, 3) AND day = '{OLD}'", f"id IN (1, 2, 3) AND day = '{TODAY}'", "a > 4"):
-        found, expected = (sql.values(server, f"SELECT b FROM {table} WHERE {condition} ORDER BY id, day") for table in ("t", "model"))
+        found, expected = (
+            sql.values(server, f"SELECT b FROM {table} WHERE {condition} ORDER BY id, day") for table in ("t", "model")
+        )
         assert found == expected
 
 
@@ -148,16 +173,39 @@ def test_paimon_reads_the_changes_in_their_original_partitions(make_server, tmp_
 
 
 def test_lake_rows_keep_every_type_and_follow_added_columns(server):
-    columns = ["id STRING", "day DATE", "n DECIMAL(20, 3)", "t TIMESTAMP(6)", "z TIMESTAMP_LTZ(3)", "c TIME(3)", "f FLOAT",
-               "l ARRAY<STRING>", "m MAP<STRING, INT>", "r ROW<x BYTES, y BOOLEAN>"]  # fmt: skip
+    columns = [
+        "id STRING",
+        "day DATE",
+        "n DECIMAL(20, 3)",
+        "t TIMESTAMP(6)",
+        "z TIMESTAMP_LTZ(3)",
+        "c TIME(3)",
+        "f FLOAT",
+        "l ARRAY<STRING>",
+        "m MAP<STRING, INT>",
+        "r ROW<x BYTES, y BOOLEAN>",
+    ]
     create(server, "t", *KEYED, columns=columns, properties={**OPTIONS, "table.auto-partition.time-format": "yyyy-MM-dd"})
     day = f"{OLD[:4]}-{OLD[4:6]}-{OLD[6:]}"
-    row = {"id": " é", "day": day, "n": "-12345678901234567.891", "t": "1969-12-31 23:59:59.999999", "z": "2024-02-29 12:00:00.001Z",
-           "c": "23:59:59.999", "f": -0.5, "l": ["", None, " x "], "m": {"k": None}, "r": {"x": "00ff", "y": True}}  # fmt: skip
+    row = {
+        "id": " é",
+        "day": day,
+        "n": "-12345678901234567.891",
+        "t": "1969-12-31 23:59:59.999999",
+        "z": "2024-02-29 12:00:00.001Z",
+        "c": "23:59:59.999",
+        "f": -0.5,
+        "l": ["", None, " x "],
+        "m": {"k": None},
+        "r": {"x": "00ff", "y": True},
+    }
     cli.write(server, "upsert", "t", [row, {"id": "nulls", "day": day}])
 
     def found():
-        return [json.loads(line) for line in strom(server, "lookup", "t", f'" é",{day}', f"nulls,{day}", "--output", "json").splitlines()]
+        return [
+            json.loads(line)
+            for line in strom(server, "lookup", "t", f'" é",{day}', f"nulls,{day}", "--output", "json").splitlines()
+        ]
 
     live = found()
     expire(server, "t", day)
@@ -220,8 +268,15 @@ class RawTable(Table):
 
     def __init__(self, client):
         columns = {"k": "INTEGER", "n": "INTEGER", "day": "STRING", "v": "STRING"}
-        super().__init__(client, "fluss.raw", columns, ["k", "n", "day"], partition_keys=["day"], bucket_key=["k"],
-                         properties={**OPTIONS, RETENTION: "3"})  # fmt: skip
+        super().__init__(
+            client,
+            "fluss.raw",
+            columns,
+            ["k", "n", "day"],
+            partition_keys=["day"],
+            bucket_key=["k"],
+            properties={**OPTIONS, RETENTION: "3"},
+        )
         self.historical = partition_ids(client, "raw")["__historical__"]
         self.wait(1, self.historical)
 
@@ -246,15 +301,20 @@ def test_invalid_and_repeated_writes_change_nothing(server):
         for sequence, rows in [(0, [(1, 1, OLD, "first")]), (1, [Gone(1, 1)]), (0, [(1, 1, OLD, "first")])]:
             table.put_into(OLD, rows, writer, sequence)
         assert table.find(OLD, (1, 1)) is None
-        for original, row, reason in [(None, (1, 1, OLD, "x"), "must name its original partition"),
-                                      (OLD, (1, 1, OLDER, "x"), f"belongs to partition {OLDER}"),
-                                      (TODAY, (1, 1, TODAY, "x"), "not a time past its retention"),
-                                      ("../x", (1, 1, "../x", "x"), "not a time past its retention")]:  # fmt: skip
+        for original, row, reason in [
+            (None, (1, 1, OLD, "x"), "must name its original partition"),
+            (OLD, (1, 1, OLDER, "x"), f"belongs to partition {OLDER}"),
+            (TODAY, (1, 1, TODAY, "x"), "not a time past its retention"),
+            ("../x", (1, 1, "../x", "x"), "not a time past its retention"),
+        ]:
             expect(error_of(lambda original=original, row=row: table.put_into(original, [row])).message, reason)
         bucket = table.place(OLD) + wire.blob(3, wire.indexed_batch([(1, OLD)]))
         body = wire.number(1, -1) + wire.number(2, table.id) + wire.number(3, 10_000) + wire.blob(4, bucket)
         expect(error_of(lambda: wire.base_offset(client.call(wire.PRODUCE_LOG, body, 1))).message, "use upserts")
-        assert [change[1:] for change in table.changelog(0, table.historical)] == [(1, (1, 1, OLD, "first")), (4, (1, 1, OLD, "first"))]
+        assert [change[1:] for change in table.changelog(0, table.historical)] == [
+            (1, (1, 1, OLD, "first")),
+            (4, (1, 1, OLD, "first")),
+        ]
         client.create_partition("fluss.raw", "day", TODAY)
         expect(error_of(lambda: table.find(TODAY, (1, 1))).message, "exists, but the request is for the lake")
 

@@ -16,8 +16,19 @@ from harness import error_of, expect, poll
 from http_api import ANY_PORT, Api
 from java_client import JavaClient
 from partitioned import (
-    INVALID_BUCKET_ROUTING, KEYED, LAKE, Java, bucket_counts, create, lookup, ordered, partition_ids, rows_of, scan, write,
-)  # fmt: skip
+    INVALID_BUCKET_ROUTING,
+    KEYED,
+    LAKE,
+    Java,
+    bucket_counts,
+    create,
+    lookup,
+    ordered,
+    partition_ids,
+    rows_of,
+    scan,
+    write,
+)
 from rows import Table
 from server import ROOT
 from tiering import ONE_LOCAL, TIERING, remote_files
@@ -140,8 +151,12 @@ def test_unsafe_rescales_are_refused_with_the_reason(server):
     create(server, "sums", *KEYED, properties=AGGREGATION)
     create(server, "iceberg", *KEYED, properties={**LAKE, **ICEBERG})
     create(server, "later", *KEYED, properties=ICEBERG)
-    for table, count, reason in [("flat", 2, "not partitioned"), ("sums", 3, "aggregation merge engine"),
-                                 ("iceberg", 3, "partition spec of an Iceberg table"), ("later", 5000, "max.bucket.num")]:  # fmt: skip
+    for table, count, reason in [
+        ("flat", 2, "not partitioned"),
+        ("sums", 3, "aggregation merge engine"),
+        ("iceberg", 3, "partition spec of an Iceberg table"),
+        ("later", 5000, "max.bucket.num"),
+    ]:
         expect(failure(server, "table", "alter", table, "--buckets", count), reason)
         assert json.loads(strom(server, "table", "info", table, "--output", "json"))["bucket_count_epoch"] == 0
     expect(failure(server, "table", "alter", "later", "--set", "bucket.num=7"), "does not change the bucket count")
@@ -150,7 +165,10 @@ def test_unsafe_rescales_are_refused_with_the_reason(server):
     with server.client() as client:
         head = wire.blob(1, wire.path("fluss.later")) + wire.number(2, False)
         option = wire.blob(3, wire.text(1, "owner") + wire.text(2, "ada") + wire.number(3, 0))
-        for body, reason in [(wire.blob(8, wire.number(1, 0)), "at least 1"), (option + wire.blob(8, wire.number(1, 9)), "alone")]:
+        for body, reason in [
+            (wire.blob(8, wire.number(1, 0)), "at least 1"),
+            (option + wire.blob(8, wire.number(1, 9)), "alone"),
+        ]:
             expect(error_of(lambda body=body: client.call(wire.ALTER_TABLE, head + body, 1)).message, reason)
 
 
@@ -214,8 +232,22 @@ asyncio.run(main())
 
 @pytest.mark.full
 def test_clients_without_a_routing_count_get_an_error(server):
-    strom(server, "table", "create", "t", "--column", "k INT", "--column", "v STRING", "--primary-key", "k,v",
-          "--partition-by", "v", "--buckets", 4)  # fmt: skip
+    strom(
+        server,
+        "table",
+        "create",
+        "t",
+        "--column",
+        "k INT",
+        "--column",
+        "v STRING",
+        "--primary-key",
+        "k,v",
+        "--partition-by",
+        "v",
+        "--buckets",
+        4,
+    )
     with JavaClient("0.9.1", server.port) as java:
         java.do("connect", "open t")
         assert java.write("t", 1, "mon") == "ok"
@@ -223,8 +255,9 @@ def test_clients_without_a_routing_count_get_an_error(server):
         assert java.write("t", 2, "mon").startswith("error")
         assert java.ask("lookup t 1 mon").startswith("error")
     python = paimon_readers.tool_output(ROOT / "tests/compat/python/interpreter")
-    done = subprocess.run([python, "-c", OLD_PYTHON_WRITER, f"localhost:{server.port}"], capture_output=True, text=True,
-                          timeout=60, check=True)  # fmt: skip
+    done = subprocess.run(
+        [python, "-c", OLD_PYTHON_WRITER, f"localhost:{server.port}"], capture_output=True, text=True, timeout=60, check=True
+    )
     assert ["was rescaled" in line for line in done.stdout.splitlines()] == [True, True], done.stdout
     assert scan(server, "t") == [(1, "mon")]
 
