@@ -161,6 +161,8 @@ Result<SegmentRead> read_segment(SegmentIo& io, const SegmentView& segment, cons
   if (request.filter || request.projection) return read_chosen(io, segment, request, *start);
   SegmentRead nothing{{Slice(), request.from, request.from}, start->position};
   size_t size = STROM_TRY(read_size(io, segment, *start, request));
+  // A batch without records may be shorter than the longest header.
+  if (size > 0) size = std::max(size, header_bytes(segment, start->position));
   while (size > 0) {
     SharedBuffer buffer(size);
     STROM_TRY(io.read(segment.paths->log, start->position, buffer.bytes()));
