@@ -16,5 +16,13 @@ TEST(Backoff, Grows) {
   EXPECT_EQ(backoff.next(0), std::chrono::milliseconds(100));
 }
 
+TEST(Backoff, StaysShortDuringAFailoverAndGrowsAfterwards) {
+  Backoff backoff({.first = std::chrono::milliseconds(50), .longest = std::chrono::milliseconds(300)});
+  EXPECT_EQ(backoff.next_during_failover(0), std::chrono::milliseconds(50));
+  for (int i = 1; i < 20; ++i) EXPECT_EQ(backoff.next_during_failover(0), std::chrono::milliseconds(100));
+  EXPECT_EQ(backoff.next_during_failover(0), std::chrono::milliseconds(200));
+  EXPECT_EQ(backoff.next_during_failover(0), std::chrono::milliseconds(300));
+}
+
 }  // namespace
 }  // namespace strom::async

@@ -76,7 +76,8 @@ Task<Result<std::vector<int64_t>>> ask_leaders(Connection& connection, model::Ph
                                                          "the response is missing buckets of {}", path);
     if (!may_pass(failure.code)) co_return failure;
     connection.metadata().forget(path);
-    if (!co_await connection.pause(backoff.next(connection.random()), deadline)) co_return failure;
+    if (!co_await connection.pause(pause_after(failure.code, backoff, connection.random()), deadline))
+      co_return failure;
   }
   std::vector<int64_t> values;
   for (const auto& value : numbers.values) values.push_back(*value);

@@ -124,7 +124,8 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
     } else if (!may_pass(placement.code())) {
       co_return placement;
     }
-    if (!co_await connection_.pause(backoff.next(connection_.random()), deadline)) co_return placement;
+    if (!co_await connection_.pause(pause_after(placement.code(), backoff, connection_.random()), deadline))
+      co_return placement;
   }
 }
 

@@ -100,7 +100,7 @@ Task<void> BatchSender::locate(Target* target) {
     if (complete) break;
     target->trouble =
         make_error(ErrorCode::kLeaderNotAvailable, "buckets of {} have no leader", target->path);
-    co_await connection_.pause(backoff.next(connection_.random()), deadline);
+    co_await connection_.pause(backoff.next_during_failover(connection_.random()), deadline);
   }
   target->locating = false;
   wake();
@@ -172,7 +172,7 @@ void BatchSender::settle(Target& target, BatchQueue& queue) {
   auto failure = queue.take_failure();
   if (!failure) return;
   if (!may_pass(failure->code)) return fail(*failure);
-  queue.pause(now, connection_.random());
+  queue.pause(now, connection_.random(), failure->code);
   if (means_stale_metadata(failure->code) && !target.locating) {
     target.locating = true;
     scope_.spawn(locate(&target));

@@ -69,7 +69,7 @@ Task<Result<std::shared_ptr<const Placement>>> Connection::placement(model::Phys
   while (true) {
     auto found = co_await metadata_.placement(path, table, attempt(deadline));
     if (found.ok() || !may_pass(found.code())) co_return found;
-    if (!co_await pause(backoff.next(random()), deadline)) co_return found;
+    if (!co_await pause(pause_after(found.code(), backoff, random()), deadline)) co_return found;
   }
 }
 
@@ -96,7 +96,7 @@ Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payl
     }
     if (!may_pass(failure.code)) co_return failure;
     if (means_stale_metadata(failure.code)) metadata_.forget_coordinator();
-    if (!co_await pause(backoff.next(random()), deadline)) co_return failure;
+    if (!co_await pause(pause_after(failure.code, backoff, random()), deadline)) co_return failure;
   }
 }
 

@@ -49,7 +49,8 @@ Task<Result<KvScanner::Page>> KvScanner::first_page(const Bucket* bucket) {
     // Others, or scans that were left alone, take all places for a while.
     if (!may_pass(code) && code != ErrorCode::kTooManyScanners) co_return page;
     if (means_stale_metadata(code)) connection_.metadata().forget(bucket->path);
-    if (!co_await connection_.pause(backoff.next(connection_.random()), deadline)) co_return page;
+    if (!co_await connection_.pause(pause_after(page.code(), backoff, connection_.random()), deadline))
+      co_return page;
   }
 }
 

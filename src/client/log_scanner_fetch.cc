@@ -199,7 +199,7 @@ void LogScanner::retry(Bucket& bucket, const Error& error, bool projected) {
     return fail(unreadable(bucket.source.path, bucket.key.bucket, bucket.next, error));
   }
   bucket.last_error = error;
-  bucket.retry_at = now + bucket.backoff.next(connection_.random());
+  bucket.retry_at = now + pause_after(error.code, bucket.backoff, connection_.random());
 }
 
 std::optional<Error> LogScanner::retrying() const {

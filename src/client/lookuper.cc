@@ -199,7 +199,8 @@ Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSende
     const Error failure = *round->failure;
     if (!may_pass(failure.code)) co_return failure;
     if (means_stale_metadata(failure.code)) forget_places();
-    if (!co_await connection_.pause(backoff.next(connection_.random()), deadline)) co_return failure;
+    if (!co_await connection_.pause(pause_after(failure.code, backoff, connection_.random()), deadline))
+      co_return failure;
   }
   Values values;
   values.reserve(rows.size());
