@@ -14,6 +14,7 @@
 
 #include "async/alarm.h"
 #include "async/asio_loop.h"
+#include "async/refusal.h"
 
 namespace strom::async {
 namespace {
@@ -297,6 +298,17 @@ void end_when_nobody_answers(tcp::socket& socket) {
   ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_USER_TIMEOUT, &kMilliseconds, sizeof(kMilliseconds));
 }
 
+bool is_unusable_address(const boost::system::error_code& error) {
+  return error.value() == EADDRNOTAVAIL || error.value() == EAFNOSUPPORT || error.value() == ENETUNREACH;
+}
+
+// A connect to a closed local port may get that port as its own, and would keep the server from restarting.
+bool is_connected_to_itself(const tcp::socket& socket) {
+  boost::system::error_code error;
+  const tcp::endpoint local = socket.local_endpoint(error);
+  return !error && local == socket.remote_endpoint(error);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Listener>> AsioNetwork::listen(EventLoop& loop, const Address& address) {
@@ -338,8 +350,17 @@ Task<Result<std::unique_ptr<Connection>>> AsioNetwork::connect(EventLoop& loop, 
   auto error = co_await OperationAwaiter<decltype(resolve)>(alarm, deadline, std::move(resolve));
   if (error) co_return network_error("failed to resolve", address.to_string(), error.message());
   tcp::socket socket(context_of(loop));
-  auto connect = [&](auto handler) { boost::asio::async_connect(socket, found, std::move(handler)); };
+  // Asio reports only the error of the last address, which may be one that this machine cannot use.
+  bool refused = false;
+  auto note = [&refused](const boost::system::error_code& previous, const tcp::endpoint&) {
+    refused = refused || previous == boost::asio::error::connection_refused;
+    return true;
+  };
+  auto connect = [&](auto handler) { boost::asio::async_connect(socket, found, note, std::move(handler)); };
   error = co_await OperationAwaiter<decltype(connect)>(alarm, deadline, std::move(connect));
+  if (error == boost::asio::error::connection_refused || (refused && is_unusable_address(error)) ||
+      (!error && is_connected_to_itself(socket)))
+    co_return connection_refused(address);
   if (error) co_return network_error("failed to connect to", address.to_string(), error.message());
   end_when_nobody_answers(socket);
   co_return std::unique_ptr<Connection>(

@@ -3,6 +3,7 @@
 #include <deque>
 #include <optional>
 
+#include "async/refusal.h"
 #include "async/sim.h"
 #include "async/wait_list.h"
 
@@ -51,6 +52,7 @@ struct SimPipe {
   std::vector<News> late;  // while the link is stalled
   size_t in_flight = 0;
   bool ended = false;   // the writer has closed and all has arrived
+  bool used = false;    // something was sent
   bool broken = false;  // lost: both ends get errors
   Instant last_arrival{};
   // Of the loops that the two ends live on.
@@ -127,6 +129,7 @@ class SimConnection final : public Connection {
 
  private:
   void send(ByteView bytes, bool is_end) {
+    out_->used = true;
     out_->in_flight += bytes.size();
     out_->last_arrival = std::max(out_->last_arrival, fabric_.world_.now() + fabric_.delay());
     fabric_.world_.schedule(out_->last_arrival,
@@ -217,8 +220,8 @@ class SimNetwork final : public Network {
     }
     auto found = fabric_.listeners_.find(address);
     if (*crashed_ || deadline.stopped() || fabric_.is_cut(machine_, address.host) ||
-        found == fabric_.listeners_.end()) {
-      co_return net_error("failed to connect to", name, "connection refused");
+        fabric_.refusing_.contains({machine_, address.host}) || found == fabric_.listeners_.end()) {
+      co_return connection_refused(address);
     }
     struct Pending {
       explicit Pending(EventLoop& l) : changed(l) {}
@@ -284,6 +287,16 @@ void SimFabric::cut(const std::string& a, const std::string& b) {
 void SimFabric::heal(const std::string& a, const std::string& b) {
   cuts_.erase({std::min(a, b), std::max(a, b)});
 }
+
+void SimFabric::refuse(const std::string& from, const std::string& to) {
+  refusing_.emplace(from, to);
+  for (const auto& pipe : pipes()) {
+    const bool between = (pipe->from == from && pipe->to == to) || (pipe->from == to && pipe->to == from);
+    if (between && !pipe->used) pipe->break_now();
+  }
+}
+
+void SimFabric::admit(const std::string& from, const std::string& to) { refusing_.erase({from, to}); }
 
 void SimFabric::stall(const std::string& from, const std::string& to) { stalled_.emplace(from, to); }
 

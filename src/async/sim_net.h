@@ -28,6 +28,10 @@ class SimFabric {
   void cut(const std::string& a, const std::string& b);
   void heal(const std::string& a, const std::string& b);
   bool is_cut(const std::string& a, const std::string& b) const;
+  // Refuses new connections in this direction until admit(), and breaks those that have carried nothing yet.
+  // To a probe, that looks like a crash.
+  void refuse(const std::string& from, const std::string& to);
+  void admit(const std::string& from, const std::string& to);
   // In this direction nothing arrives until release(): then all that was sent does, in its order, also that a
   // connection has ended. New connections between the two wait.
   void stall(const std::string& from, const std::string& to);
@@ -50,7 +54,8 @@ class SimFabric {
   SimWorld& world_;
   std::map<Address, SimListener*> listeners_;
   std::set<std::pair<std::string, std::string>> cuts_;
-  std::set<std::pair<std::string, std::string>> stalled_;  // from, to
+  std::set<std::pair<std::string, std::string>> stalled_;   // from, to
+  std::set<std::pair<std::string, std::string>> refusing_;  // likewise
   std::vector<std::weak_ptr<SimPipe>> pipes_;
   int next_port_ = 20000;
 };

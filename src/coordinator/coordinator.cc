@@ -286,6 +286,7 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
     }
   }
   sender_.keep_only(state_.servers);
+  for (const ServerId server : state_.crashed) sender_.forget(server);
   if (const auto* servers = std::get_if<ServersChanged>(&pending->event)) {
     for (const auto& [server, registration] : servers->joined) sender_.forget(server);
   }

@@ -6,7 +6,7 @@ namespace {
 
 // A leader that is told of other replicas in sync goes on as it was.
 bool leads_already(const State& before, const BucketLeadership& told) {
-  if (!before.servers.contains(told.leadership.leader)) return false;
+  if (!before.is_reachable(told.leadership.leader)) return false;
   const auto place = before.find_bucket(told.bucket);
   return place && place->bucket->leadership.leader_epoch == told.leadership.leader_epoch;
 }
@@ -46,7 +46,7 @@ ClusterHealth cluster_health(const State& state, const PendingLeaders& pending) 
     health.replicas += static_cast<int32_t>(place.bucket->replicas.size());
     health.in_sync += static_cast<int32_t>(leadership.isr.size());
     ++health.buckets;
-    const bool led = state.serves(leadership.leader, bucket);
+    const bool led = state.serves(leadership.leader, bucket) && state.is_reachable(leadership.leader);
     if (led && !pending.contains(bucket)) ++health.active_leaders;
   });
   return health;

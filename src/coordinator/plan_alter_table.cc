@@ -88,7 +88,8 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   plan.writes.push_back(
       Operation::set(model::node_paths::table(table.path), to_buffer(altered.registration.to_json())));
   tell_table(state, altered, plan);
-  plan.changes.push_back(PutTable{std::move(altered)});
+  plan.changes.push_back(PutTable{altered});
+  reassign_standbys(state, altered, plan);
   return plan;
 }
 

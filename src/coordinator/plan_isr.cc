@@ -72,12 +72,25 @@ Result<std::vector<ServerId>> members(const State& state, ServerId leader, const
                     "bucket {}: the proposed ISR does not include the leader {}", change.bucket, leader);
 }
 
+// A leader proposes a follower that has just crashed for as long as that has all rows below the high
+// watermark. Eligible replicas freeze the watermark, so a change that clears them is made without it.
+IsrChange without_lost_joiners(const State& state, size_t minimum, ServerId leader, const IsrChange& change,
+                               const LeaderAndIsr& now) {
+  if (now.eligible.empty()) return change;
+  IsrChange reduced = change;
+  std::erase_if(reduced.isr, [&](const IsrChange::Member& member) {
+    return !contains(now.isr, member.server) && !check_alive(state, leader, change.bucket, member).ok();
+  });
+  return reduced.isr.size() >= minimum ? reduced : change;
+}
+
 // The bucket as its leader wants it.
 Result<LeaderAndIsr> adjust(const State& state, size_t minimum, ServerId leader, const IsrChange& change,
                             const BucketState& bucket) {
   LeaderAndIsr next = bucket.leadership;
   STROM_TRY(check_epochs(state, leader, change, next));
-  set_in_sync(next, STROM_TRY(members(state, leader, change, bucket)), minimum);
+  const IsrChange possible = without_lost_joiners(state, minimum, leader, change, next);
+  set_in_sync(next, STROM_TRY(members(state, leader, possible, bucket)), minimum);
   next.bucket_epoch = next.bucket_epoch.next();
   next.coordinator_epoch = state.epoch;
   return next;
@@ -101,7 +114,9 @@ Plan plan_adjust_isr(const State& state, const Settings& settings, const AdjustI
     BucketState& bucket = buckets.try_emplace(change.bucket, *place->bucket).first->second;
     auto next = adjust(state, minimum, event.leader, change, bucket);
     if (next.ok()) {
-      bucket.leadership = with_standby(*place->table, bucket.replicas, std::move(*next));
+      const LeaderAndIsr before =
+          std::exchange(bucket.leadership, with_standby(*place->table, bucket.replicas, std::move(*next)));
+      tell_standbys(state, before, {place->path(), change.bucket, bucket.replicas, bucket.leadership}, plan);
       put_leadership(*place, change.bucket, bucket.leadership, plan);
       caches.update.buckets.push_back(
           {{place->table->path, place->partition_name()}, change.bucket, bucket.replicas, bucket.leadership});

@@ -20,11 +20,11 @@ constexpr int64_t kMoveTimeoutMs = 120'000;  // then others don't wait for it an
 
 Layout layout_of(const State& state) {
   Layout layout;
-  for (const auto& [server, registration] : state.servers)
+  for (const auto& [server, registration] : state.reachable_servers())
     layout.servers[server] = {registration.rack.value_or(""), state.server_tags.tags.contains(server)};
   for (const auto& [server, tag] : state.server_tags.tags) {
     // Its replicas are made anew elsewhere.
-    if (!state.servers.contains(server) && tag == model::ServerTag::kPermanentOffline)
+    if (!state.is_reachable(server) && tag == model::ServerTag::kPermanentOffline)
       layout.servers[server].leaves = true;
   }
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {

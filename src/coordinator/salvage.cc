@@ -32,8 +32,10 @@ std::vector<TableBucket> lost_buckets(const State& state) {
 size_t count_alive(const State& state, const TableBucket& bucket) {
   const auto place = state.find_bucket(bucket);
   if (!place) return 0;
-  return static_cast<size_t>(std::ranges::count_if(
-      place->bucket->replicas, [&](ServerId replica) { return state.is_usable(replica, bucket); }));
+  // A crash verdict must not hasten an unclean election: the server may restart with the longest log.
+  return static_cast<size_t>(std::ranges::count_if(place->bucket->replicas, [&](ServerId replica) {
+    return state.is_usable(replica, bucket) || state.crashed.contains(replica);
+  }));
 }
 
 // Without the replica that left the ISR last, more may be lost than the rows that were not fsynced.

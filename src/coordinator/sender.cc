@@ -61,6 +61,18 @@ void add_bucket_counts(const State& state, MetadataUpdate& update) {
   }
 }
 
+// The servers that clients are told of. A crashed one is among them while it has no successor for a bucket:
+// the verdict may be wrong.
+std::map<ServerId, model::TabletServerRegistration> published_servers(const State& state) {
+  auto published = state.reachable_servers();
+  if (state.crashed.empty()) return published;
+  state.each_bucket([&](const BucketPlace& place, const TableBucket&) {
+    const ServerId leader = place.bucket->leadership.leader;
+    if (state.crashed.contains(leader)) published.try_emplace(leader, state.servers.at(leader));
+  });
+  return published;
+}
+
 }  // namespace
 
 async::Task<void> Delivery::wait(async::Deadline deadline) {
@@ -82,13 +94,16 @@ std::shared_ptr<Delivery> Sender::send(const State& state, std::vector<Send> sen
   for (Send& send : sends) {
     if (auto* news = std::get_if<UpdateMetadata>(&send)) {
       add_bucket_counts(state, news->update);
-      for (ServerId server : news->servers)
-        enqueue(receiver(server), {*news, state.epoch, state.servers, delivery});
+      const auto published = published_servers(state);
+      for (ServerId server : news->servers) {
+        if (!state.crashed.contains(server))
+          enqueue(receiver(server), {*news, state.epoch, published, delivery});
+      }
       continue;
     }
     if (auto* notice = std::get_if<NotifyLeaders>(&send)) add_snapshot_offsets(state, *notice);
     const Receiver to = receiver(std::visit(ReceiverOf(), send));
-    enqueue(to, {std::move(send), state.epoch, {}, delivery});
+    if (!state.crashed.contains(to.server)) enqueue(to, {std::move(send), state.epoch, {}, delivery});
   }
   return delivery;
 }

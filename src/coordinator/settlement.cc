@@ -1,5 +1,7 @@
 #include "coordinator/settlement.h"
 
+#include "base/contains.h"
+
 namespace strom::coordinator {
 
 namespace {
@@ -94,7 +96,10 @@ ServerId Settlement::decide(const BucketPlace& place, const TableBucket& bucket)
   // Only the leader counts on who is in sync.
   for (ServerId server : now.replicas) {
     const bool begins_anew = uninformed_.contains(server) || retried_.contains({server, bucket});
-    const bool concerned = new_epoch || (changed && server == now.leadership.leader);
+    const bool standby_changed =
+        is_usable({server, bucket}) &&
+        contains(before.standby_replicas, server) != contains(now.leadership.standby_replicas, server);
+    const bool concerned = new_epoch || standby_changed || (changed && server == now.leadership.leader);
     if (live_.contains(server) && !crashed_.contains(server) && (begins_anew || concerned))
       notices_[server].push_back(now);
   }

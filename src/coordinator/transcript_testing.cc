@@ -272,6 +272,10 @@ std::optional<Event> parse_server_event(const Command& command) {
   }
   if (command.name() == "stop-server")
     return StopServer{parse_server(command.word(0)), model::Incarnation(command.number("incarnation", -1))};
+  if (command.name() == "server-crashed" || command.name() == "server-reachable") {
+    return CrashVerdict{parse_server(command.word(0)), model::Incarnation(command.number("incarnation", -1)),
+                        command.name() == "server-crashed"};
+  }
   if (command.name() == "retry-replicas") return RetryReplicas{};
   if (command.name() != "replicas-stopped") return std::nullopt;
   ReplicasStopped event{parse_server(command.word(0)), {}};

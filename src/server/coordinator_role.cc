@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "base/uuid.h"
+#include "coordinator/crash_detector.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/plan.h"
 #include "model/node_paths.h"
@@ -72,6 +73,8 @@ struct CoordinatorRole::Term {
                      coordinator::EventMetrics(metrics.child("event"))}),
         remote(home.runtime(), home.loop(), *home.facts().remote, coordinator, remote_config(options)),
         salvage(home.loop(), coordinator, control),
+        crashes(home.runtime().network(), home.loop(), coordinator,
+                options.get(option::kInternalListenerName)),
         lake(home.runtime(), home.loop(),
              {*home.facts().remote, coordinator, control, home.facts().lake,
               own_address(options, address.endpoints)}) {}
@@ -87,6 +90,7 @@ struct CoordinatorRole::Term {
     co_await salvage.stop();
     co_await remote.stop();
     co_await coordinator.stop();
+    co_await crashes.stop();
     co_await peers.close();
   }
 
@@ -95,6 +99,7 @@ struct CoordinatorRole::Term {
   coordinator::Coordinator coordinator;
   coordinator::Remote remote;
   coordinator::Salvage salvage;
+  coordinator::CrashDetector crashes;
   coordinator::Lake lake;
 };
 
@@ -110,10 +115,20 @@ CoordinatorRole::CoordinatorRole(const Services& home, Home& place, const Option
           metrics.scope("fluss_coordinator", {{"server_id", fmt::format("{}", home.facts().server)}})),
       metrics_(metric_scope_),
       election_(home.loop(), place.metastore, address_.id),
+      monitor_(home.runtime().network(), home.loop(), place.metastore, election_,
+               {.own = address_,
+                .listener = options.get(option::kInternalListenerName),
+                .evicts = options.get(option::kFastFailover),
+                .not_queued =
+                    [&place] {
+                      if (place.coordinator != nullptr)
+                        place.coordinator->resign("it is no longer in the election queue");
+                    }}),
       settled_(home.loop()),
       scope_(home.loop()) {}
 
 Task<Status> CoordinatorRole::start() {
+  if (own_ == nullptr) monitor_.start();
   scope_.spawn(stand());
   scope_.spawn(keep_metrics());
   while (!first_outcome_) co_await settled_.wait(async::Deadline{});
@@ -131,7 +146,11 @@ void CoordinatorRole::session_expired() {
   if (place_.coordinator != nullptr) place_.coordinator->resign("the metadata store session has ended");
 }
 
-Task<void> CoordinatorRole::stop() { return scope_.stop(); }
+Task<void> CoordinatorRole::stop() {
+  scope_.request_stop();
+  co_await monitor_.stop();
+  co_await scope_.stop();
+}
 
 Task<void> CoordinatorRole::stand() {
   async::Duration pause = kFirstPause;
@@ -181,8 +200,10 @@ Task<Status> CoordinatorRole::lead() {
   place_.remote = {term, &term->remote};
   place_.salvage = {term, &term->salvage};
   place_.lake = {term, &term->lake};
+  if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   const Status began = co_await term->coordinator.start();
   if (began.ok()) {
+    monitor_.recheck();  // it may have been evicted before it was active
     if (lost_sessions != lost_sessions_) session_expired();
     term->remote.start();
     term->salvage.start();

@@ -9,7 +9,7 @@
 #include "base/metrics.h"
 #include "base/options.h"
 #include "server/context.h"
-#include "server/election.h"
+#include "server/election_monitor.h"
 #include "server/metrics.h"
 
 namespace strom::server {
@@ -47,6 +47,7 @@ class CoordinatorRole {
   const MetricScope metric_scope_;
   CoordinatorMetrics metrics_;
   Election election_;
+  ElectionMonitor monitor_;
   uint64_t lost_sessions_ = 0;
   std::optional<Status> first_outcome_;  // of start()
   async::WaitList settled_;

@@ -24,13 +24,13 @@ class Election {
   // Gives up the place, if there is one.
   async::Task<Status> leave();
 
- private:
   struct Queue {
     std::vector<std::string> names;   // who may lead first comes first
     std::optional<size_t> own_place;  // nothing: not in it
   };
   async::Task<Result<Queue>> look();
 
+ private:
   metastore::Metastore& store_;
   const std::string id_;
   async::WaitList changed_;

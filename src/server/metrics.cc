@@ -34,12 +34,12 @@ void CoordinatorMetrics::take(const coordinator::Coordinator& coordinator) const
     led_kv += is_led && place.table->schema.has_primary_key() ? 1 : 0;
     lagging += is_led && leadership.isr.size() < place.bucket->replicas.size() ? 1 : 0;
     for (const model::ServerId server : place.bucket->replicas) {
-      if (!state.servers.contains(server)) missing.insert(server);
+      if (!state.is_reachable(server)) missing.insert(server);
     }
   });
   for (const auto& [key, deletion] : state.deletions) remaining += deletion.remaining.size();
   leads.set(leading ? 1 : 0);
-  servers.set(static_cast<double>(state.servers.size()));
+  servers.set(static_cast<double>(state.servers.size() - state.crashed.size()));
   missing_servers.set(static_cast<double>(missing.size()));
   under_replicated.set(static_cast<double>(lagging));
   tables.set(static_cast<double>(state.tables.size()));

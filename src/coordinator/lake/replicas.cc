@@ -25,7 +25,7 @@ Task<LakeDelivery> notify_lake_replicas(async::EventLoop& loop, const State& sta
     const auto place = state.find_bucket(bucket);
     if (!place) continue;
     for (const ServerId server : lake_audience_of(*place->bucket, audience)) {
-      if (state.servers.contains(server))
+      if (state.is_reachable(server))
         notices.try_emplace(server, notice).first->second.offsets[bucket] = offset;
     }
   }

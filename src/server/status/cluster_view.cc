@@ -26,7 +26,8 @@ std::string bucket_health_name(BucketHealth health) {
 BucketHealth bucket_health(const Coordinator& coordinator, const BucketPlace& place,
                            const model::TableBucket& id) {
   const model::LeaderAndIsr& leadership = place.bucket->leadership;
-  if (!coordinator.state().serves(leadership.leader, id))
+  if (!coordinator.state().serves(leadership.leader, id) ||
+      !coordinator.state().is_reachable(leadership.leader))
     return leadership.isr.empty() && leadership.eligible.empty() ? BucketHealth::kLost
                                                                  : BucketHealth::kLeaderless;
   if (coordinator.is_activating(id)) return BucketHealth::kActivating;
@@ -104,6 +105,10 @@ void write_cluster_server(const Coordinator& coordinator, model::ServerId id, Se
   const bool live = state.servers.contains(id);
   server.set_id(id.value);
   server.set_state(!live ? "missing" : state.stopping.contains(id) ? "stopping" : "live");
+  if (state.crashed.contains(id)) {
+    server.set_state("unreachable");
+    server.set_error("it refuses connections");
+  }
   server.set_replicas(load.replicas);
   server.set_leaders(load.leaders);
   if (const auto tag = state.server_tags.tags.find(id); tag != state.server_tags.tags.end())
@@ -187,12 +192,16 @@ void write_bucket_status(const coordinator::State& state, const BucketPlace& pla
   const model::LeaderAndIsr& leadership = place.bucket->leadership;
   write(place.path(), *status.mutable_path());
   write(id, *status.mutable_bucket());
-  if (state.serves(leadership.leader, id)) status.set_leader(leadership.leader.value);
+  const auto is_online = [&](model::ServerId server) {
+    return state.serves(server, id) && state.is_reachable(server);
+  };
+  if (is_online(leadership.leader)) status.set_leader(leadership.leader.value);
   status.set_leader_epoch(leadership.leader_epoch.value);
   for (const model::ServerId server : leadership.isr) status.add_isr(server.value);
+  for (const model::ServerId server : leadership.standby_replicas) status.add_standby_replicas(server.value);
   for (const model::ServerId server : place.bucket->replicas) {
     status.add_replicas(server.value);
-    if (!state.serves(server, id)) status.add_offline_replicas(server.value);
+    if (!is_online(server)) status.add_offline_replicas(server.value);
   }
 }
 

@@ -1,0 +1,66 @@
+#include "coordinator/crash_detector.h"
+
+#include "base/logging.h"
+
+namespace strom::coordinator {
+
+using async::Task;
+
+Task<void> CrashDetector::run() {
+  while (!scope_.stopping()) {
+    update_watches();
+    co_await coordinator_.changed().wait(scope_.until_stopped());
+  }
+  for (const auto& [server, watch] : watches_) watch->stop.request_stop();
+}
+
+void CrashDetector::update_watches() {
+  const State& state = coordinator_.state();
+  std::erase_if(watches_, [&state](const auto& entry) {
+    if (state.servers.contains(entry.first)) return false;
+    entry.second->stop.request_stop();
+    return true;
+  });
+  for (const auto& [server, registration] : state.servers) {
+    const bool crashed = state.crashed.contains(server);
+    std::shared_ptr<Watch>& watch = watches_[server];
+    if (watch != nullptr && watch->registration == registration && watch->crashed == crashed) continue;
+    VerdictBackoff backoff;
+    if (watch != nullptr) {
+      watch->stop.request_stop();
+      if (watch->registration.life == registration.life) {
+        backoff = watch->backoff;
+        if (watch->crashed && !crashed) backoff.note_wrong_verdict(scope_.loop().now());
+      }
+    }
+    watch = std::make_shared<Watch>();
+    watch->server = server;
+    watch->registration = registration;
+    watch->crashed = crashed;
+    watch->backoff = backoff;
+    // Only Strom's leaders clear the eligible replicas that a verdict leaves.
+    const model::Endpoint* endpoint = model::find_endpoint(registration.endpoints, listener_);
+    if (endpoint != nullptr && registration.life.incarnation != model::kNoIncarnation)
+      scope_.spawn(probe(watch, {endpoint->host, endpoint->port}));
+  }
+}
+
+Task<void> CrashDetector::probe(std::shared_ptr<Watch> watch, async::Address address) {
+  CrashProbe prober(network_, scope_.loop(), address, watch->stop);
+  while (coordinator_.leads()) {
+    if (watch->crashed) {
+      if (!co_await prober.until_accepted()) break;
+      log_info("coordinator", "tablet server accepts connections again server={} address={}", watch->server,
+               address.to_string());
+    } else {
+      if (!co_await prober.until_refused(watch->backoff.patience(scope_.loop().now()))) break;
+      log_warn("coordinator", "tablet server refuses connections, failing over server={} address={}",
+               watch->server, address.to_string());
+    }
+    // If it takes effect, this watch is replaced; otherwise it is repeated.
+    (void)co_await coordinator_.submit(
+        CrashVerdict{watch->server, watch->registration.life.incarnation, !watch->crashed});
+  }
+}
+
+}  // namespace strom::coordinator
