@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "model/historical.h"
+#include "replica/standby.h"
 
 namespace strom::replica {
 
@@ -78,6 +79,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   }
   wake();
   if (!leads) STROM_CO_TRY(co_await stop_leading());
+  if (standby_ != nullptr && !is_standby()) standby_->retire();
   if (!leads && new_leader) begin_to_follow();
   changes_role_ = false;
   co_return Status();
@@ -86,7 +88,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
 // What this leader has appended is in the log when it returns, to be compared with what the next one has.
 Task<Status> Replica::stop_leading() {
   followers_.reset();
-  const Status closed = co_await close_state(false);
+  const Status closed = co_await close_tablet();
   if (!closed.ok()) {
     log_warn("replica", "failed to close KV store bucket={} reason={}", bucket(), closed.error().message);
   }

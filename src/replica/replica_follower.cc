@@ -48,9 +48,11 @@ Task<Status> Replica::take(CopyAnswer answer) {
     if (!appended.ok()) co_return appended.error();
   }
   const Offset certain = std::min(answer.high_watermark, log_->end_offset());
+  if (!trusts_watermark()) STROM_CO_TRY(co_await discard_state_above(certain));
   high_watermark_ = trusts_watermark() ? std::max(high_watermark_, certain) : certain;
   watermark_epoch_ = leader_epoch();
   set_min_retain_offset(answer.min_retain);
+  update_standby();
   co_return Status();
 }
 

@@ -4,6 +4,7 @@
 #include "base/logging.h"
 #include "format/kv_batch.h"
 #include "replica/replica.h"
+#include "replica/standby.h"
 
 namespace strom::replica {
 
@@ -55,7 +56,9 @@ Result<std::shared_ptr<kv::KvTablet>> Replica::kv() const {
 Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSource& stop) {
   if (!table_->has_primary_key()) co_return Status();
   if (kv_ != nullptr && !kv_->broken()) co_return Status();
-  STROM_CO_TRY(co_await close_state(false));
+  STROM_CO_TRY(co_await close_tablet());
+  const std::shared_ptr<Standby> standby = standby_;
+  if (standby != nullptr) co_await standby->finish(stop);
   auto table = STROM_CO_TRY(co_await schemas_->state_table(table_));
   // The watermark moves before the state is there: who comes in sync meanwhile must have what the state gets.
   if (followers_) {
@@ -64,9 +67,10 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
   } else if (decides_alone(role)) {
     high_watermark_ = log_->end_offset();
   }
-  kv_ = STROM_CO_TRY(co_await kv::KvTablet::open(*config_.states,
-                                                 {path_, config_.state_directory, std::move(table), &tiers_},
-                                                 *log_, high_watermark_, stop));
+  kv_ = STROM_CO_TRY(co_await kv::KvTablet::open(
+      *config_.states, {path_, config_.state_directory, std::move(table), &tiers_}, *log_, high_watermark_,
+      stop, standby != nullptr ? &standby->state() : nullptr));
+  standby_ = nullptr;
   kv_->on_corruption(config_.on_corrupt_state);
   // The watermark is written down now and then only; the state has nothing that was above it (INV-6).
   high_watermark_ = std::max(high_watermark_, kv_->mark().applied);
@@ -92,7 +96,14 @@ Task<Status> Replica::refresh_state() {
   co_return Status();
 }
 
+Task<Status> Replica::close_tablet() {
+  loop_.cancel(std::exchange(ask_store_again_, async::kNoTimer));
+  if (auto kv = std::exchange(kv_, nullptr)) co_return co_await kv->close();
+  co_return Status();
+}
+
 Task<Status> Replica::close_state(bool remove_data) {
+  co_await close_standby(!remove_data);
   loop_.cancel(std::exchange(ask_store_again_, async::kNoTimer));
   if (auto kv = std::exchange(kv_, nullptr)) co_return co_await (remove_data ? kv->remove() : kv->close());
   if (!remove_data || !table_->has_primary_key()) co_return Status();

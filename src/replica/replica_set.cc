@@ -8,6 +8,7 @@
 #include "kv/store_directory.h"
 #include "model/historical.h"
 #include "replica/log_opener.h"
+#include "replica/standby.h"
 
 namespace strom::replica {
 
@@ -82,6 +83,7 @@ ReplicaSet::ReplicaSet(async::EventLoop& loop, Surroundings around, Config confi
       config_(std::move(config)),
       server_(config_.fetch.server),
       idle_(loop),
+      standby_limits_(config_.standby_stores ? std::make_shared<StandbyLimits>(loop) : nullptr),
       fetcher_(states_.runtime, loop, around.peers, config_.fetch,
                [this](std::shared_ptr<Replica> replica, Error reason) {
                  scope_.spawn(fail_later(std::move(replica), std::move(reason)));
@@ -176,6 +178,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
       .states = &states_,
       .state_directory = state,
       .on_corrupt_state = std::bind_front(&ReplicaSet::fail_corrupt_state, this, order.bucket),
+      .standby_limits = standby_limits_,
       .remote_logs = remote_logs_,
       .table_traffic = traffic_.of(order.bucket.table)};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),

@@ -12,7 +12,9 @@ using model::Offset;
 remote::Retention Replica::retention(model::Timestamp now) const {
   // INV-7: a KV store is rebuilt from a snapshot and the changelog after it.
   const Offset keep_from =
-      table_->has_primary_key() ? std::min(high_watermark_, min_retain_) : high_watermark_;
+      table_->has_primary_key()
+          ? std::min({high_watermark_, min_retain_, standby_offset().value_or(high_watermark_)})
+          : high_watermark_;
   const model::TableOptions& options = table_->options;
   remote::Retention retention{.ttl = options.log_ttl,
                               .local_ttl = options.log_local_ttl.value_or(options.log_ttl),

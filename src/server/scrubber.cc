@@ -57,7 +57,7 @@ Task<ActiveScrubStep> scrub_active_part(TabletShard& shard, TableBucket bucket, 
   co_return ActiveScrubStep{read->next_offset, last.end, read->records.size()};
 }
 
-// Only a leader has an open KV store.
+// Only a leader's KV store is scrubbed.
 Task<kv::StoreScrubStep> scrub_store_file(TabletShard& shard, TableBucket bucket, kv::StoreScrubStep last) {
   const auto replica = shard.replicas.find(bucket);
   if (!replica.ok()) co_return kv::StoreScrubStep{.done = true};

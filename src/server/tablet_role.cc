@@ -37,7 +37,8 @@ replica::ReplicaSet::Config replica_config(const Options& options, model::Server
                     .max_bucket_bytes = bytes(option::kReplicaFetchMaxBucketBytes),
                     .min_bytes = bytes(option::kReplicaFetchMinBytes),
                     .max_wait = options.get(option::kReplicaFetchMaxWait),
-                    .longest_pause = options.get(option::kReplicaFetchBackoff)}};
+                    .longest_pause = options.get(option::kReplicaFetchBackoff)},
+          .standby_stores = options.get(option::kKvStandby)};
 }
 
 ScannerLimits scanner_limits(const Options& options) {

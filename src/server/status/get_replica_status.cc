@@ -25,6 +25,7 @@ void write_replica_status(const ReplicaSample& replica, proto::PbReplicaStatus& 
   if (replica.last_write != model::kNoTimestamp) status.set_last_write_ms(replica.last_write.value);
   status.set_bytes_in(replica.writes.bytes);
   status.set_rows_in(replica.writes.rows);
+  if (replica.standby_offset) status.set_standby_offset(replica.standby_offset->value);
   if (!replica.leader) return;
   if (replica.log_start) status.set_remote_log_bytes(static_cast<int64_t>(replica.remote.remote_bytes));
   if (replica.remote.remote_end) status.set_remote_end_offset(replica.remote.remote_end->value);

@@ -82,6 +82,7 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
     sample.lake_end = lag->lake_end;
     sample.lake_lag = lag->age;
   }
+  sample.standby_offset = replica.standby_offset();
   if (const kv::KvTablet* store = replica.state_if_open()) {
     sample.kv_bytes = static_cast<int64_t>(store->store_bytes());
     sample.rows = store->mark().row_count;

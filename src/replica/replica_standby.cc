@@ -1,0 +1,58 @@
+// What a follower of a primary-key table does with its KV store: see standby.h.
+#include "base/contains.h"
+#include "kv/store_directory.h"
+#include "replica/replica.h"
+#include "replica/standby.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::Offset;
+
+bool Replica::is_standby() const {
+  return config_.standby_limits != nullptr && table_->has_primary_key() && !leads_ && !closed_ &&
+         contains(state_.standby_replicas, config_.server);
+}
+
+std::optional<Offset> Replica::standby_offset() const {
+  return standby_ != nullptr ? standby_->offset() : std::nullopt;
+}
+
+// Only with a watermark that the leader has confirmed: rows below it are never truncated (INV-6).
+void Replica::update_standby() {
+  if (!is_standby()) return;
+  if (standby_ == nullptr)
+    standby_ = std::make_shared<Standby>(*config_.states, *config_.standby_limits, *log_,
+                                         [this] { return standby_spec(); });
+  standby_->follow(high_watermark_);
+}
+
+// Without the remote log: the local one reaches back to the snapshots.
+Task<Result<kv::KvTablet::Spec>> Replica::standby_spec() {
+  auto table = STROM_CO_TRY(co_await schemas_->state_table(table_));
+  co_return kv::KvTablet::Spec{
+      .path = path_, .directory = config_.state_directory, .table = std::move(table)};
+}
+
+Task<void> Replica::close_standby(bool flush) {
+  const std::shared_ptr<Standby> standby = standby_;
+  if (standby == nullptr) co_return;
+  co_await standby->close(flush);
+  standby_ = nullptr;
+}
+
+// After an unclean election, rows that were committed may be uncommitted again, and be truncated later.
+Task<Status> Replica::discard_state_above(Offset committed) {
+  if (!table_->has_primary_key() || committed >= log_->end_offset()) co_return Status();
+  co_await close_standby(true);
+  if (closed_) co_return Status();
+  async::Runtime& runtime = config_.states->runtime;
+  const auto discard = [&]() -> Status {
+    if (runtime.disk().exists(config_.state_directory))
+      STROM_TRY(kv::StoreDirectory(runtime.disk(), config_.state_directory).prepare(committed));
+    return {};
+  };
+  co_return co_await async::run_on(runtime.pool(), loop_, discard);
+}
+
+}  // namespace strom::replica

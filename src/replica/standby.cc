@@ -1,0 +1,126 @@
+#include "replica/standby.h"
+
+#include "async/backoff.h"
+#include "base/logging.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::Offset;
+
+namespace {
+
+// Small writes are replayed together. A promotion replays what arrived within about this time.
+constexpr async::Duration kStandbyInterval = std::chrono::milliseconds(50);
+constexpr async::RetryPolicy kStandbyRetries{.first = std::chrono::milliseconds(200),
+                                             .longest = std::chrono::minutes(5)};
+// A batch may arrive before its schema does. A failure that lasts longer closes the store.
+constexpr int kToleratedStandbyFailures = 3;
+
+}  // namespace
+
+Standby::Standby(const kv::TabletSurroundings& states, StandbyLimits& limits, log::Log& log,
+                 MakeSpec make_spec)
+    : states_(states),
+      limits_(limits),
+      log_(log),
+      make_spec_(std::move(make_spec)),
+      changed_(states.loop),
+      closing_(states.loop),
+      scope_(states.loop) {
+  scope_.spawn(run());
+}
+
+void Standby::follow(Offset high_watermark) {
+  if (std::exchange(target_, high_watermark) != high_watermark) changed_.notify_all();
+}
+
+void Standby::retire() {
+  target_.reset();
+  interrupt();
+  changed_.notify_all();
+}
+
+void Standby::interrupt() {
+  if (round_) round_->request_stop();
+}
+
+Task<void> Standby::run() {
+  async::Backoff backoff(kStandbyRetries);
+  while (!scope_.stopping()) {
+    if (!target_ && state_.store != nullptr) {
+      co_await close_store(true);
+      continue;
+    }
+    if (!target_ || *target_ <= offset_.value_or(Offset(0))) {
+      co_await changed_.wait(scope_.until_stopped());
+      continue;
+    }
+    const Status done = co_await catch_up();
+    if (done.ok()) {
+      failures_ = 0;
+      backoff.reset();
+    } else {
+      co_await note_failure(done.error());
+    }
+    co_await async::sleep_for(states_.loop,
+                              done.ok() ? kStandbyInterval : backoff.next(states_.runtime.random()),
+                              &scope_.stop_source());
+  }
+}
+
+// Being interrupted is no failure.
+Task<Status> Standby::catch_up() {
+  auto spec = STROM_CO_TRY(co_await make_spec_());
+  const bool rebuilds = !offset_ || *offset_ < log_.start_offset();
+  StandbyLimits::Slots& slots = rebuilds ? limits_.rebuilding : limits_.tailing;
+  while (slots.free == 0 && !scope_.stopping()) co_await slots.freed.wait(scope_.until_stopped());
+  Status done;
+  if (target_ && !scope_.stopping()) {
+    --slots.free;
+    done = co_await kv::advance_standby(states_, std::move(spec), log_, *target_, round_.emplace(), state_);
+    ++slots.free;
+    if (round_->stop_requested()) done = Status();
+    round_.reset();
+    offset_ = state_.store != nullptr ? std::optional(state_.applied.applied) : std::nullopt;
+  }
+  if (slots.free > 0) slots.freed.notify_one();
+  if (rebuilds && done.ok() && offset_ && target_)
+    log_info("replica", "standby KV store opened bucket={} offset={}", log_.bucket(), *offset_);
+  co_return done;
+}
+
+Task<void> Standby::note_failure(Error error) {
+  if (++failures_ <= kToleratedStandbyFailures) co_return;
+  log_warn("replica", "standby KV store failed, retrying bucket={} reason={}", log_.bucket(), error.message);
+  co_await close_store(true);
+}
+
+Task<void> Standby::close_store(bool flush) {
+  const auto turn = co_await closing_.next();
+  offset_.reset();
+  if (state_.store == nullptr) co_return;
+  // If the flush fails, the next open replays more of the changelog.
+  co_await async::run_on(states_.runtime.pool(), states_.loop,
+                         [flush, store = std::move(state_.store)]() mutable {
+                           const bool flushed = flush && store->flush().ok();
+                           store.reset();
+                           return flushed;
+                         });
+}
+
+Task<void> Standby::finish(async::StopSource& stop) {
+  async::StopCallback with_server;
+  with_server.arm(&stop, [](void* self) { static_cast<Standby*>(self)->interrupt(); }, this);
+  if (stop.stop_requested()) interrupt();
+  co_await scope_.stop();
+  if (failures_ > 0) co_await close_store(true);
+}
+
+Task<void> Standby::close(bool flush) {
+  interrupt();
+  co_await scope_.stop();
+  co_await close_store(flush);
+}
+
+}  // namespace strom::replica

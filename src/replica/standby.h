@@ -1,0 +1,73 @@
+// Standby: the KV store of a follower that is next in line to lead. A background task replays the changelog
+// into it up to the high watermark, and promotion takes the open store over.
+//     changelog   |- in the store -|- replayed next -|- may yet be truncated -|
+//                               offset()       high watermark             log end
+// A failure only makes the next failover slower: it never affects replication.
+// docs/decisions/0034-fast-failover.md. Lives on: the bucket's shard. Upstream counterpart: the standby
+// replica of server/replica/Replica.
+#pragma once
+
+#include <functional>
+
+#include "async/scope.h"
+#include "async/turns.h"
+#include "kv/recovery.h"
+
+namespace strom::replica {
+
+// Bounds the downloads and the replay memory of one shard's standbys.
+struct StandbyLimits {
+  struct Slots {
+    size_t free;
+    async::WaitList freed;
+  };
+  explicit StandbyLimits(async::EventLoop& loop)
+      : rebuilding{2, async::WaitList(loop)}, tailing{8, async::WaitList(loop)} {}
+
+  Slots rebuilding;  // opening a store and catching up, which may take minutes
+  Slots tailing;
+};
+
+class Standby {
+ public:
+  using MakeSpec = std::function<async::Task<Result<kv::KvTablet::Spec>>()>;
+
+  // All references are valid until close() has returned.
+  Standby(const kv::TabletSurroundings& states, StandbyLimits& limits, log::Log& log, MakeSpec make_spec);
+
+  // The log is committed below `high_watermark`. An empty log needs no store.
+  void follow(model::Offset high_watermark);
+  // Closes the store in the background, until the next follow(). Its files stay.
+  void retire();
+  // Nothing while no store is open.
+  std::optional<model::Offset> offset() const { return offset_; }
+
+  // Ends the background task after the work in progress, or sooner with `stop`. Then state() is for
+  // KvTablet::open(); it has no store unless that is healthy.
+  async::Task<void> finish(async::StopSource& stop);
+  kv::RecoveredState& state() { return state_; }
+  // Before it is destroyed. May be called again.
+  async::Task<void> close(bool flush);
+
+ private:
+  async::Task<void> run();
+  async::Task<Status> catch_up();
+  async::Task<void> note_failure(Error error);
+  async::Task<void> close_store(bool flush);
+  void interrupt();
+
+  const kv::TabletSurroundings& states_;
+  StandbyLimits& limits_;
+  log::Log& log_;
+  const MakeSpec make_spec_;
+  kv::RecoveredState state_;  // lent to the recovery during catch_up()
+  std::optional<model::Offset> offset_;
+  std::optional<model::Offset> target_;     // nothing: retired
+  int failures_ = 0;                        // in a row
+  std::optional<async::StopSource> round_;  // of the catch_up() in progress
+  async::WaitList changed_;
+  async::Turns closing_;
+  async::TaskScope scope_;
+};
+
+}  // namespace strom::replica
