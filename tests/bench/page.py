@@ -194,8 +194,8 @@ CPU time and memory are totals over the coordinator and tablet servers, without 
 - **Append:** three buckets, replication factor 3, `acks=-1`.
 - **Failover and rolling restart:** one writer appends synchronously to one bucket with three replicas. On an error it tries each server in
   turn, without the exponential backoff of real clients.
-- **Failover time** runs from `kill -9` of the leader to the acknowledgement of the first row sent after it. Both clusters detect the crash by
-  ZooKeeper session expiry, set to {session} s.
+- **Failover time** runs from `kill -9` of the leader to the acknowledgement of the first row sent after it. Strom detects the crash by
+  refused connections, Fluss by ZooKeeper session expiry, set to {session} s for both. After a power loss, Strom also waits for the session.
 - **Rolling restart:** each tablet server is restarted gracefully once all replicas are in sync.
 - **Many buckets:** {buckets} single-replica buckets with one row each, in tables of up to 1,000 buckets, on a fresh cluster after {idle} s idle.
 

@@ -90,7 +90,7 @@ def test_drill_verifies_every_row_and_leaves_the_cluster_green(make_cluster):
 
 @pytest.mark.full
 def test_interrupted_drill_restarts_the_server(make_cluster):
-    cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
+    cluster = make_cluster({"zookeeper.client.session-timeout": "30s", "strom.fast-failover.enabled": "false"}, servers=2)
     before = [cluster.pid(name) for name in cluster.tablet_servers()]
     process = drill(cluster)
     poll(lambda: not all(map(runs, before)), "no server was killed")

@@ -51,7 +51,7 @@ def wait_until_repaired(cluster, table, count):
 
 def test_a_killed_leader_returns_without_its_rows(make_cluster, tmp_path):
     """It is back within its session, before any checkpoint: without the log, then with an older copy of it."""
-    cluster = make_cluster({**SAFE, "zookeeper.client.session-timeout": "20s"})
+    cluster = make_cluster({**SAFE, "zookeeper.client.session-timeout": "20s", "strom.fast-failover.enabled": "false"})
     for table in ("removed", "older"):
         create(cluster, table, *REPLICATED)
         fill(cluster, table, 0, 100)

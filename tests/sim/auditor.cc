@@ -27,6 +27,7 @@ Auditor::Reports Auditor::reports_of(TabletShard& shard) {
                   .segments = replica->log().segments().size(),
                   .keyed = replica->table().has_primary_key()};
     if (const kv::KvTablet* state = replica->state_if_open()) report.applied = state->mark().applied;
+    report.standby = replica->standby_offset();
     reports[bucket] = report;
   }
   return reports;
@@ -53,6 +54,7 @@ void Auditor::look() {
   for (int32_t server = 0; server < cluster_.size(); ++server) {
     for (const auto& [bucket, report] : all[static_cast<size_t>(server)].replicas) {
       if (report.leads) check_leader(server, report);
+      if (report.standby) check_standby(server, report);
       if (remote_end_ && report.start > remote_end_(bucket)) {
         history_.violated("bucket {}: the log on server {} starts at {}, but the remote log ends at {}",
                           bucket, server, report.start, remote_end_(bucket));
@@ -74,6 +76,14 @@ void Auditor::check_leader(int32_t server, const Report& report) {
   history_.violated(
       "bucket {}: epoch {} was led by server {} incarnation {}, and is by server {} incarnation {}",
       report.bucket, report.epoch, known->second.first, known->second.second, server, leader.second);
+}
+
+// A restarted replica's watermark may lag behind its store, so the bound is the end of its log.
+void Auditor::check_standby(int32_t server, const Report& report) {
+  standbys_.emplace(report.bucket, server);
+  if (!report.applied && *report.standby <= report.end) return;
+  history_.violated("bucket {}: server {} has a standby store at {}, a log that ends at {}, and {} KV tablet",
+                    report.bucket, server, *report.standby, report.end, report.applied ? "a" : "no");
 }
 
 void Auditor::check_members(const TableBucket& bucket, const std::vector<ServerReport>& all) {

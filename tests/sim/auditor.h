@@ -10,6 +10,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "tests/sim/history.h"
@@ -41,6 +42,7 @@ class Auditor {
   size_t most_segments();
   // Leader epochs that were seen.
   size_t elections() const { return leaders_.size(); }
+  size_t standbys() const { return standbys_.size(); }
 
  private:
   // What a server says of one of its replicas.
@@ -54,6 +56,7 @@ class Auditor {
     size_t segments = 0;
     bool keyed = false;
     std::optional<model::Offset> applied;  // of an open state
+    std::optional<model::Offset> standby;  // of a standby's store
   };
   using Reports = std::map<model::TableBucket, Report>;
   struct ServerReport {
@@ -72,6 +75,7 @@ class Auditor {
   std::vector<ServerReport> ask_all();
   Reports ask(int32_t server);
   void check_leader(int32_t server, const Report& report);
+  void check_standby(int32_t server, const Report& report);
   void check_members(const model::TableBucket& bucket, const std::vector<ServerReport>& all);
   void read(int32_t server, const model::TableBucket& bucket);
 
@@ -82,6 +86,7 @@ class Auditor {
   std::function<model::Offset(const model::TableBucket&)> remote_end_;
   using Leader = std::pair<int32_t, model::Incarnation>;
   std::map<std::pair<model::TableBucket, model::LeaderEpoch>, Leader> leaders_;
+  std::set<std::pair<model::TableBucket, int32_t>> standbys_;
 };
 
 }  // namespace strom::sim

@@ -55,6 +55,8 @@ void ClusterFaults::begin(ClusterFault fault) {
       return delay_link(any_process().server->machine().name());
     case ClusterFault::kIsolation:
       return isolate(any_process().server->machine().name());
+    case ClusterFault::kWrongVerdict:
+      return refuse_probes(any_process().server->machine().name());
     case ClusterFault::kSlowDisk:
       return slow_disk(any_tablet_server().server->machine());
     case ClusterFault::kBrokenDisk:
@@ -163,6 +165,14 @@ void ClusterFaults::isolate(const std::string& machine) {
     }
     fabric.heal(machine, kStore);
   });
+}
+
+void ClusterFaults::refuse_probes(const std::string& machine) {
+  for (size_t i = 0; i < kCoordinators; ++i) {
+    const std::string prober = processes_[i].server->machine().name();
+    world_.fabric().refuse(prober, machine);
+    after(250ms, 5s, [this, prober, machine] { world_.fabric().admit(prober, machine); });
+  }
 }
 
 void ClusterFaults::slow_disk(async::SimMachine& machine) {

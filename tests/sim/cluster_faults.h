@@ -22,6 +22,7 @@ enum class ClusterFault {
   kCutLink,       // from a server to anybody, the metadata store among them
   kLateLink,      // what is sent over it in one direction comes late, or not at all
   kIsolation,     // a server is cut off from many, but perhaps not from its clients
+  kWrongVerdict,  // a running server refuses the coordinators' new connections, as if it had crashed
   kSlowDisk,      // of a tablet server
   kBrokenDisk,    // a write or sync fails; the server is killed later, and starts with a disk that works
   kRemovedFiles,  // a bucket, table, database or data directory, while its server is down
@@ -73,6 +74,7 @@ class ClusterFaults {
   void cut_link(const std::string& machine);
   void delay_link(const std::string& machine);
   void isolate(const std::string& machine);
+  void refuse_probes(const std::string& machine);
   void slow_disk(async::SimMachine& machine);
   void break_disk(Process& process);
   void start(Process& process);

@@ -9,7 +9,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kSessionTime = 2s;
 // From the last fault on.
 constexpr Duration kInSyncWithin = 30s;
 constexpr Duration kSameWithin = 10s;
@@ -24,11 +23,12 @@ ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* 
   return {.shards = settings.seed % 7 == 0 ? many : 1 + settings.seed % 2,
           .segment_bytes = settings.file_faults ? "1kb" : usual_segment_bytes,
           .sync_before_ack = settings.sync_before_ack,
-          .min_in_sync = 2,
+          .min_in_sync = settings.min_in_sync,
           .replication_factor = 3,
           .max_lag = "3 s",
           .fetch_bytes = settings.seed % 5 == 0 ? "200b" : "1mb",
-          .object_store = store};
+          .object_store = store,
+          .fast_failover = settings.session_time > 2s || settings.seed % 7 != 0};
 }
 
 }  // namespace
@@ -56,6 +56,7 @@ Outcome ClusterScenario::run() {
   if (history_.ok()) bring_to_end();
   Outcome outcome{
       .batches = history_.batches(), .restarts = faults_.restarts(), .elections = auditor_.elections()};
+  outcome.standbys = auditor_.standbys();
   outcome.failures = faults_.file_faults();
   if (remote_auditor_) {
     outcome.remote_segments = remote_auditor_->segments();
@@ -71,7 +72,7 @@ Outcome ClusterScenario::run() {
 
 void ClusterScenario::set_up() {
   history_.set_slow_until(Instant::never());  // acknowledgements and news come over different links
-  cluster_.metadata().set_session_time(kSessionTime);
+  cluster_.metadata().set_session_time(settings_.session_time);
   Status started = cluster_.start();
   if (started.ok()) started = cluster_.standby().start();
   if (!started.ok()) return history_.violated("the cluster does not start: {}", started.error().message);

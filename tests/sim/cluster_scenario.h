@@ -21,6 +21,8 @@ struct ClusterSettings {
   bool file_faults = false;
   // Small segments, which are tiered to an object store, as are KV snapshots.
   bool remote_storage = false;
+  async::Duration session_time = std::chrono::seconds(2);
+  int32_t min_in_sync = 2;
 };
 
 class ClusterScenario {

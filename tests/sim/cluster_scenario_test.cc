@@ -60,6 +60,25 @@ TEST_F(ClusterSimulation, NobodyLeadsBesideAnother) {
                        ClusterFault::kIsolation}});
 }
 
+// No session expires, so every election is due to a verdict on a server or coordinator that is running.
+TEST_F(ClusterSimulation, WrongVerdictsLoseNothing) {
+  const Outcome calm = run_some({.storms = 1});
+  const Outcome sum = run_some({.faults = {ClusterFault::kWrongVerdict}, .session_time = 10min});
+  if (!many_seeds() || HasFailure()) return;
+  EXPECT_GT(sum.elections, calm.elections);
+  EXPECT_GT(sum.standbys, calm.standbys);
+}
+
+// With the default minimum ISR of 1, nothing but the verdict's own rules protects the last replica.
+TEST_F(ClusterSimulation, WrongVerdictsAmongCrashes) {
+  run_some(
+      {.faults = {ClusterFault::kWrongVerdict, ClusterFault::kWrongVerdict, ClusterFault::kKill,
+                  ClusterFault::kKill, ClusterFault::kRestart, ClusterFault::kPause, ClusterFault::kLateLink},
+       .schema_changes = true,
+       .session_time = 10min,
+       .min_in_sync = 1});
+}
+
 // While one replica is intact, all rows return without an operator (INV-13).
 TEST_F(ClusterSimulation, LostFilesAreReplicatedAgain) {
   const Outcome sum =
@@ -81,7 +100,7 @@ TEST_F(ClusterSimulation, ManySeeds) {
   const ClusterSettings settings{
       .faults = {ClusterFault::kKill, ClusterFault::kPowerLoss, ClusterFault::kRestart, ClusterFault::kPause,
                  ClusterFault::kCutLink, ClusterFault::kLateLink, ClusterFault::kIsolation,
-                 ClusterFault::kSlowDisk, ClusterFault::kBrokenDisk},
+                 ClusterFault::kWrongVerdict, ClusterFault::kSlowDisk, ClusterFault::kBrokenDisk},
       .schema_changes = true};
   for (SeedsFor seeds(30s, 20min); const auto seed = seeds.next();) {
     run(settings, *seed);

@@ -21,6 +21,7 @@ struct Outcome {
   size_t refusals = 0;   // of writes, for a disk that is nearly full
   size_t failures = 0;   // of data directories
   size_t elections = 0;  // in a cluster: leader epochs of its buckets
+  size_t standbys = 0;   // replicas that were seen with a standby KV store
   size_t remote_segments = 0;
   size_t store_faults = 0;  // requests to the object store that failed or were late
 
@@ -35,6 +36,7 @@ struct Outcome {
     refusals += other.refusals;
     failures += other.failures;
     elections += other.elections;
+    standbys += other.standbys;
     remote_segments += other.remote_segments;
     store_faults += other.store_faults;
   }

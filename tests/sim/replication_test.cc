@@ -82,7 +82,7 @@ TEST_F(Replication, D1TwoServersInTurn) {
 
 // The last server is stopped while a writer waits for the others, which are gone. It does not wait as long.
 TEST_F(Replication, AServerStopsBeforeItsWriters) {
-  ReplicatedLog log(1);
+  ReplicatedLog log(1, {.shards = 2, .fast_failover = false});
   log.append(3);
   const int32_t leader = log.leader();
   log.cluster().metadata().set_session_time(15s);  // so long they count as in sync

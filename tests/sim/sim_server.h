@@ -30,6 +30,7 @@ struct ServerSettings {
   std::string snapshot_interval = "";      // if set, KV snapshots go to the directory "remote"
   SimObjectStore* object_store = nullptr;  // if set, log segments and KV snapshots go there
   bool read_through = true;
+  bool fast_failover = true;
   coordinator::LakePort* lake = nullptr;  // if set, tables can enable the lake
 };
 
