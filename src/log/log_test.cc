@@ -98,6 +98,18 @@ TEST(Log, ReadBounds) {
 
 // Segments roll by size, a batch that is larger than a segment gets its own, and every offset is read from
 // wherever one begins (index look-ups), in small steps and in large ones.
+// Such a batch is shorter than the longest header.
+TEST(Log, ReadsAnEmptyBatchThatFillsTheLimit) {
+  SimSite site(2);
+  auto log = site.log();
+  append_to(site, *log, batch({.records = 0}));
+  append_to(site, *log, batch({.records = 3}));
+  for (const size_t limit : {size_t{1}, testing::make_batch({.records = 0}).size()}) {
+    const auto read = site.run(log->read({.from = Offset(0), .upper_bound = kNoBound, .max_bytes = limit}));
+    EXPECT_EQ(bases_of(read.value().records), std::vector<int64_t>{0});
+  }
+}
+
 TEST(Log, RollsAndReadsEverywhere) {
   SimSite site(3, small_segments());
   auto log = site.log();
