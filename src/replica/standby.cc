@@ -1,7 +1,10 @@
 #include "replica/standby.h"
 
+#include <algorithm>
+
 #include "async/backoff.h"
 #include "base/logging.h"
+#include "kv/sweep.h"
 
 namespace strom::replica {
 
@@ -16,6 +19,7 @@ constexpr async::RetryPolicy kStandbyRetries{.first = std::chrono::milliseconds(
                                              .longest = std::chrono::minutes(5)};
 // A batch may arrive before its schema does. A failure that lasts longer closes the store.
 constexpr int kToleratedStandbyFailures = 3;
+constexpr int64_t kRecordsPerPurgeStep = 2048;
 
 }  // namespace
 
@@ -52,8 +56,8 @@ Task<void> Standby::run() {
       co_await close_store(true);
       continue;
     }
-    if (!target_ || *target_ <= offset_.value_or(Offset(0))) {
-      co_await changed_.wait(scope_.until_stopped());
+    if (!target_ || (*target_ <= offset_.value_or(Offset(0)) && states_.loop.now() < purge_at_)) {
+      co_await changed_.wait({target_ ? purge_at_ : async::Instant::never(), &scope_.stop_source()});
       continue;
     }
     const Status done = co_await catch_up();
@@ -78,7 +82,8 @@ Task<Status> Standby::catch_up() {
   Status done;
   if (target_ && !scope_.stopping()) {
     --slots.free;
-    done = co_await kv::advance_standby(states_, std::move(spec), log_, *target_, round_.emplace(), state_);
+    done = co_await kv::advance_standby(states_, spec, log_, *target_, round_.emplace(), state_);
+    if (done.ok()) done = co_await purge(spec.table, offset_ ? state_.applied.applied - *offset_ : 0);
     ++slots.free;
     if (round_->stop_requested()) done = Status();
     round_.reset();
@@ -90,6 +95,38 @@ Task<Status> Standby::catch_up() {
   co_return done;
 }
 
+// Expiry is not in the changelog. A sweep advances between replays, by about twice as many rows as they add.
+Task<Status> Standby::purge(std::shared_ptr<kv::Table> table, int64_t replayed) {
+  const std::optional<Millis> ttl = table->info()->options.kv_ttl;
+  if (!ttl) co_return Status();
+  const async::Duration interval =
+      std::clamp<Millis>(*ttl / 4, std::chrono::seconds(1), std::chrono::hours(6));
+  if (purge_at_ == async::Instant::never()) purge_at_ = states_.loop.now() + interval;
+  const kv::ValueCodec& values = *table->values();
+  for (int64_t steps = 1 + replayed / kRecordsPerPurgeStep;
+       steps > 0 && states_.loop.now() >= purge_at_ && !scope_.stopping(); --steps) {
+    const kv::ExpiryCutoff cutoff = values.cutoff(model::Timestamp(states_.runtime.clock().wall_ms()));
+    auto work = [&, owned = state_.store->cursor(kv::CursorUse::kSweep)]() mutable {
+      const std::unique_ptr<kv::StoreCursor> cursor =
+          std::move(owned);  // gone before the store can be closed
+      return kv::sweep_step(*cursor, purge_from_, values, cutoff);
+    };
+    kv::SweepStep step =
+        STROM_CO_TRY(co_await async::run_on(states_.runtime.pool(), states_.loop, std::move(work)));
+    if (!step.put.changes.empty()) {
+      step.put.mark = state_.applied;
+      const Status applied = state_.store->apply(step.put);
+      if (applied.code() == ErrorCode::kStorageBackpressure) break;
+      if (!applied.ok()) co_return applied;
+      log_debug("replica", "swept standby KV store bucket={} rows={}", log_.bucket(),
+                step.put.changes.size());
+    }
+    if (!step.next) purge_at_ = states_.loop.now() + interval;
+    purge_from_ = std::move(step.next).value_or(Buffer());
+  }
+  co_return Status();
+}
+
 Task<void> Standby::note_failure(Error error) {
   if (++failures_ <= kToleratedStandbyFailures) co_return;
   log_warn("replica", "standby KV store failed, retrying bucket={} reason={}", log_.bucket(), error.message);
@@ -99,6 +136,7 @@ Task<void> Standby::note_failure(Error error) {
 Task<void> Standby::close_store(bool flush) {
   const auto turn = co_await closing_.next();
   offset_.reset();
+  purge_at_ = async::Instant::never();
   if (state_.store == nullptr) co_return;
   // If the flush fails, the next open replays more of the changelog.
   co_await async::run_on(states_.runtime.pool(), states_.loop,

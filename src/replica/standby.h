@@ -52,6 +52,7 @@ class Standby {
  private:
   async::Task<void> run();
   async::Task<Status> catch_up();
+  async::Task<Status> purge(std::shared_ptr<kv::Table> table, int64_t replayed);
   async::Task<void> note_failure(Error error);
   async::Task<void> close_store(bool flush);
   void interrupt();
@@ -65,6 +66,9 @@ class Standby {
   std::optional<model::Offset> target_;     // nothing: retired
   int failures_ = 0;                        // in a row
   std::optional<async::StopSource> round_;  // of the catch_up() in progress
+  // Under a row TTL: when the next sweep is due, and the key at which it continues.
+  async::Instant purge_at_ = async::Instant::never();
+  Buffer purge_from_;
   async::WaitList changed_;
   async::Turns closing_;
   async::TaskScope scope_;

@@ -183,3 +183,17 @@ def test_a_standby_reads_rows_of_a_new_schema_and_rebuilds_a_lost_store(make_clu
         poll(bucket.standby_is_current, "the standby does not catch up")
         assert bucket.fail_over() == {"standby": "true", "replayed_records": "0", "snapshot_bytes": "0"}
         assert scan(cluster, "db.t") == expected and len(expected) == key + 1
+
+
+@pytest.mark.full
+def test_a_standby_purges_expired_rows(make_cluster):
+    cluster = make_cluster({**SAFE, **LONG_SESSION, "strom.logging.level": "debug"})
+    properties = ["--set", "table.replication.factor=3", "--set", "table.kv.ttl=1s"]
+    strom(cluster, "table", "create", "t", "--column", "k INT", "--primary-key", "k", "--buckets", 1, *properties)
+    write(cluster, "upsert", "t", [{"k": key} for key in range(5000)])
+    name = f"tablet-{bucket_status(cluster.port)['standby_replicas'][0]}"
+
+    def purged():
+        return sum(map(int, re.findall(r"swept standby KV store .* rows=(\d+)", cluster.log(name))))
+
+    poll(lambda: purged() == 5000, "the standby keeps expired rows")
