@@ -30,6 +30,8 @@ int main(int argc, char** argv) {
       {"database", add_database_command(app)},
       {"table", add_table_command(app)},
       {"partition", add_partition_command(app)},
+      {"user", add_user_command(app)},
+      {"acl", add_acl_command(app)},
       {"lake", add_lake_command(app)},
       {"append", add_append_command(app)},
       {"upsert", add_upsert_command(app)},

@@ -3,6 +3,7 @@
 
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
+#include "auth/security_config.h"
 #include "commands.h"
 #include "coordinator/load.h"
 #include "listing.h"
@@ -70,23 +71,26 @@ struct FlussMetadata {
 };
 
 Task<Result<FlussMetadata>> read_fluss_metadata(metastore::Metastore& store, fs::FileSystem& files,
-                                                async::EventLoop& loop, migrate::Findings& findings) {
+                                                async::EventLoop& loop, const Options& options,
+                                                migrate::Findings& findings) {
   FlussMetadata metadata;
   metadata.stopped = STROM_CO_TRY(co_await migrate::check_stopped(store, findings));
-  STROM_CO_TRY(co_await migrate::check_acls(store, findings));
+  STROM_CO_TRY(co_await migrate::check_acls(store, options.get(option::kAuthorizerEnabled), findings));
   metadata.state = STROM_CO_TRY(co_await coordinator::load_state(store, files, loop));
   co_return metadata;
 }
 
 Result<FlussMetadata> load_fluss_metadata(async::Runtime& runtime, fs::FileSystem& files,
                                           const Options& options, migrate::Findings& findings) {
+  STROM_TRY(auth::SecurityConfig::from(options, false));
+  STROM_TRY(auth::DynamicSecurity::from(options));
   async::EventLoop& loop = runtime.loop(0);
   auto config = metastore::ZooKeeperConfig::from(options);
   config.create_root = false;
   const auto store =
       STROM_TRY(async::run_blocking(loop, [&] { return metastore::open_zookeeper(runtime, loop, config); }));
   auto metadata =
-      async::run_blocking(loop, [&] { return read_fluss_metadata(*store, files, loop, findings); });
+      async::run_blocking(loop, [&] { return read_fluss_metadata(*store, files, loop, options, findings); });
   (void)async::run_blocking(loop, [&] { return store->close(); });  // the session has written nothing
   if (!metadata.ok() || !metadata->state.databases.empty()) return metadata;
   return make_error(ErrorCode::kInvalidConfig,

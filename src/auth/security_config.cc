@@ -224,6 +224,13 @@ Result<DynamicSecurity> DynamicSecurity::from(const Options& options) {
   DynamicSecurity result;
   result.write_rates = STROM_TRY(parsed(option::kQuotaWriteRate, QuotaRates::parse));
   result.read_rates = STROM_TRY(parsed(option::kQuotaReadRate, QuotaRates::parse));
+  // Without a login, leftover users in a file have no effect, and must not prevent startup.
+  SecurityConfig listeners;
+  STROM_TRY(read_protocols(options, listeners));
+  const auto credentials = options.settings().find(std::string(option_key(option::kSaslCredentials)));
+  const bool altered =
+      credentials != options.settings().end() && credentials->second.origin == "dynamic configuration";
+  if (!listeners.requires_login() && !altered) return result;
   result.passwords.general = STROM_TRY(parsed(option::kSaslCredentials, parse_credentials));
   result.passwords.general.merge(STROM_TRY(parsed(option::kSaslJaasConfig, parse_jaas_users)));
   for (const Listener& listener : options.get(option::kBindListeners)) {

@@ -31,7 +31,8 @@ const OptionRow* find_row(std::string_view key) {
 
 Error refuse(const OptionSetting& setting, std::string_view reason) {
   return make_error(ErrorCode::kInvalidConfig, "{}: invalid value '{}' for {}: {}", setting.origin,
-                    setting.value, setting.key, reason);
+                    is_secret_setting(setting.key, setting.value) ? "******" : setting.value, setting.key,
+                    reason);
 }
 
 bool has_listener(const Listeners& listeners, std::string_view name) {

@@ -12,17 +12,13 @@ namespace strom {
 namespace {
 
 // Those of upstream that something here reads. What reads them asks for the value each time, or is told.
-constexpr std::array<std::string_view, 11> kDynamic = {"datalake.*",
-                                                       "kv.rocksdb.shared-rate-limiter.bytes-per-sec",
-                                                       "kv.snapshot.interval",
-                                                       "log.replica.min-in-sync-replicas-number",
-                                                       "log.retention.roll-active-segment.enabled",
-                                                       "remote.data.dirs",
-                                                       "remote.data.dirs.strategy",
-                                                       "remote.data.dirs.weights",
-                                                       "server.data-disk.write-limit-ratio",
-                                                       "server.data-disk.write-recover-ratio",
-                                                       "strom.logging.level"};
+constexpr auto kDynamic = std::to_array<std::string_view>(
+    {"datalake.*", "kv.rocksdb.shared-rate-limiter.bytes-per-sec", "kv.snapshot.interval",
+     "log.replica.min-in-sync-replicas-number", "log.retention.roll-active-segment.enabled",
+     "remote.data.dirs", "remote.data.dirs.strategy", "remote.data.dirs.weights",
+     "security.sasl.plain.credentials", "server.data-disk.write-limit-ratio",
+     "server.data-disk.write-recover-ratio", "strom.logging.level", "strom.quota.read-rate",
+     "strom.quota.write-rate"});
 
 constexpr std::array<std::string_view, 8> kSecretParts = {"password", "passwd", "secret",     "credential",
                                                           "jaas",     "token",  "access-key", "access.key"};
@@ -47,6 +43,21 @@ bool is_secret_option(std::string_view key) {
   const std::string lower = to_lower(key);
   return std::ranges::any_of(kSecretParts,
                              [&](std::string_view part) { return lower.find(part) != std::string::npos; });
+}
+
+bool is_secret_setting(std::string_view key, std::string_view value) {
+  const size_t scheme = value.find("://");
+  if (is_secret_option(key) || scheme == std::string_view::npos) return is_secret_option(key);
+  const std::string_view rest = value.substr(scheme + 3);
+  const std::string_view parameters = rest.substr(std::min(rest.find_first_of("?;"), rest.size()));
+  return (rest.contains('@') && rest.find(':') < rest.find('@')) || is_secret_option(parameters);
+}
+
+bool is_security_option(std::string_view key) {
+  constexpr auto kPrefixes =
+      std::to_array<std::string_view>({"authorizer.", "client.security.", "security.", "strom.audit.",
+                                       "strom.internal.", "strom.security.", "super.users"});
+  return std::ranges::any_of(kPrefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
 std::string without_secret(std::string_view setting) {

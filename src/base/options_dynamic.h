@@ -15,6 +15,10 @@ Status check_alterable(std::string_view key);
 
 // Whether the values of this key are passwords and the like.
 bool is_secret_option(std::string_view key);
+// The same, or the value is a URL with a password or a secret parameter.
+bool is_secret_setting(std::string_view key, std::string_view value);
+// Whether the option decides who can log in, what they may do, or what is audited.
+bool is_security_option(std::string_view key);
 
 // A malformed setting as an error may quote it: without the value, if that may be a secret.
 std::string without_secret(std::string_view setting);

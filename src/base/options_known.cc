@@ -40,7 +40,6 @@ struct Refused {
   std::string_view advice;
 };
 constexpr Refused kRefused[] = {
-    {"authorizer.enabled", "false", "authorization (ACLs) is not supported yet; expected false"},
     {"kafka.enabled", "false", "Kafka listeners are not supported yet; expected false"},
     {"config.providers", "", "configuration providers are not supported yet; set the values directly"},
     {"zookeeper.client.config-path", "",
@@ -73,10 +72,9 @@ constexpr std::string_view kUnused[] = {
     "remote.log.*",
     "remote.log-manager.thread-pool-size",
     "server.io.tmpdir",
-    // Security: nothing of it acts without a SASL listener or the authorizer, which are refused.
+    // Security: the keys of single listeners and the authorizer type are read by name in module auth.
     "acl.notification.expiration-time",
     "authorizer.type",
-    "super.users",
     "security.*",
     // Clusters of several servers.
     "coordinator.lifecycle-throttler.*",
@@ -101,14 +99,6 @@ bool matches(std::string_view pattern, std::string_view key) {
   return key.starts_with(pattern.substr(0, pattern.size() - 1));
 }
 
-// A listener that is not in the map speaks PLAINTEXT, and so may one that is.
-Status check_protocols(std::string_view map) {
-  if (to_lower(map).find(":sasl") == std::string::npos) return {};
-  return make_error(
-      ErrorCode::kInvalidConfig,
-      "SASL authentication is not supported yet; expected a comma-separated list of LISTENER:PLAINTEXT");
-}
-
 }  // namespace
 
 std::string_view current_option_key(std::string_view key) {
@@ -117,7 +107,6 @@ std::string_view current_option_key(std::string_view key) {
 }
 
 Status check_supported(std::string_view key, std::string_view value) {
-  if (key == "security.protocol.map") return check_protocols(value);
   const auto found = std::ranges::find(kRefused, key, &Refused::key);
   if (found == std::end(kRefused) || to_lower(trim(value)) == found->unless) return {};
   return make_error(ErrorCode::kInvalidConfig, "{}", found->advice);

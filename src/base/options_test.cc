@@ -140,9 +140,6 @@ TEST(Options, SeveralDataDirectories) {
 // A setting that turns on a feature that does not exist is refused; the same key with the harmless value is
 // not.
 TEST(Options, RefuseFeaturesThatAreMissing) {
-  EXPECT_THAT(error_of({{"security.protocol.map", "CLIENT:SASL,FLUSS:PLAINTEXT"}}), HasSubstr("SASL"));
-  EXPECT_THAT(error_of({{"authorizer.enabled", "true"}}),
-              HasSubstr("authorization (ACLs) is not supported yet"));
   EXPECT_THAT(error_of({{"kafka.enabled", "true"}}), HasSubstr("not supported yet"));
   EXPECT_THAT(error_of({{"remote.data.dirs", "/a,/b"},
                         {"remote.data.dirs.strategy", "WEIGHTED_ROUND_ROBIN"},

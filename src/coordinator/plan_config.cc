@@ -3,6 +3,7 @@
 
 #include <fmt/ranges.h>
 
+#include "auth/security_config.h"
 #include "base/options_dynamic.h"
 #include "base/remote_dirs.h"
 #include "coordinator/admission.h"
@@ -21,7 +22,19 @@ auto find_entry(const Entries& entries, std::string_view key) {
   return std::ranges::find(entries, key, [](const auto& entry) -> std::string_view { return entry.first; });
 }
 
-// Of the only option here that has several values.
+Status change_credentials(Entries& entries, const Settings& settings,
+                          const AlterClusterConfigs::Change& change) {
+  const auto altered = settings.options.altered(entries);
+  const auto value =
+      auth::change_credentials((altered.ok() ? *altered : settings.options).get(option::kSaslCredentials),
+                               *change.value, change.kind == AlterClusterConfigs::Change::Kind::kAppend);
+  if (!value.ok()) return Error{ErrorCode::kConfig, value.error().message};
+  std::erase_if(entries, [&change](const auto& entry) { return entry.first == change.key; });
+  entries.emplace_back(change.key, *value);
+  return {};
+}
+
+// Of remote.data.dirs.
 Status change_list(Entries& entries, const Settings& settings, const AlterClusterConfigs::Change& change) {
   const auto altered = settings.options.altered(entries);
   const auto dirs = remote_dirs(altered.ok() ? *altered : settings.options);
@@ -49,6 +62,8 @@ Status change(Entries& entries, const Settings& settings, const AlterClusterConf
     case Kind::kAppend:
     case Kind::kSubtract:
       if (change.key == "remote.data.dirs" && change.value) return change_list(entries, settings, change);
+      if (change.key == "security.sasl.plain.credentials" && change.value)
+        return change_credentials(entries, settings, change);
       return make_error(ErrorCode::kConfig,
                         "option '{}' is not a list, so append and subtract are not supported; use set",
                         change.key);
@@ -92,6 +107,10 @@ Plan plan_alter_cluster_configs(const State& state, const Settings& settings,
   const auto options = settings.options.altered(config.entries);
   if (!options.ok()) {
     plan.reply = make_error(ErrorCode::kConfig, "{}", options.error().message);
+    return plan;
+  }
+  if (const auto security = auth::DynamicSecurity::from(*options); !security.ok()) {
+    plan.reply = Error{ErrorCode::kConfig, security.error().message};
     return plan;
   }
   plan.writes.push_back(Operation::put(std::string(model::node_paths::kDynamicConfig), to_buffer(json)));

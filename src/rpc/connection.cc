@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "rpc/messages/fetch_log.h"
+#include "rpc/throttle.h"
 #include "rpc/yield.h"
 
 namespace strom::rpc {
@@ -217,6 +218,11 @@ Task<bool> ServerConnection::wait_for_head(End& end) {
 // Reads the body and starts the handler. False as above.
 Task<bool> ServerConnection::start_request(Arrival arrival, End& end) {
   const ApiRow* row = find_api(arrival.header.api_key);
+  if (is_metered(shared_.access, row) &&
+      !co_await wait_for_quota(*shared_.access, shared_.loop, info_, row->kind, arrival.body_size,
+                               requests_.stop_source())) {
+    co_return false;
+  }
   RequestAccounts& accounts = row != nullptr && row->kind == ApiKind::kWrite ? writes_ : others_;
   auto slot = accounts.requests->try_reserve(1);
   if (!slot) slot = co_await accounts.requests->reserve(1, requests_.until_stopped());
@@ -315,6 +321,10 @@ void ServerConnection::answer(const Arrival& arrival, int64_t started_ns, const 
     if (!closed_) log_failure(shared_, *info_, ApiKey(arrival.header.api_key), response.error());
   }
   const Payload frame = encode_response(arrival.header.id, response);
+  if (shared_.access != nullptr && shared_.access->quotas().active()) {
+    charge_response(*shared_.access, Instant{now_ns}, info_->session, ApiKey(arrival.header.api_key),
+                    frame.size());
+  }
   send(frame, memory.settle(frame.size()));
   progress_.notify_all();
 }
@@ -366,6 +376,12 @@ void ServerConnection::taken(size_t bytes) {
     if (first->bytes_left == 0) ++first;
   }
   untaken_.erase(untaken_.begin(), first);
+}
+
+void ServerConnection::close() {
+  closed_ = true;
+  connection_->close();
+  requests_.request_stop();
 }
 
 void ServerConnection::make_way() {

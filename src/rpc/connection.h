@@ -30,6 +30,10 @@
 #include "rpc/output_queue.h"
 #include "rpc/pace.h"
 
+namespace strom::auth {
+class AccessControl;
+}  // namespace strom::auth
+
 namespace strom::rpc {
 
 // A shard's memory for one class of requests.
@@ -66,6 +70,7 @@ struct ConnectionShared {
   RequestReserve others;
   std::shared_ptr<async::Budget> answers;
   std::function<bool(size_t shard)> take_place;
+  auth::AccessControl* access = nullptr;                    // for quotas; may be null
   LogGate refused;                                          // connections beyond the limit
   LogGate closed;                                           // connections that did what none may
   std::map<std::pair<int16_t, ErrorCode>, LogGate> failed;  // requests, by key and code: what went wrong here
@@ -93,6 +98,10 @@ class ServerConnection {
   // Others wait for memory: closes the connection if its client keeps some, because it is too slow to send a
   // request, or to take its answers.
   void make_way();
+
+  const ConnectionInfo& info() const { return *info_; }
+  // Without sending the responses that are still to come.
+  void close();
 
  private:
   // How reading ends: with the reason of a server failure, or without a word (closed, idle, stopped).

@@ -1,6 +1,7 @@
 #include "rpc/connection_host.h"
 
 #include "base/logging.h"
+#include "rpc/login.h"
 
 namespace strom::rpc {
 
@@ -36,7 +37,41 @@ void ConnectionHost::serve(std::unique_ptr<async::Connection> connection, Connec
   info.id = ConnectionId(++next_id_);
   info.opened = loop().now();
   ++connections_;
+  if (logins_ != nullptr) {
+    scope_.spawn(log_in(std::move(connection), std::move(info)));
+    return;
+  }
   go_on({std::move(connection), std::make_shared<const ConnectionInfo>(std::move(info))});
+}
+
+void ConnectionHost::protect(auth::AccessControl& access, async::Worker* worker, const LoginLimits& limits) {
+  shared_.access = &access;
+  logins_ = std::make_shared<Logins>(loop(), shared_.dispatcher, access, worker, limits);
+}
+
+Task<void> ConnectionHost::log_in(std::unique_ptr<async::Connection> connection, ConnectionInfo info) {
+  auto admitted = co_await logins_->admit(std::move(connection), std::move(info), scope_.stop_source());
+  if (admitted) {
+    go_on(*std::move(admitted));
+  } else {
+    --connections_;
+  }
+}
+
+bool ConnectionHost::is_removed(const ConnectionInfo& info) const {
+  return shared_.access != nullptr && !shared_.access->is_current(info.session);
+}
+
+// A connection that is logging in or moving between shards is checked in go_on().
+void ConnectionHost::close_removed_users() {
+  loop().post([this] {
+    for (ServerConnection* connection : std::vector(open_.begin(), open_.end())) {
+      if (!open_.contains(connection) || !is_removed(connection->info())) continue;
+      shared_.access->audit("connection closed", connection->info().session,
+                            {{"reason", "the user was removed"}});
+      connection->close();
+    }
+  });
 }
 
 void ConnectionHost::serve_tls(std::unique_ptr<async::Connection> connection, ConnectionInfo info,
@@ -58,7 +93,7 @@ bool ConnectionHost::take_place() {
 }
 
 void ConnectionHost::go_on(MovingConnection connection) {
-  if (scope_.stopping()) {
+  if (scope_.stopping() || is_removed(*connection.info)) {
     --connections_;
     return connection.connection->close();
   }

@@ -14,7 +14,14 @@
 #include "rpc/connection.h"
 #include "rpc/tls_handshakes.h"
 
+namespace strom::async {
+class Worker;
+}  // namespace strom::async
+
 namespace strom::rpc {
+
+class Logins;
+struct LoginLimits;
 
 // Lives on: one shard.
 class ConnectionHost {
@@ -26,6 +33,12 @@ class ConnectionHost {
   // All hosts of the server, by shard, which outlive the connections: these may go from one to another.
   // Before the first connection.
   void know(std::vector<ConnectionHost*> hosts) { hosts_ = std::move(hosts); }
+
+  // From here on, connections log in as their listener requires, and quotas apply. Before the first
+  // connection. `access` and `worker` outlive the connections.
+  void protect(auth::AccessControl& access, async::Worker* worker, const LoginLimits& limits);
+  // Soon closes the connections of users that no longer exist. Any thread, until the host has stopped.
+  void close_removed_users();
 
   // Serves the connection until it ends. Closes it at once when there are too many, or when stopping.
   // `info` needs no id: it gets one.
@@ -45,6 +58,8 @@ class ConnectionHost {
   // Any thread.
   bool take_place();
   bool take_place_on(size_t shard) { return shard < hosts_.size() && hosts_[shard]->take_place(); }
+  async::Task<void> log_in(std::unique_ptr<async::Connection> connection, ConnectionInfo info);
+  bool is_removed(const ConnectionInfo& info) const;
   void go_on(MovingConnection connection);
   async::Task<void> run(std::unique_ptr<ServerConnection> connection);
   void memory_is_scarce();
@@ -58,6 +73,7 @@ class ConnectionHost {
   std::atomic<size_t> connections_ = 0;
   std::unordered_set<ServerConnection*> open_;
   bool making_way_ = false;
+  std::shared_ptr<Logins> logins_;  // null unless protected
 };
 
 // Lives on: the listener's loop.

@@ -59,6 +59,7 @@ async::Task<Response> Dispatcher::dispatch(RequestContext context, Slice body) c
         make_error(ErrorCode::kUnsupportedVersion, "{} version {} is not supported; valid versions: {} to {}",
                    context.api, context.version, row->min_version, row->max_version));
   }
+  if (guard_ != nullptr) return guard_(*row, handlers_[row_index(*row)], std::move(context), std::move(body));
   if (Status allowed = authorize(*row, *context.connection); !allowed.ok()) {
     return async::ready<Response>(std::move(allowed).error());
   }

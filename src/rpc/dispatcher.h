@@ -16,6 +16,10 @@ namespace strom::rpc {
 // Takes its request by value. Runs up to its first wait before the connection's next request is started.
 using Handler = std::function<async::Task<Response>(RequestContext context, Slice body)>;
 
+// Decides whether and how a request reaches its handler.
+using Guard = std::function<async::Task<Response>(const ApiRow& row, const Handler& handler,
+                                                  RequestContext&& context, Slice&& body)>;
+
 // As it stands in ApiVersions. A server that is both says nothing, and clients skip their check.
 enum class ServerType : int32_t { kCoordinator = 1, kTablet = 2 };
 
@@ -31,6 +35,8 @@ class Dispatcher {
   // Serves `key` in all versions of the API table. Once per key; not for API_VERSIONS and AUTHENTICATE.
   void on(ApiKey key, Handler handler);
   bool serves(ApiKey key) const;
+  // Every request of a served key and version then goes to the guard, which must apply permission.h.
+  void set_guard(Guard guard) { guard_ = std::move(guard); }
   // Hears the software name and version of each API_VERSIONS request.
   using HandshakeObserver =
       std::function<void(const ConnectionInfo& connection, std::string_view name, std::string_view version)>;
@@ -46,6 +52,7 @@ class Dispatcher {
   std::optional<ServerType> server_type_;
   std::vector<Handler> handlers_;  // by row of the API table
   HandshakeObserver observer_;
+  Guard guard_;
 };
 
 }  // namespace strom::rpc

@@ -1,6 +1,6 @@
 // Authorization of requests: applies the permission in an API's row of api.inc to a connection's session.
-// There are no ACLs, so only Operation::kInternal restricts anything. Any thread. Upstream counterpart: the
-// authorizer calls in TabletService and CoordinatorService, which leave control requests unchecked.
+// This is the part that holds without ACLs: Operation::kInternal. The dispatcher's guard applies the rest.
+// Any thread. Fluss leaves control requests unchecked.
 #pragma once
 
 #include "base/result.h"

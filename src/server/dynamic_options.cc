@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "base/options_dynamic.h"
 #include "model/node_paths.h"
+#include "server/access/access_store.h"
 
 namespace strom::server {
 
@@ -15,7 +16,7 @@ namespace {
 constexpr std::string_view kHidden = "******";
 
 std::string shown(const std::string& key, const std::string& value) {
-  return is_secret_option(key) ? std::string(kHidden) : value;
+  return is_secret_setting(key, value) ? std::string(kHidden) : value;
 }
 
 Task<Result<std::optional<metastore::Node>>> read_config(Home& home) {
@@ -30,6 +31,10 @@ Task<Status> DynamicOptions::refresh() {
   const auto config = STROM_CO_TRY(model::DynamicConfig::parse_json(as_text(node->data)));
   version_ = node->version;
   apply(config);
+  const Status secured =
+      co_await services_.home([this](Home& home) { return home.access->apply_options(current_); });
+  if (!secured.ok())
+    log_warn("server", "failed to apply dynamic users and quotas reason={}", secured.error().message);
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
     const auto min_in_sync = static_cast<size_t>(current_.get(option::kMinInSyncReplicas));
     co_await services_.tablet(

@@ -41,6 +41,7 @@ void serve_get_file_system_security_token(rpc::Dispatcher& dispatcher, Services&
 void serve_describe_cluster_configs(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_cluster_health(rpc::Dispatcher& dispatcher, Services& services);
 void serve_list_acls(rpc::Dispatcher& dispatcher, Services& services);
+void serve_list_users(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_latest_kv_snapshots(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_kv_snapshot_metadata(rpc::Dispatcher& dispatcher, Services& services);
 
@@ -66,6 +67,7 @@ void serve_remote_log_manifests(rpc::Dispatcher& dispatcher, Services& services)
 void serve_kv_snapshot_leases(rpc::Dispatcher& dispatcher, Services& services);
 void serve_producer_offsets(rpc::Dispatcher& dispatcher, Services& services);
 void serve_alter_acls(rpc::Dispatcher& dispatcher, Services& services);
+void serve_alter_user(rpc::Dispatcher& dispatcher, Services& services);
 
 // --- lake tables, in lake/
 void serve_get_lake_snapshot(rpc::Dispatcher& dispatcher, Services& services);

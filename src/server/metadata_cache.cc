@@ -112,7 +112,15 @@ void MetadataCache::drop(model::TableId id) {
   for (const auto& [name, partition] : table->second.partitions) partitions_.erase(partition.id);
   auto path = paths_.find(table->second.info->path);
   if (path != paths_.end() && path->second == id) paths_.erase(path);
+  constexpr size_t kMaxDroppedTables = 10'000;
+  dropped_tables_[id] = table->second.info->path;
+  if (dropped_tables_.size() > kMaxDroppedTables) dropped_tables_.erase(dropped_tables_.begin());
   tables_.erase(table);
+}
+
+const model::TablePath* MetadataCache::find_dropped(model::TableId id) const {
+  const auto found = dropped_tables_.find(id);
+  return found == dropped_tables_.end() ? nullptr : &found->second;
 }
 
 void MetadataCache::drop(const MetadataNews::Partition& partition) {

@@ -85,6 +85,8 @@ class MetadataCache {
   const std::map<model::ServerId, ServerAddress>& servers() const { return servers_; }
   const Table* find(const model::TablePath& path) const;
   const Table* find(model::TableId id) const;
+  // The name that a recently dropped table had; null for all others.
+  const model::TablePath* find_dropped(model::TableId id) const;
   // The table and the name of a partition; nothing when it is not known.
   std::optional<std::pair<model::TableId, std::string>> find_partition(model::PartitionId id) const;
   std::vector<std::shared_ptr<const model::TableInfo>> tables_missing_schemas() const;
@@ -105,7 +107,8 @@ class MetadataCache {
   std::unordered_map<model::TableId, Table> tables_;
   std::map<model::TablePath, model::TableId> paths_;
   std::unordered_map<model::PartitionId, std::pair<model::TableId, std::string>> partitions_;
-  std::map<model::PartitionId, std::string> dropped_names_;  // of the newest dropped partitions
+  std::map<model::PartitionId, std::string> dropped_names_;    // of the newest dropped partitions
+  std::map<model::TableId, model::TablePath> dropped_tables_;  // likewise
 };
 
 }  // namespace strom::server

@@ -7,6 +7,7 @@
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "rpc/in_process_channel.h"
+#include "server/access/server_access.h"
 #include "server/cluster_id.h"
 #include "server/handlers.h"
 #include "server/metadata_reader.h"
@@ -106,6 +107,8 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.lake = backends.lake;
+  access_ = STROM_CO_TRY(ServerAccess::open(runtime_, options_, roles_.both(), metric_scope()));
+  facts_.access = &access_->control();
   STROM_CO_TRY(co_await open_storage(std::move(backends)));
   STROM_CO_TRY(listen());
   make_shards();
@@ -166,6 +169,11 @@ Status Server::listen() {
   return {};
 }
 
+MetricScope Server::metric_scope() const {
+  return metrics_.scope(roles_.tablet_server ? "fluss_tabletserver" : "fluss_coordinator",
+                        {{"server_id", fmt::format("{}", facts_.server)}});
+}
+
 void Server::make_shards() {
   std::vector<TabletShard*> tablets;
   std::vector<async::TaskScope*> tablet_scopes;
@@ -181,8 +189,7 @@ void Server::make_shards() {
   home_ = std::make_unique<Home>(Home{*metastore_, runtime_.loop(0)});
   homes_ = std::make_unique<async::Sharded<Home>>(std::vector{home_.get()}, std::vector{&shards_[0]->scope});
   tablets_ = std::make_unique<async::Sharded<TabletShard>>(std::move(tablets), std::move(tablet_scopes));
-  const MetricScope scope = metrics_.scope(roles_.tablet_server ? "fluss_tabletserver" : "fluss_coordinator",
-                                           {{"server_id", fmt::format("{}", facts_.server)}});
+  const MetricScope scope = metric_scope();
   const rpc::RpcMetrics rpc_metrics(scope);
   const rpc::Limits limits = rpc_limits(options_, max_connections_, shards_.size());
   for (size_t i = 0; i < shards_.size(); ++i) {
@@ -200,7 +207,9 @@ void Server::make_shards() {
     status_->serve(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
+    access_->protect(shard, limits.max_connections);
   }
+  home_->access = &access_->open_store(*metastore_);
 }
 
 Task<Status> Server::start_roles() {
@@ -221,6 +230,8 @@ Task<Status> Server::start_roles() {
   home_->options = dynamic_options_.get();
   STROM_CO_TRY(co_await dynamic_options_->refresh());
   follow(node_paths::kDynamicConfig, [this] { return dynamic_options_->refresh(); });
+  STROM_CO_TRY(co_await home_->access->start(dynamic_options_->current()));
+  if (access_->is_secured()) follow(auth::kAccessChangesPath, [this] { return home_->access->refresh(); });
   if (!roles_.coordinator)
     follow(node_paths::kActiveCoordinator, [&home] { return learn_coordinator(home); });
   // Orders of a coordinator elsewhere come through the door; alone, it opens when the replicas have their

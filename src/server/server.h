@@ -21,6 +21,7 @@
 
 namespace strom::server {
 
+class ServerAccess;
 class StatusService;
 
 // What a process does. Both: `strom server`, which needs nobody else.
@@ -76,6 +77,7 @@ class Server {
   async::Task<Status> open_storage(Backends backends);
   async::Task<Status> open_metastore(OpenMetastore open);
   Status listen();
+  MetricScope metric_scope() const;
   void make_shards();
   async::Task<Status> start_roles();
   // Reads what stands at `path` now and whenever it changes.
@@ -90,6 +92,7 @@ class Server {
   const Roles roles_;
   ServerFacts facts_;
   std::unique_ptr<ServerTls> tls_;
+  std::unique_ptr<ServerAccess> access_;
   size_t max_connections_ = 0;
   std::unique_ptr<fs::FileSystem> remote_;
   std::unique_ptr<metastore::Metastore> metastore_;

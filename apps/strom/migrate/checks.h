@@ -43,7 +43,7 @@ using Servers = std::map<model::ServerId, ServerLogs>;
 std::vector<Bucket> list_buckets(const coordinator::State& state);
 // Returns whether all servers are stopped.
 async::Task<Result<bool>> check_stopped(metastore::Metastore& store, Findings& findings);
-async::Task<Status> check_acls(metastore::Metastore& store, Findings& findings);
+async::Task<Status> check_acls(metastore::Metastore& store, bool authorizer_enabled, Findings& findings);
 // The configuration, a running rebalance, and table features that Strom lacks.
 void check_features(const coordinator::State& state, const Options& options, Findings& findings);
 

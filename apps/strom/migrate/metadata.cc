@@ -88,14 +88,15 @@ Task<Result<bool>> check_stopped(metastore::Metastore& store, Findings& findings
   co_return !has_coordinator && tablet_servers.empty();
 }
 
-Task<Status> check_acls(metastore::Metastore& store, Findings& findings) {
+Task<Status> check_acls(metastore::Metastore& store, bool authorizer_enabled, Findings& findings) {
+  if (authorizer_enabled) co_return Status();
   size_t resources = 0;
   for (const std::string& type : STROM_CO_TRY(co_await store.children(std::string(node_paths::kAcls))))
     resources += STROM_CO_TRY(co_await store.children(fmt::format("{}/{}", node_paths::kAcls, type))).size();
   if (resources > 0) {
     findings.error(
-        "{} resources have ACLs, which Strom does not enforce; drop them if every client may have full "
-        "access",
+        "{} resources have ACLs, but authorizer.enabled is false; set it, or drop them if every client may "
+        "have full access",
         resources);
   }
   co_return Status();

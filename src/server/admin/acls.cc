@@ -1,35 +1,224 @@
-// CREATE_ACLS, LIST_ACLS, DROP_ACLS: refused with the error that Fluss gives where access control is turned
-// off, since clients show it as what it is.
-#include "rpc/proto/acl.pb.h"
+// CREATE_ACLS, LIST_ACLS, DROP_ACLS. Changing a rule needs ALL on its database, or on the cluster for a rule
+// on the cluster. Upstream counterpart: DefaultAuthorizer.
+#include <algorithm>
+
+#include "rpc/acl_messages.h"
 #include "rpc/typed.h"
+#include "server/access/at_home.h"
 #include "server/handlers.h"
 
 namespace strom::server {
 
+using async::Task;
+
 namespace {
 
-template <class Response>
-async::Task<Result<Response>> refuse() {
-  co_return make_error(
+using AclsByResource = std::map<auth::Resource, std::set<auth::Acl>>;
+
+constexpr size_t kMaxAcls = 100'000;
+constexpr size_t kMaxAclNodeBytes = 512 * 1024;
+constexpr int kMaxAclsPerRequest = 10'000;
+constexpr int kMaxAclFilters = 1000;
+
+Status check_authorizer_enabled(const auth::AccessControl& access) {
+  if (access.authorizes()) return {};
+  return make_error(
       ErrorCode::kSecurityDisabled,
       "authorization is disabled: all operations are allowed, and there are no ACLs to list or alter");
 }
 
-}  // namespace
-
-void serve_list_acls(rpc::Dispatcher& dispatcher, Services&) {
-  rpc::serve<rpc::ApiKey::kListAcls>(dispatcher, [](rpc::RequestContext, const proto::ListAclsRequest&) {
-    return refuse<proto::ListAclsResponse>();
-  });
+Status check_acl_request_size(int entries, int limit) {
+  if (entries <= limit) return {};
+  return make_error(ErrorCode::kInvalidConfig, "the request has {} entries, the limit is {}; split it",
+                    entries, limit);
 }
 
-void serve_alter_acls(rpc::Dispatcher& dispatcher, Services&) {
-  rpc::serve<rpc::ApiKey::kCreateAcls>(dispatcher, [](rpc::RequestContext, const proto::CreateAclsRequest&) {
-    return refuse<proto::CreateAclsResponse>();
+Status authorize_acl_change(const auth::AccessControl& access, const rpc::RequestContext& context,
+                            const auth::Resource& resource) {
+  const auth::Resource owner =
+      resource.type == auth::ResourceType::kTable
+          ? auth::Resource::database(resource.name.substr(0, resource.name.find('.')))
+          : resource;
+  return access.authorize(context.connection->session, auth::Operation::kAll, owner,
+                          rpc::api_name(context.api));
+}
+
+std::set<auth::Acl> acls_on(const auth::AclIndex& index, const auth::Resource& resource) {
+  const auto range = std::ranges::equal_range(index.acls(), resource, {}, &auth::Acl::resource);
+  return {range.begin(), range.end()};
+}
+
+void audit_acls(const auth::AccessControl& access, const rpc::RequestContext& context, std::string_view event,
+                const std::vector<auth::Acl>& acls, const Status& outcome) {
+  for (const auth::Acl& acl : acls) {
+    access.audit(event, context.connection->session,
+                 {{"grantee", acl.principal.to_string()},
+                  {"host", acl.host},
+                  {"operation", std::string(name_of(acl.operation))},
+                  {"resource", fmt::format("{}:{}", name_of(acl.resource.type), acl.resource.name)},
+                  {"result", outcome.ok() ? "OK" : std::string(error_name(outcome.code()))}});
+  }
+}
+
+// `added` gets the rules that are new.
+Result<AccessStore::Edits> plan_new_acls(const auth::AclIndex& index, const AclsByResource& wanted,
+                                         std::vector<auth::Acl>& added) {
+  AccessStore::Edits edits;
+  std::vector<auth::Acl> new_acls;
+  for (const auto& [resource, acls] : wanted) {
+    std::set<auth::Acl> all = acls_on(index, resource);
+    const size_t before = new_acls.size();
+    std::ranges::copy_if(acls, std::back_inserter(new_acls),
+                         [&all](const auto& acl) { return all.insert(acl).second; });
+    if (new_acls.size() == before) continue;
+    std::string json = auth::acls_to_json(all);
+    if (json.size() > kMaxAclNodeBytes) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "the ACLs on {} would take {} bytes, the limit is {}; drop some",
+                        resource.to_string(), json.size(), kMaxAclNodeBytes);
+    }
+    edits[auth::acl_path(resource)] = std::move(json);
+  }
+  if (!new_acls.empty() && index.acls().size() + new_acls.size() > kMaxAcls) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "the cluster would have {} ACLs, the limit is {}; replace rules on tables with rules on databases",
+        index.acls().size() + new_acls.size(), kMaxAcls);
+  }
+  added = std::move(new_acls);
+  return edits;
+}
+
+Task<Result<proto::CreateAclsResponse>> create_acls(Services& services, rpc::RequestContext context,
+                                                    proto::CreateAclsRequest request) {
+  const auth::AccessControl& access = *services.facts().access;
+  STROM_CO_TRY(check_authorizer_enabled(access));
+  STROM_CO_TRY(check_acl_request_size(request.acl_size(), kMaxAclsPerRequest));
+  proto::CreateAclsResponse response;
+  AclsByResource wanted;
+  for (const proto::PbAclInfo& message : request.acl()) {
+    auto& result = *response.add_aclres();
+    *result.mutable_acl() = message;
+    const Result<auth::Acl> acl = rpc::read_acl(message);
+    const Status valid = acl.ok() ? acl->validate() : Status(acl.error());
+    if (valid.ok()) {
+      wanted[acl->resource].insert(*acl);
+    } else {
+      result.set_error_code(static_cast<int32_t>(valid.code()));
+      result.set_error_message(valid.error().message);
+    }
+  }
+  for (const auto& [resource, acls] : wanted) STROM_CO_TRY(authorize_acl_change(access, context, resource));
+  if (wanted.empty()) co_return response;
+  std::vector<auth::Acl> added;
+  const Status outcome =
+      co_await change_access(services, [&] { return plan_new_acls(*access.acls(), wanted, added); });
+  audit_acls(access, context, "acl created", added, outcome);
+  if (!outcome.ok()) co_return outcome.error();
+  co_return response;
+}
+
+// The matching rules, each under the index of the first filter that matches it.
+Result<std::map<auth::Acl, int>> find_acls_to_drop(const auth::AccessControl& access,
+                                                   const rpc::RequestContext& context,
+                                                   const std::vector<auth::AclFilter>& filters) {
+  const auto index = access.acls();
+  std::map<auth::Acl, int> matches;
+  for (int i = 0; i < std::ssize(filters); ++i) {
+    const auth::AclFilter& filter = filters[static_cast<size_t>(i)];
+    std::span<const auth::Acl> candidates = index->acls();
+    if (filter.resource_type && filter.resource_name) {
+      // Checked even without a match, so that the outcome does not tell which rules exist.
+      const auth::Resource resource{*filter.resource_type, *filter.resource_name};
+      STROM_TRY(authorize_acl_change(access, context, resource));
+      candidates = std::ranges::equal_range(candidates, resource, {}, &auth::Acl::resource);
+    }
+    for (const auth::Acl& acl : candidates) {
+      if (!filter.matches(acl, access.config().ignore_case)) continue;
+      // The error must not name a resource that the session may not see.
+      const bool visible =
+          access.allows(context.connection->session, auth::Operation::kDescribe, acl.resource);
+      STROM_TRY(authorize_acl_change(access, context, visible ? acl.resource : auth::Resource::cluster()));
+      matches.emplace(acl, i);
+    }
+  }
+  return matches;
+}
+
+AccessStore::Edits plan_acl_removal(const auth::AclIndex& index, const std::map<auth::Acl, int>& matches) {
+  AclsByResource remaining;
+  for (const auto& [acl, filter] : matches) {
+    if (!remaining.contains(acl.resource)) remaining[acl.resource] = acls_on(index, acl.resource);
+    remaining[acl.resource].erase(acl);
+  }
+  AccessStore::Edits edits;
+  for (const auto& [resource, acls] : remaining) {
+    edits[auth::acl_path(resource)] = acls.empty() ? std::nullopt : std::optional(auth::acls_to_json(acls));
+  }
+  return edits;
+}
+
+Task<Result<proto::DropAclsResponse>> drop_acls(Services& services, rpc::RequestContext context,
+                                                proto::DropAclsRequest request) {
+  const auth::AccessControl& access = *services.facts().access;
+  STROM_CO_TRY(check_authorizer_enabled(access));
+  STROM_CO_TRY(check_acl_request_size(request.acl_filter_size(), kMaxAclFilters));
+  proto::DropAclsResponse response;
+  std::vector<auth::AclFilter> filters;
+  for (const proto::PbAclFilter& message : request.acl_filter()) {
+    filters.push_back(STROM_CO_TRY(rpc::read_acl_filter(message)));
+    response.add_filter_results();
+  }
+  std::map<auth::Acl, int> matches;
+  const Status outcome = co_await change_access(services, [&]() -> Result<AccessStore::Edits> {
+    matches = STROM_TRY(find_acls_to_drop(access, context, filters));
+    return plan_acl_removal(*access.acls(), matches);
   });
-  rpc::serve<rpc::ApiKey::kDropAcls>(dispatcher, [](rpc::RequestContext, const proto::DropAclsRequest&) {
-    return refuse<proto::DropAclsResponse>();
-  });
+  std::vector<auth::Acl> dropped;
+  for (const auto& [acl, filter] : matches) {
+    dropped.push_back(acl);
+    rpc::write_acl(acl, *response.mutable_filter_results(filter)->add_matching_acls()->mutable_acl());
+  }
+  audit_acls(access, context, "acl dropped", dropped, outcome);
+  if (!outcome.ok()) co_return outcome.error();
+  co_return response;
+}
+
+Task<Result<proto::ListAclsResponse>> list_acls(Services& services, rpc::RequestContext context,
+                                                proto::ListAclsRequest request) {
+  const auth::AccessControl& access = *services.facts().access;
+  STROM_CO_TRY(check_authorizer_enabled(access));
+  const auth::AclFilter filter = STROM_CO_TRY(rpc::read_acl_filter(request.acl_filter()));
+  STROM_CO_TRY(co_await refresh_access(services));
+  const auto index = access.acls();
+  proto::ListAclsResponse response;
+  for (const auth::Acl& acl : index->acls()) {
+    if (filter.matches(acl, access.config().ignore_case) &&
+        access.allows(context.connection->session, auth::Operation::kDescribe, acl.resource)) {
+      rpc::write_acl(acl, *response.add_acl());
+    }
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_list_acls(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kListAcls>(
+      dispatcher, [&services](rpc::RequestContext context, proto::ListAclsRequest request) {
+        return list_acls(services, std::move(context), std::move(request));
+      });
+}
+
+void serve_alter_acls(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kCreateAcls>(
+      dispatcher, [&services](rpc::RequestContext context, proto::CreateAclsRequest request) {
+        return create_acls(services, std::move(context), std::move(request));
+      });
+  rpc::serve<rpc::ApiKey::kDropAcls>(
+      dispatcher, [&services](rpc::RequestContext context, proto::DropAclsRequest request) {
+        return drop_acls(services, std::move(context), std::move(request));
+      });
 }
 
 }  // namespace strom::server

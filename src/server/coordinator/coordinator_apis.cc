@@ -28,6 +28,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_kv_snapshot_leases(dispatcher, services);
   serve_producer_offsets(dispatcher, services);
   serve_alter_acls(dispatcher, services);
+  serve_alter_user(dispatcher, services);
 }
 
 }  // namespace strom::server

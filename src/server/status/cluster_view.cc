@@ -122,32 +122,6 @@ void write_cluster_server(const Coordinator& coordinator, model::ServerId id, Se
     server.set_registered_ms(found->second.registered.value);
 }
 
-// Counts matches, and says which of them are on the requested page.
-class StatusPage {
- public:
-  template <class Request>
-  static Result<StatusPage> of(const Request& request) {
-    const int32_t limit = request.has_limit() ? request.limit() : kDefaultStatusPage;
-    if (request.offset() >= 0 && limit >= 0 && limit <= kMaxStatusPage)
-      return StatusPage(request.offset(), limit);
-    return make_error(
-        ErrorCode::kInvalidConfig,
-        "invalid page: offset {} and limit {}; expected an offset of 0 or more and a limit from 0 to {}",
-        request.offset(), limit, kMaxStatusPage);
-  }
-  bool takes_next() {
-    const int32_t position = total_++ - offset_;
-    return position >= 0 && position < limit_;
-  }
-  int32_t total() const { return total_; }
-
- private:
-  StatusPage(int32_t offset, int32_t limit) : offset_(offset), limit_(limit) {}
-  int32_t offset_;
-  int32_t limit_;
-  int32_t total_ = 0;
-};
-
 template <class Request>
 Result<std::vector<const coordinator::TableState*>> requested_tables(const coordinator::State& state,
                                                                      const Request& request) {

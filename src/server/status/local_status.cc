@@ -50,7 +50,7 @@ void write_effective_config(const Options& options, proto::PbServerStatus& statu
     all[std::string(option_rows()[derived.row].key)].set_value(options.get(derived));
   for (const auto& [key, setting] : options.settings()) {
     proto::PbEffectiveOption& option = all[std::string(current_option_key(key))];
-    option.set_value(is_secret_option(key) ? "******" : setting.value);
+    option.set_value(is_secret_setting(key, setting.value) ? "******" : setting.value);
     option.set_source(option_source(setting));
   }
   for (auto& [key, option] : all) {

@@ -71,6 +71,11 @@ Task<Result<ScannerPage>> Scanners::open(model::TableBucket bucket, std::shared_
   co_return co_await read(std::move(id), std::move(session), max_bytes);
 }
 
+std::optional<model::TableId> Scanners::table_of(std::string_view scanner) const {
+  const auto found = sessions_.find(scanner);
+  return found == sessions_.end() ? std::nullopt : std::optional(found->second->bucket.table);
+}
+
 Task<Result<ScannerPage>> Scanners::next(std::string scanner, int32_t call, size_t max_bytes) {
   auto found = sessions_.find(scanner);
   if (found == sessions_.end()) co_return unknown(scanner);

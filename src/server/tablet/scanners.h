@@ -56,6 +56,8 @@ class Scanners {
   // The page after that of call `call` - 1. kUnknownScannerId, kScannerExpired, kInvalidScanRequest; errors
   // of kv::Scan. Each of them closes the scanner, but for a call that comes while another is served.
   async::Task<Result<ScannerPage>> next(std::string scanner, int32_t call, size_t max_bytes);
+  // Nothing when it is not open.
+  std::optional<model::TableId> table_of(std::string_view scanner) const;
   // Without effect when it is not open.
   async::Task<void> close(std::string scanner);
   // Closes those that have been silent for too long.

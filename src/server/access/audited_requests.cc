@@ -1,0 +1,88 @@
+// Which requests the audit log records, and what it says of them. Values of properties and options are left
+// out, because they may be secrets.
+#include "rpc/proto/cluster.pb.h"
+#include "rpc/proto/database.pb.h"
+#include "rpc/proto/table.pb.h"
+#include "server/access/guard.h"
+#include "server/convert/names.h"
+
+namespace strom::server {
+namespace {
+
+template <class Entries, class Text>
+void add_audit_list(auth::AuditFields& fields, const char* name, const Entries& entries, Text text_of) {
+  std::string list;
+  for (const auto& entry : entries) list += (list.empty() ? "" : ",") + text_of(entry);
+  if (!entries.empty()) fields.emplace_back(name, std::move(list));
+}
+
+template <class Request>
+void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
+  const auto request = rpc::parse_message<Request>(body);
+  if (!request.ok()) return;
+  const auto config_key = [](const auto& change) { return change.config_key(); };
+  const auto column_name = [](const auto& column) { return column.column_name(); };
+  if constexpr (requires { request->database_name(); })
+    fields.emplace_back("database", request->database_name());
+  if constexpr (requires { request->table_path(); })
+    fields.emplace_back("table", table_path(request->table_path()).to_string());
+  if constexpr (requires { request->cascade(); })
+    fields.emplace_back("cascade", request->cascade() ? "true" : "false");
+  if constexpr (requires { request->partition_spec(); }) {
+    add_audit_list(fields, "partition", request->partition_spec().partition_key_values(),
+                   [](const auto& entry) { return entry.key() + "=" + entry.value(); });
+  }
+  if constexpr (requires { request->config_changes(); })
+    add_audit_list(fields, "keys", request->config_changes(), config_key);
+  if constexpr (requires { request->alter_configs(); })
+    add_audit_list(fields, "keys", request->alter_configs(), config_key);
+  if constexpr (std::is_same_v<Request, proto::AlterTableRequest>) {
+    add_audit_list(fields, "add_columns", request->add_columns(), column_name);
+    add_audit_list(fields, "drop_columns", request->drop_columns(), column_name);
+    add_audit_list(fields, "modify_columns", request->modify_columns(), column_name);
+    add_audit_list(fields, "rename_columns", request->rename_columns(), [](const auto& column) {
+      return column.old_column_name() + "=" + column.new_column_name();
+    });
+    if (request->has_modify_bucket_count())
+      fields.emplace_back("bucket_count", std::to_string(request->modify_bucket_count().new_bucket_count()));
+  }
+  if constexpr (requires { request->server_ids(); })
+    add_audit_list(fields, "servers", request->server_ids(), [](int32_t id) { return std::to_string(id); });
+  if constexpr (requires { request->racks(); })
+    add_audit_list(fields, "racks", request->racks(), [](const std::string& rack) { return rack; });
+}
+
+}  // namespace
+
+// The handlers of ACL and user changes, whose operation is ALL, write their own events.
+bool is_audited(const rpc::ApiRow& row) {
+  using enum rpc::Operation;
+  const auto [operation, resource] = row.permission;
+  if (row.kind != rpc::ApiKind::kAdmin) return false;
+  return operation == kCreate || operation == kDrop || operation == kAlter ||
+         (operation == kWrite && resource == rpc::Resource::kCluster) ||
+         row.key == rpc::ApiKey::kCreatePartition || row.key == rpc::ApiKey::kDropPartition;
+}
+
+auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
+  using enum rpc::ApiKey;
+  static const std::map<rpc::ApiKey, void (*)(auth::AuditFields&, const Slice&)> kSubjects = {
+      {kCreateDatabase, add_audit_subject<proto::CreateDatabaseRequest>},
+      {kAlterDatabase, add_audit_subject<proto::AlterDatabaseRequest>},
+      {kDropDatabase, add_audit_subject<proto::DropDatabaseRequest>},
+      {kCreateTable, add_audit_subject<proto::CreateTableRequest>},
+      {kAlterTable, add_audit_subject<proto::AlterTableRequest>},
+      {kDropTable, add_audit_subject<proto::DropTableRequest>},
+      {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},
+      {kDropPartition, add_audit_subject<proto::DropPartitionRequest>},
+      {kAlterClusterConfigs, add_audit_subject<proto::AlterClusterConfigsRequest>},
+      {kAddServerTag, add_audit_subject<proto::AddServerTagRequest>},
+      {kRemoveServerTag, add_audit_subject<proto::RemoveServerTagRequest>},
+      {kAddServerTagByRack, add_audit_subject<proto::AddServerTagByRackRequest>},
+      {kRemoveServerTagByRack, add_audit_subject<proto::RemoveServerTagByRackRequest>}};
+  auth::AuditFields fields{{"request", std::string(rpc::api_name(api))}};
+  if (const auto found = kSubjects.find(api); found != kSubjects.end()) found->second(fields, body);
+  return fields;
+}
+
+}  // namespace strom::server

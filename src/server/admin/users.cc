@@ -1,0 +1,162 @@
+// STROM_ALTER_USER and STROM_LIST_USERS: the users of `strom user`. Both work without a SASL listener too, so
+// that users can be created before logins are required.
+#include <cstring>
+
+#include "rpc/acl_messages.h"
+#include "rpc/typed.h"
+#include "server/access/at_home.h"
+#include "server/handlers.h"
+
+namespace strom::server {
+
+using async::Task;
+using rpc::UserAction;
+
+namespace {
+
+constexpr size_t kMaxStoredUsers = 10'000;
+
+struct UserChange {
+  std::string name;
+  UserAction action = UserAction::kCreate;
+  auth::Verifiers verifiers = {};
+  bool lenient = false;
+  int64_t now_ms = 0;
+};
+
+Result<UserChange> read_user_change(const proto::AlterUserRequest& request, int64_t now_ms) {
+  STROM_TRY(auth::validate_user_name(request.name()));
+  if (request.action() < 0 || request.action() > static_cast<int32_t>(UserAction::kDrop)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "invalid action {}; valid values: 0 (create), 1 (set password), 2 (drop)",
+                      request.action());
+  }
+  UserChange change{.name = request.name(),
+                    .action = UserAction(request.action()),
+                    .lenient = request.lenient(),
+                    .now_ms = now_ms};
+  if (change.action != UserAction::kDrop) change.verifiers = STROM_TRY(rpc::read_verifiers(request));
+  return change;
+}
+
+Status authorize_user_change(const auth::AccessControl& access, const auth::Session& session,
+                             const UserChange& change) {
+  const std::string_view request = rpc::api_name(rpc::ApiKey::kAlterUser);
+  const bool own = session.account && session.principal_name == change.name && access.is_current(session);
+  if (own && change.action == UserAction::kSetPassword) return {};
+  STROM_TRY(access.authorize(session, auth::Operation::kAll, auth::Resource::cluster(), request));
+  // Whoever sets an account's password gains its rights, and these have more than any ACL can give.
+  const auth::Principal target{.name = change.name};
+  const bool privileged =
+      access.is_super_user(target) || std::ranges::count(access.config().internal_principals, target) > 0;
+  if (!privileged || session.internal ||
+      access.is_super_user({session.principal_type, session.principal_name}))
+    return {};
+  return access.deny(
+      session, request,
+      fmt::format("{} is not authorized to change user {}, which is a super user or an internal "
+                  "principal; only a super user may",
+                  session.principal(), change.name));
+}
+
+// Positive, and exact in JSON tools.
+int64_t new_account_id() {
+  uint64_t bits = 0;
+  std::memcpy(&bits, auth::random_bytes(sizeof bits).data(), sizeof bits);
+  return static_cast<int64_t>(bits >> 12) + 1;
+}
+
+Result<AccessStore::Edits> plan_user_change(const auth::Users& users, const UserChange& change) {
+  const auto stored = users.stored().find(change.name);
+  const bool exists = stored != users.stored().end();
+  const bool configured = users.is_configured(change.name);
+  const std::string path = auth::user_path(change.name);
+  if (change.action == UserAction::kDrop && exists) return AccessStore::Edits{{path, std::nullopt}};
+  if (change.action == UserAction::kCreate && (exists || configured) && change.lenient)
+    return AccessStore::Edits();
+  if (configured) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "user {} is defined in the server configuration; change it there", change.name);
+  }
+  if (change.action != UserAction::kCreate && !exists) {
+    if (change.action == UserAction::kDrop && change.lenient) return AccessStore::Edits();
+    return make_error(ErrorCode::kInvalidConfig, "user {} does not exist; `strom user list` shows the users",
+                      change.name);
+  }
+  if (change.action == UserAction::kCreate && exists) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "user {} already exists; `strom user passwd` changes the password", change.name);
+  }
+  if (!exists && users.stored().size() >= kMaxStoredUsers) {
+    return make_error(ErrorCode::kInvalidConfig, "the cluster has {} users, which is the limit; drop some",
+                      users.stored().size());
+  }
+  auth::Account account =
+      exists ? stored->second : auth::Account{.id = new_account_id(), .created_ms = change.now_ms};
+  account.modified_ms = change.now_ms;
+  account.verifiers = change.verifiers;
+  return AccessStore::Edits{{path, auth::account_to_json(account)}};
+}
+
+Task<Result<proto::AlterUserResponse>> alter_user(Services& services, rpc::RequestContext context,
+                                                  proto::AlterUserRequest request) {
+  constexpr std::array<std::string_view, 3> kEvents = {"user created", "password changed", "user dropped"};
+  const auth::AccessControl& access = *services.facts().access;
+  const UserChange change = STROM_CO_TRY(read_user_change(request, services.now().value));
+  STROM_CO_TRY(authorize_user_change(access, context.connection->session, change));
+  bool planned = false;
+  const Status outcome = co_await change_access(services, [&] {
+    auto edits = plan_user_change(*access.users(), change);
+    planned = edits.ok() && !edits->empty();
+    return edits;
+  });
+  if (planned) {
+    access.audit(
+        kEvents.at(static_cast<size_t>(change.action)), context.connection->session,
+        {{"user", change.name}, {"result", outcome.ok() ? "OK" : std::string(error_name(outcome.code()))}});
+  }
+  if (!outcome.ok()) co_return outcome.error();
+  co_return proto::AlterUserResponse();
+}
+
+Task<Result<proto::ListUsersResponse>> list_users(Services& services) {
+  const auth::AccessControl& access = *services.facts().access;
+  STROM_CO_TRY(co_await refresh_access(services));
+  const auto users = access.users();
+  std::map<std::string, proto::PbUser> by_name;
+  for (const auto& [name, account] : users->stored()) {
+    by_name[name].set_created_ms(account.created_ms);
+    by_name[name].set_modified_ms(account.modified_ms);
+  }
+  const auto add_configured = [&by_name](const auth::Accounts& accounts) {
+    for (const auto& [name, account] : accounts) by_name[name].set_configured(true);
+  };
+  add_configured(users->configured().general);
+  add_configured(users->configured().everywhere);
+  for (const auto& [listener, accounts] : users->configured().by_listener) add_configured(accounts);
+  proto::ListUsersResponse response;
+  for (auto& [name, user] : by_name) {
+    user.set_name(name);
+    user.set_super_user(access.is_super_user({.name = name}));
+    *response.add_users() = std::move(user);
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_list_users(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kListUsers>(
+      dispatcher, [&services](const rpc::RequestContext&, const proto::ListUsersRequest&) {
+        return list_users(services);
+      });
+}
+
+void serve_alter_user(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kAlterUser>(
+      dispatcher, [&services](rpc::RequestContext context, proto::AlterUserRequest request) {
+        return alter_user(services, std::move(context), std::move(request));
+      });
+}
+
+}  // namespace strom::server
