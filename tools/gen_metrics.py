@@ -29,8 +29,10 @@ Prometheus reporter. [Monitoring](operations/monitoring.md) suggests alerts.
 - Table and bucket series are sampled every 5 s, up to a [cardinality limit](operations/monitoring.md#cardinality).
   Only a bucket's leader exports its series. `partition` is empty for a table without partitions.
 - `server_id` is the server's ID, and `directory` is a data directory. `request` is one of {requests}.
+- The `tls_*` metrics exist only with a [certificate](tls.md). `certificate` is `server`, or `client` for the one that the
+  server presents to other servers.
 - A standalone server exports all of them. `strom coordinator` exports those of the coordinator and the process, and
-  the `network_*` and `request_*` metrics with the prefix `fluss_coordinator_`.
+  the `network_*`, `request_*` and `tls_*` metrics with the prefix `fluss_coordinator_`.
 """
 
 
@@ -43,6 +45,15 @@ class Metric:
     labels: dict[str, set[str]] = dataclasses.field(default_factory=dict)
 
 
+def tls_options(directory: str) -> list[str]:
+    """Arguments for a TLS listener with a temporary certificate: only such a server has the TLS metrics."""
+    pem = f"{directory}/server.pem"
+    request = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=metrics", "-keyout", pem, "-out", pem]
+    subprocess.run(request, capture_output=True, check=True)
+    options = ["security.ssl.enabled.listeners=FLUSS", f"security.ssl.certificate.path={pem}", "strom.http.tls=false"]
+    return [word for option in options for word in ("-D", option)]
+
+
 def scrape(binary: str) -> str:
     """Starts a server on an empty directory and returns its /metrics page."""
     with socket.create_server(("127.0.0.1", 0)) as probe:
@@ -50,7 +61,7 @@ def scrape(binary: str) -> str:
     command = [binary, "server", "-D", "bind.listeners=FLUSS://127.0.0.1:0", "-D", f"strom.http.listen={http}"]
     with (
         tempfile.TemporaryDirectory() as data,
-        subprocess.Popen([*command, "-D", f"data.dir={data}"], stderr=subprocess.PIPE, text=True) as server,
+        subprocess.Popen([*command, "-D", f"data.dir={data}", *tls_options(data)], stderr=subprocess.PIPE, text=True) as server,
     ):
         try:
             log = ""

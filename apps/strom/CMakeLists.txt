@@ -19,10 +19,18 @@ strom_unity(strom_app_load)
 target_include_directories(strom_app_load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(strom_app_load PRIVATE strom_client CLI11::CLI11 nlohmann_json::nlohmann_json)
 
-add_library(strom_app STATIC ${sources} $<TARGET_OBJECTS:strom_app_load>)
+# Likewise for logins, TLS and the proxy.
+set(login local_security.cc login.cc password_input.cc profile_file.cc profiles.cc proxy_command.cc)
+list(TRANSFORM login PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+list(REMOVE_ITEM sources ${login})
+add_library(strom_app_login OBJECT ${login})
+strom_unity(strom_app_login)
+target_link_libraries(strom_app_login PRIVATE strom_server strom_client strom_proxy CLI11::CLI11)
+
+add_library(strom_app STATIC ${sources} $<TARGET_OBJECTS:strom_app_load> $<TARGET_OBJECTS:strom_app_login>)
 strom_unity(strom_app APART json_value.cc local_cluster.cc report.cc table_info.cc OWN Arguments Kind kBytesAtOnce kPause)
 target_include_directories(strom_app PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(strom_app PUBLIC strom_server strom_client strom_http CLI11::CLI11 nlohmann_json::nlohmann_json)
+target_link_libraries(strom_app PUBLIC strom_server strom_client strom_http strom_proxy CLI11::CLI11 nlohmann_json::nlohmann_json)
 target_compile_definitions(strom_app PUBLIC STROM_VERSION="${PROJECT_VERSION}")
 
 # libbacktrace, which comes with GCC, names the functions in the stack trace of a crash.

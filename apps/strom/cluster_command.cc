@@ -108,6 +108,13 @@ Command add_cluster_command(CLI::App& app) {
       ->capture_default_str();
   start_app->add_option("-D", cluster->options, "Set an option (key=value) on all servers; may be repeated.")
       ->allow_extra_args(false);
+  start_app
+      ->add_option("--config", cluster->config,
+                   "File with options for all servers, one `key: value` per line. Use it for passwords.")
+      ->check(CLI::ExistingFile);
+  start_app->add_flag("--secure", cluster->secure,
+                      "Enable TLS, logins and ACLs, with generated certificates and passwords. The directory "
+                      "then stays secured.");
   CLI::App* stop_app = group->add_subcommand("stop", "Stop a local cluster and keep its data.");
   return choose({with_session(status_app, arguments, status), with_session(health_app, arguments, health),
                  with_session(config_app, arguments, config), add_rebalance_command(*group),

@@ -19,6 +19,7 @@
 #include "base/logging.h"
 #include "base/options.h"
 #include "local_http.h"
+#include "local_security.h"
 #include "metastore/local_zookeeper.h"
 #include "session.h"
 
@@ -106,11 +107,35 @@ struct Server {
   std::vector<std::pair<std::string, std::string>> settings;
 };
 
+// Its own settings, then those of all servers.
+Status write_config(const Server& server, const std::vector<OptionSetting>& common) {
+  std::vector<OptionSetting> settings;
+  settings.reserve(server.settings.size() + common.size());
+  for (const auto& [key, value] : server.settings) settings.push_back({key, value, ""});
+  settings.insert(settings.end(), common.begin(), common.end());
+  fs::create_directories(server.home);
+  return write_server_config(server.home / "server.yaml", settings);
+}
+
+// What every server.yaml has. Takes the secret ones out of `options`.
+Result<std::vector<OptionSetting>> common_settings(const LocalCluster& cluster, const fs::path& directory,
+                                                   std::vector<std::string>& options) {
+  std::vector<OptionSetting> settings;
+  if (cluster.secure || is_secured_cluster(directory))
+    settings = STROM_TRY(secure_cluster(directory, fmt::format("localhost:{}", cluster.port)));
+  if (!cluster.config.empty()) {
+    const std::vector<OptionSetting> lines = STROM_TRY(read_option_file(cluster.config));
+    std::vector<std::string> given;
+    given.reserve(lines.size());
+    for (const OptionSetting& line : lines) given.push_back(line.key + "=" + line.value);
+    options.insert(options.begin(), given.begin(), given.end());
+  }
+  std::ranges::move(STROM_TRY(take_security_options(options)), std::back_inserter(settings));
+  return settings;
+}
+
 Status start_server(const Server& server, const std::vector<std::string>& options) {
   const fs::path config = server.home / "server.yaml";
-  std::ofstream file(config);
-  for (const auto& [key, value] : server.settings) file << key << ": " << value << '\n';
-  if (!file.flush()) return make_error(ErrorCode::kInvalidConfig, "failed to write {}", config.string());
   Command command{fs::read_symlink("/proc/self/exe"), server.role, "--config", config};
   for (const std::string& option : options) command.insert(command.end(), {"-D", option});
   return start_process(server.home, std::move(command));
@@ -135,8 +160,15 @@ std::vector<Server> servers_of(const LocalCluster& cluster, const fs::path& dire
 }
 
 // Whether the coordinator tells of all tablet servers.
-bool is_complete(const LocalCluster& cluster) {
-  auto session = Session::open({.servers = fmt::format("localhost:{}", cluster.port), .timeout = "5 s"});
+Result<bool> is_complete(const LocalCluster& cluster, const rpc::ClientSecurity& login) {
+  auto session = Session::open(
+      {.servers = fmt::format("localhost:{}", cluster.port), .timeout = "5 s", .login = {.resolved = login}});
+  if (session.code() == ErrorCode::kAuthenticate) {
+    return make_error(
+        session.code(),
+        "the servers cannot log in to each other with their client.security.* and security.ssl.* options: {}",
+        session.error().message);
+  }
   if (!session.ok()) return false;
   const auto servers =
       (*session)->ask([](client::Admin& admin, async::Deadline until) { return admin.servers(until); });
@@ -144,9 +176,10 @@ bool is_complete(const LocalCluster& cluster) {
          servers->tablet_servers.size() == static_cast<size_t>(cluster.tablet_servers);
 }
 
-Status wait_until_complete(const LocalCluster& cluster, const std::vector<fs::path>& homes) {
+Status wait_until_complete(const LocalCluster& cluster, const std::vector<fs::path>& homes,
+                           const rpc::ClientSecurity& login) {
   const auto end = std::chrono::steady_clock::now() + kStartLimit;
-  while (!is_complete(cluster)) {
+  while (!STROM_TRY(is_complete(cluster, login))) {
     for (const fs::path& home : homes) {
       if (!process_in(home)) return failure("exited", home);
     }
@@ -198,12 +231,15 @@ Status check_is_cluster(const fs::path& directory) {
 // Returns the URL of the coordinator's HTTP listener, if it has one.
 Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const fs::path& directory) {
   std::vector<std::string> options = cluster.options;
+  const auto common = STROM_TRY(common_settings(cluster, directory, options));
   const auto http = STROM_TRY(take_http_addresses(options, static_cast<size_t>(cluster.tablet_servers) + 1));
   const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
                                             .port = cluster.port + cluster.tablet_servers + 1};
   STROM_TRY(start_process(zookeeper.directory, STROM_TRY(zookeeper.prepare())));
   std::vector<fs::path> homes{zookeeper.directory};
   const std::vector<Server> servers = servers_of(cluster, directory, zookeeper.address());
+  for (const Server& server : servers) STROM_TRY(write_config(server, common));
+  const rpc::ClientSecurity login = STROM_TRY(server_login(servers[0].home / "server.yaml"));
   const fs::path log = servers[0].home / "log";
   const size_t log_start = fs::exists(log) ? fs::file_size(log) : 0;
   for (size_t i = 0; i < servers.size(); ++i) {
@@ -211,11 +247,10 @@ Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const 
     std::vector<std::string> own = options;  // not in server.yaml, from which a standby may be started
     if (const OptionalHostPort& address = http[i])
       own.push_back("strom.http.listen=" + async::Address{address->host, address->port}.to_string());
-    fs::create_directories(server.home);
     STROM_TRY(start_server(server, own));
     homes.push_back(server.home);
   }
-  STROM_TRY(wait_until_complete(cluster, homes));
+  STROM_TRY(wait_until_complete(cluster, homes, login));
   return http[0] ? wait_for_http(*http[0], log, log_start) : std::nullopt;
 }
 
@@ -244,6 +279,8 @@ Status start_cluster(const LocalCluster& cluster) {
   fmt::print("{} tablet servers and a coordinator: --server localhost:{}\n", cluster.tablet_servers,
              cluster.port);
   if (*url) fmt::print("web console: {}/\n", **url);
+  if (is_secured_cluster(directory))
+    fmt::print("log in as admin: export STROM_PROFILES_FILE={}\n", cluster_profiles_file(directory).string());
   return {};
 }
 
@@ -275,6 +312,10 @@ Result<std::string> local_cluster_address(const std::string& directory) {
   const HostPort address =
       STROM_TRY(Options::from_settings(settings)).get(option::kBindListeners).front().address;
   return async::Address{address.host, address.port}.to_string();
+}
+
+Result<rpc::ClientSecurity> local_cluster_login(const std::string& directory) {
+  return server_login(fs::path(directory) / "coordinator/server.yaml");
 }
 
 Result<KilledServer> kill_tablet_server(const std::string& directory, int id) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "rpc/client_security.h"
 
 namespace strom::app {
 
@@ -16,6 +17,8 @@ struct LocalCluster {
   int tablet_servers = 3;
   int port = 9123;                   // of the coordinator; the others follow
   std::vector<std::string> options;  // key=value, for all servers
+  std::string config;                // a file with further options
+  bool secure = false;               // see local_security.h
 };
 
 // Returns when every server is in the cluster, and says where it is. What is there from before goes on with
@@ -26,6 +29,8 @@ Status stop_cluster(const LocalCluster& cluster);
 
 // host:port of the coordinator of the cluster that runs in `directory`.
 Result<std::string> local_cluster_address(const std::string& directory);
+// The TLS settings and login that its servers use for each other.
+Result<rpc::ClientSecurity> local_cluster_login(const std::string& directory);
 
 struct KilledServer {
   std::string home;

@@ -78,12 +78,15 @@ std::optional<std::string> wait_for_http(const HostPort& address, const std::str
   const SystemClock clock;
   async::AsioLoop loop(clock, "strom-probe");
   const async::Address target{address.host, address.port};
+  int silent = 0;
   for (int attempt = 0; attempt < 250; ++attempt) {
-    if (address.port == 0) {
-      if (auto url = logged_http_url(log, log_start)) return url;
-    } else if (async::run_blocking(loop, [&] { return accepts_connections(loop, target); })) {
-      return "http://" + target.to_string();
-    }
+    // The log has the scheme, unless the log level hides the line.
+    const bool open =
+        address.port != 0 && async::run_blocking(loop, [&] { return accepts_connections(loop, target); });
+    const std::optional<std::string> url = logged_http_url(log, log_start);
+    if (url && address.port == 0) return url;
+    if (open && (url || ++silent > 5))
+      return (url && url->starts_with("https:") ? "https://" : "http://") + target.to_string();
     std::this_thread::sleep_for(std::chrono::milliseconds(20));
   }
   return std::nullopt;

@@ -40,6 +40,7 @@ int main(int argc, char** argv) {
       {"scan", add_scan_command(app)},
       {"sql", add_strom_lake_command(app, "sql", "Query tables with SQL, or start an interactive shell.")},
       {"flight", add_strom_lake_command(app, "flight", "Serve read-only SQL over Arrow Flight SQL.")},
+      {"proxy", add_proxy_command(app)},
       {"bench", add_bench_command(app)},
       {"dump", add_dump_command(app)},
       {"metadata", add_metadata_command(app)},

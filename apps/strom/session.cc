@@ -17,6 +17,15 @@ namespace {
 constexpr int kDefaultPort = 9123;
 constexpr size_t kLongestError = 1500;  // errors may quote input of any size
 
+// TLS errors have their own.
+std::string_view remedy_for(const Error& error, const rpc::ClientSecurity& security) {
+  if (error.code != ErrorCode::kAuthenticate)
+    return ". Check that the server is running, or set its address with --server or $STROM_SERVER";
+  if (error.message.contains(" TLS ")) return "";
+  return security.user.empty() ? ". Log in with --user, $STROM_USER or --profile"
+                               : ". Check --user, the password and --sasl-mechanism, or the profile";
+}
+
 }  // namespace
 
 Result<std::vector<async::Address>> parse_servers(std::string_view text) {
@@ -42,15 +51,23 @@ Result<std::vector<async::Address>> parse_servers(std::string_view text) {
   return servers;
 }
 
-void add_server_options(CLI::App& command, ServerArguments& arguments) {
+void add_server_option(CLI::App& command, ServerArguments& arguments) {
   // CLI11 would take the variable for other subcommands, too, which write to the same arguments.
-  if (const char* named = std::getenv("STROM_SERVER")) arguments.servers = named;
+  const char* named = std::getenv("STROM_SERVER");
+  if (named != nullptr) arguments.servers = named;
+  arguments.default_servers = named == nullptr;
   command
       .add_option(
           "--server", arguments.servers,
           "Comma-separated list of bootstrap servers (host:port). Can also be set with $STROM_SERVER.")
-      ->capture_default_str();
+      ->capture_default_str()
+      ->each([&arguments](const std::string&) { arguments.default_servers = false; });
+}
+
+void add_server_options(CLI::App& command, ServerArguments& arguments) {
+  add_server_option(command, arguments);
   command.add_option("--timeout", arguments.timeout, "Request timeout, such as 30s.")->capture_default_str();
+  add_login_options(command, arguments.login);
 }
 
 Result<Millis> parse_timeout(const ServerArguments& arguments) {
@@ -60,20 +77,21 @@ Result<Millis> parse_timeout(const ServerArguments& arguments) {
 }
 
 Result<std::unique_ptr<Session>> Session::open(const ServerArguments& arguments) {
-  auto servers = STROM_TRY(parse_servers(arguments.servers));
+  const ServerArguments resolved = STROM_TRY(resolve_login(arguments));
+  const rpc::ClientSecurity& security = *resolved.login.resolved;
+  auto servers = STROM_TRY(parse_servers(resolved.servers));
   std::unique_ptr<Session> session(new Session(STROM_TRY(parse_timeout(arguments))));
   auto connection = session->run([&](async::Deadline deadline) {
     return client::Connection::open(session->runtime_, session->loop(),
                                     {.servers = std::move(servers),
                                      .software_version = STROM_VERSION,
-                                     .file_systems = s3::TokenFileSystems()},
+                                     .file_systems = s3::TokenFileSystems(),
+                                     .security = security},
                                     deadline);
   });
   if (!connection.ok()) {
-    return make_error(
-        connection.code(),
-        "{}. Check that the server is running, or set its address with --server or $STROM_SERVER",
-        connection.error().message);
+    return make_error(connection.code(), "{}{}", connection.error().message,
+                      remedy_for(connection.error(), security));
   }
   session->connection_ = std::move(*connection);
   session->admin_.emplace(*session->connection_);

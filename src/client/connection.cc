@@ -10,7 +10,7 @@ using async::Task;
 namespace {
 
 ChannelPool::Options pool_options(const ConnectionOptions& options) {
-  return {.channel = {.software_version = options.software_version},
+  return {.channel = {.software_version = options.software_version, .security = options.security},
           .connect_timeout = options.connect_timeout};
 }
 
@@ -37,6 +37,7 @@ Connection::Connection(async::Runtime& runtime, async::EventLoop& loop, Connecti
 Task<Result<std::unique_ptr<Connection>>> Connection::open(async::Runtime& runtime, async::EventLoop& loop,
                                                            ConnectionOptions options, Deadline deadline) {
   STROM_CHECK(!options.servers.empty(), "a client needs the address of a server");
+  STROM_CO_TRY(rpc::load_tls(options.security));
   std::unique_ptr<Connection> connection(new Connection(runtime, loop, std::move(options)));
   const Status reached = co_await connection->metadata_.refresh(connection->attempt(deadline));
   if (reached.ok()) co_return std::move(connection);

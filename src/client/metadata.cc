@@ -152,7 +152,7 @@ std::vector<async::Address> Metadata::servers() const {
 
 Task<Result<Channel>> Metadata::first_of(std::vector<async::Address> candidates, Deadline deadline) {
   const size_t first = turn_++;
-  Error failure;
+  Error failure;  // a rejected login takes precedence: it is final, and it has a remedy
   // A server that hangs must not use up the deadline of the others. The pool keeps connecting to it
   // meanwhile.
   std::vector<async::Address> slow;
@@ -161,13 +161,13 @@ Task<Result<Channel>> Metadata::first_of(std::vector<async::Address> candidates,
     const Deadline brief = deadline.earlier(asked_.loop().now() + kFirstConnectWait);
     auto channel = co_await channels_.get(address, brief);
     if (channel.ok()) co_return channel;
-    failure = std::move(channel).error();
+    if (failure.code != ErrorCode::kAuthenticate) failure = std::move(channel).error();
     if (brief.passed(asked_.loop()) && !deadline.passed(asked_.loop())) slow.push_back(address);
   }
   for (const async::Address& address : slow) {
     auto channel = co_await channels_.get(address, deadline);
     if (channel.ok()) co_return channel;
-    failure = std::move(channel).error();
+    if (failure.code != ErrorCode::kAuthenticate) failure = std::move(channel).error();
   }
   co_return failure;
 }

@@ -8,6 +8,10 @@ using async::WaitResult;
 
 namespace {
 
+// After a rejected login, callers get that error for this long, so that they do not use up the server's limit
+// of failed logins.
+constexpr async::Duration kRejectedLoginPause = std::chrono::seconds(2);
+
 // Until the last call on it has ended; whoever still holds it gets kNetwork.
 Task<void> close_channel(SharedChannel channel) { co_await channel->close(); }
 
@@ -19,7 +23,8 @@ Task<Result<SharedChannel>> ChannelPool::get(async::Address address, Deadline de
   while (true) {
     if (entry.channel != nullptr && entry.channel->connected()) co_return entry.channel;
     if (!entry.connecting) {
-      if (entry.attempts > seen && entry.failure) co_return *entry.failure;
+      if (entry.failure && (entry.attempts > seen || loop_.now() < entry.next_attempt))
+        co_return *entry.failure;
       seen = entry.attempts;
       if (!scope_.spawn(connect(address))) {
         co_return make_error(ErrorCode::kNetwork, "the process is shutting down");
@@ -47,6 +52,8 @@ Task<void> ChannelPool::connect(async::Address address) {
     entry.channel = std::move(*made);
   } else {
     entry.failure = std::move(made).error();
+    if (entry.failure->code == ErrorCode::kAuthenticate)
+      entry.next_attempt = loop_.now() + kRejectedLoginPause;
   }
   entry.connecting = false;
   ++entry.attempts;

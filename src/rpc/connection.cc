@@ -16,10 +16,6 @@ using async::WaitResult;
 constexpr size_t kHeadSize = kFrameLengthSize + kRequestHeaderSize;
 constexpr size_t kLengthSize = kFrameLengthSize;
 constexpr async::Duration kFarewell = std::chrono::seconds(1);
-// Bodies are received, and answers sent, in pieces of at most this size, so that it is seen whether the
-// client goes on. Small ones cost much: with 128 KiB a scan takes half as much time again.
-constexpr size_t kPiece = 1024 * 1024;
-constexpr size_t kFirstPiece = 16 * 1024;
 
 // So long may requests that came together keep the shard from all others.
 constexpr async::Duration kTurn = std::chrono::microseconds(200);
@@ -27,12 +23,6 @@ constexpr async::Duration kTurn = std::chrono::microseconds(200);
 constexpr size_t kMostWaiting = 16;
 // So long may a request wait for the ones before it, when the connection is about to change its shard.
 constexpr async::Duration kRest = std::chrono::milliseconds(100);
-
-// A body that gives its bytes back to the budget when the last slice of it goes.
-struct ReservedBody {
-  async::Reservation reservation;
-  SharedBuffer bytes;
-};
 
 RequestReserve make_reserve(async::EventLoop& loop, size_t bytes, size_t requests,
                             const std::function<void()>& scarce,
@@ -72,20 +62,13 @@ ConnectionShared::ConnectionShared(async::EventLoop& loop, size_t shard, const D
 
 ServerConnection::ServerConnection(ConnectionShared& shared, MovingConnection from)
     : shared_(shared),
-      connection_(std::move(from.connection)),
+      transport_(shared.loop, shared.limits, shared.metrics, std::move(from.connection), from.received),
       info_(std::move(from.info)),
-      input_(*connection_),
       writes_(shared.writes),
       others_(shared.others),
       answers_(shared.answers->open_account()),
       requests_(shared.loop),
-      writer_(shared.loop),
-      progress_(shared.loop),
-      affinity_(shared.shard),
-      last_activity_(shared.loop.now()) {
-  std::ranges::copy(from.received, input_.room().begin());
-  input_.filled(from.received.size());
-}
+      affinity_(shared.shard) {}
 
 Task<void> ServerConnection::serve(async::StopSource& stop) {
   // Its waits come and go with each request: in the list of `stop` they would be between those of others.
@@ -94,7 +77,7 @@ Task<void> ServerConnection::serve(async::StopSource& stop) {
       &stop, [](void* self) { static_cast<ServerConnection*>(self)->requests_.request_stop(); }, this);
   if (stop.stop_requested()) requests_.request_stop();
   End end = co_await read_requests();
-  if (!end) closed_ = true;
+  if (!end) transport_.stop_sending();
   co_await requests_.stop();
   if (end) {
     if (shared_.closed.open(shared_.loop.now().ns)) {
@@ -103,14 +86,14 @@ Task<void> ServerConnection::serve(async::StopSource& stop) {
     }
     co_await say_failure(std::move(*end));
   }
-  closed_ = true;
-  if (!leaves_for_) connection_->close();
-  co_await writer_.stop();
+  transport_.stop_sending();
+  if (!leaves_for_) transport_.close();
+  co_await transport_.join();
 }
 
 MovingConnection ServerConnection::move_to(async::EventLoop& target) {
-  const ByteView received = input_.buffered();
-  return {connection_->move_to(target), info_, Buffer(received.begin(), received.end())};
+  const ByteView received = transport_.buffered();
+  return {transport_.move_to(target), info_, Buffer(received.begin(), received.end())};
 }
 
 Task<ServerConnection::End> ServerConnection::read_requests() {
@@ -118,9 +101,9 @@ Task<ServerConnection::End> ServerConnection::read_requests() {
   Instant turn_began = shared_.loop.now();
   while (true) {
     if (!has_room() && !co_await wait_for_room()) co_return end;
-    if (input_.buffered().size() < kHeadSize) {
+    if (transport_.buffered().size() < kHeadSize) {
       if (!co_await wait_for_head(end)) co_return end;
-      turn_began = last_activity_;
+      turn_began = transport_.last_activity();
     }
     const Instant now = shared_.loop.now();
     if (now > turn_began + kTurn) {
@@ -133,7 +116,7 @@ Task<ServerConnection::End> ServerConnection::read_requests() {
       leaves_for_ = shard;
       co_return end;
     }
-    ByteView head = input_.buffered().first(kHeadSize);
+    ByteView head = transport_.buffered().first(kHeadSize);
     // The length was checked when it came.
     Arrival arrival{.header = decode_request_header(head.subspan<kLengthSize, kRequestHeaderSize>()),
                     .body_size = 0,
@@ -142,7 +125,7 @@ Task<ServerConnection::End> ServerConnection::read_requests() {
         decode_request_length(head.first<kLengthSize>(), shared_.limits.max_request_size);
     if (!body_size.ok()) co_return std::move(body_size).error();
     arrival.body_size = *body_size;
-    input_.consume(kHeadSize);
+    transport_.consume(kHeadSize);
     if (!co_await start_request(arrival, end)) co_return end;
   }
 }
@@ -156,52 +139,55 @@ Task<bool> ServerConnection::can_leave_for(size_t shard) {
 // The other shard can't answer requests that began here.
 Task<bool> ServerConnection::comes_to_rest() {
   Deadline deadline = requests_.deadline_after(kRest);
-  while (in_progress_ > 0 || writing_) {
-    if (co_await progress_.wait(deadline) != WaitResult::kReady) co_return false;
+  while (in_progress_ > 0 || transport_.writing()) {
+    if (co_await transport_.progress().wait(deadline) != WaitResult::kReady) co_return false;
   }
-  co_return !closed_;
+  co_return !transport_.closed();
 }
 
 bool ServerConnection::has_room() const {
-  const size_t untaken = output_.size() + writing_bytes_;
+  const size_t untaken = transport_.unsent_bytes();
   return in_progress_ < shared_.limits.max_requests_per_connection && answers_->waiting() < kMostWaiting &&
-         (untaken == 0 || (untaken <= shared_.limits.max_output_backlog && !answers_->is_full())) && !closed_;
+         (untaken == 0 || (untaken <= shared_.limits.max_output_backlog && !answers_->is_full())) &&
+         !transport_.closed();
 }
 
 Task<bool> ServerConnection::wait_for_room() {
   while (!has_room()) {
-    if (closed_) co_return false;
-    if (co_await progress_.wait(requests_.until_stopped()) == WaitResult::kStopped) co_return false;
+    if (transport_.closed()) co_return false;
+    if (co_await transport_.progress().wait(requests_.until_stopped()) == WaitResult::kStopped)
+      co_return false;
   }
   co_return true;
 }
 
 bool ServerConnection::is_idle_at(Instant now) const {
-  return in_progress_ == 0 && !writing_ && now >= last_activity_ + shared_.limits.max_idle;
+  return in_progress_ == 0 && !transport_.writing() &&
+         now >= transport_.last_activity() + shared_.limits.max_idle;
 }
 
 // Waits until length and header have arrived. False when the connection ends first, with the reason in `end`
 // if it is one to tell the client.
 Task<bool> ServerConnection::wait_for_head(End& end) {
   async::EventLoop& loop = shared_.loop;
-  while (input_.buffered().size() < kHeadSize) {
-    size_t before = input_.buffered().size();
+  while (transport_.buffered().size() < kHeadSize) {
+    size_t before = transport_.buffered().size();
     if (before >= kLengthSize) {
       auto length =
-          decode_request_length(input_.buffered().first<kLengthSize>(), shared_.limits.max_request_size);
+          decode_request_length(transport_.buffered().first<kLengthSize>(), shared_.limits.max_request_size);
       if (!length.ok()) {
         end = std::move(length).error();
         co_return false;
       }
     }
-    if (writing_) co_await Yield{loop};  // the answers of this batch leave before we wait for the next
-    Instant limit = before > 0 ? loop.now() + shared_.limits.patience
-                               : std::max(last_activity_ + shared_.limits.max_idle, loop.now() + kFarewell);
-    Result<size_t> count = co_await connection_->read(input_.room(), {limit, &requests_.stop_source()});
+    if (transport_.writing())
+      co_await Yield{loop};  // the answers of this batch leave before we wait for the next
+    Instant limit =
+        before > 0 ? loop.now() + shared_.limits.patience
+                   : std::max(transport_.last_activity() + shared_.limits.max_idle, loop.now() + kFarewell);
+    Result<size_t> count = co_await transport_.receive({limit, &requests_.stop_source()});
     if (count.ok() && *count > 0) {
-      input_.filled(*count);
-      last_activity_ = loop.now();
-      shared_.metrics.bytes_in.add(static_cast<int64_t>(*count));
+      transport_.received(*count);
       continue;
     }
     bool timed_out = !count.ok() && !requests_.stopping() && loop.now() >= limit;
@@ -229,7 +215,8 @@ Task<bool> ServerConnection::start_request(Arrival arrival, End& end) {
   if (!slot) co_return false;
   Slice body;
   if (arrival.body_size > 0) {
-    Result<Slice> read = co_await read_body(arrival.body_size, *accounts.bytes);
+    Result<Slice> read =
+        co_await transport_.read_body(arrival.body_size, *accounts.bytes, requests_.stop_source());
     if (!read.ok()) {
       // Who waits is told; who is gone is not.
       if (read.code() == ErrorCode::kRequestTimeOut) {
@@ -239,38 +226,8 @@ Task<bool> ServerConnection::start_request(Arrival arrival, End& end) {
       co_return false;
     }
     body = std::move(*read);
-    last_activity_ = shared_.loop.now();
   }
   co_return requests_.spawn(run_request(arrival, std::move(body), std::move(*slot)));
-}
-
-// Memory is reserved before the body is read, piece by piece, so that half a request holds no more than it
-// sent; it is given back when the last slice of the body goes.
-Task<Result<Slice>> ServerConnection::read_body(size_t size, async::Account& memory) {
-  auto owner = std::make_shared<ReservedBody>(async::Reservation(), SharedBuffer(size));
-  const MutableBytes bytes = owner->bytes.bytes();
-  for (size_t done = 0; done < size;) {
-    if (done == owner->reservation.amount()) {
-      const size_t next = std::clamp(std::max(done, input_.buffered().size()), kFirstPiece, kPiece);
-      auto more = memory.try_reserve(std::min(next, size - done));
-      // Who has to wait, waits for all that is missing: two halves might wait for each other.
-      if (!more) more = co_await memory.reserve(size - done, requests_.until_stopped());
-      if (!more) co_return make_error(ErrorCode::kNetwork, "the server is shutting down");
-      owner->reservation.add(std::move(*more));
-    }
-    const MutableBytes piece = bytes.subspan(done, std::min(owner->reservation.amount() - done, kPiece));
-    const size_t taken = input_.take(piece);
-    if (taken < piece.size()) {
-      receiving_.begin(shared_.loop.now());
-      const Status read = co_await input_.read_exactly(piece.subspan(taken), shared_.loop,
-                                                       shared_.limits.patience, &requests_.stop_source());
-      receiving_.end(shared_.loop.now(), piece.size() - taken);
-      if (!read.ok()) co_return read.error();
-      shared_.metrics.bytes_in.add(static_cast<int64_t>(piece.size() - taken));
-    }
-    done += piece.size();
-  }
-  co_return Slice(std::move(owner), bytes);
 }
 
 Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice body,
@@ -318,7 +275,7 @@ void ServerConnection::answer(const Arrival& arrival, int64_t started_ns, const 
   metrics.total_ms.observe(milliseconds(arrival.at_ns, now_ns));
   if (!response.ok()) {
     metrics.errors.add();
-    if (!closed_) log_failure(shared_, *info_, ApiKey(arrival.header.api_key), response.error());
+    if (!transport_.closed()) log_failure(shared_, *info_, ApiKey(arrival.header.api_key), response.error());
   }
   const Payload frame = encode_response(arrival.header.id, response);
   if (shared_.access != nullptr && shared_.access->quotas().active()) {
@@ -326,70 +283,24 @@ void ServerConnection::answer(const Arrival& arrival, int64_t started_ns, const 
                     frame.size());
   }
   send(frame, memory.settle(frame.size()));
-  progress_.notify_all();
+  transport_.progress().notify_all();
 }
 
 void ServerConnection::send(const Payload& frame, async::Reservation memory) {
-  if (closed_) return;
-  output_.add(frame);
-  untaken_.push_back({frame.size(), std::move(memory)});
-  if (writing_) return;
-  writing_ = true;  // it may end at once
-  if (!writer_.spawn(write_output())) writing_ = false;
-}
-
-// Writes until nothing is left. If other answers may come with this one, begins after what runs now, so that
-// they leave together.
-Task<void> ServerConnection::write_output() {
-  if (in_progress_ > 0 || !input_.buffered().empty()) co_await Yield{shared_.loop};
-  while (!output_.empty()) {
-    const size_t before = output_.size();
-    std::vector<Slice> piece = output_.take(kPiece);
-    writing_bytes_ = before - output_.size();
-    sending_.begin(shared_.loop.now());
-    Status written =
-        co_await connection_->write(std::move(piece), Deadline::after(shared_.loop, shared_.limits.max_idle));
-    sending_.end(shared_.loop.now(), writing_bytes_);
-    shared_.metrics.bytes_out.add(static_cast<int64_t>(writing_bytes_));
-    taken(writing_bytes_);
-    writing_bytes_ = 0;
-    if (!written.ok()) {
-      closed_ = true;
-      connection_->close();  // ends the reader, too
-      output_ = {};
-      untaken_.clear();
-    }
-    last_activity_ = shared_.loop.now();
-    progress_.notify_all();
-  }
-  writing_ = false;
-  progress_.notify_all();
-}
-
-// A frame's memory is free when all of it is gone.
-void ServerConnection::taken(size_t bytes) {
-  auto first = untaken_.begin();
-  while (bytes > 0) {
-    const size_t count = std::min(bytes, first->bytes_left);
-    first->bytes_left -= count;
-    bytes -= count;
-    if (first->bytes_left == 0) ++first;
-  }
-  untaken_.erase(untaken_.begin(), first);
+  transport_.send(frame, std::move(memory), in_progress_ > 0 || !transport_.buffered().empty());
 }
 
 void ServerConnection::close() {
-  closed_ = true;
-  connection_->close();
+  transport_.close();
   requests_.request_stop();
 }
 
 void ServerConnection::make_way() {
   const Instant now = shared_.loop.now();
   const bool half =
-      (writes_.bytes->others_wait() || others_.bytes->others_wait()) && receiving_.is_too_slow(now);
-  const bool untaken = answers_->others_wait() && sending_.is_too_slow(now);
-  if (closed_ || (!half && !untaken)) return;
+      (writes_.bytes->others_wait() || others_.bytes->others_wait()) && transport_.receives_too_slowly(now);
+  const bool untaken = answers_->others_wait() && transport_.sends_too_slowly(now);
+  if (transport_.closed() || (!half && !untaken)) return;
   if (shared_.closed.open(now.ns)) {
     log_warn(
         "rpc",
@@ -397,24 +308,14 @@ void ServerConnection::make_way() {
         info_->peer, info_->id, shared_.closed.held_back(),
         half ? "a stalled request" : "responses that the client does not read");
   }
-  closed_ = true;
-  connection_->close();
+  transport_.close();
 }
 
-// The last frame. Then takes what the client still sends, until it closes: closing with unread input would
-// reset the connection and could take the frame back.
+// The last frame.
 Task<void> ServerConnection::say_failure(Error error) {
   const Payload frame = encode_server_failure(error);
   send(frame, answers_->charge(frame.size()));
-  Deadline deadline = Deadline::after(shared_.loop, kFarewell);
-  while (writing_) {
-    if (co_await progress_.wait(deadline) != WaitResult::kReady) co_return;
-  }
-  Buffer scratch(16 * 1024);
-  while (!closed_) {
-    Result<size_t> count = co_await connection_->read(scratch, deadline);
-    if (!count.ok() || *count == 0 || deadline.passed(shared_.loop)) co_return;
-  }
+  co_await transport_.linger(Deadline::after(shared_.loop, kFarewell));
 }
 
 }  // namespace strom::rpc

@@ -1,8 +1,7 @@
 // ServerConnection: one connection of a client, from the first byte to the last. Reads frames, starts each
 // request in the order of arrival, writes the answers in the order in which they are ready.
 //
-//   socket --read--> FrameInput --frame--> body reserved, read --> Dispatcher --> task --> OutputQueue
-//   --write--> socket
+//   Transport --frame--> Dispatcher --> task --response--> Transport
 //
 // Stops reading while the client has too many open requests, does not take its answers, or has its share of
 // the shard's memory in use. A frame that can't be one (negative, too short, too long) or stays half: server
@@ -24,11 +23,9 @@
 #include "rpc/affinity.h"
 #include "rpc/dispatcher.h"
 #include "rpc/frame.h"
-#include "rpc/frame_input.h"
 #include "rpc/limits.h"
 #include "rpc/metrics.h"
-#include "rpc/output_queue.h"
-#include "rpc/pace.h"
+#include "rpc/transport.h"
 
 namespace strom::auth {
 class AccessControl;
@@ -119,44 +116,26 @@ class ServerConnection {
   async::Task<bool> can_leave_for(size_t shard);
   async::Task<bool> comes_to_rest();
   async::Task<bool> start_request(Arrival arrival, End& end);
-  async::Task<Result<Slice>> read_body(size_t size, async::Account& memory);
   async::Task<Response> dispatch(const RequestHeader& header, Slice body,
                                  std::shared_ptr<AnswerMemory> memory);
   async::Task<void> run_request(Arrival arrival, Slice body, async::Reservation slot);
   void answer(const Arrival& arrival, int64_t started_ns, const Response& response, AnswerMemory& memory);
   void send(const Payload& frame, async::Reservation memory);
-  void taken(size_t bytes);
-  async::Task<void> write_output();
   async::Task<void> say_failure(Error error);
   bool has_room() const;
   bool is_idle_at(async::Instant now) const;
 
   ConnectionShared& shared_;
-  std::unique_ptr<async::Connection> connection_;
+  Transport transport_;
   std::shared_ptr<const ConnectionInfo> info_;
-  FrameInput input_;
-  OutputQueue output_;
   RequestAccounts writes_;
   RequestAccounts others_;
   std::shared_ptr<async::Account> answers_;
-  struct UntakenFrame {
-    size_t bytes_left = 0;
-    async::Reservation memory;
-  };
-  std::vector<UntakenFrame> untaken_;  // what is in output_, and being written
-  Pace receiving_;                     // of bodies
-  Pace sending_;
   async::TaskScope requests_;
-  async::TaskScope writer_;
-  async::WaitList progress_;  // a request was answered, or output was written
   size_t in_progress_ = 0;
   size_t fetches_ = 0;  // of those in progress
   Affinity affinity_;
   std::optional<size_t> leaves_for_;
-  size_t writing_bytes_ = 0;
-  bool writing_ = false;
-  bool closed_ = false;  // nothing more is sent
-  async::Instant last_activity_;
 };
 
 }  // namespace strom::rpc

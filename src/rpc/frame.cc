@@ -54,6 +54,12 @@ Result<size_t> checked_length(std::span<const uint8_t, kFrameLengthSize> bytes, 
 }  // namespace
 
 Result<size_t> decode_request_length(std::span<const uint8_t, kFrameLengthSize> bytes, size_t max_length) {
+  // A TLS handshake record, read as a length of more than 350 MiB.
+  if (bytes[0] == 0x16 && bytes[1] == 0x03 && load_be<uint32_t>(bytes.data()) > max_length) {
+    return make_error(
+        ErrorCode::kUnknownServerError,
+        "the client started a TLS handshake, but this listener is not in security.ssl.enabled.listeners");
+  }
   return STROM_TRY(checked_length(bytes, kRequestHeaderSize, max_length, "netty.server.max-request-size")) -
          kRequestHeaderSize;
 }

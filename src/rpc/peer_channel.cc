@@ -6,8 +6,18 @@ async::Task<Result<Slice>> PeerChannel::call(ApiKey key, ApiVersion version, Pay
                                              async::Deadline deadline) {
   const std::optional<async::Address> address = locate_();
   if (!address) co_return make_error(ErrorCode::kNetwork, "no address is known for {}", name_);
-  SharedChannel channel = STROM_CO_TRY(co_await pool_.get(*address, deadline));
-  co_return co_await channel->call(key, version, std::move(body), deadline);
+  const Result<SharedChannel> channel = co_await pool_.get(*address, deadline);
+  Result<Slice> response = Slice();
+  if (channel.ok()) response = co_await (*channel)->call(key, version, std::move(body), deadline);
+  if (channel.ok() && response.ok()) co_return response;
+  Error error = channel.ok() ? std::move(response).error() : channel.error();
+  // To callers, a peer that rejects this server's login is unreachable until the operator has fixed it.
+  if (error.code == ErrorCode::kAuthenticate || error.code == ErrorCode::kRetriableAuthenticate) {
+    error = make_error(ErrorCode::kNetwork,
+                       "{} (check client.security.* and security.ssl.* of this server and of {})",
+                       error.message, name_);
+  }
+  co_return error;
 }
 
 }  // namespace strom::rpc

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "auth/sasl_client.h"
 #include "rpc/codec.h"
 #include "rpc/proto/connection.pb.h"
 #include "rpc/yield.h"
+#include "tls/stream.h"
 
 namespace strom::rpc {
 
@@ -12,18 +14,52 @@ using async::Deadline;
 using async::Task;
 using async::WaitResult;
 
+namespace {
+
+constexpr int kMaxSaslRounds = 8;
+
+Task<Status> run_sasl(Channel& channel, const ClientSecurity& security, Deadline deadline) {
+  const auto sasl = STROM_CO_TRY(auth::make_sasl_client(
+      {.mechanism = security.mechanism, .user = security.user, .password = security.password}));
+  std::optional<std::string> token = sasl->first_token();
+  for (int round = 0; token && round < kMaxSaslRounds; ++round) {
+    proto::AuthenticateRequest request;
+    request.set_protocol(std::string(sasl->mechanism()));
+    request.set_token(*token);
+    const Slice body =
+        STROM_CO_TRY(co_await channel.call(ApiKey::kAuthenticate, 0, serialize_message(request), deadline));
+    const auto response = STROM_CO_TRY(parse_message<proto::AuthenticateResponse>(body));
+    token = STROM_CO_TRY(sasl->next(response.challenge()));
+  }
+  if (!token) co_return Status();
+  co_return make_error(ErrorCode::kAuthenticate, "the SASL exchange did not end after {} rounds",
+                       kMaxSaslRounds);
+}
+
+}  // namespace
+
 Task<Result<std::unique_ptr<TcpChannel>>> TcpChannel::connect(async::Network& network, async::EventLoop& loop,
                                                               async::Address address, Options options,
                                                               Deadline deadline) {
+  STROM_CO_TRY(load_tls(options.security));
   auto connection = STROM_CO_TRY(co_await network.connect(loop, address, deadline));
+  if (const auto& context = options.security.tls_context; context != nullptr) {
+    connection = STROM_CO_TRY(co_await tls::connect(std::move(connection), context, address.host, deadline));
+  }
   std::unique_ptr<TcpChannel> channel(new TcpChannel(loop, std::move(connection), std::move(options)));
   Status status = co_await channel->learn_versions(deadline);
-  if (!status.ok()) {
-    co_await channel->close();
-    co_return make_error(status.code(), "{} did not respond as a Fluss server: {}", address.to_string(),
-                         status.error().message);
+  if (status.ok()) {
+    status = co_await channel->log_in(deadline);
+    if (status.ok()) co_return std::move(channel);
+    const std::string& user = channel->options_.security.user;
+    status = make_error(status.code(), "login to {}{} failed: {}", address.to_string(),
+                        user.empty() ? "" : fmt::format(" as user '{}'", user), status.error().message);
+  } else if (status.code() != ErrorCode::kAuthenticate) {
+    status = make_error(status.code(), "{} did not respond as a Fluss server: {}", address.to_string(),
+                        status.error().message);
   }
-  co_return std::move(channel);
+  co_await channel->close();
+  co_return status.error();
 }
 
 TcpChannel::TcpChannel(async::EventLoop& loop, std::unique_ptr<async::Connection> connection, Options options)
@@ -46,6 +82,11 @@ Task<Status> TcpChannel::learn_versions(Deadline deadline) {
                                                       static_cast<ApiVersion>(api.max_version())};
   }
   if (response.has_server_type()) server_type_ = response.server_type();
+  co_return Status();
+}
+
+Task<Status> TcpChannel::log_in(Deadline deadline) {
+  if (!options_.security.user.empty()) STROM_CO_TRY(co_await run_sasl(*this, options_.security, deadline));
   co_return Status();
 }
 

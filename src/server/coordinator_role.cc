@@ -9,6 +9,7 @@
 #include "model/node_paths.h"
 #include "server/coordinator/control_client.h"
 #include "server/peers.h"
+#include "server/server_tls.h"
 
 namespace strom::server {
 
@@ -61,7 +62,8 @@ struct CoordinatorRole::Term {
        const MetricScope& metrics, rpc::Channel* own)
       : peers(home.runtime().network(), home.loop(), options.get(option::kInternalListenerName),
               {.tablet_server = [this](model::ServerId server) { return endpoints_of(server); },
-               .coordinator = [] { return std::vector<model::Endpoint>(); }}),
+               .coordinator = [] { return std::vector<model::Endpoint>(); }},
+              home.facts().tls->peer_security()),
         control(
             [this, own, self = home.facts().server](model::ServerId server) {
               return own != nullptr && server == self ? own : &peers.tablet_server(server);

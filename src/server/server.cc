@@ -109,9 +109,12 @@ Task<Status> Server::start(Backends backends) {
   facts_.lake = backends.lake;
   access_ = STROM_CO_TRY(ServerAccess::open(runtime_, options_, roles_.both(), metric_scope()));
   facts_.access = &access_->control();
+  tls_ = STROM_CO_TRY(ServerTls::open(options_, metric_scope()));
+  facts_.tls = tls_.get();
   STROM_CO_TRY(co_await open_storage(std::move(backends)));
   STROM_CO_TRY(listen());
   make_shards();
+  shards_[0]->scope.spawn(tls_->watch(runtime_, shards_[0]->scope));
   co_return co_await start_roles();
 }
 
@@ -179,7 +182,7 @@ void Server::make_shards() {
   std::vector<async::TaskScope*> tablet_scopes;
   for (size_t i = 0; i < runtime_.shards(); ++i) {
     shards_.push_back(std::make_unique<Shard>(runtime_, i, options_.get(option::kInternalListenerName),
-                                              server_type(roles_)));
+                                              server_type(roles_), tls_->peer_security()));
     if (tablet_ == nullptr) continue;
     tablet_->add_parts(*shards_.back(), i, facts_.server);
     tablets.push_back(&shards_.back()->tablet->shared);
@@ -264,9 +267,9 @@ void Server::accept() {
   for (auto& [name, listener] : listeners_) {
     const bool internal = name == options_.get(option::kInternalListenerName) ||
                           options_.get(option::kBindListeners).size() == 1;
-    acceptors_.push_back(
-        std::make_unique<rpc::Acceptor>(runtime_.loop(0), std::move(listener), hosts,
-                                        rpc::Acceptor::Options{.listener_name = name, .internal = internal}));
+    acceptors_.push_back(std::make_unique<rpc::Acceptor>(
+        runtime_.loop(0), std::move(listener), hosts,
+        rpc::Acceptor::Options{.listener_name = name, .internal = internal, .tls = tls_->listener(name)}));
     acceptors_.back()->start();
   }
   listeners_.clear();

@@ -28,6 +28,7 @@ fuzz_sources(input_json ${PROJECT_SOURCE_DIR}/apps/strom/json_value.cc)
 fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fields.cc src/paimon/manifest.cc
              src/paimon/partition_path.cc src/paimon/snapshot.cc src/paimon/table_options.cc src/paimon/table_schema.cc
              src/paimon/types.cc)
+fuzz_sources(proxy proxy_inputs.cc src/proxy/addresses.cc src/proxy/relay.cc ${PROJECT_SOURCE_DIR}/apps/strom/profiles.cc)
 fuzz_sources(query query_requests.cc src/query/flight_message.cc src/query/sandbox_protocol.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
 fuzz_sources(migrate ${PROJECT_SOURCE_DIR}/apps/strom/migrate/server_logs.cc)

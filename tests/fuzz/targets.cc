@@ -9,6 +9,7 @@
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/paimon_files.h"
+#include "tests/fuzz/proxy_inputs.h"
 #include "tests/fuzz/puts.h"
 #include "tests/fuzz/query_requests.h"
 #include "tests/fuzz/rows.h"
@@ -43,6 +44,8 @@ std::span<const Target> targets() {
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"input_files", input_files, input_file_seeds},
       {"paimon_files", paimon_files, paimon_file_seeds},
+      {"profile_files", profile_files, profile_file_seeds},
+      {"proxy_streams", proxy_streams, proxy_stream_seeds},
       {"query_requests", query_requests, query_request_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},

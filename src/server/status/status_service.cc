@@ -5,6 +5,7 @@
 #include "server/coordinator/submit.h"
 #include "server/dynamic_options.h"
 #include "server/metadata_reader.h"
+#include "server/server_tls.h"
 #include "server/status/cluster_view.h"
 #include "server/status/health.h"
 
@@ -69,7 +70,9 @@ StatusService::StatusService(const Services& services, Home& home, const rpc::Di
       home_(home),
       local_(services, home, tablet, is_coordinator),
       own_(dispatcher, {.peer = "this process", .session = {.internal = true}}),
-      pool_(services.runtime().network(), services.loop(), {.connect_timeout = kServerStatusTimeout}) {}
+      pool_(services.runtime().network(), services.loop(),
+            {.channel = {.security = services.facts().tls->peer_security()},
+             .connect_timeout = kServerStatusTimeout}) {}
 
 void StatusService::serve(rpc::Dispatcher& dispatcher, Services& services) {
   dispatcher.observe_handshakes([this, &services](const rpc::ConnectionInfo& connection,

@@ -1,0 +1,1 @@
+strom_module(proxy DEPS base async tls rpc)

@@ -1,0 +1,116 @@
+"""Clusters whose servers use TLS and log in to each other."""
+
+import json
+import pathlib
+import stat
+
+import pytest
+
+import cli
+from certificates import Authority
+from cluster import Cluster, free_ports
+from harness import poll
+from local_proxy import Proxy
+
+TABLE = ["table", "create", "events", "--schema", "a INT", "--buckets", "3", "--set", "table.replication.factor=3"]
+
+
+def numbers(target, *flags):
+    return sorted(row["a"] for row in cli.scan(target, "events", *flags))
+
+
+def append(target, values, *flags):
+    rows = "".join(json.dumps({"a": value}) + "\n" for value in values)
+    cli.strom(target, "append", "events", "--format", "json", *flags, stdin=rows)
+
+
+def is_green(target, *flags):
+    return cli.run(target, "cluster", "health", "--check", *flags).returncode == 0
+
+
+class SecuredCluster(Cluster):
+    def start(self, status=0):
+        options = [word for key, value in self.options.items() for word in ("-D", f"{key}={value}")]
+        return self.strom("cluster", "start", str(self.servers), str(self.home), "--port", str(self.port), "--secure", *options)
+
+
+def test_a_secured_local_cluster_fails_over_and_the_proxy_follows_a_server_that_moves(tmp_path, monkeypatch):
+    with SecuredCluster(tmp_path, 3, s3__secret__key="given-secret") as cluster:
+        security = cluster.home / "security"
+        assert "requires TLS" in cli.failure(cluster, "table", "list")
+        assert "Log in with --user" in cli.failure(cluster, "table", "list", "--tls-ca", security / "ca.pem")
+
+        secrets = [file.read_text().strip() for file in security.glob("*.password")] + ["given-secret"]
+        for name in ["coordinator", *cluster.tablet_servers()]:
+            visible = pathlib.Path(f"/proc/{cluster.pid(name)}/cmdline").read_text() + cluster.log(name)
+            assert not [secret for secret in secrets if secret in visible]
+            assert stat.S_IMODE((cluster.home / name / "server.yaml").stat().st_mode) == 0o600
+
+        monkeypatch.setenv("STROM_PROFILES_FILE", str(security / "profiles"))
+        cli.strom(cluster, *TABLE)
+        login = ["--user", "admin", "--password-file", security / "admin.password"]
+        with Proxy(tmp_path, cluster.port) as proxy:
+            append(proxy, range(100), *login)
+            cluster.kill("tablet-0")
+            append(proxy, range(100, 200), *login)
+            cluster.revive("tablet-0", port=free_ports(1))
+            poll(lambda: is_green(cluster), "the server has not caught up", 60)
+            cluster.end("tablet-1")
+            cluster.end("tablet-2")
+            assert numbers(proxy, *login) == numbers(cluster) == list(range(200))
+            assert f"route added server=localhost:{cluster.port_of('tablet-0')}" in proxy.text()
+
+
+@pytest.mark.full
+def test_a_secured_local_cluster_passes_the_drill_and_stays_secured(tmp_path, monkeypatch):
+    with SecuredCluster(tmp_path, 3) as cluster:
+        cluster.strom("cluster", "drill", str(cluster.home))
+        cluster.stop()
+        assert "export STROM_PROFILES_FILE=" in Cluster.start(cluster)
+        monkeypatch.setenv("STROM_PROFILES_FILE", str(cluster.home / "security/profiles"))
+        poll(lambda: is_green(cluster), "the cluster is not green")
+
+
+@pytest.mark.full
+def test_servers_and_clients_log_in_with_certificates_that_rotate(tmp_path, make_cluster):
+    ca = Authority(tmp_path)
+    live = ca.issue("server")
+    cluster = make_cluster(
+        {
+            **ca.server_options(live),
+            "security.ssl.reload.interval": "50ms",
+            "security.protocol.map": "FLUSS:mTLS",
+            "strom.internal.principals": "User:server",
+            "authorizer.enabled": "true",
+            "super.users": "User:root",
+        }
+    )
+    root, alice = (["--tls-ca", ca.path, *ca.issue(name, hosts=[]).flags()] for name in ("root", "alice"))
+    assert "User:alice" in cli.failure(cluster, *TABLE, *alice)
+    cli.strom(cluster, *TABLE, *root)
+    append(cluster, range(100), *root)
+
+    renewed = ca.issue("server")
+    live.key.write_text(renewed.key.read_text())
+    live.certificate.write_text(renewed.certificate.read_text())
+    poll(lambda: "certificate reloaded certificate=client" in cluster.log("coordinator"), "no reload")
+    cluster.kill("tablet-1")
+    append(cluster, range(100, 200), *root)
+    cluster.revive("tablet-1")
+    poll(lambda: is_green(cluster, *root), "the server has not caught up", 60)
+    assert numbers(cluster, *root) == list(range(200))
+
+
+@pytest.mark.full
+def test_a_wrong_server_password_stops_the_start(tmp_path):
+    options = {
+        "security.protocol.map": "FLUSS:SASL",
+        "security.sasl.plain.credentials": "server:right",
+        "client.security.sasl.username": "server",
+        "client.security.sasl.password": "wrong",
+    }
+    cluster = Cluster(tmp_path, 1, **options)
+    try:
+        assert "the servers cannot log in to each other" in cluster.start(status=1)
+    finally:
+        cluster.__exit__(None)
