@@ -19,5 +19,6 @@ std::vector<Case> log_cases();
 std::vector<Case> row_cases();
 std::vector<Case> put_cases();
 std::vector<Case> message_cases();
+std::vector<Case> access_cases();
 
 }  // namespace strom::micro

@@ -13,7 +13,7 @@ namespace {
 
 std::vector<Case> all_cases() {
   std::vector<Case> all;
-  for (const auto cases : {log_cases, row_cases, put_cases, message_cases})
+  for (const auto cases : {log_cases, row_cases, put_cases, message_cases, access_cases})
     std::ranges::move(cases(), std::back_inserter(all));
   return all;
 }

@@ -11,8 +11,6 @@ using rpc::ApiKey;
 
 namespace {
 
-constexpr size_t kPermissionCacheEntries = 4096;
-
 Resource every_table() { return {auth::ResourceType::kTable, std::string(auth::kWildcard)}; }
 
 Task<rpc::Response> refuse_request(Error error) { return async::ready<rpc::Response>(std::move(error)); }
@@ -111,7 +109,7 @@ void install_guard(rpc::Dispatcher& dispatcher, Services& services) {
 }
 
 TablePermissions::TablePermissions(const Services& services)
-    : services_(services), access_(*services.facts().access), entries_(kPermissionCacheEntries) {}
+    : services_(services), access_(*services.facts().access) {}
 
 const model::TablePath* TablePermissions::path_of(model::TableId table) const {
   const MetadataCache::Table* known = services_.metadata().find(table);
@@ -121,15 +119,12 @@ const model::TablePath* TablePermissions::path_of(model::TableId table) const {
 std::optional<auth::Operations> TablePermissions::allowed(
     const std::shared_ptr<const rpc::ConnectionInfo>& connection, model::TableId table) {
   const uint64_t generation = access_.generation();
-  const uint64_t mixed =
-      static_cast<uint64_t>(connection->id.value) * 61 + static_cast<uint64_t>(table.value);
-  Entry& entry = entries_[mixed % kPermissionCacheEntries];
-  if (entry.connection == connection && entry.table == table && entry.generation == generation)
-    return entry.operations;
+  if (const auto cached = cache_.find(connection.get(), table, generation)) return cached;
   const model::TablePath* path = path_of(table);
   if (path == nullptr) return std::nullopt;
-  entry = {connection, table, generation, access_.allowed(connection->session, Resource::table(*path))};
-  return entry.operations;
+  const auth::Operations operations = access_.allowed(connection->session, Resource::table(*path));
+  cache_.put(connection, table, generation, operations);
+  return operations;
 }
 
 auth::Operation GuardedCall::operation() const {

@@ -5,11 +5,13 @@
 // Upstream counterpart: the authorizer calls in TabletService, CoordinatorService and RpcServiceBase.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <vector>
 
 #include "auth/access_control.h"
+#include "auth/permission_cache.h"
 #include "rpc/typed.h"
 #include "server/context.h"
 
@@ -30,16 +32,9 @@ class TablePermissions {
                                           model::TableId table);
 
  private:
-  struct Entry {
-    std::shared_ptr<const rpc::ConnectionInfo> connection;  // held, so that its address is not reused
-    model::TableId table;
-    uint64_t generation = 0;
-    auth::Operations operations = 0;
-  };
-
   const Services& services_;
   const auth::AccessControl& access_;
-  std::vector<Entry> entries_;  // direct-mapped
+  auth::PermissionCache cache_;
 };
 
 // One request on its way to its handler.

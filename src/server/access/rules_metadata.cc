@@ -148,10 +148,10 @@ Task<rpc::Response> guard_metadata(GuardedCall call) {
 Task<rpc::Response> guard_init_writer(GuardedCall call) {
   const auto request = STROM_CO_TRY(rpc::parse_message<proto::InitWriterRequest>(call.body));
   const auto& paths = request.table_path();
-  if (paths.empty()) {
-    STROM_CO_TRY(call.require_any_table());
-  } else if (std::none_of(paths.begin(), paths.end(),
-                          [&](const auto& path) { return call.allows(table_resource(path)); })) {
+  if (paths.empty())
+    co_return call.deny("INIT_WRITER is not authorized without a table; name the tables to be written");
+  if (std::none_of(paths.begin(), paths.end(),
+                   [&](const auto& path) { return call.allows(table_resource(path)); })) {
     STROM_CO_TRY(call.require(table_resource(paths[0])));
   }
   co_return co_await call.pass();

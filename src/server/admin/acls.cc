@@ -15,10 +15,13 @@ namespace {
 
 using AclsByResource = std::map<auth::Resource, std::set<auth::Acl>>;
 
+constexpr int32_t kPermissionAny = 1;
 constexpr size_t kMaxAcls = 100'000;
 constexpr size_t kMaxAclNodeBytes = 512 * 1024;
 constexpr int kMaxAclsPerRequest = 10'000;
 constexpr int kMaxAclFilters = 1000;
+// A filter that names no resource is compared with every rule.
+constexpr int kMaxBroadAclFilters = 16;
 
 Status check_authorizer_enabled(const auth::AccessControl& access) {
   if (access.authorizes()) return {};
@@ -99,6 +102,7 @@ Task<Result<proto::CreateAclsResponse>> create_acls(Services& services, rpc::Req
   for (const proto::PbAclInfo& message : request.acl()) {
     auto& result = *response.add_aclres();
     *result.mutable_acl() = message;
+    if (message.permission_type() == kPermissionAny) continue;  // Fluss accepts it, and it allows nothing
     const Result<auth::Acl> acl = rpc::read_acl(message);
     const Status valid = acl.ok() ? acl->validate() : Status(acl.error());
     if (valid.ok()) {
@@ -168,6 +172,12 @@ Task<Result<proto::DropAclsResponse>> drop_acls(Services& services, rpc::Request
   for (const proto::PbAclFilter& message : request.acl_filter()) {
     filters.push_back(STROM_CO_TRY(rpc::read_acl_filter(message)));
     response.add_filter_results();
+  }
+  if (const auto broad = std::ranges::count_if(filters, [](const auto& one) { return !one.resource_name; });
+      broad > kMaxBroadAclFilters) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "the request has {} filters without a resource name, the limit is {}; split it",
+                         broad, kMaxBroadAclFilters);
   }
   std::map<auth::Acl, int> matches;
   const Status outcome = co_await change_access(services, [&]() -> Result<AccessStore::Edits> {
