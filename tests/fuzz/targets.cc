@@ -6,6 +6,7 @@
 #include "tests/fuzz/http_requests.h"
 #include "tests/fuzz/iceberg_metadata.h"
 #include "tests/fuzz/input_files.h"
+#include "tests/fuzz/logins.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/paimon_files.h"
@@ -21,6 +22,9 @@ std::span<const Target> targets() {
   static constexpr Target kTargets[] = {
       {"frames", frames, frame_seeds},
       {"messages", messages, message_seeds},
+      {"sasl_logins", sasl_logins, sasl_login_seeds},
+      {"access_documents", access_documents, access_document_seeds},
+      {"target_tables", target_tables, target_table_seeds},
       {"log_messages", log_messages, log_message_seeds},
       {"metadata_updates", metadata_updates, metadata_update_seeds},
       {"filters", filters, filter_seeds},

@@ -3,6 +3,7 @@ package strom.compat;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,13 @@ import org.apache.fluss.client.table.scanner.log.LogScanner;
 import org.apache.fluss.metadata.DatabaseDescriptor;
 import org.apache.fluss.metadata.TablePath;
 import org.apache.fluss.row.InternalRow;
+import org.apache.fluss.security.acl.AccessControlEntry;
+import org.apache.fluss.security.acl.AclBinding;
+import org.apache.fluss.security.acl.AclBindingFilter;
+import org.apache.fluss.security.acl.FlussPrincipal;
+import org.apache.fluss.security.acl.OperationType;
+import org.apache.fluss.security.acl.PermissionType;
+import org.apache.fluss.security.acl.Resource;
 
 /**
  * {@code Driver BOOTSTRAP}: one client connection, driven by a test that injects faults between the calls. Reads one command
@@ -50,7 +58,7 @@ final class Driver {
     private String run(String[] words) throws Exception {
         switch (words[0]) {
             case "ping" -> {}
-            case "connect" -> connection = cluster.connect();
+            case "connect" -> connection = cluster.connect(Arrays.copyOfRange(words, 1, words.length)); // key value ...
             case "create-database" -> Case.get(connection.getAdmin().createDatabase(words[1], DatabaseDescriptor.EMPTY, false));
             case "open" -> tables.put(words[1], connection.getTable(TablePath.of("fluss", words[1])));
             case "send" -> write = send(tables.get(words[1]), Rows.row(Integer.parseInt(words[2]), words[3]));
@@ -61,9 +69,30 @@ final class Driver {
             case "scan-keys" -> {
                 return scanKeys(tables.get(words[1]), Integer.parseInt(words[2]));
             }
+            case "grant" -> Case.get(connection.getAdmin().createAcls(List.of(acl(words[1], words[2], words[3]))).all());
+            case "revoke-all" -> Case.get(connection.getAdmin().dropAcls(List.of(AclBindingFilter.ANY)).all());
+            case "acls" -> {
+                return Case.get(connection.getAdmin().listAcls(AclBindingFilter.ANY)).stream()
+                        .map(Driver::text)
+                        .sorted()
+                        .collect(Collectors.joining(", "));
+            }
             default -> throw new IllegalArgumentException("unknown command " + words[0]);
         }
         return "ok";
+    }
+
+    private static AclBinding acl(String user, String operation, String table) {
+        FlussPrincipal principal = new FlussPrincipal(user, "User");
+        return new AclBinding(
+                Resource.table("fluss", table),
+                new AccessControlEntry(principal, "*", OperationType.valueOf(operation), PermissionType.ALLOW));
+    }
+
+    private static String text(AclBinding acl) {
+        AccessControlEntry entry = acl.getAccessControlEntry();
+        FlussPrincipal principal = entry.getPrincipal();
+        return principal.getType() + ":" + principal.getName() + " " + entry.getOperationType() + " " + acl.getResource().getName();
     }
 
     private static CompletableFuture<?> send(Table table, InternalRow row) {
