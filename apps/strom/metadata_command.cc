@@ -31,7 +31,16 @@ struct Arguments {
   std::string data_dir;
   std::string file = "-";
   metastore::ZooKeeperConfig zookeeper;
+  std::vector<std::string> configs;
+  bool undo = false;
 };
+
+Result<metastore::ZooKeeperConfig> configured_zookeeper(const Arguments& arguments) {
+  std::vector<OptionSetting> settings;
+  for (const std::string& path : arguments.configs)
+    std::ranges::move(STROM_TRY(read_option_file(path)), std::back_inserter(settings));
+  return metastore::ZooKeeperConfig::from(STROM_TRY(Options::from_settings(settings)));
+}
 
 Status export_metadata(const Arguments& arguments) {
   const auto disk = async::make_posix_disk();
@@ -101,15 +110,38 @@ Status import_metadata(const Arguments& arguments) {
   if (!file) return make_error(ErrorCode::kInvalidConfig, "failed to read {}", arguments.file);
   MetadataNodes nodes = STROM_TRY(read_metadata(arguments.file == "-" ? std::cin : file));
   nodes.erase("/");
+  metastore::ZooKeeperConfig config = STROM_TRY(configured_zookeeper(arguments));
+  config.servers = arguments.zookeeper.servers;
+  config.root = arguments.zookeeper.root;
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
   async::EventLoop& loop = runtime.loop(0);
-  const auto store = STROM_TRY(async::run_blocking(
-      loop, [&] { return metastore::open_zookeeper(runtime, loop, arguments.zookeeper); }));
+  const auto store =
+      STROM_TRY(async::run_blocking(loop, [&] { return metastore::open_zookeeper(runtime, loop, config); }));
   const Status imported = async::run_blocking(loop, [&] { return import_into(*store, nodes); });
   const Status closed = async::run_blocking(loop, [&] { return store->close(); });
   if (!imported.ok()) return imported;
   fmt::print("{} nodes at {}\n", nodes.size(), arguments.zookeeper.root);
   return closed;
+}
+
+Status secure_metadata(const Arguments& arguments) {
+  metastore::ZooKeeperConfig config = STROM_TRY(configured_zookeeper(arguments));
+  if (config.servers.empty() || config.digests.empty()) {
+    return make_error(ErrorCode::kInvalidConfig, "{} is not set; pass a server's configuration with --config",
+                      config.servers.empty() ? "zookeeper.address" : "strom.zookeeper.digest.password");
+  }
+  if (!arguments.undo && !config.set_acl) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "strom.zookeeper.set-acl is false, so servers still create open znodes; restart them "
+                      "with true first");
+  }
+  config.set_acl = !arguments.undo;
+  async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
+  async::EventLoop& loop = runtime.loop(0);
+  const size_t count = STROM_TRY(
+      async::run_blocking(loop, [&] { return metastore::apply_zookeeper_acls(runtime, loop, config); }));
+  fmt::print("{} {} znodes at {}\n", arguments.undo ? "opened" : "secured", count, config.root);
+  return {};
 }
 
 std::pair<CLI::App*, Command> add(CLI::App* command, std::shared_ptr<Arguments> arguments,
@@ -127,8 +159,8 @@ std::pair<CLI::App*, Command> add(CLI::App* command, std::shared_ptr<Arguments> 
 
 Command add_metadata_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* group =
-      app.add_subcommand("metadata", "Migrate the metadata of a standalone server to a cluster.");
+  CLI::App* group = app.add_subcommand(
+      "metadata", "Migrate the metadata of a standalone server to a cluster, or secure a cluster's.");
   group->require_subcommand(1);
   CLI::App* export_app =
       group->add_subcommand("export", "Export the metadata of a stopped standalone server to a file.");
@@ -142,7 +174,18 @@ Command add_metadata_command(CLI::App& app) {
   for (CLI::App* command : {export_app, import_app})
     command->add_option("FILE", arguments->file,
                         "Metadata file. Uses standard output or input if omitted or -.");
-  return choose({add(export_app, arguments, export_metadata), add(import_app, arguments, import_metadata)});
+  CLI::App* secure_app = group->add_subcommand(
+      "secure", "Restrict a cluster's existing znodes to the identity in strom.zookeeper.digest.*.");
+  secure_app->add_flag("--undo", arguments->undo, "Open the znodes to all ZooKeeper clients instead.");
+  for (CLI::App* command : {import_app, secure_app}) {
+    command
+        ->add_option("--config", arguments->configs,
+                     "A server's configuration file, with the ZooKeeper password; may be repeated.")
+        ->allow_extra_args(false)
+        ->check(CLI::ExistingFile);
+  }
+  return choose({add(export_app, arguments, export_metadata), add(import_app, arguments, import_metadata),
+                 add(secure_app, arguments, secure_metadata)});
 }
 
 }  // namespace strom::app

@@ -43,7 +43,8 @@ constexpr Refused kRefused[] = {
     {"kafka.enabled", "false", "Kafka listeners are not supported yet; expected false"},
     {"config.providers", "", "configuration providers are not supported yet; set the values directly"},
     {"zookeeper.client.config-path", "",
-     "SASL and TLS to ZooKeeper are not supported yet; remove the option"},
+     "SASL and TLS to ZooKeeper are not supported yet; remove the option, and set "
+     "strom.zookeeper.digest.password instead"},
     {"coordinator.host", "", "this key is obsolete; use bind.listeners: FLUSS://host:port"},
     {"coordinator.port", "", "this key is obsolete; use bind.listeners: FLUSS://host:port"},
     {"tablet-server.host", "", "this key is obsolete; use bind.listeners: FLUSS://host:port"},

@@ -122,10 +122,18 @@ class ZooKeeperMetastore final : public Metastore {
 }  // namespace
 
 ZooKeeperConfig ZooKeeperConfig::from(const Options& options) {
+  std::vector<std::string> digests;
+  for (const std::string& password :
+       {options.get(option::kZooKeeperPassword), options.get(option::kZooKeeperPreviousPassword)}) {
+    if (!password.empty()) digests.push_back(options.get(option::kZooKeeperUser) + ":" + password);
+  }
+  const bool set_acl = !digests.empty() && options.get(option::kZooKeeperSetAcl);
   return {.servers = options.get(option::kZooKeeperAddress),
           .root = options.get(option::kZooKeeperRoot),
           .session_timeout = options.get(option::kZooKeeperSessionTimeout),
-          .connection_timeout = options.get(option::kZooKeeperConnectionTimeout)};
+          .connection_timeout = options.get(option::kZooKeeperConnectionTimeout),
+          .digests = std::move(digests),
+          .set_acl = set_acl};
 }
 
 Task<Result<std::unique_ptr<Metastore>>> open_zookeeper(async::Runtime& runtime, async::EventLoop& loop,

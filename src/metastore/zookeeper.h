@@ -5,6 +5,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "async/runtime.h"
 #include "base/options.h"
@@ -21,14 +22,22 @@ struct ZooKeeperConfig {
   // How long a call waits for one of them that answers.
   async::Duration connection_timeout = std::chrono::seconds(15);
   bool create_root = true;  // false for tools that must not write
+  // `user:password` of each identity for digest authentication.
+  std::vector<std::string> digests = {};
+  bool set_acl = false;  // new znodes admit only those identities
 
   static ZooKeeperConfig from(const Options& options);
 };
 
-// Begins a session, and makes the root when it is missing. kInvalidConfig when `servers` can't be used,
-// kNetwork when none of them resolves or answers in time.
+// Begins a session, and makes the root when it is missing. kInvalidConfig when `servers` can't be used
+// or the root's ACL denies access, kNetwork when none of them resolves or answers in time.
 async::Task<Result<std::unique_ptr<Metastore>>> open_zookeeper(async::Runtime& runtime,
                                                                async::EventLoop& loop,
                                                                ZooKeeperConfig config);
+
+// Gives the root and every znode below it the ACL that `config` gives to new znodes, and returns their
+// number. Servers may be running. An interrupted call can be repeated.
+async::Task<Result<size_t>> apply_zookeeper_acls(async::Runtime& runtime, async::EventLoop& loop,
+                                                 ZooKeeperConfig config);
 
 }  // namespace strom::metastore

@@ -16,6 +16,7 @@ struct ZooKeeperSession::Call {
 
   async::Completion<int> code;
   bool found = false;
+  bool open_acl = false;
   Node node;
   std::vector<std::string> names;
   std::vector<zoo_op_result_t> results;  // of each step of a commit
@@ -69,14 +70,16 @@ Status check_size(const std::vector<Step>& steps, const std::vector<std::string>
                     bytes, kMostBytes);
 }
 
-zoo_op_t native_step(const Step& step, const std::string& path) {
+ACL_vector* acl_of(bool restricted) { return restricted ? &ZOO_CREATOR_ALL_ACL : &ZOO_OPEN_ACL_UNSAFE; }
+
+zoo_op_t native_step(const Step& step, const std::string& path, const ACL_vector* acl) {
   zoo_op_t native;
   const char* data = as_text(step.data).data();
   const int size = static_cast<int>(step.data.size());
   switch (step.kind) {
     case Operation::Kind::kCreate:
-      zoo_create_op_init(&native, path.c_str(), data, size, &ZOO_OPEN_ACL_UNSAFE,
-                         step.ephemeral ? ZOO_EPHEMERAL : 0, nullptr, 0);
+      zoo_create_op_init(&native, path.c_str(), data, size, acl, step.ephemeral ? ZOO_EPHEMERAL : 0, nullptr,
+                         0);
       break;
     case Operation::Kind::kSet:
       zoo_set_op_init(&native, path.c_str(), data, size, step.version, nullptr);
@@ -159,13 +162,36 @@ Task<Result<bool>> ZooKeeperSession::exists_absolute(std::string path) {
   co_return answer->found;
 }
 
+Task<Result<bool>> ZooKeeperSession::apply_acl(std::string path) {
+  ACL_vector* acl = acl_of(config_.set_acl);
+  auto answer = STROM_CO_TRY(co_await read([path = absolute(path), acl](_zhandle* handle, Call* call) {
+    const auto on_end = [](int code, const void* context) { Call::of(context).code.set(code); };
+    return zoo_aset_acl(handle, path.c_str(), -1, acl, on_end, call);
+  }));
+  co_return answer->found;
+}
+
+Task<Result<bool>> ZooKeeperSession::is_open(std::string path) {
+  auto answer = STROM_CO_TRY(co_await read([path = absolute(path)](_zhandle* handle, Call* call) {
+    const auto on_acl = [](int code, ACL_vector* acl, Stat*, const void* context) {
+      for (int32_t i = 0; code == ZOK && i < acl->count; ++i) {
+        if (std::string_view(acl->data[i].id.scheme) == "world") Call::of(context).open_acl = true;
+      }
+      Call::of(context).code.set(code);
+    };
+    return zoo_aget_acl(handle, path.c_str(), on_acl, call);
+  }));
+  co_return answer->open_acl;
+}
+
 Task<Result<std::optional<ZooKeeperSession::Refusal>>> ZooKeeperSession::commit(std::vector<Step> steps) {
   const User user(*this);
   std::vector<std::string> paths;
   for (const Step& step : steps) paths.push_back(absolute(step.path));
   STROM_CO_TRY(check_size(steps, paths));
   std::vector<zoo_op_t> natives;
-  for (size_t i = 0; i < steps.size(); ++i) natives.push_back(native_step(steps[i], paths[i]));
+  for (size_t i = 0; i < steps.size(); ++i)
+    natives.push_back(native_step(steps[i], paths[i], acl_of(config_.set_acl)));
   STROM_CO_TRY(co_await connected(patience()));
   Call answer(loop_);
   answer.results.resize(steps.size());
@@ -192,11 +218,13 @@ Task<Status> ZooKeeperSession::make_root() {
     end = std::min(config_.root.find('/', end + 1), config_.root.size());
     Call made(loop_);
     const std::string path = config_.root.substr(0, end);
-    const int code = co_await ask(made, [&path](_zhandle* handle, Call* call) {
+    // Other clusters may share the parents of the root.
+    const ACL_vector* acl = acl_of(config_.set_acl && end == config_.root.size());
+    const int code = co_await ask(made, [&path, acl](_zhandle* handle, Call* call) {
       const auto on_string = [](int answer, const char*, const void* context) {
         Call::of(context).code.set(answer);
       };
-      return zoo_acreate(handle, path.c_str(), "", 0, &ZOO_OPEN_ACL_UNSAFE, 0, on_string, call);
+      return zoo_acreate(handle, path.c_str(), "", 0, acl, 0, on_string, call);
     });
     if (code == ZNOAUTH) {
       co_return make_error(
@@ -248,6 +276,7 @@ void ZooKeeperSession::fail_calls() {
 
 Error ZooKeeperSession::failure(int code) const {
   if (ended_) return make_error(ErrorCode::kNetwork, "the ZooKeeper session has ended; retry");
+  if (code == ZNOAUTH) return access_denied();
   return make_error(is_lost(code) ? ErrorCode::kNetwork : ErrorCode::kUnknownServerError,
                     "ZooKeeper at {}: {}", config_.servers, zerror(code));
 }

@@ -104,8 +104,9 @@ Task<Status> ZooKeeperSession::start() {
   STROM_CO_TRY(co_await create_handle(patience()));
   state_changed(zoo_state(handle_));  // what was told before there was a handle
   STROM_CO_TRY(co_await connected(patience()));
-  if (!config_.create_root) co_return Status();
-  co_return co_await make_root();
+  STROM_CO_TRY(co_await authenticate());
+  if (config_.create_root) STROM_CO_TRY(co_await make_root());
+  co_return co_await check_root_access();
 }
 
 Task<void> ZooKeeperSession::close() {

@@ -1,7 +1,7 @@
 // ZooKeeperSession: one session with the servers of ZooKeeper, over its C client, in ZooKeeper's terms. The
 // client has two threads of its own: they hand over what happened, and nothing else. It connects again by
 // itself; calls wait for that, and reading is repeated. Paths are relative to the cluster's root. Lives on:
-// the loop it was opened for. Used by zookeeper.cc only.
+// the loop it was opened for. Used by zookeeper*.cc only.
 #pragma once
 
 #include <functional>
@@ -35,6 +35,12 @@ class ZooKeeperSession {
   async::Task<Result<std::optional<std::vector<std::string>>>> children(std::string path);
   async::Task<Result<bool>> exists(std::string path);
 
+  // Gives a node the ACL of new nodes. False: there is no such node.
+  async::Task<Result<bool>> apply_acl(std::string path);
+  // Whether its ACL grants anything to everyone.
+  async::Task<Result<bool>> is_open(std::string path);
+  bool is_system_node(const std::string& path) const { return absolute(path) == "/zookeeper"; }
+
   bool is_connected() const { return connected_; }
 
   // All steps or none. An Error leaves open which.
@@ -62,6 +68,8 @@ class ZooKeeperSession {
                    std::function<void(const std::string&)> changed);
   async::Task<Status> start();
   async::Task<Status> create_handle(async::Deadline deadline);
+  async::Task<Status> authenticate();
+  async::Task<Status> check_root_access();
   async::Task<Status> make_root();
   async::Task<Result<bool>> exists_absolute(std::string path);
 
@@ -78,6 +86,7 @@ class ZooKeeperSession {
 
   std::string absolute(const std::string& path) const;
   Error failure(int code) const;
+  Error access_denied() const;
   // On the loop, after the library's threads said it.
   void state_changed(int state);
   void node_changed(std::string_view absolute_path);
