@@ -46,11 +46,21 @@ bool is_secret_option(std::string_view key) {
 }
 
 bool is_secret_setting(std::string_view key, std::string_view value) {
+  // Credentials of catalogs and object stores that Strom only passes on.
+  constexpr std::array<std::string_view, 7> kForeignSecrets = {
+      "authorization", "account.key", "accesskey", "api-key", "api.key", "sse.key", "encryption.key"};
+  const std::string lower = to_lower(key);
+  if (std::ranges::any_of(kForeignSecrets, [&](std::string_view part) { return lower.contains(part); }))
+    return true;
   const size_t scheme = value.find("://");
   if (is_secret_option(key) || scheme == std::string_view::npos) return is_secret_option(key);
   const std::string_view rest = value.substr(scheme + 3);
   const std::string_view parameters = rest.substr(std::min(rest.find_first_of("?;"), rest.size()));
   return (rest.contains('@') && rest.find(':') < rest.find('@')) || is_secret_option(parameters);
+}
+
+std::string redacted_value(std::string_view key, const std::string& value) {
+  return is_secret_setting(key, value) ? "******" : value;
 }
 
 bool is_security_option(std::string_view key) {

@@ -2,6 +2,7 @@
 // shown. Pure; any thread. Upstream counterparts: server/DynamicServerConfig, server/config/ConfigRedactors.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "base/result.h"
@@ -19,6 +20,9 @@ bool is_secret_option(std::string_view key);
 bool is_secret_setting(std::string_view key, std::string_view value);
 // Whether the option decides who can log in, what they may do, or what is audited.
 bool is_security_option(std::string_view key);
+
+// "******" for a secret setting, otherwise the value.
+std::string redacted_value(std::string_view key, const std::string& value);
 
 // A malformed setting as an error may quote it: without the value, if that may be a secret.
 std::string without_secret(std::string_view setting);

@@ -19,8 +19,8 @@ constexpr auto kChildOptionPrefixes =
     std::to_array<std::string_view>({"datalake.", "s3.", "strom.s3.", "strom.lake."});
 
 // Fluss hides every key that contains "key", so readers expect to supply those themselves.
-bool is_catalog_secret(std::string_view key) {
-  return is_secret_option(key) || to_lower(key).contains("key");
+bool is_catalog_secret(std::string_view key, const std::string& value) {
+  return is_secret_setting(key, value) || to_lower(key).contains("key");
 }
 
 // Whether the warehouse is a directory. For other catalogs it may be a name.
@@ -78,12 +78,12 @@ Properties LakeConfig::catalog(LakeFormat format) const {
 std::string LakeConfig::location(LakeFormat format) const {
   const Properties options = catalog(format);
   const std::string* found = options.contains("warehouse") ? options.find("warehouse") : options.find("uri");
-  return found != nullptr ? *found : "";
+  return found != nullptr ? redacted_value("", *found) : "";
 }
 
 void LakeConfig::add_catalog_properties(LakeFormat format, Properties& properties) const {
   for (const auto& [key, value] : catalog(format)) {
-    if (!is_catalog_secret(key))
+    if (!is_catalog_secret(key, value))
       properties.set(fmt::format("table.datalake.{}.{}", to_string(format), key), value);
   }
 }
