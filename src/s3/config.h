@@ -38,6 +38,8 @@ struct Config {
   std::optional<Credentials> credentials;
   std::optional<WebIdentity> web_identity;
   std::string role_arn;  // for client tokens
+  bool session_policies = true;
+  bool scoped_tokens = false;  // access control is on
   std::string ca_file;
   size_t max_connections = 16;
   std::chrono::milliseconds request_timeout{30'000};

@@ -159,6 +159,15 @@ TEST_F(Faults, AwsWithoutARoleGetsASessionToken) {
   EXPECT_THAT(last_body(), HasSubstr("Action=GetSessionToken"));
 }
 
+TEST_F(Faults, AwsWithoutARoleGetsAFederationTokenForAScope) {
+  Config config = SimulatedStore::config();
+  config.sts_endpoint.host = "sts.test-1.amazonaws.com";  // only a name: the store is simulated
+  open_simulated(config);
+  EXPECT_TRUE(run(files_->scoped_token(loop(), {"al ice", {path("log/db/t-1")}, {}})).ok());
+  EXPECT_THAT(last_body(), AllOf(HasSubstr("Action=GetFederationToken&Name=strom-al-ice&Policy="),
+                                 HasSubstr("bucket/root/log/db/t-1/*"), Not(HasSubstr("ListBucket"))));
+}
+
 TEST_F(Faults, AWebIdentityIsRenewedAndNeverReplacedByAnother) {
   Config config = SimulatedStore::config();
   config.credentials.reset();

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "s3/responses.h"
+#include "s3/session_policy.h"
 
 namespace strom::s3 {
 
@@ -13,30 +14,19 @@ using async::Task;
 namespace {
 
 constexpr size_t kMaxTokenFileBytes = 64 << 10;
+constexpr size_t kMaxCachedTokens = 256;
 
 std::string dump(const nlohmann::json& json) {
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-// A session policy only takes permissions away: the session has those that the role has too.
-std::string read_only_policy(const std::vector<Location>& roots, const Config& config) {
-  std::string_view partition = "aws";
-  if (config.region.starts_with("cn-")) partition = "aws-cn";
-  if (config.region.starts_with("us-gov-")) partition = "aws-us-gov";
-  std::vector<std::string> buckets;
-  std::vector<std::string> objects;
-  for (const Location& root : roots) {
-    buckets.push_back(fmt::format("arn:{}:s3:::{}", partition, root.bucket));
-    objects.push_back(fmt::format("{}/{}*", buckets.back(), root.prefix()));
-  }
-  const auto allow = [](const std::vector<std::string>& actions, const std::vector<std::string>& resources) {
-    return nlohmann::json{{"Effect", "Allow"}, {"Action", actions}, {"Resource", resources}};
-  };
-  // Hadoop's S3A probes the bucket, and lists to tell files from directories.
-  std::vector<nlohmann::json> statements = {allow({"s3:GetObject"}, objects),
-                                            allow({"s3:ListBucket", "s3:GetBucketLocation"}, buckets)};
-  if (config.sts_endpoint.is_aws()) statements.push_back(allow({"kms:Decrypt"}, {"*"}));
-  return dump({{"Version", "2012-10-17"}, {"Statement", statements}});
+// Names the principal in the store's access log. GetFederationToken allows 32 of these characters.
+std::string session_name(std::string_view principal) {
+  std::string name = fmt::format("strom-{}", principal.substr(0, 26));
+  std::ranges::replace_if(
+      name, [](char c) { return std::isalnum(static_cast<unsigned char>(c)) == 0 && c != '.' && c != '@'; },
+      '-');
+  return name;
 }
 
 std::string form_field(std::string_view name, std::string_view value) {
@@ -92,23 +82,49 @@ Task<Result<Credentials>> Identity::server_credentials(EventLoop& loop, Deadline
 }
 
 // AWS needs a role for AssumeRole. MinIO has no GetSessionToken, and needs no role.
-Task<Result<Credentials>> Identity::issue(EventLoop& loop, std::string policy, Deadline deadline) {
-  Credentials own = STROM_CO_TRY(co_await server_credentials(loop, deadline));
-  std::string form = "Action=GetSessionToken";
-  if (!config_.role_arn.empty() || !config_.sts_endpoint.is_aws()) {
-    form = "Action=AssumeRole&RoleSessionName=strom-client" + form_field("RoleArn", config_.role_arn) +
-           form_field("Policy", policy);
-  }
-  co_return co_await call_sts(loop, std::move(form), std::move(own), deadline);
-}
-
 Task<Result<fs::AccessToken>> Identity::client_token(EventLoop& loop, std::vector<Location> roots,
                                                      Deadline deadline) {
-  const std::string policy = read_only_policy(roots, config_);
-  std::optional<Credentials> credentials = for_clients_.get(policy, now_ms());
+  std::string form = "Action=GetSessionToken";
+  if (can_assume_role()) {
+    form = "Action=AssumeRole&RoleSessionName=strom-client" + form_field("RoleArn", config_.role_arn) +
+           form_field("Policy", read_only_policy(roots, config_));
+  }
+  return issue(loop, std::move(form), roots.front().scheme, deadline);
+}
+
+// GetSessionToken takes no policy, and its tokens can write.
+Task<Result<fs::AccessToken>> Identity::scoped_token(EventLoop& loop, fs::TokenScope scope,
+                                                     Deadline deadline) {
+  const std::string name = session_name(scope.principal);
+  std::string form = can_assume_role() ? "Action=AssumeRole" + form_field("RoleSessionName", name) +
+                                             form_field("RoleArn", config_.role_arn)
+                                       : "Action=GetFederationToken" + form_field("Name", name);
+  const std::string policy = scoped_policy(scope, config_);
+  if (policy.empty()) co_return fs::AccessToken();
+  co_return co_await issue(loop, form + form_field("Policy", policy),
+                           config_.roots.empty() ? "s3" : config_.roots.front().scheme, deadline);
+}
+
+// The request holds the principal and the policy, so a changed rule never meets a cached token.
+std::shared_ptr<CredentialCache> Identity::client_cache(const std::string& form) {
+  const std::scoped_lock lock(clients_mutex_);
+  if (for_clients_.size() >= kMaxCachedTokens && !for_clients_.contains(form)) {
+    for_clients_.erase(
+        std::ranges::min_element(for_clients_, {}, [](const auto& entry) { return entry.second.used_ms; }));
+  }
+  CachedToken& entry = for_clients_[form];
+  entry.used_ms = now_ms();
+  return entry.cache;
+}
+
+Task<Result<fs::AccessToken>> Identity::issue(EventLoop& loop, std::string form, std::string scheme,
+                                              Deadline deadline) {
+  const std::shared_ptr<CredentialCache> cache = client_cache(form);
+  std::optional<Credentials> credentials = cache->get("", now_ms());
   if (!credentials) {
-    auto fetched = co_await issue(loop, policy, deadline);
-    fetched = for_clients_.update(policy, std::move(fetched), now_ms());
+    auto fetched = co_await server_credentials(loop, deadline);
+    if (fetched.ok()) fetched = co_await call_sts(loop, std::move(form), *std::move(fetched), deadline);
+    fetched = cache->update("", std::move(fetched), now_ms());
     if (!fetched.ok()) {
       co_return make_error(fetched.code(),
                            "failed to get an S3 token for clients: {}; check s3.assumed.role.arn and "
@@ -118,7 +134,7 @@ Task<Result<fs::AccessToken>> Identity::client_token(EventLoop& loop, std::vecto
     credentials = *std::move(fetched);
   }
   // Java clients read the first spelling of the region; Hadoop, Rust and Python the second.
-  fs::AccessToken token{.scheme = roots.front().scheme,
+  fs::AccessToken token{.scheme = std::move(scheme),
                         .token = dump({{"version", 1},
                                        {"access_key_id", credentials->access_key},
                                        {"access_key_secret", credentials->secret_key},

@@ -3,6 +3,8 @@
 // docs/remote-storage.md. Upstream counterpart: fs/s3/token/S3DelegationTokenProvider.
 #pragma once
 
+#include <map>
+
 #include "fs/file_system.h"
 #include "s3/client.h"
 #include "s3/credential_cache.h"
@@ -19,12 +21,21 @@ class Identity {
   // For reading below `roots`, of which there is at least one.
   async::Task<Result<fs::AccessToken>> client_token(async::EventLoop& loop, std::vector<Location> roots,
                                                     async::Deadline deadline);
+  async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope,
+                                                    async::Deadline deadline);
 
  private:
+  struct CachedToken {
+    std::shared_ptr<CredentialCache> cache = std::make_shared<CredentialCache>(60'000);
+    int64_t used_ms = 0;
+  };
+
+  bool can_assume_role() const { return !config_.role_arn.empty() || !config_.sts_endpoint.is_aws(); }
+  std::shared_ptr<CredentialCache> client_cache(const std::string& form);
   async::Task<Result<Credentials>> assume_web_identity(async::EventLoop& loop, WebIdentity identity,
                                                        async::Deadline deadline);
-  async::Task<Result<Credentials>> issue(async::EventLoop& loop, std::string policy,
-                                         async::Deadline deadline);
+  async::Task<Result<fs::AccessToken>> issue(async::EventLoop& loop, std::string form, std::string scheme,
+                                             async::Deadline deadline);
   async::Task<Result<Credentials>> call_sts(async::EventLoop& loop, std::string form,
                                             std::optional<Credentials> signer, async::Deadline deadline);
   int64_t now_ms() const { return runtime_.clock().wall_ms(); }
@@ -33,7 +44,8 @@ class Identity {
   const Config& config_;
   Client& client_;
   CredentialCache own_{300'000};
-  CredentialCache for_clients_{60'000};
+  std::mutex clients_mutex_;
+  std::map<std::string, CachedToken> for_clients_;  // by STS request
 };
 
 }  // namespace strom::s3

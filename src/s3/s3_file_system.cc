@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "base/crc32c.h"
 #include "base/logging.h"
+#include "s3/session_policy.h"
 
 namespace strom::s3 {
 
@@ -176,7 +177,11 @@ Task<Status> S3FileSystem::verify(EventLoop& loop) {
     STROM_CO_TRY(co_await store.get(probe, 0, 1, ""));
     STROM_CO_TRY(co_await store.remove(probe));
   }
-  const auto token = co_await identity_.client_token(loop, config_.roots, Deadline::after(loop, kVerifyTime));
+  const Deadline deadline = Deadline::after(loop, kVerifyTime);
+  auto request = config_.scoped_tokens
+                     ? identity_.scoped_token(loop, {"probe", {}, {config_.roots.front().uri()}}, deadline)
+                     : identity_.client_token(loop, config_.roots, deadline);
+  const auto token = co_await std::move(request);
   if (token.ok()) co_return Status();
   // A store without STS is still of use to the server itself.
   if (!config_.role_arn.empty()) co_return token.error();
@@ -193,6 +198,15 @@ Task<Result<fs::AccessToken>> S3FileSystem::access_token(EventLoop& loop,
   }
   if (roots.empty()) co_return fs::AccessToken();
   co_return co_await identity_.client_token(loop, std::move(roots), Deadline::after(loop, kTokenTime));
+}
+
+bool S3FileSystem::can_scope(const fs::TokenScope& scope) const {
+  const std::string policy = scoped_policy(scope, config_);
+  return policy.empty() || (config_.session_policies && policy.size() <= kMaxPolicyBytes);
+}
+
+Task<Result<fs::AccessToken>> S3FileSystem::scoped_token(EventLoop& loop, fs::TokenScope scope) {
+  return identity_.scoped_token(loop, std::move(scope), Deadline::after(loop, kTokenTime));
 }
 
 }  // namespace strom::s3

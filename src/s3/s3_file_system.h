@@ -33,6 +33,8 @@ class S3FileSystem final : public fs::FileSystem {
   async::Task<Status> verify(async::EventLoop& loop) override;
   async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
                                                     std::vector<std::string> more_roots) override;
+  bool can_scope(const fs::TokenScope& scope) const override;
+  async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope) override;
   void shutdown() override { client_.shutdown(); }
   // transfers.cc
   async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,

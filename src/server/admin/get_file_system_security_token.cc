@@ -2,17 +2,17 @@
 // S3, nothing for a local file system.
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
+#include "server/client_tokens.h"
 #include "server/handlers.h"
-#include "server/remote_storage.h"
 
 namespace strom::server {
 
 namespace {
 
-async::Task<Result<proto::GetFileSystemSecurityTokenResponse>> get_token(const Services& services) {
-  auto roots = STROM_CO_TRY(co_await listed_remote_roots(services));
-  const auto token = co_await services.facts().remote->access_token(services.loop(), std::move(roots));
-  if (!token.ok()) co_return Error{ErrorCode::kSecurityToken, token.error().message};
+async::Task<Result<proto::GetFileSystemSecurityTokenResponse>> get_token(const Services& services,
+                                                                         rpc::Session session) {
+  const auto token = co_await client_token(services, std::move(session));
+  if (!token.ok()) co_return token.error();
   proto::GetFileSystemSecurityTokenResponse response;
   response.set_schema(token->scheme);
   response.set_token(token->token);
@@ -29,8 +29,9 @@ async::Task<Result<proto::GetFileSystemSecurityTokenResponse>> get_token(const S
 
 void serve_get_file_system_security_token(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kGetFileSystemSecurityToken>(
-      dispatcher, [&services](rpc::RequestContext, proto::GetFileSystemSecurityTokenRequest) {
-        return get_token(services);
+      dispatcher,
+      [&services](const rpc::RequestContext& context, const proto::GetFileSystemSecurityTokenRequest&) {
+        return get_token(services, context.connection->session);
       });
 }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "rpc/typed.h"
+#include "server/client_tokens.h"
 #include "server/handlers.h"
 #include "server/tablet/client_errors.h"
 #include "server/tablet/fetch_reader.h"
@@ -20,6 +21,11 @@ using rpc::FetchLogResponse;
 namespace {
 
 constexpr async::Duration kDefaultWait = std::chrono::milliseconds(100);
+
+bool has_downloads(const FetchPartAnswers& answers) {
+  return std::ranges::any_of(answers,
+                             [](const FetchPartAnswer& part) { return part.answer.remote.has_value(); });
+}
 
 }  // namespace
 
@@ -46,6 +52,12 @@ class FetchLogHandler {
       // The last look asks every shard, so a response that is short of min_bytes is never out of date.
       last_look = last_look || min_bytes == 0 || services_.loop().now() >= until;
       auto answers = STROM_CO_TRY(co_await reader_.read(context, request, filters, first, !last_look));
+      if (!request.read_through && has_downloads(answers) &&
+          !co_await token_covers_remote_logs(services_, context.connection->session)) {
+        request.read_through = true;
+        context.memory->release();
+        continue;
+      }
       size_t bytes = 0;
       bool can_wait = request.min_bytes.has_value() && answers.size() == bucket_count(request);
       bool can_grow = false;  // some bucket was read to its end

@@ -1,0 +1,95 @@
+#include "s3/session_policy.h"
+
+#include <algorithm>
+#include <map>
+
+#include <nlohmann/json.hpp>
+
+namespace strom::s3 {
+
+namespace {
+
+using Statements = std::vector<nlohmann::json>;
+
+std::string bucket_arn(const std::string& bucket, const Config& config) {
+  std::string_view partition = "aws";
+  if (config.region.starts_with("cn-")) partition = "aws-cn";
+  if (config.region.starts_with("us-gov-")) partition = "aws-us-gov";
+  return fmt::format("arn:{}:s3:::{}", partition, bucket);
+}
+
+// Matches the keys below a directory. The slash keeps `t` from matching `t2`, and the escapes keep characters
+// of the name from acting as wildcards or variables.
+std::string key_pattern(const Location& directory) {
+  std::string pattern;
+  for (const char c : directory.prefix())
+    pattern += c == '*' || c == '?' || c == '$' ? fmt::format("${{{}}}", c) : std::string(1, c);
+  return pattern + "*";
+}
+
+nlohmann::json allow_statement(const std::vector<std::string>& actions,
+                               const std::vector<std::string>& resources) {
+  return {{"Effect", "Allow"}, {"Action", actions}, {"Resource", resources}};
+}
+
+nlohmann::json allow_reading(const std::vector<Location>& directories, const Config& config) {
+  std::vector<std::string> objects;
+  objects.reserve(directories.size());
+  for (const Location& directory : directories)
+    objects.push_back(fmt::format("{}/{}", bucket_arn(directory.bucket, config), key_pattern(directory)));
+  return allow_statement({"s3:GetObject"}, objects);
+}
+
+// STS accepts only Latin-1, so other characters are escaped.
+std::string policy_document(Statements statements, const Config& config) {
+  if (config.sts_endpoint.is_aws()) statements.push_back(allow_statement({"kms:Decrypt"}, {"*"}));
+  const nlohmann::json document{{"Version", "2012-10-17"}, {"Statement", statements}};
+  return document.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+}
+
+}  // namespace
+
+std::string read_only_policy(const std::vector<Location>& roots, const Config& config) {
+  std::vector<std::string> buckets;
+  buckets.reserve(roots.size());
+  for (const Location& root : roots) buckets.push_back(bucket_arn(root.bucket, config));
+  // Hadoop's S3A probes the bucket, and lists to tell files from directories.
+  return policy_document(
+      {allow_reading(roots, config), allow_statement({"s3:ListBucket", "s3:GetBucketLocation"}, buckets)},
+      config);
+}
+
+std::vector<Location> outermost_locations(const std::vector<std::string>& directories) {
+  std::map<std::string, Location> sorted;
+  for (const std::string& uri : directories) {
+    if (!is_s3_uri(uri)) continue;
+    if (const auto parsed = parse_location(uri); parsed.ok())
+      sorted.emplace(parsed->bucket + "/" + parsed->prefix(), *parsed);
+  }
+  std::vector<Location> outermost;
+  std::string_view last;
+  for (const auto& [path, location] : sorted) {
+    if (!last.empty() && path.starts_with(last)) continue;
+    last = path;
+    outermost.push_back(location);
+  }
+  return outermost;
+}
+
+std::string scoped_policy(const fs::TokenScope& scope, const Config& config) {
+  std::vector<std::string> all = scope.readable;
+  all.insert(all.end(), scope.listable.begin(), scope.listable.end());
+  const std::vector<Location> readable = outermost_locations(all);
+  if (readable.empty()) return "";
+  Statements statements{allow_reading(readable, config)};
+  std::map<std::string, std::vector<std::string>> prefixes;  // by bucket
+  for (const Location& directory : outermost_locations(scope.listable))
+    prefixes[directory.bucket].push_back(key_pattern(directory));
+  for (const auto& [bucket, patterns] : prefixes) {
+    statements.push_back(allow_statement({"s3:ListBucket"}, {bucket_arn(bucket, config)}));
+    statements.back()["Condition"]["StringLike"]["s3:prefix"] = patterns;
+  }
+  return policy_document(std::move(statements), config);
+}
+
+}  // namespace strom::s3

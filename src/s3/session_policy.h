@@ -1,0 +1,25 @@
+// The IAM session policies that restrict client tokens. A session policy only takes permissions away: the
+// session has those that the role or user has too. Pure. Written down in docs/security.md.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "fs/file_system.h"
+#include "s3/config.h"
+
+namespace strom::s3 {
+
+// STS rejects a longer one, on AWS and on MinIO.
+inline constexpr size_t kMaxPolicyBytes = 2048;
+
+// Reading below `roots`, and listing their whole buckets.
+std::string read_only_policy(const std::vector<Location>& roots, const Config& config);
+
+// The directories that are on S3, sorted, except those that lie within another.
+std::vector<Location> outermost_locations(const std::vector<std::string>& directories);
+
+// Reading and listing within `scope` only. Empty if none of its directories is on S3.
+std::string scoped_policy(const fs::TokenScope& scope, const Config& config);
+
+}  // namespace strom::s3

@@ -1,0 +1,16 @@
+// The S3 tokens of clients: who gets one, and what it covers. Any shard. Written down in docs/security.md.
+#pragma once
+
+#include "rpc/context.h"
+#include "server/context.h"
+
+namespace strom::server {
+
+// kAuthorization if the session may read nothing, or if no token can be restricted to what it may read.
+async::Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Session session);
+
+// Whether a token issued now would let the session download the remote logs of its tables. On a tablet
+// server.
+async::Task<bool> token_covers_remote_logs(const Services& services, rpc::Session session);
+
+}  // namespace strom::server

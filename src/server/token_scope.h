@@ -1,0 +1,36 @@
+// Which directories of remote storage a principal's S3 token covers while access control is on. Pure. Written
+// down in docs/security.md.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "coordinator/lake/config.h"
+#include "fs/file_system.h"
+#include "model/table_info.h"
+
+namespace strom::server {
+
+// What a principal may READ.
+struct ReadableData {
+  bool everything = false;
+  std::vector<std::string> databases = {};
+  std::vector<std::shared_ptr<const model::TableInfo>> tables = {};  // granted singly
+};
+
+struct StorageLayout {
+  // `roots` are remote.data.dir and remote.data.dirs.
+  static StorageLayout of(std::vector<std::string> roots, const coordinator::LakeConfig& lake);
+
+  std::vector<std::string> roots;
+  // Empty where the catalog chooses the tables' locations.
+  std::string paimon_warehouse = {};
+  std::string iceberg_warehouse = {};
+};
+
+enum class RemoteLogs { kIncluded, kExcluded };
+
+fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout, RemoteLogs logs);
+
+}  // namespace strom::server
