@@ -2,6 +2,7 @@
 #include "coordinator/admission.h"
 #include "coordinator/assignment.h"
 #include "coordinator/election.h"
+#include "coordinator/lake/locations.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
@@ -73,6 +74,8 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   };
   auto descriptor = check_descriptor(state, settings, event);
   if (!descriptor.ok()) return refuse(descriptor.error());
+  const Status located = check_lake_locations(settings.options, {}, descriptor->custom_properties);
+  if (!located.ok()) return refuse(located.error());
   const TableId id(state.next_table_id);
   Plan plan{.in_parts = true};  // there is no table before its own node, which comes last
   const std::string remote_dir =

@@ -1,0 +1,15 @@
+// Keeps table owners from choosing where a tiering worker, with its own credentials, writes and deletes
+// files. Pure. Written down in docs/security.md.
+#pragma once
+
+#include "base/options.h"
+#include "model/properties.h"
+
+namespace strom::coordinator {
+
+// With authorizer.enabled, kInvalidConfig for a custom property that moves lake files, unless `previous` has
+// it.
+Status check_lake_locations(const Options& options, const model::Properties& previous,
+                            const model::Properties& next);
+
+}  // namespace strom::coordinator
