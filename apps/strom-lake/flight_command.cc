@@ -3,10 +3,13 @@
 
 #include <unistd.h>
 
+#include "async/posix_disk.h"
 #include "base/options_value.h"
 #include "lake_commands.h"
 #include "query/flight_server.h"
+#include "query/query_errors.h"
 #include "query_source.h"
+#include "tls/context.h"
 
 namespace strom::app {
 
@@ -20,6 +23,9 @@ struct FlightArguments {
   std::string time_limit = "5 min";
   std::string memory_limit = "1gb";
   size_t max_queries = 4;
+  std::string certificate;
+  std::string key;
+  bool anonymous = false;
 };
 
 Result<query::FlightOptions> flight_options(const FlightArguments& arguments) {
@@ -49,18 +55,70 @@ Result<query::FlightOptions> flight_options(const FlightArguments& arguments) {
                                           .options = STROM_TRY(load_lake_options(arguments.lake))}};
 }
 
-Status run_flight(const FlightArguments& arguments) {
-  const query::FlightOptions options = STROM_TRY(flight_options(arguments));
-  STROM_TRY(Session::open(arguments.server));  // reports a wrong address now rather than at the first query
-  // There is no state to save, and query processes end with their parent.
-  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { _exit(0); });
-  if (!options.host.starts_with("127.") && options.host != "localhost" && options.host != "::1") {
+Status load_listener_certificate(const FlightArguments& arguments, query::FlightOptions& options) {
+  if (arguments.certificate.empty()) return {};
+  // gRPC does not say what is wrong with a certificate.
+  STROM_TRY(tls::Context::load({.role = tls::Role::kServer,
+                                .certificate = {"--listen-cert", arguments.certificate},
+                                .key = {"--listen-key", arguments.key}}));
+  const auto disk = async::make_posix_disk();
+  const Buffer certificate = STROM_TRY(disk->read_file(arguments.certificate));
+  const Buffer key =
+      STROM_TRY(disk->read_file(arguments.key.empty() ? arguments.certificate : arguments.key));
+  options.certificate = as_text(certificate);
+  options.key = as_text(key);
+  return {};
+}
+
+// Also reports a wrong address now rather than at the first query.
+Status choose_login(const FlightArguments& arguments, query::FlightOptions& options) {
+  const ServerArguments cluster = STROM_TRY(resolve_login(arguments.server, LoginParts::kTlsOnly));
+  options.sandbox.server = cluster.servers;
+  options.cluster = *cluster.login.resolved;
+  const auto anonymous = Session::open(cluster);
+  if (anonymous.ok() && !options.cluster.certificate_file.empty() && !arguments.anonymous) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "{} asks for no password, so every Flight client would have the rights of --tls-cert; connect "
+        "to a SASL listener, or pass --allow-anonymous",
+        cluster.servers);
+  }
+  if (anonymous.ok()) return {};
+  // A rejected certificate has the same code as a missing login.
+  if (anonymous.code() != ErrorCode::kAuthenticate || anonymous.error().message.contains(" TLS "))
+    return anonymous.error();
+  options.verify_login = [cluster](const client::BasicCredentials& user) -> Status {
+    ServerArguments login = cluster;
+    login.login.resolved->user = user.user;
+    login.login.resolved->password = user.password;
+    const auto session = Session::open(login);
+    if (session.ok()) return {};
+    return query::query_failure(session.error());
+  };
+  return {};
+}
+
+void warn_if_exposed(const FlightArguments& arguments, const query::FlightOptions& options) {
+  if (options.host.starts_with("127.") || options.host == "localhost" || options.host == "::1") return;
+  if (!options.verify_login) {
     fmt::print(stderr,
                "warning: Flight SQL has no authentication; anyone who can reach {} can read all tables\n",
                arguments.listen);
+  } else if (options.certificate.empty()) {
+    fmt::print(stderr, "warning: Flight SQL clients send passwords to {} in clear text; set --listen-cert\n",
+               arguments.listen);
   }
+}
+
+Status run_flight(const FlightArguments& arguments) {
+  query::FlightOptions options = STROM_TRY(flight_options(arguments));
+  STROM_TRY(load_listener_certificate(arguments, options));
+  STROM_TRY(choose_login(arguments, options));
+  // There is no state to save, and query processes end with their parent.
+  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { _exit(0); });
+  warn_if_exposed(arguments, options);
   return query::serve_flight(options, [&](int port) {
-    fmt::print("Flight SQL is listening on grpc://{}:{}\n",
+    fmt::print("Flight SQL is listening on grpc{}://{}:{}\n", options.certificate.empty() ? "" : "+tls",
                arguments.listen.substr(0, arguments.listen.rfind(':')), port);
     std::fflush(stdout);
   });
@@ -75,6 +133,14 @@ Command add_flight_command(CLI::App& app) {
       ->add_option("--listen", arguments->listen,
                    "Address to listen on, as host:port; port 0 picks a free one.")
       ->capture_default_str();
+  CLI::Option* certificate = command->add_option("--listen-cert", arguments->certificate,
+                                                 "PEM certificate chain of this endpoint. Turns on TLS.");
+  command
+      ->add_option("--listen-key", arguments->key,
+                   "Unencrypted PEM key, unless it is in the --listen-cert file.")
+      ->needs(certificate);
+  command->add_flag("--allow-anonymous", arguments->anonymous,
+                    "Serve clients without a login, with the rights of --tls-cert.");
   command->add_option("--database", arguments->database, "Database of unqualified table names.")
       ->capture_default_str();
   command->add_option("--time-limit", arguments->time_limit, "Time limit of a query, including its transfer.")

@@ -18,6 +18,7 @@
 #include "query/sandbox_protocol.h"
 #include "query/sql_engine.h"
 #include "query_source.h"
+#include "rpc/login_properties.h"
 #include "value_text.h"
 
 namespace strom::app {
@@ -124,14 +125,17 @@ Result<std::string> answer(const SandboxRequest& request, query::SqlEngine& engi
 }
 
 [[noreturn]] void run_sandboxed(const SandboxRequest& request) {
-  const auto session = Session::open({.servers = request.server});
-  if (!session.ok()) end_query(request, Error{query::kQueryFailed, session.error().message});
+  model::Properties options = request.options;
+  const auto session =
+      Session::open({.servers = request.server, .login = {.resolved = rpc::take_login(options)}});
+  if (!session.ok()) end_query(request, query::query_failure(session.error()));
   const query::Source source{
       .runtime = (*session)->runtime(),
       .connection = (*session)->connection(),
-      .options = request.options,
+      .options = std::move(options),
       .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(kScanMemoryBytes) / 2 /
-                                                    async::read_resource_limits().cpu_cores)};
+                                                    async::read_resource_limits().cpu_cores),
+      .delegated = true};
   const auto engine = query::SqlEngine::open(
       source, {.database = request.database, .sandbox = true, .memory_bytes = request.memory_limit_bytes});
   if (!engine.ok()) end_query(request, Error{query::kQueryFailed, engine.error().message});

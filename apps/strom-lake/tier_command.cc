@@ -12,6 +12,7 @@
 #include "lake/worker.h"
 #include "lake_commands.h"
 #include "lake_options.h"
+#include "rpc/login_properties.h"
 #include "session.h"
 #include "tier/lake_tiering.h"
 
@@ -104,7 +105,9 @@ Status run_tier(const TierArguments& arguments) {
   const std::string name = worker_name(arguments, options);
   std::signal(SIGPIPE, SIG_IGN);
   const int signals = block_stop_signals();
-  const auto session = STROM_TRY(Session::open(arguments.server));
+  ServerArguments server = arguments.server;
+  if (arguments.supervised) server.login.resolved = rpc::take_login(options);
+  const auto session = STROM_TRY(Session::open(server));
   const std::string* level = options.find("strom.logging.level");
   set_log_level(level != nullptr ? *level : "");
   async::SystemRuntime runtime(

@@ -5,6 +5,7 @@
 
 #include "base/logging.h"
 #include "lake_process.h"
+#include "rpc/login_properties.h"
 
 namespace strom::app {
 
@@ -116,6 +117,7 @@ Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Pr
 
 Task<std::string> LakeChildren::run_worker(std::string server, model::Properties options,
                                            async::StopSource& stop) {
+  rpc::put_login(login_, options);
   const auto outcome = co_await run({.command = {"tier", "--server", std::move(server), "--supervised"},
                                      .input = child_request(ChildJson::object(), options),
                                      .keep_input_open = true,

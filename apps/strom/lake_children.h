@@ -20,6 +20,7 @@ class LakeChildren final : public coordinator::LakePort {
 
   async::Task<Status> apply(coordinator::LakeOperation operation, model::Properties options,
                             async::Deadline deadline) override;
+  void set_login(const rpc::ClientSecurity& login) override { login_ = login; }
   async::Task<std::string> run_worker(std::string server, model::Properties options,
                                       async::StopSource& stop) override;
   async::Task<Result<coordinator::LakeRows>> look_up(coordinator::LakeLookup lookup,
@@ -36,6 +37,7 @@ class LakeChildren final : public coordinator::LakePort {
   async::Runtime& runtime_;
   const std::string executable_;
   LakeLookups lookups_;
+  rpc::ClientSecurity login_;
 };
 
 }  // namespace strom::app

@@ -21,6 +21,7 @@
 #include "lake_process.h"
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
+#include "server/own_login.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
 #include "value_text.h"
@@ -32,7 +33,7 @@ namespace {
 struct Arguments {
   std::string command;  // "server", "coordinator" or "tablet"
   server::Roles roles;
-  std::string config;
+  std::vector<std::string> configs;
   std::vector<std::string> overrides;
 };
 
@@ -66,8 +67,8 @@ server::OpenMetastore metastore_of(const Arguments& arguments, const Options& op
 
 Result<Options> load_options(const Arguments& arguments, const async::ResourceLimits& limits) {
   std::vector<OptionSetting> settings = memory_defaults(limits.memory_bytes);
-  if (!arguments.config.empty())
-    std::ranges::move(STROM_TRY(read_option_file(arguments.config)), std::back_inserter(settings));
+  for (const std::string& path : arguments.configs)
+    std::ranges::move(STROM_TRY(read_option_file(path)), std::back_inserter(settings));
   for (const std::string& text : arguments.overrides)
     settings.push_back(STROM_TRY(parse_option_override(text)));
   Options options = STROM_TRY(Options::from_settings(settings));
@@ -96,9 +97,13 @@ Result<std::unique_ptr<http::Service>> open_http(server::Roles roles, const serv
                                                  const Options& options, const MetricRegistry& metrics,
                                                  const async::ResourceLimits& limits) {
   const model::ServerId id(options.get(option::kTabletServerId));
+  const server::ServerFacts& facts = server.services().facts();
   return http::Service::open({.runtime = server.services().runtime(),
                               .options = options,
                               .metrics = metrics,
+                              .access = *facts.access,
+                              .login = server::own_login(facts),
+                              .certificate = facts.tls->http_context(),
                               .version = STROM_VERSION,
                               .coordinator = roles.coordinator,
                               .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
@@ -199,8 +204,11 @@ Command add_process(CLI::App& app, std::string name, std::string what, server::R
   auto arguments = std::make_shared<Arguments>(Arguments{.command = name, .roles = roles});
   CLI::App* command = app.add_subcommand(std::move(name), std::move(what));
   command
-      ->add_option("--config", arguments->config,
-                   "Configuration file with one `key: value` per line (Fluss's server.yaml).")
+      ->add_option(
+          "--config", arguments->configs,
+          "Configuration file with one `key: value` per line (Fluss's server.yaml). May be repeated, for "
+          "example to keep secrets apart; later files take precedence.")
+      ->allow_extra_args(false)
       ->check(CLI::ExistingFile);
   command->add_option(
       "-D", arguments->overrides,

@@ -14,6 +14,11 @@
 #include "model/data_type.h"
 #include "model/endpoint.h"
 #include "model/ids.h"
+#include "rpc/client_security.h"
+
+namespace strom::auth {
+class AccessControl;
+}  // namespace strom::auth
 
 namespace strom::http {
 
@@ -22,6 +27,9 @@ struct Host {
   async::Runtime& runtime;
   const Options& options;
   const MetricRegistry& metrics;
+  auth::AccessControl& access;
+  rpc::ClientSecurity login;                  // of this server, for the internal listener
+  std::shared_ptr<tls::Context> certificate;  // null if the server has none
   std::string version;
   bool coordinator = false;
   std::optional<model::ServerId> tablet_server;

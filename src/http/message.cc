@@ -57,6 +57,7 @@ std::string_view reason_phrase(int status) {
   constexpr std::pair<int, std::string_view> kPhrases[] = {{200, "OK"},
                                                            {304, "Not Modified"},
                                                            {400, "Bad Request"},
+                                                           {401, "Unauthorized"},
                                                            {403, "Forbidden"},
                                                            {404, "Not Found"},
                                                            {405, "Method Not Allowed"},

@@ -2,11 +2,16 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+namespace strom::auth {
+struct Session;
+}  // namespace strom::auth
 
 namespace strom::http {
 
@@ -20,6 +25,8 @@ struct Request {
   std::string body;
   bool keep_alive = false;
   std::map<std::string, std::string> path_parameters;  // set by the router
+  std::string peer;                                    // the client's address, set by the server
+  std::shared_ptr<const auth::Session> user;           // set by the gate; null where no login is needed
 
   // Sets `segments` and `query`. A target that does not start with a slash has no segments.
   void set_target(std::string_view target);

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "http/api/call.h"
+#include "http/gate.h"
 #include "http/session.h"
 
 namespace strom::http {
@@ -13,9 +14,12 @@ namespace {
 
 constexpr async::Duration kReadinessTimeout = std::chrono::seconds(2);
 
-Response probe_response(const Status& status, std::string_view success) {
+// A reason may name directories and addresses, and these routes need no login.
+Response probe_response(const Host& host, const Status& status, std::string_view success) {
   if (status.ok()) return json_response({{"status", success}});
-  Response response = json_response({{"reason", status.error().message}, {"status", "failed"}});
+  const std::string reason =
+      is_secured(host) ? "see the server log or `strom doctor`" : status.error().message;
+  Response response = json_response({{"reason", reason}, {"status", "failed"}});
   response.status = 503;
   return response;
 }
@@ -29,21 +33,21 @@ Task<Status> check_ready(const Host& host, Session& session, async::Deadline dea
 }
 
 Task<Response> get_ready(const Host& host, async::EventLoop& loop, async::StopSource& stop) {
-  Session session(host, loop);
+  Session session(host, loop, host.login);
   const Status ready =
       co_await check_ready(host, session, async::Deadline::after(loop, kReadinessTimeout, &stop));
   co_await session.close();
-  co_return probe_response(ready, "ready");
+  co_return probe_response(host, ready, "ready");
 }
 
 }  // namespace
 
 void add_probe_routes(Router& router, const Host& host, async::EventLoop& loop) {
-  router.add("GET", "/metrics", Access::kOpen, [&host](const Request&, async::StopSource&) {
+  router.add("GET", "/metrics", Access::kMetrics, [&host](const Request&, async::StopSource&) {
     return async::ready(Response{.content_type = "text/plain; version=0.0.4", .body = host.metrics.render()});
   });
   router.add("GET", "/health", Access::kOpen, [&host](const Request&, async::StopSource&) {
-    return async::ready(probe_response(host.health(), "up"));
+    return async::ready(probe_response(host, host.health(), "up"));
   });
   router.add("GET", "/ready", Access::kOpen,
              [&host, &loop](const Request&, async::StopSource& stop) { return get_ready(host, loop, stop); });

@@ -30,9 +30,7 @@ async::Task<Response> Router::dispatch(Request request, async::StopSource& stop)
       allowed.push_back(route.method == "GET" ? "GET, HEAD" : route.method);
       continue;
     }
-    if (route.access == Access::kGuarded) {
-      if (auto refusal = guard_(request)) co_return *std::move(refusal);
-    }
+    if (auto refusal = co_await guard_(request, route.access)) co_return *std::move(refusal);
     for (size_t i = 0; i < route.segments.size(); ++i) {
       const std::string& name = route.segments[i];
       if (name.starts_with('{'))

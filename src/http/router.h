@@ -17,10 +17,11 @@ namespace strom::http {
 // Both arguments outlive the task. `stop` fires when the response is no longer needed.
 using Handler = std::function<async::Task<Response>(const Request& request, async::StopSource& stop)>;
 
-// Returns the response to a request that must not reach its handler.
-using Guard = std::function<std::optional<Response>(const Request& request)>;
+// Which checks of gate.h apply to a route.
+enum class Access { kOpen, kMetrics, kPage, kApi };
 
-enum class Access { kOpen, kGuarded };
+// Returns the response to a request that must not reach its handler.
+using Guard = std::function<async::Task<std::optional<Response>>(Request& request, Access access)>;
 
 class Router {
  public:

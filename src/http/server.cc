@@ -3,8 +3,10 @@
 #include <array>
 
 #include "async/join.h"
+#include "base/logging.h"
 #include "http/parser.h"
 #include "rpc/yield.h"
+#include "tls/stream.h"
 
 namespace strom::http {
 
@@ -18,6 +20,11 @@ Task<Status> send_response(async::Connection& connection, Response response, boo
   std::vector<Slice> parts{Slice::own(response_head(response, keep_alive))};
   if (!head_only && !response.body.empty()) parts.push_back(Slice::own(std::move(response.body)));
   co_return co_await connection.write(std::move(parts), deadline);
+}
+
+Slice https_required(ByteView) {
+  const Response response = error_response(400, "this port uses TLS; connect with https://");
+  return Slice::own(response_head(response, false) + response.body);
 }
 
 }  // namespace
@@ -71,9 +78,25 @@ Task<void> Server::accept_all() {
   }
 }
 
+Task<std::unique_ptr<async::Connection>> Server::handshake(std::unique_ptr<async::Connection> connection) {
+  async::Connection* const raw = connection.get();
+  const std::string address = raw->peer();
+  reading_.push_back(raw);
+  auto accepted = co_await tls::accept(std::move(connection), tls_, scope_.deadline_after(limits_.io_timeout),
+                                       {.plaintext_reply = https_required});
+  std::erase(reading_, raw);
+  if (accepted.ok()) co_return std::move(accepted->connection);
+  log_debug("http", "TLS handshake failed peer={} reason={}", address, accepted.error().message);
+  co_return nullptr;
+}
+
 Task<void> Server::serve(std::unique_ptr<async::Connection> connection) {
+  if (tls_ != nullptr) connection = co_await handshake(std::move(connection));
+  if (connection == nullptr) co_return;
+  const std::string address = connection->peer();
   Peer peer{*connection};
   while (auto request = co_await read_request(peer)) {
+    request->peer = address;
     const bool keep_alive = request->keep_alive;
     const bool head_only = request->method == "HEAD";
     Response response = co_await handle(*std::move(request), peer);

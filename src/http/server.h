@@ -10,6 +10,10 @@
 #include "async/scope.h"
 #include "http/router.h"
 
+namespace strom::tls {
+class Context;
+}  // namespace strom::tls
+
 namespace strom::http {
 
 class Server {
@@ -19,10 +23,14 @@ class Server {
     async::Duration io_timeout;  // for receiving a whole request, and for sending a whole response
   };
 
-  // `router` outlives the server.
+  // `router` outlives the server. With a `tls` context it serves HTTPS.
   Server(async::EventLoop& loop, std::unique_ptr<async::Listener> listener, const Router& router,
-         Limits limits)
-      : listener_(std::move(listener)), router_(router), limits_(limits), scope_(loop) {}
+         Limits limits, std::shared_ptr<tls::Context> tls)
+      : listener_(std::move(listener)),
+        router_(router),
+        limits_(limits),
+        tls_(std::move(tls)),
+        scope_(loop) {}
 
   void start() { scope_.spawn(accept_all()); }
   // Cancels running requests and closes all connections.
@@ -33,6 +41,8 @@ class Server {
 
   async::Task<void> accept_all();
   async::Task<void> serve(std::unique_ptr<async::Connection> connection);
+  // Null if it fails.
+  async::Task<std::unique_ptr<async::Connection>> handshake(std::unique_ptr<async::Connection> connection);
   async::Task<std::optional<Request>> read_request(Peer& peer);
   async::Task<Response> handle(Request request, Peer& peer);
   async::Task<void> reject(async::Connection& connection, Response response);
@@ -40,6 +50,7 @@ class Server {
   std::unique_ptr<async::Listener> listener_;
   const Router& router_;
   const Limits limits_;
+  const std::shared_ptr<tls::Context> tls_;
   std::vector<async::Connection*> reading_;  // those that wait for a request, oldest first
   async::TaskScope scope_;
 };

@@ -5,7 +5,7 @@
 #include "base/logging.h"
 #include "http/api/routes.h"
 #include "http/assets.h"
-#include "http/origin.h"
+#include "http/gate.h"
 #include "http/probes.h"
 #include "http/server.h"
 
@@ -13,14 +13,14 @@ namespace strom::http {
 
 namespace {
 
-Guard origin_guard(const Host& host, const HostPort& address) {
+OriginPolicy origin_policy(const Host& host, const HostPort& address) {
   std::vector<std::string> names{address.host};
   for (const std::string_view name : split(host.options.get(option::kHttpAllowedHosts), ','))
     names.emplace_back(name);
   for (const model::Endpoint& endpoint : host.endpoints) names.push_back(endpoint.host);
   for (const Listener& listener : host.options.get(option::kBindListeners))
     names.push_back(listener.address.host);
-  return [policy = OriginPolicy(names)](const Request& request) { return policy.check(request); };
+  return OriginPolicy(names);
 }
 
 // Browsers revalidate an asset on each load, so that they see an upgrade at once.
@@ -40,20 +40,36 @@ void add_asset_routes(Router& router) {
     const Handler handler = [asset](const Request& request, async::StopSource&) {
       return async::ready(asset_response(asset, request));
     };
-    router.add("GET", asset.path, Access::kGuarded, handler);
-    if (asset.path == "/index.html") router.add("GET", "/", Access::kGuarded, handler);
+    router.add("GET", asset.path, Access::kPage, handler);
+    if (asset.path == "/index.html") router.add("GET", "/", Access::kPage, handler);
   }
 }
 
-void log_listener(const async::Address& address, bool with_api) {
-  log_info("http", "HTTP listener started url=http://{}", address.to_string());
-  if (!with_api) return;
-  log_info("http", "web console started url=http://{}/", address.to_string());
+// Null for plain HTTP.
+Result<std::shared_ptr<tls::Context>> https_context(const Host& host) {
+  const std::string& mode = host.options.get(option::kHttpTls);
+  if (mode == "false" || (mode == "auto" && host.options.get(option::kSslEnabledListeners).empty()))
+    return std::shared_ptr<tls::Context>();
+  if (host.certificate != nullptr) return host.certificate;
+  return make_error(ErrorCode::kInvalidConfig,
+                    "strom.http.tls is true, but security.ssl.certificate.path is not set");
+}
+
+void log_listener(const Host& host, const async::Address& address, bool encrypted) {
+  const std::string url = fmt::format("{}://{}", encrypted ? "https" : "http", address.to_string());
+  const bool with_api = host.options.get(option::kHttpApiEnabled);
+  log_info("http", "HTTP listener started url={}", url);
+  if (with_api) log_info("http", "web console started url={}/", url);
   if (address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.")) return;
-  log_warn("http",
-           "the console and the HTTP API show table data without authentication; restrict access to the "
-           "port or set strom.http.api.enabled=false address={}",
-           address.to_string());
+  if (is_secured(host) && !encrypted) {
+    log_warn("http", "HTTP logins send passwords in clear text; set strom.http.tls=true address={}",
+             address.to_string());
+  } else if (!is_secured(host) && with_api) {
+    log_warn("http",
+             "the console and the HTTP API show table data without authentication; restrict access to the "
+             "port or set strom.http.api.enabled=false address={}",
+             address.to_string());
+  }
 }
 
 // The sockets are destroyed on their loop.
@@ -66,12 +82,13 @@ async::Task<void> shut_down(std::unique_ptr<Server>& server) {
 
 struct Service::State {
   State(Host process, const HostPort& address)
-      : host(std::move(process)), router(origin_guard(host, address)) {}
+      : host(std::move(process)), gate(host, loop, origin_policy(host, address)) {}
 
   const Host host;
   SystemClock clock;
   async::AsioLoop loop{clock, "strom-http"};
-  Router router;
+  Gate gate;
+  Router router{[this](Request& request, Access access) { return gate.check(request, access); }};
   std::unique_ptr<Server> server;
 };
 
@@ -82,6 +99,7 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
       is_default ? HostPort{"localhost", kDefaultPort} : options.get(option::kHttpListen);
   if (!address) return std::unique_ptr<Service>();
 
+  const auto tls = STROM_TRY(https_context(host));
   auto state = std::make_unique<State>(std::move(host), *address);
   auto listener = state->host.runtime.network().listen(state->loop, {address->host, address->port});
   if (!listener.ok()) {
@@ -92,17 +110,17 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
              listener.error().message);
     return std::unique_ptr<Service>();
   }
-  const bool with_api = options.get(option::kHttpApiEnabled);
   add_probe_routes(state->router, state->host, state->loop);
-  if (with_api) {
+  if (options.get(option::kHttpApiEnabled)) {
     add_api_routes(state->router, state->host, state->loop);
     add_asset_routes(state->router);
   }
-  log_listener((*listener)->local(), with_api);
+  log_listener(state->host, (*listener)->local(), tls != nullptr);
   state->server = std::make_unique<Server>(
       state->loop, std::move(*listener), state->router,
       Server::Limits{.connections = static_cast<size_t>(options.get(option::kHttpMaxConnections)),
-                     .io_timeout = options.get(option::kHttpIoTimeout)});
+                     .io_timeout = options.get(option::kHttpIoTimeout)},
+      tls);
   state->loop.post([server = state->server.get()] { server->start(); });
   return std::unique_ptr<Service>(new Service(std::move(state)));
 }

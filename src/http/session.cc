@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "auth/session.h"
 #include "rpc/proto/metadata.pb.h"
 
 namespace strom::http {
@@ -28,13 +29,26 @@ async::Address advertised_address(const Host& host) {
   return {endpoint.host, endpoint.port};
 }
 
-}  // namespace
-
 async::Address local_address(const Host& host) {
   const HostPort& bound = host.options.get(option::kBindListeners).at(internal_listener(host)).address;
   const int port = bound.port != 0 ? bound.port : advertised_address(host).port;
   if (bound.host == "0.0.0.0") return {"127.0.0.1", port};
   return {bound.host == "::" ? "::1" : bound.host, port};
+}
+
+}  // namespace
+
+// The certificate is valid for the advertised name.
+async::Address child_bootstrap_address(const Host& host) {
+  return host.login.uses_tls() ? advertised_address(host) : local_address(host);
+}
+
+rpc::ClientSecurity login_of(const Host& host, const Request& request) {
+  rpc::ClientSecurity login = host.login;
+  if (request.user == nullptr) return login;
+  login.act_as = request.user->principal_name;
+  login.act_as_address = request.peer;
+  return login;
 }
 
 // The process's runtime, except that connections to its own advertised address go to the bind address.
@@ -69,13 +83,15 @@ class Session::LocalRuntime final : public async::Runtime, public async::Network
   const Host& host_;
 };
 
-Session::Session(const Host& host, async::EventLoop& loop)
+Session::Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login)
     : loop_(loop),
       version_(host.version),
+      login_(std::move(login)),
       own_(advertised_address(host)),
       runtime_(std::make_unique<LocalRuntime>(host)),
       channels_(*runtime_, loop,
-                {.channel = {.software_version = version_}, .connect_timeout = kConnectTimeout}) {}
+                {.channel = {.software_version = version_, .security = login_},
+                 .connect_timeout = kConnectTimeout}) {}
 
 Session::~Session() = default;
 
@@ -97,7 +113,8 @@ Task<Result<client::Connection*>> Session::connection(Deadline deadline) {
     client::ConnectionOptions options{.servers = {own_},
                                       .software_version = version_,
                                       .connect_timeout = kConnectTimeout,
-                                      .request_timeout = kAttemptTimeout};
+                                      .request_timeout = kAttemptTimeout,
+                                      .security = login_};
     connection_ =
         STROM_CO_TRY(co_await client::Connection::open(*runtime_, loop_, std::move(options), deadline));
   }

@@ -9,16 +9,20 @@
 #include "client/call.h"
 #include "client/connection.h"
 #include "http/host.h"
+#include "http/message.h"
 
 namespace strom::http {
 
-// Where this process reaches its own internal listener.
-async::Address local_address(const Host& host);
+// Where a child process reaches the internal listener of this one.
+async::Address child_bootstrap_address(const Host& host);
+
+// For the internal listener: the server's own login, reduced to the rights of the request's user.
+rpc::ClientSecurity login_of(const Host& host, const Request& request);
 
 class Session {
  public:
   // Connects on first use. `host` outlives the session.
-  Session(const Host& host, async::EventLoop& loop);
+  Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login);
   // After close().
   ~Session();
   async::Task<void> close();
@@ -47,6 +51,7 @@ class Session {
 
   async::EventLoop& loop_;
   const std::string version_;
+  const rpc::ClientSecurity login_;
   const async::Address own_;  // as advertised
   std::unique_ptr<LocalRuntime> runtime_;
   rpc::ChannelPool channels_;

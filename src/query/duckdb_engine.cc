@@ -178,8 +178,7 @@ class DuckdbEngine final : public SqlEngine {
   // DuckDB's own SHOW statements do not know the cluster. Other statements are returned unchanged.
   Result<std::string> rewrite_show(const std::string& text, const std::vector<Token>& tokens) {
     if (tokens.size() == 2 && starts_with(tokens, {"SHOW", "DATABASES"})) {
-      const auto names = STROM_TRY(catalog_.source().ask(
-          [](client::Admin& admin, async::Deadline until) { return admin.list_databases(until); }));
+      const auto names = STROM_TRY(catalog_.databases());
       return fmt::format("SELECT unnest({}) AS name ORDER BY ALL", list_literal(names));
     }
     std::optional<std::string> database;

@@ -4,12 +4,14 @@
 #include <thread>
 
 #include <arrow/flight/server.h>
+#include <arrow/flight/server_auth.h>
 #include <arrow/record_batch.h>
 
 #include "columnar/arrow_status.h"
 #include "query/flight_message.h"
 #include "query/query_errors.h"
 #include "query/sandbox_process.h"
+#include "rpc/login_properties.h"
 
 namespace strom::query {
 
@@ -24,10 +26,43 @@ arrow::Status flight_status(const Error& error) {
   if (error.code == kQueryInterrupted) {
     return flight::MakeFlightError(flight::FlightStatusCode::TimedOut, error.message);
   }
+  if (error.code == kQueryLoginFailed)
+    return flight::MakeFlightError(flight::FlightStatusCode::Unauthenticated, error.message);
+  if (error.code == kQueryDenied)
+    return flight::MakeFlightError(flight::FlightStatusCode::Unauthorized, error.message);
   if (error.code == kQueryFailed)
     return flight::MakeFlightError(flight::FlightStatusCode::Internal, error.message);
   return arrow::Status::Invalid(error.message);
 }
+
+std::string_view authorization_of(const flight::ServerCallContext& context) {
+  const auto found = context.incoming_headers().find("authorization");
+  return found == context.incoming_headers().end() ? "" : found->second;
+}
+
+// Exchanges a password for a bearer token in the handshake, and admits no other call without one of the two.
+class LoginHandler final : public flight::ServerAuthHandler {
+ public:
+  explicit LoginHandler(FlightLogins& logins) : logins_(logins) {}
+
+  arrow::Status Authenticate(const flight::ServerCallContext& context, flight::ServerAuthSender*,
+                             flight::ServerAuthReader*) override {
+    const auto user = logins_.identify(authorization_of(context));
+    const Result<std::string> token = user.ok() ? logins_.issue_token(*user) : user.error();
+    if (!token.ok()) return flight_status(token.error());
+    context.AddHeader("authorization", "Bearer " + *token);
+    return arrow::Status::OK();
+  }
+
+  using flight::ServerAuthHandler::IsValid;
+  arrow::Status IsValid(const flight::ServerCallContext& context, const std::string&, std::string*) override {
+    const auto user = logins_.identify(authorization_of(context));
+    return user.ok() ? arrow::Status::OK() : flight_status(user.error());
+  }
+
+ private:
+  FlightLogins& logins_;
+};
 
 class SandboxReader final : public arrow::RecordBatchReader {
  public:
@@ -49,7 +84,9 @@ class SandboxReader final : public arrow::RecordBatchReader {
 
 class SqlServer final : public flight::FlightServerBase {
  public:
-  explicit SqlServer(FlightOptions options) : options_(std::move(options)) {}
+  explicit SqlServer(FlightOptions options) : options_(std::move(options)), logins_(options_.verify_login) {}
+
+  FlightLogins& logins() { return logins_; }
 
   arrow::Status GetFlightInfo(const flight::ServerCallContext&, const flight::FlightDescriptor& request,
                               std::unique_ptr<flight::FlightInfo>* info) override {
@@ -85,8 +122,16 @@ class SqlServer final : public flight::FlightServerBase {
                                              std::string_view command) {
     SandboxRequest request = options_.sandbox;
     request.sql = STROM_TRY(parse_flight_query(command));
+    client::BasicCredentials user;
+    if (options_.verify_login) user = STROM_TRY(logins_.identify(authorization_of(context)));
+    rpc::ClientSecurity login = options_.cluster;
+    login.user = user.user;
+    login.password = user.password;
+    rpc::put_login(login, request.options);
     const auto process = STROM_TRY(start_in_turn(request, [&context] { return context.is_cancelled(); }));
-    return std::make_shared<SandboxReader>(process, STROM_TRY(process->schema()));
+    auto schema = process->schema();
+    if (schema.code() == kQueryLoginFailed) logins_.forget(user);
+    return std::make_shared<SandboxReader>(process, STROM_TRY(std::move(schema)));
   }
 
   // Only running processes count, so a client that stops reading blocks others until the time limit at most.
@@ -113,6 +158,7 @@ class SqlServer final : public flight::FlightServerBase {
   }
 
   const FlightOptions options_;
+  FlightLogins logins_;
   std::mutex mutex_;
   std::vector<std::weak_ptr<SandboxProcess>> processes_;
 };
@@ -121,9 +167,14 @@ class SqlServer final : public flight::FlightServerBase {
 
 Status serve_flight(const FlightOptions& options, const std::function<void(int)>& listening) {
   const std::string host = options.host.contains(':') ? "[" + options.host + "]" : options.host;
-  const auto location = STROM_TRY(columnar::from_arrow(flight::Location::ForGrpcTcp(host, options.port)));
+  const bool tls = !options.certificate.empty();
+  flight::FlightServerOptions settings(
+      STROM_TRY(columnar::from_arrow(tls ? flight::Location::ForGrpcTls(host, options.port)
+                                         : flight::Location::ForGrpcTcp(host, options.port))));
+  if (tls) settings.tls_certificates.push_back({options.certificate, options.key});
   SqlServer server(options);
-  if (const arrow::Status started = server.Init(flight::FlightServerOptions(location)); !started.ok()) {
+  if (options.verify_login) settings.auth_handler = std::make_shared<LoginHandler>(server.logins());
+  if (const arrow::Status started = server.Init(settings); !started.ok()) {
     return make_error(ErrorCode::kNetwork, "cannot listen on {}:{}: {}; choose another address with --listen",
                       host, options.port, started.message());
   }

@@ -12,11 +12,13 @@ using nlohmann::json;
 
 namespace {
 
-constexpr std::array<std::pair<ErrorCode, std::string_view>, 4> kErrorKinds{{
+constexpr std::array<std::pair<ErrorCode, std::string_view>, 6> kErrorKinds{{
     {kQueryInvalid, "invalid"},
     {kQueryInterrupted, "timeout"},
     {kQueryOutOfMemory, "memory"},
     {kQueryFailed, "failed"},
+    {kQueryDenied, "denied"},
+    {kQueryLoginFailed, "login"},
 }};
 
 std::string json_line(const json& document) {

@@ -4,6 +4,7 @@
 
 #include "client/lake.h"
 #include "client/table_keys.h"
+#include "query/lake_access.h"
 #include "query/pruning.h"
 
 namespace strom::query {
@@ -144,6 +145,7 @@ class Planner {
   }
 
   Status add_lake() {
+    STROM_TRY(check_lake_access(parts_.source(), table_.path));
     auto splits = read_splits();
     if (!splits.ok()) {
       const auto latest = usable_snapshot(parts_);

@@ -19,6 +19,7 @@ struct Source {
   bool use_lake = true;            // false: read only what the servers hold
   size_t merge_bytes = size_t{64} << 20;  // per thread, for the changelog tail of a primary-key bucket
   std::function<void(const std::string&)> warn = {};
+  bool delegated = false;  // the warehouse's credentials are not those of the connection's user
 
   // Runs the task that `make(admin, deadline)` returns on the connection's loop.
   template <class F>

@@ -4,6 +4,7 @@
 
 #include <strings.h>
 
+#include "client/own_rights.h"
 #include "query/query_errors.h"
 #include "tier/table_reader.h"
 
@@ -25,7 +26,8 @@ std::optional<std::string> closest_name(const std::vector<std::string>& names, c
 }
 
 Result<std::vector<std::string>> database_names(const Source& source) {
-  return source.ask([](Admin& admin, Deadline until) { return admin.list_databases(until); });
+  return source.ask(
+      [&](Admin&, Deadline until) { return client::visible_databases(source.connection, until); });
 }
 
 Result<std::vector<std::string>> table_names(const Source& source, const std::string& database) {
@@ -47,14 +49,16 @@ Result<std::optional<TableInfo>> SqlCatalog::fetch(const TablePath& path) const 
     return source_.ask([&](Admin& admin, Deadline until) { return admin.table(exact, until); });
   };
   auto table = get(path);
-  if (table.code() != ErrorCode::kTableNotExist && table.code() != ErrorCode::kDatabaseNotExist) {
+  const bool denied = table.code() == ErrorCode::kAuthorization;  // as is a name in the wrong case
+  if (!denied && table.code() != ErrorCode::kTableNotExist && table.code() != ErrorCode::kDatabaseNotExist) {
     return std::optional(STROM_TRY(std::move(table)));
   }
   const auto database = closest_name(STROM_TRY(database_names(source_)), path.database);
-  if (!database) return std::optional<TableInfo>();
-  const auto name = closest_name(STROM_TRY(table_names(source_, *database)), path.table);
-  if (!name) return std::optional<TableInfo>();
-  return std::optional(STROM_TRY(get({*database, *name})));
+  const auto name =
+      database ? closest_name(STROM_TRY(table_names(source_, *database)), path.table) : std::nullopt;
+  if (name) return std::optional(STROM_TRY(get({*database, *name})));
+  if (denied) return table.error();
+  return std::optional<TableInfo>();
 }
 
 Result<std::optional<TableInfo>> SqlCatalog::find(const TablePath& path) {
@@ -80,6 +84,8 @@ Result<std::optional<int64_t>> SqlCatalog::estimate_rows(const TableInfo& table)
   return std::optional(records);
 }
 
+Result<std::vector<std::string>> SqlCatalog::databases() const { return database_names(source_); }
+
 Result<std::vector<TablePath>> SqlCatalog::list(const std::optional<std::string>& database) const {
   std::vector<std::string> databases = STROM_TRY(database_names(source_));
   if (database) databases = {closest_name(databases, *database).value_or(*database)};
@@ -93,7 +99,7 @@ Result<std::vector<TablePath>> SqlCatalog::list(const std::optional<std::string>
 
 void SqlCatalog::fail(const Error& error) {
   const std::lock_guard lock(mutex_);
-  if (!failure_) failure_ = Error{kQueryFailed, error.message};
+  if (!failure_) failure_ = query_failure(error);
 }
 
 Error SqlCatalog::explain(Error error) {

@@ -30,6 +30,8 @@ class SqlCatalog {
   // The number of records ever written. It orders joins, so it is only fetched if the statement has named
   // several tables.
   Result<std::optional<int64_t>> estimate_rows(const model::TableInfo& table);
+  // Those that the user may describe, or of which they may describe a table.
+  Result<std::vector<std::string>> databases() const;
   // Of one database, or of all.
   Result<std::vector<model::TablePath>> list(const std::optional<std::string>& database) const;
 

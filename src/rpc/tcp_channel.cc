@@ -4,6 +4,7 @@
 
 #include "auth/sasl_client.h"
 #include "rpc/codec.h"
+#include "rpc/proto/access.pb.h"
 #include "rpc/proto/connection.pb.h"
 #include "rpc/yield.h"
 #include "tls/stream.h"
@@ -87,6 +88,11 @@ Task<Status> TcpChannel::learn_versions(Deadline deadline) {
 
 Task<Status> TcpChannel::log_in(Deadline deadline) {
   if (!options_.security.user.empty()) STROM_CO_TRY(co_await run_sasl(*this, options_.security, deadline));
+  if (options_.security.act_as.empty()) co_return Status();
+  proto::ActAsRequest request;
+  request.set_principal_name(options_.security.act_as);
+  if (!options_.security.act_as_address.empty()) request.set_client_address(options_.security.act_as_address);
+  STROM_CO_TRY(co_await call(ApiKey::kActAs, 0, serialize_message(request), deadline));
   co_return Status();
 }
 

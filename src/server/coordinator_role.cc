@@ -8,6 +8,7 @@
 #include "coordinator/plan.h"
 #include "model/node_paths.h"
 #include "server/coordinator/control_client.h"
+#include "server/own_login.h"
 #include "server/peers.h"
 #include "server/server_tls.h"
 
@@ -209,6 +210,7 @@ Task<Status> CoordinatorRole::lead() {
     if (lost_sessions != lost_sessions_) session_expired();
     term->remote.start();
     term->salvage.start();
+    if (home_.facts().lake != nullptr) home_.facts().lake->set_login(own_login(home_.facts()));
     term->lake.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());

@@ -37,6 +37,7 @@ void serve_table_exists(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_table_info(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_table_schema(rpc::Dispatcher& dispatcher, Services& services);
 void serve_list_partition_infos(rpc::Dispatcher& dispatcher, Services& services);
+void serve_delegation(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_file_system_security_token(rpc::Dispatcher& dispatcher, Services& services);
 void serve_describe_cluster_configs(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_cluster_health(rpc::Dispatcher& dispatcher, Services& services);

@@ -16,7 +16,8 @@ fuzz_sources(targets main.cc targets.cc tables.cc batches.cc filters.cc rows.cc 
 fuzz_sources(s3 s3_responses.cc src/s3/address.cc src/s3/config.cc src/s3/responses.cc src/s3/token.cc)
 fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake/avro_decoder.cc src/lake/avro_encoder.cc
              src/lake/avro_schema.cc src/lake/bounded_json.cc src/lake/column_map.cc)
-fuzz_sources(http http_requests.cc src/http/api/cursor.cc src/http/message.cc src/http/origin.cc src/http/parser.cc)
+fuzz_sources(http http_requests.cc src/client/basic_credentials.cc src/http/api/cursor.cc src/http/message.cc
+             src/http/origin.cc src/http/parser.cc)
 fuzz_sources(logins logins.cc src/rpc/messages/target_table.cc src/rpc/messages/lookup.cc)
 fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.cc src/iceberg/layout.cc
              src/iceberg/manifest_reader.cc src/iceberg/manifest_schema.cc src/iceberg/manifest_writer.cc

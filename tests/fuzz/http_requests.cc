@@ -1,5 +1,6 @@
 #include "tests/fuzz/http_requests.h"
 
+#include "client/basic_credentials.h"
 #include "http/api/cursor.h"
 #include "http/origin.h"
 #include "http/parser.h"
@@ -29,6 +30,8 @@ void http_requests(ByteView input) {
   for (const http::Request& request : requests) {
     STROM_CHECK(request.body.size() <= http::kMaxBodyBytes, "a body of {} bytes", request.body.size());
     (void)http::OriginPolicy({"example.com"}).check(request);
+    if (const auto login = client::parse_basic_credentials(request.header("authorization").value_or("")))
+      STROM_CHECK(!login->user.empty() && !login->user.contains(':'), "invalid user '{}'", login->user);
     const auto cursor = http::Cursor::parse(request.parameter("cursor").value_or(""));
     if (!cursor.ok()) continue;
     STROM_CHECK(http::Cursor::parse(cursor->to_string()).value() == *cursor, "'{}' does not round-trip",
@@ -42,7 +45,7 @@ std::vector<Buffer> http_request_seeds() {
            "GET /health HTTP/1.0\r\n\r\nHEAD / HTTP/1.1\r\nHost: [::1]:9249\r\nConnection: close\r\n\r\n"),
       seed({6},
            "GET /api/v1/tables/a%2Fb/t/rows?cursor=7.-1.3_3.0.12_3.1.-1~eu%24a&limit=5 HTTP/1.1\r\n"
-           "Host: example.com.\r\n\r\n"),
+           "Host: example.com.\r\nAuthorization: Basic YWxpY2U6czpjcmV0\r\n\r\n"),
       seed({2},
            "POST /api/v1/sql HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\n"
            "Content-Length: 2\r\n\r\n{}"),

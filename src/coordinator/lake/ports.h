@@ -10,6 +10,7 @@
 #include "async/task.h"
 #include "base/bytes.h"
 #include "coordinator/event.h"
+#include "rpc/client_security.h"
 
 namespace strom::coordinator {
 
@@ -51,6 +52,8 @@ class LakePort {
   // Creates or alters a lake table. Idempotent. After a timeout the outcome is unknown.
   virtual async::Task<Status> apply(LakeOperation operation, model::Properties options,
                                     async::Deadline deadline) = 0;
+  // How workers log in to the internal listener. Called before the first one runs.
+  virtual void set_login(const rpc::ClientSecurity&) {}
   // Runs a tiering worker against `server` (host:port) until it exits or `stop` ends it. Returns why it
   // ended.
   virtual async::Task<std::string> run_worker(std::string server, model::Properties options,

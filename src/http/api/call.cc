@@ -5,7 +5,7 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
-#include "base/options_dynamic.h"
+#include "auth/access_control.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/proto/table.pb.h"
 
@@ -114,19 +114,13 @@ Task<Result<std::vector<client::PartitionInfo>>> ApiCall::partitions(model::Tabl
   co_return sorted;
 }
 
-Response json_response(const Json& body) {
-  return {.body = body.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"};
+bool ApiCall::describes_cluster() const {
+  return request.user == nullptr ||
+         host.access.allows(*request.user, auth::Operation::kDescribe, auth::Resource::cluster());
 }
 
-std::string shown_value(std::string_view key, const std::string& value) {
-  bool secret = is_secret_option(key);
-  if (const size_t scheme = value.find("://"); scheme != std::string::npos) {
-    const std::string_view rest = std::string_view(value).substr(scheme + 3);
-    const std::string_view parameters = rest.substr(std::min(rest.find_first_of("?;"), rest.size()));
-    secret =
-        secret || (rest.contains('@') && rest.find(':') < rest.find('@')) || is_secret_option(parameters);
-  }
-  return secret ? "******" : value;
+Response json_response(const Json& body) {
+  return {.body = body.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"};
 }
 
 std::string cut_cell(std::string text) {

@@ -10,6 +10,7 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "base/options_dynamic.h"
 #include "http/message.h"
 #include "http/session.h"
 
@@ -46,6 +47,9 @@ struct ApiCall {
   std::optional<std::string> text(std::string_view name) const;
   Result<Page> page() const;
 
+  // Whether the user has DESCRIBE on the cluster.
+  bool describes_cluster() const;
+
   // The table that the path names.
   Result<model::TablePath> table_path() const;
   async::Task<Result<model::TableInfo>> table();
@@ -62,9 +66,6 @@ struct ApiCall {
 
 // Invalid UTF-8 is replaced.
 Response json_response(const Json& body);
-
-// "******" if the key names a secret, or the value is a URI with credentials.
-std::string shown_value(std::string_view key, const std::string& value);
 
 // Longer cell values are cut.
 inline constexpr size_t kMaxCellBytes = 16 << 10;

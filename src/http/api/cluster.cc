@@ -1,6 +1,7 @@
-// GET /api/v1/cluster, /api/v1/traffic and /api/v1/config
+// GET /api/v1/session, /api/v1/cluster, /api/v1/traffic and /api/v1/config
 #include <nlohmann/json.hpp>
 
+#include "auth/session.h"
 #include "base/options_dynamic.h"
 #include "http/api/bucket_status.h"
 #include "http/api/json.h"
@@ -114,7 +115,7 @@ Json request_json(std::string_view name, const proto::PbLatencyHistogram& latenc
 
 Json option_json(const proto::PbEffectiveOption& option) {
   const bool from_server = option.source() != "default" && option.source() != "dynamic";
-  const std::string value = option.value().empty() ? "" : shown_value(option.key(), option.value());
+  const std::string value = option.value().empty() ? "" : redacted_value(option.key(), option.value());
   return {{"key", option.key()},
           {"value", json_if(option.has_value(), value)},
           {"default", json_if(option.has_default_value(), option.default_value())},
@@ -123,7 +124,20 @@ Json option_json(const proto::PbEffectiveOption& option) {
           {"description", json_if(option.has_description(), option.description())}};
 }
 
+Json sql_limits_json(const Host& host) {
+  return {{"enabled", sql_executable(host).ok()},
+          {"max_rows", host.options.get(option::kHttpSqlMaxRows)},
+          {"timeout_ms", host.options.get(option::kHttpSqlTimeout).count()}};
+}
+
 }  // namespace
+
+ApiTask get_session(ApiCall& call) {
+  const auto& user = call.request.user;
+  co_return Json{{"user", user != nullptr ? Json(user->principal_name) : Json()},
+                 {"describe_cluster", call.describes_cluster()},
+                 {"sql", sql_limits_json(call.host)}};
+}
 
 ApiTask get_cluster(ApiCall& call) {
   auto found = co_await read_cluster(call);
@@ -149,10 +163,7 @@ ApiTask get_cluster(ApiCall& call) {
                  {"version", host.version},
                  {"answered_by", process_name(host.coordinator, host.tablet_server)},
                  {"time", host.runtime.clock().wall_ms()},
-                 {"sql",
-                  {{"enabled", sql_executable(host).ok()},
-                   {"max_rows", host.options.get(option::kHttpSqlMaxRows)},
-                   {"timeout_ms", host.options.get(option::kHttpSqlTimeout).count()}}},
+                 {"sql", sql_limits_json(host)},
                  {"health", health_json(cluster, std::move(affected))},
                  {"tables", json_if(cluster.has_tables(), cluster.tables())},
                  {"partitions", json_if(cluster.has_partitions(), cluster.partitions())},

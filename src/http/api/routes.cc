@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "auth/access_control.h"
 #include "http/api/sql.h"
 
 namespace strom::http {
@@ -11,7 +12,44 @@ namespace {
 constexpr async::Duration kApiTimeout = std::chrono::seconds(5);
 constexpr size_t kMaxRunningCalls = 16;
 
-using ApiHandler = ApiTask (*)(ApiCall&);
+// What the user needs for a route. The protocol requests of its handler are checked as well, and filter
+// lists.
+enum class Needs { kLogin, kDescribeCluster, kDescribeTable, kReadTable };
+
+struct ApiRoute {
+  std::string_view pattern;
+  Needs needs;
+  ApiTask (*handler)(ApiCall&);
+};
+
+constexpr ApiRoute kApiRoutes[] = {
+    {"/api/v1/session", Needs::kLogin, get_session},
+    {"/api/v1/cluster", Needs::kDescribeCluster, get_cluster},
+    {"/api/v1/traffic", Needs::kDescribeCluster, get_traffic},
+    {"/api/v1/config", Needs::kDescribeCluster, get_config},
+    {"/api/v1/rebalance", Needs::kDescribeCluster, get_rebalance},
+    {"/api/v1/databases", Needs::kLogin, list_databases},
+    {"/api/v1/tables", Needs::kLogin, list_tables},
+    {"/api/v1/tables/{database}/{table}", Needs::kDescribeTable, get_table},
+    {"/api/v1/tables/{database}/{table}/schemas", Needs::kDescribeTable, list_schemas},
+    {"/api/v1/tables/{database}/{table}/partitions", Needs::kDescribeTable, list_partitions},
+    {"/api/v1/tables/{database}/{table}/buckets", Needs::kDescribeTable, list_buckets},
+    {"/api/v1/tables/{database}/{table}/storage", Needs::kDescribeTable, get_storage},
+    {"/api/v1/tables/{database}/{table}/rows", Needs::kReadTable, list_rows},
+    {"/api/v1/tables/{database}/{table}/scan", Needs::kReadTable, scan_rows},
+    {"/api/v1/tables/{database}/{table}/lookup", Needs::kReadTable, lookup_rows}};
+
+ApiTask run_authorized(const ApiRoute& route, ApiCall& call) {
+  if (call.request.user != nullptr && route.needs != Needs::kLogin) {
+    auth::Resource resource = auth::Resource::cluster();
+    if (route.needs != Needs::kDescribeCluster)
+      resource = auth::Resource::table(STROM_CO_TRY(call.table_path()));
+    const auto operation =
+        route.needs == Needs::kReadTable ? auth::Operation::kRead : auth::Operation::kDescribe;
+    STROM_CO_TRY(call.host.access.authorize(*call.request.user, operation, resource, route.pattern));
+  }
+  co_return co_await route.handler(call);
+}
 
 int http_status(ErrorCode code) {
   switch (code) {
@@ -41,7 +79,7 @@ class ApiRunner {
  public:
   ApiRunner(const Host& host, async::EventLoop& loop) : host_(host), finished_(loop) {}
 
-  async::Task<Response> run(ApiHandler handler, const Request& request, async::StopSource& stop) {
+  async::Task<Response> run(const ApiRoute& route, const Request& request, async::StopSource& stop) {
     async::EventLoop& loop = finished_.loop();
     const auto queue_deadline = async::Deadline::after(loop, kApiTimeout, &stop);
     while (running_ >= kMaxRunningCalls) {
@@ -49,9 +87,9 @@ class ApiRunner {
       co_return error_response(429, fmt::format("{} API requests are running; retry later", running_));
     }
     ++running_;
-    Session session(host_, loop);
+    Session session(host_, loop, login_of(host_, request));
     ApiCall call{host_, request, session, async::Deadline::after(loop, kApiTimeout, &stop)};
-    const Result<Json> body = co_await handler(call);
+    const Result<Json> body = co_await run_authorized(route, call);
     co_await session.close();
     --running_;
     finished_.notify_all();
@@ -68,29 +106,14 @@ class ApiRunner {
 }  // namespace
 
 void add_api_routes(Router& router, const Host& host, async::EventLoop& loop) {
-  constexpr std::pair<std::string_view, ApiHandler> kRoutes[] = {
-      {"/api/v1/cluster", get_cluster},
-      {"/api/v1/traffic", get_traffic},
-      {"/api/v1/config", get_config},
-      {"/api/v1/rebalance", get_rebalance},
-      {"/api/v1/databases", list_databases},
-      {"/api/v1/tables", list_tables},
-      {"/api/v1/tables/{database}/{table}", get_table},
-      {"/api/v1/tables/{database}/{table}/schemas", list_schemas},
-      {"/api/v1/tables/{database}/{table}/partitions", list_partitions},
-      {"/api/v1/tables/{database}/{table}/buckets", list_buckets},
-      {"/api/v1/tables/{database}/{table}/storage", get_storage},
-      {"/api/v1/tables/{database}/{table}/rows", list_rows},
-      {"/api/v1/tables/{database}/{table}/scan", scan_rows},
-      {"/api/v1/tables/{database}/{table}/lookup", lookup_rows}};
   const auto runner = std::make_shared<ApiRunner>(host, loop);
-  for (const auto& [pattern, handler] : kRoutes) {
-    router.add("GET", pattern, Access::kGuarded,
-               [runner, handler](const Request& request, async::StopSource& stop) {
-                 return runner->run(handler, request, stop);
+  for (const ApiRoute& route : kApiRoutes) {
+    router.add("GET", route.pattern, Access::kApi,
+               [runner, &route](const Request& request, async::StopSource& stop) {
+                 return runner->run(route, request, stop);
                });
   }
-  router.add("POST", "/api/v1/sql", Access::kGuarded,
+  router.add("POST", "/api/v1/sql", Access::kApi,
              [sql = std::make_shared<SqlRunner>(host, loop)](
                  const Request& request, async::StopSource& stop) { return sql->run(request, stop); });
 }

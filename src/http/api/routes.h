@@ -13,6 +13,7 @@ void add_api_routes(Router& router, const Host& host, async::EventLoop& loop);
 using ApiTask = async::Task<Result<Json>>;
 
 // cluster.cc
+ApiTask get_session(ApiCall& call);
 ApiTask get_cluster(ApiCall& call);
 ApiTask get_traffic(ApiCall& call);
 ApiTask get_config(ApiCall& call);

@@ -6,6 +6,7 @@
 #include "base/logging.h"
 #include "http/api/call.h"
 #include "http/api/child_process.h"
+#include "rpc/login_properties.h"
 
 namespace strom::http {
 
@@ -21,15 +22,18 @@ const Json& member(const Json& object, const char* name) {
   return found == object.end() ? kNull : *found;
 }
 
-std::string query_input(const Host& host, const std::string& sql) {
+std::string query_input(const Host& host, const Request& request, const std::string& sql) {
   const Options& options = host.options;
   Json passed = {{"remote.data.dir", options.get(option::kRemoteDataDir)}};
   for (const auto& [key, setting] : options.settings()) {
     if (key.starts_with("datalake.") || key.starts_with("s3.")) passed[key] = setting.value;
   }
+  model::Properties login;
+  rpc::put_login(login_of(host, request), login);
+  for (const auto& [key, value] : login) passed[key] = value;
   const uint64_t memory = std::clamp<uint64_t>(host.memory_bytes / 8, 128 << 20, 1 << 30);
   return json_response({{"sql", sql},
-                        {"server", local_address(host).to_string()},
+                        {"server", child_bootstrap_address(host).to_string()},
                         {"row_limit", options.get(option::kHttpSqlMaxRows)},
                         {"time_limit_ms", options.get(option::kHttpSqlTimeout).count()},
                         {"memory_limit_bytes", memory},
@@ -50,9 +54,10 @@ Response query_response(const ChildOutput& child, Millis elapsed) {
   Json result = Json::parse(child.output, nullptr, false);
   if (const Json& error = member(result, "error"); member(error, "message").is_string()) {
     const Json& kind = member(error, "kind");
-    return error_response(kind == "timeout"  ? 504
-                          : kind == "failed" ? 503
-                                             : 400,
+    return error_response(kind == "timeout"                     ? 504
+                          : kind == "failed" || kind == "login" ? 503
+                          : kind == "denied"                    ? 403
+                                                                : 400,
                           member(error, "message").get<std::string>());
   }
   if (child.wait_status != 0 || !member(result, "columns").is_array() || !member(result, "rows").is_array())
@@ -99,7 +104,7 @@ async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& 
   const async::Instant start = loop_.now();
   ++running_;
   const auto child = co_await run_child(loop_, {*executable, "query"},
-                                        query_input(host_, member(body, "sql").get<std::string>()),
+                                        query_input(host_, request, member(body, "sql").get<std::string>()),
                                         kMaxQueryOutputBytes, async::Deadline::after(loop_, timeout, &stop));
   --running_;
   if (child.ok()) co_return query_response(*child, std::chrono::duration_cast<Millis>(loop_.now() - start));

@@ -110,7 +110,7 @@ Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTot
 Task<std::optional<proto::PbRemoteStorageStatus>> read_remote_status(
     ApiCall& call, const std::vector<BucketStatus>& buckets) {
   const auto led = std::ranges::find(buckets, true, &BucketStatus::has_leader_status);
-  if (led == buckets.end()) co_return std::nullopt;
+  if (led == buckets.end() || !call.describes_cluster()) co_return std::nullopt;
   proto::GetServerStatusRequest request;
   request.set_server_id(led->leader());
   const auto found = co_await call.session.call<rpc::ApiKey::kGetServerStatus>(std::move(request),

@@ -20,7 +20,10 @@ namespace {
 constexpr size_t kConcurrentReads = 32;
 
 Task<Result<std::vector<std::string>>> database_names(ApiCall& call) {
-  const auto found = STROM_CO_TRY(co_await call.session.call<ApiKey::kListDatabases>({}, call.deadline));
+  proto::ListDatabasesRequest request;
+  request.set_with_granted_tables(true);
+  const auto found =
+      STROM_CO_TRY(co_await call.session.call<ApiKey::kListDatabases>(std::move(request), call.deadline));
   std::vector<std::string> names(found.database_name().begin(), found.database_name().end());
   std::ranges::sort(names);
   co_return names;
@@ -133,7 +136,7 @@ Json columns_json(const model::Schema& schema) {
 
 Json properties_json(const model::Properties& properties) {
   std::map<std::string, std::string> sorted;
-  for (const auto& [key, value] : properties) sorted[key] = shown_value(key, value);
+  for (const auto& [key, value] : properties) sorted[key] = redacted_value(key, value);
   return sorted;
 }
 

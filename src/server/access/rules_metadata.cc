@@ -55,9 +55,15 @@ Task<rpc::Response> guard_exists(GuardedCall call) {
 
 Task<rpc::Response> guard_list_databases(GuardedCall call) {
   auto request = STROM_CO_TRY(rpc::parse_message<proto::ListDatabasesRequest>(call.body));
+  std::vector<model::TablePath> granted;
+  if (request.with_granted_tables()) granted = call.access().grants(call.session(), call.operation()).tables;
+  const bool shows_all = request.with_granted_tables() && call.allows_every_table();
   auto response = STROM_CO_TRY(co_await call.ask<proto::ListDatabasesResponse>(std::move(request)));
   const auto hidden = [&call](const std::string& name) { return !call.allows(Resource::database(name)); };
-  erase_entries(*response.mutable_database_name(), hidden);
+  erase_entries(*response.mutable_database_name(), [&](const std::string& name) {
+    return !shows_all && hidden(name) &&
+           !std::ranges::binary_search(granted, name, {}, &model::TablePath::database);
+  });
   erase_entries(*response.mutable_database_summary(),
                 [&](const auto& one) { return hidden(one.database_name()); });
   co_return rpc::reply(response);

@@ -15,6 +15,7 @@ void serve_admin_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_get_lake_snapshot(dispatcher, services);
   serve_list_partition_infos(dispatcher, services);
   serve_get_file_system_security_token(dispatcher, services);
+  serve_delegation(dispatcher, services);
   serve_describe_cluster_configs(dispatcher, services);
   serve_get_cluster_health(dispatcher, services);
   serve_list_acls(dispatcher, services);

@@ -1,0 +1,70 @@
+#include "http/gate.h"
+
+#include "auth/access_control.h"
+#include "client/basic_credentials.h"
+
+namespace strom::http {
+
+using async::Task;
+
+namespace {
+
+Response login_challenge(std::string_view message) {
+  Response response = error_response(401, message);
+  response.headers.emplace_back("WWW-Authenticate", R"(Basic realm="Strom", charset="UTF-8")");
+  return response;
+}
+
+// A browser adds a remembered password to the requests of every site. Other sites may only link to the
+// console.
+bool is_cross_site(const Request& request, Access access) {
+  const std::string_view site = request.header("sec-fetch-site").value_or("none");
+  if (site == "none" || site == "same-origin") return false;
+  return access != Access::kPage || request.header("sec-fetch-dest") != "document";
+}
+
+}  // namespace
+
+bool is_secured(const Host& host) {
+  return host.access.requires_login() || host.access.authorizes() ||
+         !host.options.get(option::kSslClientAuthListeners).empty();
+}
+
+Gate::Gate(const Host& host, async::EventLoop& loop, OriginPolicy origins)
+    : host_(host),
+      loop_(loop),
+      origins_(std::move(origins)),
+      verifier_(is_secured(host) ? host.runtime.make_writer("http-login") : nullptr) {}
+
+Task<std::optional<Response>> Gate::check(Request& request, Access access) {
+  if (access == Access::kOpen) co_return std::nullopt;
+  const bool metrics = access == Access::kMetrics;
+  if (auto refusal = metrics ? std::nullopt : origins_.check(request)) co_return refusal;
+  if (verifier_ == nullptr || (metrics && host_.options.get(option::kHttpPublicMetrics)))
+    co_return std::nullopt;
+  if (is_cross_site(request, access))
+    co_return error_response(403, "requests from other web sites are not allowed; open the address directly");
+  if (auto refusal = co_await log_in(request)) co_return refusal;
+  if (!metrics) co_return std::nullopt;
+  const Status allowed = host_.access.authorize(*request.user, auth::Operation::kDescribe,
+                                                auth::Resource::cluster(), "/metrics");
+  if (allowed.ok()) co_return std::nullopt;
+  co_return error_response(403, allowed.error().message);
+}
+
+Task<std::optional<Response>> Gate::log_in(Request& request) {
+  const auto header = request.header("authorization");
+  if (!header) co_return login_challenge("this server requires a login; use HTTP Basic authentication");
+  const auto given = client::parse_basic_credentials(*header);
+  if (!given) co_return login_challenge("invalid Authorization header; expected Basic BASE64(user:password)");
+  auto session = co_await async::run_on(*verifier_, loop_, [this, &request, &given] {
+    return host_.access.log_in("HTTP", request.peer, given->user, given->password);
+  });
+  if (session.code() == ErrorCode::kRetriableAuthenticate)
+    co_return error_response(429, session.error().message);
+  if (!session.ok()) co_return login_challenge(session.error().message);
+  request.user = std::make_shared<const auth::Session>(*std::move(session));
+  co_return std::nullopt;
+}
+
+}  // namespace strom::http
