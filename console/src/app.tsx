@@ -1,9 +1,9 @@
 // The frame around all pages: navigation, cluster health, theme and keyboard shortcuts.
 import type { ComponentChildren } from "preact";
-import { useErrorBoundary, useLayoutEffect, useRef } from "preact/hooks";
-import { apiUrl } from "./api/client";
+import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { apiUrl, login } from "./api/client";
 import { ClusterContext } from "./api/cluster_context";
-import type { Cluster } from "./api/types";
+import type { Cluster, Session } from "./api/types";
 import { type Resource, useApi } from "./api/use_api";
 import { useStaleness } from "./api/use_staleness";
 import { useTraffic } from "./api/use_traffic";
@@ -11,6 +11,7 @@ import { duration } from "./lib/format";
 import { href, useRoute } from "./lib/router";
 import { type Theme, useTheme } from "./lib/theme";
 import { ConfigPage } from "./pages/config";
+import { LoginRequiredPage } from "./pages/login_required";
 import { HEALTH, OverviewPage } from "./pages/overview";
 import { RebalancePage } from "./pages/rebalance";
 import { SqlPage } from "./pages/sql";
@@ -27,17 +28,22 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
   ["config", "Configuration", "config"],
 ];
 
+/** Without DESCRIBE on the cluster. */
+const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => path === "tables" || path === "sql");
+
 interface SidebarProps {
   section: string;
+  session: Resource<Session>;
   cluster: Resource<Cluster>;
   stale: boolean;
   theme: Theme;
   onTheme: (theme: Theme) => void;
 }
 
-function Sidebar({ section, cluster: { data, error }, stale, theme, onTheme }: SidebarProps) {
+function Sidebar({ section, session, cluster: { data, error }, stale, theme, onTheme }: SidebarProps) {
+  const restricted = session.data?.describe_cluster === false;
   const reported = stale ? ({ tone: "warn", label: "Stale" } as const) : data && HEALTH[data.health.status];
-  const health = error ? ({ tone: "bad", label: "Disconnected" } as const) : reported;
+  const health = (restricted ? session.error : error) ? ({ tone: "bad", label: "Disconnected" } as const) : reported;
   const otherTheme = theme === "dark" ? "light" : "dark";
   return (
     <aside class="sidebar">
@@ -46,7 +52,7 @@ function Sidebar({ section, cluster: { data, error }, stale, theme, onTheme }: S
         Strom
       </div>
       <nav aria-label="Main">
-        {SECTIONS.map(([path, title, icon]) => (
+        {(restricted ? RESTRICTED_SECTIONS : SECTIONS).map(([path, title, icon]) => (
           <a key={path} href={href([path])} aria-current={path === section ? "page" : undefined}>
             <Icon name={icon} />
             {title}
@@ -57,6 +63,12 @@ function Sidebar({ section, cluster: { data, error }, stale, theme, onTheme }: S
         <div role="status" aria-label="Cluster health">
           {health && <Badge tone={health.tone}>{health.label}</Badge>}
         </div>
+        {session.data?.user && (
+          <p class="user" role="status" aria-label="Logged in as">
+            <Icon name="user" />
+            <span>{session.data.user}</span>
+          </p>
+        )}
         {data && <p class="muted">{`Strom ${data.version} · ${data.answered_by}`}</p>}
         <button type="button" onClick={() => onTheme(otherTheme)}>
           <Icon name={otherTheme} />
@@ -110,15 +122,20 @@ function focusSearch(event: KeyboardEvent) {
   search.focus();
 }
 
-export function App() {
+function Console() {
   const { path, query } = useRoute();
   const [theme, setTheme] = useTheme();
-  const cluster = useApi<Cluster>(apiUrl(["cluster"]), 2000);
-  const staleMs = useStaleness(cluster.data);
+  const session = useApi<Session>(apiUrl(["session"]), 2000);
+  const restricted = session.data?.describe_cluster === false;
+  const showsCluster = !session.loading && !restricted;
+  const cluster = useApi<Cluster>(apiUrl(["cluster"]), 2000, showsCluster);
+  const staleMs = useStaleness(restricted ? session.data : cluster.data);
   const stale = staleMs !== undefined;
-  const samples = useTraffic();
+  const samples = useTraffic(showsCluster);
   const main = useRef<HTMLElement>(null);
-  const [section = "", database, table, tab] = path;
+  const [named = "", database, table, tab] = path;
+  const section = restricted && named === "" ? "tables" : named;
+  const sql = session.data?.sql;
 
   useLayoutEffect(() => {
     addEventListener("keydown", focusSearch);
@@ -136,12 +153,12 @@ export function App() {
 
   const page = () => {
     if (section === "tables" && database && table && path.length <= 4) {
-      return <TablePage path={{ database, table }} tab={tab} query={query} cluster={cluster.data} />;
+      return <TablePage path={{ database, table }} tab={tab} query={query} cluster={cluster.data} sqlEnabled={sql?.enabled} />;
     }
     if (path.length > 1) return <NotFoundPage />;
     if (section === "") return <OverviewPage cluster={cluster} stale={stale} samples={samples} theme={theme} />;
-    if (section === "tables") return <TablesPage query={query} />;
-    if (section === "sql") return <SqlPage query={query} limits={cluster.data?.sql} />;
+    if (section === "tables") return <TablesPage query={query} restricted={restricted} />;
+    if (section === "sql") return <SqlPage query={query} limits={sql} />;
     if (section === "rebalance") return <RebalancePage query={query} />;
     return section === "config" ? <ConfigPage query={query} cluster={cluster.data} /> : <NotFoundPage />;
   };
@@ -150,7 +167,7 @@ export function App() {
       <button type="button" class="skip" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
-      <Sidebar section={section} cluster={cluster} stale={stale} theme={theme} onTheme={setTheme} />
+      <Sidebar section={section} session={session} cluster={cluster} stale={stale} theme={theme} onTheme={setTheme} />
       <main ref={main} class={stale || cluster.error ? "stack outdated" : "stack"} tabIndex={-1}>
         {stale && <StaleNotice ageMs={staleMs} />}
         <ClusterContext.Provider value={cluster.data}>
@@ -159,4 +176,10 @@ export function App() {
       </main>
     </div>
   );
+}
+
+export function App() {
+  const [rejected, setRejected] = useState(false);
+  useLayoutEffect(() => login.addEventListener("rejected", () => setRejected(true)), []);
+  return rejected ? <LoginRequiredPage /> : <Console />;
 }

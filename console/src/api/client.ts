@@ -26,10 +26,15 @@ export function tableUrl({ database, table }: TablePath, resource?: string, quer
   return apiUrl(["tables", database, table, ...(resource ? [resource] : [])], query);
 }
 
+/** Fires "rejected" when a response has status 401. Polling on would only use up the user's login attempts. */
+export const login = new EventTarget();
+
 async function request<T>(url: string, init: RequestInit): Promise<T> {
-  const response = await fetch(url, { cache: "no-store", ...init }).catch(() => {
+  // fetch() refuses a URL that inherits a user name and password from the page's address.
+  const response = await fetch(new URL(url, location.origin + location.pathname), { cache: "no-store", ...init }).catch(() => {
     throw new ApiError(`No response from ${location.host}. Check that the server is running, or open another server's console.`);
   });
+  if (response.status === 401) login.dispatchEvent(new Event("rejected"));
   const body = await response.json().catch(() => undefined);
   if (response.ok && body) return body;
   const fallback = `Expected a JSON response from ${location.host}, but got HTTP ${response.status} without one.`;

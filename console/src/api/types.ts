@@ -20,6 +20,13 @@ export interface TablePath {
   table: string;
 }
 
+export interface Session {
+  /** Null if the server needs no login. */
+  user: string | null;
+  describe_cluster: boolean;
+  sql: Cluster["sql"];
+}
+
 export interface Placement {
   partition: string | null;
   bucket: number;

@@ -39,28 +39,30 @@ export function retryDelay(error: ApiError): number | undefined {
 
 const pathOf = (url: string) => url.split("?")[0];
 
-export function useApi<T>(url: string, refreshMs?: number): Resource<T> {
+export function useApi<T>(url: string, refreshMs?: number, enabled = true): Resource<T> {
   const [attempt, setAttempt] = useState(0);
   const [state, setState] = useState<{ url: string; attempt: number; data?: T; error?: ApiError }>();
   useEffect(
     () =>
       poll(async (signal) => {
+        if (!enabled) return undefined;
         try {
           const data = await get<T>(url, signal);
           if (!signal.aborted) setState({ url, attempt, data });
           return refreshMs;
         } catch (thrown) {
           const error = toApiError(thrown);
-          const keepsData = (previous?: string) => previous === url && error.status !== 404;
+          const keepsData = (previous?: string) => previous === url && error.status !== 404 && error.status !== 403;
           if (!signal.aborted) setState((old) => ({ url, attempt, error, data: keepsData(old?.url) ? old?.data : undefined }));
-          return retryDelay(error) ?? refreshMs;
+          // Each denied request is a line in the server's audit log.
+          return error.status === 403 ? undefined : (retryDelay(error) ?? refreshMs);
         }
       }),
-    [url, refreshMs, attempt],
+    [url, refreshMs, attempt, enabled],
   );
   return {
-    data: state && pathOf(state.url) === pathOf(url) ? state.data : undefined,
-    error: state?.url === url ? state.error : undefined,
+    data: enabled && state && pathOf(state.url) === pathOf(url) ? state.data : undefined,
+    error: enabled && state?.url === url ? state.error : undefined,
     loading: state?.url !== url || state.attempt !== attempt,
     reload: () => setAttempt((count) => count + 1),
   };

@@ -35,9 +35,10 @@ export function useLog(table: TablePath, filter: Query, limit: number, live: boo
         return live ? TAIL_INTERVAL_MS : undefined;
       } catch (thrown) {
         const error = toApiError(thrown);
-        const cursorMayBeStale = last !== undefined;
+        const denied = error.status === 403;
+        const cursorMayBeStale = last !== undefined && !denied;
         last = undefined;
-        if (!signal.aborted) setState((old) => ({ key, error, data: old?.key === key ? old.data : undefined }));
+        if (!signal.aborted) setState((old) => ({ key, error, data: old?.key === key && !denied ? old.data : undefined }));
         return cursorMayBeStale ? TAIL_INTERVAL_MS : retryDelay(error);
       }
     });

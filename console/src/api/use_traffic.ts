@@ -9,9 +9,10 @@ const FIRST_INTERVAL_MS = 500;
 const INTERVAL_MS = 2000;
 const HISTORY_MS = 10 * 60_000;
 
-export function useTraffic(): Sample[] {
+export function useTraffic(enabled: boolean): Sample[] {
   const [samples, setSamples] = useState<Sample[]>([]);
   useEffect(() => {
+    if (!enabled) return undefined;
     let previous: Traffic | undefined;
     return poll(async (signal) => {
       const current = await get<Traffic>(apiUrl(["traffic"]), signal).catch(() => undefined);
@@ -22,6 +23,6 @@ export function useTraffic(): Sample[] {
       previous = current;
       return isFirst ? FIRST_INTERVAL_MS : INTERVAL_MS;
     });
-  }, []);
+  }, [enabled]);
   return samples;
 }

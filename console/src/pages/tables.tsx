@@ -58,8 +58,9 @@ const COLUMNS: GridColumn<TableSummary>[] = [
   { title: "Replicas", class: "number", cell: (table) => count(table.replication_factor) },
 ];
 
-function NoTables({ filtered }: { filtered: boolean }) {
+function NoTables({ filtered, restricted }: { filtered: boolean; restricted: boolean }) {
   if (filtered) return <Empty title="No table matches">Change the search text or the database.</Empty>;
+  if (restricted) return <Empty title="No tables that you may describe">Ask an administrator for an ACL.</Empty>;
   return (
     <Empty title="No tables yet" command="strom table create trips --column 'id BIGINT' --column 'city STRING'">
       Create one with any Fluss client, or from the command line:
@@ -67,7 +68,7 @@ function NoTables({ filtered }: { filtered: boolean }) {
   );
 }
 
-export function TablesPage({ query }: { query: URLSearchParams }) {
+export function TablesPage({ query, restricted }: { query: URLSearchParams; restricted: boolean }) {
   const filter = { search: query.get("search"), database: query.get("database") };
   const tables = useApi<Tables>(apiUrl(["tables"], { ...filter, usage: "true", ...paging(query) }), 5000);
   const databases = useApi<Databases>(apiUrl(["databases"]), 30_000).data?.databases ?? [];
@@ -88,7 +89,7 @@ export function TablesPage({ query }: { query: URLSearchParams }) {
         {(data) => (
           <Card>
             {data.total === 0 ? (
-              <NoTables filtered={Boolean(filter.search || filter.database)} />
+              <NoTables filtered={Boolean(filter.search || filter.database)} restricted={restricted} />
             ) : (
               <Grid label="Tables" rows={data.tables} rowKey={(table) => tableHref(table)} columns={COLUMNS} />
             )}

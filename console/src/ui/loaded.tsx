@@ -14,6 +14,7 @@ interface Props<T> {
 
 function errorTitle(status: number, hasData: boolean): string {
   if (hasData) return "Refresh failed; showing the last known state";
+  if (status === 403) return "Access denied";
   if (status === 404) return "Not found";
   return status === 400 ? "Invalid request" : "Failed to load";
 }

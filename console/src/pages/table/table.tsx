@@ -58,9 +58,10 @@ interface Props {
   tab?: string;
   query: URLSearchParams;
   cluster?: Cluster;
+  sqlEnabled?: boolean;
 }
 
-export function TablePage({ path, tab = "data", query, cluster }: Props) {
+export function TablePage({ path, tab = "data", query, cluster, sqlEnabled }: Props) {
   const resource = useApi<Table>(tableUrl(path), 10_000);
   const table = resource.data;
   return (
@@ -70,7 +71,7 @@ export function TablePage({ path, tab = "data", query, cluster }: Props) {
       </nav>
       <PageHeader title={`${path.database}.${path.table}`} subtitle={table?.comment}>
         {table && <TableBadges table={{ ...table, partitioned: table.partition_keys.length > 0 }} />}
-        {table && cluster?.sql.enabled && (
+        {table && sqlEnabled && (
           <a class="button end" href={href(["sql"], { q: previewQuery(path) })}>
             <Icon name="sql" />
             Query
