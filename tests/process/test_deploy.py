@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 import urllib.parse
 import urllib.request
@@ -38,7 +39,7 @@ def test_every_alert_stays_quiet_and_then_fires():
     assert set(tested) == set(re.findall(r"- alert: (\w+)", ALERTS))
 
 
-@pytest.mark.parametrize("name", ["server.yaml", "cluster.yaml"])
+@pytest.mark.parametrize("name", ["server.yaml", "cluster.yaml", "secure.yaml"])
 def test_the_container_configurations_name_real_options(name):
     assert_options_exist((DEPLOY / name).read_text())
 
@@ -61,6 +62,37 @@ def test_the_helm_chart_renders():
     assert_options_exist(config)
     assert "set zookeeper.address" in run_tool(helm, "template", chart, "--set", "remoteStorage.url=s3://a", status=1)
     assert "set exactly one of" in run_tool(helm, "template", chart, "--set", "zookeeper.address=zk:2181", status=1)
+
+
+@pytest.mark.full
+def test_the_secured_compose_file_mounts_every_secret_that_it_uses(tmp_path):
+    deploy = shutil.copytree(DEPLOY, tmp_path / "deploy", ignore=shutil.ignore_patterns("secrets"))
+    run_tool(deploy / "make_secrets", deploy / "secrets", "localhost", "127.0.0.1")
+    files = ["--file", deploy / "compose.yaml", "--file", deploy / "compose.secure.yaml"]
+    merged = json.loads(run_tool(conda_program("docker-compose"), *files, "config", "--format", "json"))
+    assert all((deploy / secret["file"]).exists() for secret in merged["secrets"].values())
+    scrape = deploy / "prometheus/prometheus.secure.yml"
+    for name, service in merged["services"].items():
+        config = {"strom": deploy / "secure.yaml", "prom/prometheus": scrape}.get(service["image"].split(":")[0])
+        used = re.findall(r"/run/secrets/([\w.]+)", config.read_text() + str(service.get("entrypoint"))) if config else []
+        assert set(used) == {secret["source"] for secret in service.get("secrets", [])}, name
+    scrape.write_text(scrape.read_text().replace("/run/secrets", str(deploy / "secrets")))
+    run_tool(prometheus_program("promtool"), "check", "config", scrape)
+
+
+@pytest.mark.full
+def test_the_secured_helm_chart_renders():
+    helm, chart = conda_program("helm", "kubernetes-helm"), DEPLOY / "helm/strom"
+    values = f"{CHART_VALUES},security.secret=passwords,security.tlsSecret=certificate"
+    assert "set podMonitor.loginSecret" in run_tool(helm, "template", chart, "--set", values, status=1)
+    values += ",podMonitor.loginSecret=scraper"
+    run_tool(helm, "lint", "--strict", chart, "--set", values)
+    config = run_tool(helm, "template", chart, "--set", values, "--show-only", "templates/config.yaml")
+    assert_options_exist(config)
+    assert "authorizer.enabled: true\n" in config
+    rendered = run_tool(helm, "template", chart, "--set", values)
+    assert rendered.count("scheme: HTTPS") == rendered.count("httpGet") == 6
+    assert rendered.count("--config /etc/strom-secrets/secrets.yaml") == 2
 
 
 def dashboard_queries():

@@ -17,6 +17,15 @@ remoteStorage:
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Omit it if the service account has an IAM role.
   credentialsSecret: ""
 
+security:
+  # A Secret with the key secrets.yaml, which deploy/make_secrets writes. Turns on logins and ACLs; see docs/security.md.
+  secret: ""
+  # A Secret with tls.crt, tls.key and ca.crt. Turns on TLS for the HTTP port and for tlsListeners.
+  # The certificate must be valid for *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, and for the service's name.
+  tlsSecret: ""
+  # With CLIENT too, Fluss's clients need `strom proxy`.
+  tlsListeners: INTERNAL,CLIENT
+
 # Options of all servers; see docs/config.md.
 config:
   default.replication.factor: 3
@@ -51,3 +60,5 @@ podMonitor:
   # Needs the Prometheus Operator.
   enabled: false
   labels: {}
+  # With security.secret: a Secret with the username and password of a user who has DESCRIBE on the cluster.
+  loginSecret: ""

@@ -29,6 +29,20 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
       "internal.listener.name" "INTERNAL"
       "strom.http.listen" "0.0.0.0:9249"
       "strom.http.allowed-hosts" (printf "%s,%s,%s.svc,%s.svc.%s" $service $qualified $qualified $qualified .Values.clusterDomain) -}}
+{{- if .Values.security.secret -}}
+{{- $_ := merge $options (dict
+      "security.protocol.map" "INTERNAL:SASL,CLIENT:SASL"
+      "authorizer.enabled" "true"
+      "super.users" "User:admin") -}}
+{{- end -}}
+{{- if .Values.security.tlsSecret -}}
+{{- $_ := merge $options (dict
+      "security.ssl.enabled.listeners" .Values.security.tlsListeners
+      "security.ssl.certificate.path" "/etc/strom-tls/tls.crt"
+      "security.ssl.key.path" "/etc/strom-tls/tls.key"
+      "security.ssl.ca.path" "/etc/strom-tls/ca.crt"
+      "strom.http.tls" "true") -}}
+{{- end -}}
 {{- range $key, $value := .Values.config }}{{ $_ := set $options $key $value }}{{ end -}}
 {{- range $key, $value := $options -}}
 {{/* toJson keeps Helm from writing a large integer as 1e+06. */ -}}

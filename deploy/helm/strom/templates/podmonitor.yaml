@@ -11,4 +11,16 @@ spec:
     matchLabels: {{- include "strom.selector" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
+      {{- with .Values.security.tlsSecret }}
+      scheme: https
+      tlsConfig:
+        ca: { secret: { name: {{ quote . }}, key: ca.crt } }
+        serverName: {{ include "strom.name" $ }}
+      {{- end }}
+      {{- if and .Values.security.secret (ne (toString (get .Values.config "strom.http.metrics.public")) "true") }}
+      {{- $login := required "set podMonitor.loginSecret: /metrics of a secured server needs a login" .Values.podMonitor.loginSecret }}
+      basicAuth:
+        username: { name: {{ quote $login }}, key: username }
+        password: { name: {{ quote $login }}, key: password }
+      {{- end }}
 {{- end }}

@@ -1,5 +1,7 @@
 {{- $name := include "strom.name" . }}
 {{- $remote := .Values.remoteStorage }}
+{{- $security := .Values.security }}
+{{- $scheme := ternary "HTTP" "HTTPS" (empty $security.tlsSecret) }}
 {{- range $role := list "coordinator" "tablet" }}
 {{- $values := index $.Values $role }}
 ---
@@ -59,6 +61,9 @@ spec:
             - |
               host=$POD_NAME.{{ $name }}-headless.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
               exec strom {{ $role }} --config /etc/strom/server.yaml \
+              {{- if $security.secret }}
+                --config /etc/strom-secrets/secrets.yaml \
+              {{- end }}
               {{- if eq $role "tablet" }}
                 -D "tablet-server.id=${POD_NAME##*-}" \
               {{- end }}
@@ -76,15 +81,15 @@ spec:
             - { name: http, containerPort: 9249 }
           # Log recovery after a crash can take minutes.
           startupProbe:
-            httpGet: { path: /health, port: http }
+            httpGet: { path: /health, port: http, scheme: {{ $scheme }} }
             periodSeconds: 5
             failureThreshold: 360
           livenessProbe:
-            httpGet: { path: /health, port: http }
+            httpGet: { path: /health, port: http, scheme: {{ $scheme }} }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /ready, port: http }
+            httpGet: { path: /ready, port: http, scheme: {{ $scheme }} }
             periodSeconds: 5
             timeoutSeconds: 5
           resources: {{- toYaml $values.resources | nindent 12 }}
@@ -96,12 +101,24 @@ spec:
             - { name: config, mountPath: /etc/strom }
             - { name: data, mountPath: /var/lib/strom }
             - { name: tmp, mountPath: /tmp }
+            {{- if $security.secret }}
+            - { name: secrets, mountPath: /etc/strom-secrets, readOnly: true }
+            {{- end }}
+            {{- if $security.tlsSecret }}
+            - { name: tls, mountPath: /etc/strom-tls, readOnly: true }
+            {{- end }}
             {{- if $remote.existingClaim }}
             - { name: remote, mountPath: /var/lib/strom-remote }
             {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ $name }} } }
         - { name: tmp, emptyDir: {} }
+        {{- with $security.secret }}
+        - { name: secrets, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
+        {{- end }}
+        {{- with $security.tlsSecret }}
+        - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
+        {{- end }}
         {{- with $remote.existingClaim }}
         - { name: remote, persistentVolumeClaim: { claimName: {{ quote . }} } }
         {{- end }}
