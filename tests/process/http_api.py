@@ -16,7 +16,7 @@ ANY_PORT = {"strom.http.listen": "localhost:0"}
 
 def http_port(read_log):
     """The port in the last startup line of a server's log."""
-    pattern = r"HTTP listener started url=http://\S+:(\d+)\n"
+    pattern = r"HTTP listener started url=https?://\S+:(\d+)\n"
     poll(lambda: re.search(pattern, read_log()), "the HTTP listener has not started")
     return int(re.findall(pattern, read_log())[-1])
 
@@ -34,9 +34,12 @@ class Api:
         """`target` is a Server, or a Cluster with the name of one of its processes."""
         self.port = http_port(target.text if name is None else lambda: target.log(name))
 
+    def connect(self):
+        return http.client.HTTPConnection("localhost", self.port, timeout=60)
+
     def request(self, method, target, body=None, headers=None):
         """Returns the status, the headers and the body, unchecked."""
-        connection = http.client.HTTPConnection("localhost", self.port, timeout=60)
+        connection = self.connect()
         try:
             connection.request(method, target, body, headers or {})
             response = connection.getresponse()

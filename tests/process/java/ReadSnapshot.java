@@ -18,6 +18,12 @@ public final class ReadSnapshot {
     public static void main(String[] arguments) throws Exception {
         Configuration configuration = new Configuration();
         configuration.setString("bootstrap.servers", arguments[0]);
+        if (System.getenv("STROM_USER") != null) {
+            configuration.setString("client.security.protocol", "SASL");
+            configuration.setString("client.security.sasl.mechanism", "PLAIN");
+            configuration.setString("client.security.sasl.username", System.getenv("STROM_USER"));
+            configuration.setString("client.security.sasl.password", System.getenv("STROM_PASSWORD"));
+        }
         TablePath path = TablePath.of(arguments[1], arguments[2]);
         try (Connection connection = ConnectionFactory.createConnection(configuration);
                 Table table = connection.getTable(path)) {
