@@ -79,7 +79,7 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   model::TableDescriptor descriptor = previous;
   descriptor.properties = altered.registration.properties;
   descriptor.custom_properties = altered.registration.custom_properties;
-  STROM_TRY(check_lake_locations(settings.options, previous.custom_properties, descriptor.custom_properties));
+  STROM_TRY(check_lake_locations(settings.options, previous, descriptor));
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   const model::TableOptions options = STROM_TRY(model::TableOptions::parse(descriptor.properties));
   STROM_TRY(check_options_after_rescale(table, options));

@@ -74,7 +74,7 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
   };
   auto descriptor = check_descriptor(state, settings, event);
   if (!descriptor.ok()) return refuse(descriptor.error());
-  const Status located = check_lake_locations(settings.options, {}, descriptor->custom_properties);
+  const Status located = check_lake_locations(settings.options, {}, *descriptor);
   if (!located.ok()) return refuse(located.error());
   const TableId id(state.next_table_id);
   Plan plan{.in_parts = true};  // there is no table before its own node, which comes last

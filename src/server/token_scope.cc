@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "model/lake_path.h"
 #include "model/local_paths.h"
 #include "s3/address.h"
 
@@ -80,7 +81,8 @@ fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout
     // With the ID, because a pattern for any ID of table `t` would also match table `t-1`.
     add(model::local_paths::table_dir(table->path, table->table_id), table->has_primary_key());
     if (table->options.lake_format)
-      add_lake_directory(scope, layout, *table->options.lake_format, table->path);
+      add_lake_directory(scope, layout, *table->options.lake_format,
+                         model::lake_path(table->path, table->properties));
   }
   return scope;
 }

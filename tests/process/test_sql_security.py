@@ -128,6 +128,7 @@ def test_the_built_in_worker_has_no_secret_in_its_arguments_or_environment(secur
 def test_a_table_cannot_move_its_lake_files(secured):
     admin, elsewhere = User(secured, "admin", secured.ca), f"iceberg.write.data.path={secured.directory}/elsewhere"
     assert "cannot be set" in admin.failure("table", "create", "moved", "--column", "k INT", "--set", elsewhere)
+    assert "cannot be set" in admin.failure("table", "alter", "salaries", *LAKE, "--set", "table.datalake.table-name=other")
     assert "cannot be set" in admin.failure("table", "alter", "orders", "--set", elsewhere)
     assert "cannot be set" in admin.failure("table", "alter", "archive", "--set", "paimon.data-file.prefix=../../x")
 

@@ -3,13 +3,15 @@
 #include <algorithm>
 #include <array>
 
+#include "model/lake_path.h"
+
 namespace strom::coordinator {
 
 namespace {
 
 constexpr auto kLocationProperties = std::to_array<std::string_view>(
-    {"iceberg.location", "iceberg.write.data.path", "iceberg.write.metadata.path",
-     "iceberg.write.object-storage.path", "iceberg.write.folder-storage.path",
+    {model::kLakeDatabaseNameKey, model::kLakeTableNameKey, "iceberg.location", "iceberg.write.data.path",
+     "iceberg.write.metadata.path", "iceberg.write.object-storage.path", "iceberg.write.folder-storage.path",
      "iceberg.write.location-provider.impl", "paimon.data-file.external-paths",
      "paimon.data-file.path-directory"});
 
@@ -18,11 +20,7 @@ bool moves_lake_files(std::string_view key, std::string_view value) {
   return file_prefix ? value.contains('/') : std::ranges::count(kLocationProperties, key) > 0;
 }
 
-}  // namespace
-
-Status check_lake_locations(const Options& options, const model::Properties& previous,
-                            const model::Properties& next) {
-  if (!options.get(option::kAuthorizerEnabled)) return {};
+Status check_new_properties(const model::Properties& previous, const model::Properties& next) {
   for (const auto& [key, value] : next) {
     const std::string* before = previous.find(key);
     if (!moves_lake_files(key, value) || (before != nullptr && *before == value)) continue;
@@ -33,6 +31,15 @@ Status check_lake_locations(const Options& options, const model::Properties& pre
         key);
   }
   return {};
+}
+
+}  // namespace
+
+Status check_lake_locations(const Options& options, const model::TableDescriptor& previous,
+                            const model::TableDescriptor& next) {
+  if (!options.get(option::kAuthorizerEnabled)) return {};
+  STROM_TRY(check_new_properties(previous.properties, next.properties));
+  return check_new_properties(previous.custom_properties, next.custom_properties);
 }
 
 }  // namespace strom::coordinator

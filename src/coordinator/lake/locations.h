@@ -3,13 +3,13 @@
 #pragma once
 
 #include "base/options.h"
-#include "model/properties.h"
+#include "model/table_descriptor.h"
 
 namespace strom::coordinator {
 
-// With authorizer.enabled, kInvalidConfig for a custom property that moves lake files, unless `previous` has
+// With authorizer.enabled, kInvalidConfig for a property that moves lake files, unless `previous` has
 // it.
-Status check_lake_locations(const Options& options, const model::Properties& previous,
-                            const model::Properties& next);
+Status check_lake_locations(const Options& options, const model::TableDescriptor& previous,
+                            const model::TableDescriptor& next);
 
 }  // namespace strom::coordinator
