@@ -20,7 +20,7 @@ target_include_directories(strom_app_load PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(strom_app_load PRIVATE strom_client CLI11::CLI11 nlohmann_json::nlohmann_json)
 
 # Likewise for logins, TLS and the proxy.
-set(login local_security.cc login.cc password_input.cc profile_file.cc profiles.cc proxy_command.cc)
+set(login local_security.cc login.cc password_cache.cc password_input.cc profile_file.cc profiles.cc proxy_command.cc)
 list(TRANSFORM login PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
 list(REMOVE_ITEM sources ${login})
 add_library(strom_app_login OBJECT ${login})

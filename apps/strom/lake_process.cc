@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "password_cache.h"
+
 namespace strom::app {
 
 Result<std::string> find_strom_lake() {
@@ -43,6 +45,7 @@ Error exec_strom_lake(const std::vector<std::string>& arguments) {
   std::vector<char*> argv{path->data()};
   for (std::string& word : words) argv.push_back(word.data());
   argv.push_back(nullptr);
+  hand_over_password();
   std::fflush(nullptr);
   execv(path->c_str(), argv.data());
   return make_error(ErrorCode::kLakeStorageNotConfigured, "cannot run {}: {}", *path,

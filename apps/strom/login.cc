@@ -1,10 +1,10 @@
 #include "login.h"
 
 #include <cstdlib>
-#include <mutex>
 
 #include "auth/sasl_client.h"
 #include "base/options_value.h"
+#include "password_cache.h"
 #include "profile_file.h"
 #include "session.h"
 
@@ -60,21 +60,6 @@ Profile merged_settings(Profile given, Profile profile) {
   if (given.contains("tls-cert")) profile.erase("tls-key");
   given.merge(profile);
   return given;
-}
-
-// Once per process: a pipe cannot be read twice, and a user should not be asked twice.
-Result<std::string> obtain_password(const std::string& user, const std::string& file) {
-  static std::mutex mutex;
-  static std::map<std::pair<std::string, std::string>, std::string> known;
-  const std::scoped_lock lock(mutex);
-  std::string& password = known[{user, file}];
-  if (!password.empty()) return password;
-  if (!file.empty()) return password = STROM_TRY(read_password_file(file));
-  const auto typed = prompt_password(fmt::format("Password for {}: ", user));
-  if (typed.ok()) return password = *typed;
-  return make_error(ErrorCode::kInvalidConfig,
-                    "no password for user '{}' ({}); use --password-file, $STROM_PASSWORD or a profile", user,
-                    typed.error().message);
 }
 
 Status set_sasl(Profile& settings, const LoginArguments& flags, rpc::ClientSecurity& security) {

@@ -1,5 +1,6 @@
 """How commands get their login and TLS settings: flags, environment variables, profiles and the prompt."""
 
+import gzip
 import os
 import pty
 import select
@@ -46,7 +47,7 @@ class Shell:
 
     def run(self, *arguments, stdin="", **variables):
         environment = {**self.environment, **{f"STROM_{name}": str(value) for name, value in variables.items()}}
-        options = {"capture_output": True, "text": True, "timeout": 60, "start_new_session": True}
+        options = {"capture_output": True, "errors": "replace", "timeout": 60, "start_new_session": True}
         done = subprocess.run([BINARY, *map(str, arguments)], input=stdin, env=environment, check=False, **options)
         assert PASSWORD not in done.stdout + done.stderr
         return done
@@ -81,6 +82,11 @@ def test_right_and_wrong_passwords(shell, at, mechanism):
     assert "Check --user, the password" in error
 
 
+def test_a_command_that_waits_for_the_cluster_does_not_retry_a_wrong_password(shell, secured, at):
+    command = ["bench", "start", "--pid", secured.process.pid, "--timeout", "10min"]
+    assert "as user 'alice' failed" in shell.run(*command, *at, USER="alice", PASSWORD="wrong").stderr
+
+
 def test_an_incomplete_login_says_what_is_missing(shell, at, tmp_path):
     assert "Log in with --user" in shell.error(*at)
     assert "no password for user 'alice' (there is no terminal to ask on)" in shell.error(*at, "--user", "alice")
@@ -103,6 +109,19 @@ def test_flags_take_precedence_over_variables_and_those_over_the_profile(shell, 
     assert "no password for user 'bob'" in shell.error("--user", "bob")
     assert "requires TLS" in shell.error("--no-tls")
     assert "requires TLS" in shell.error(TLS="false")
+
+
+def test_commands_that_continue_in_strom_lake_read_the_password_once(shell, at, tmp_path):
+    file = tmp_path / "rows.csv.gz"
+    file.write_bytes(gzip.compress(b"a\n1\n"))
+    for command in [
+        ["table", "create", "exported", "--column", "a INT"],
+        ["scan", "exported", "--output", "parquet"],
+        ["append", "exported", file],
+        ["sql", "SELECT count(*) FROM exported"],
+    ]:
+        done = shell.run(*command, *at, "--user", "alice", "--password-file", "/dev/stdin", stdin=PASSWORD)
+        assert done.returncode == 0, done.stderr
 
 
 def test_named_profiles_with_relative_paths_and_fluss_keys(shell, secured, ca):

@@ -19,11 +19,12 @@ struct Start : Arguments {
   std::string table;
 };
 
-// Until it succeeds, or --timeout is over.
+// Until it succeeds, the login is rejected, or --timeout is over.
 template <class F>
 auto repeat(std::chrono::steady_clock::time_point end, F attempt) {
   while (true) {
     auto result = attempt();
+    if (result.code() == ErrorCode::kAuthenticate) return result;
     if (result.ok() || std::chrono::steady_clock::now() > end) return result;
     std::this_thread::sleep_for(kPause);
   }
@@ -59,7 +60,8 @@ Status is_there(Session& session, const model::TablePath& path) {
 
 Status measure(const Start& arguments) {
   const auto end = std::chrono::steady_clock::now() + STROM_TRY(parse_timeout(arguments.server));
-  auto session = STROM_TRY(repeat(end, [&] { return Session::open(arguments.server); }));
+  const ServerArguments server = STROM_TRY(resolve_login(arguments.server));
+  auto session = STROM_TRY(repeat(end, [&] { return Session::open(server); }));
   STROM_TRY(repeat(end, [&] { return is_whole(*session); }));
   if (!arguments.table.empty()) {
     const auto path = STROM_TRY(parse_table(arguments.table));
