@@ -14,8 +14,8 @@ import sys
 import tempfile
 from collections.abc import Callable
 
-TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path[:0] = [str(TESTS / "cluster"), str(TESTS / "process")]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "process"))
 
 import wire
 from certificates import Authority, TlsClient

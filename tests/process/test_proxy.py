@@ -45,7 +45,7 @@ def refusal(*arguments):
 def test_a_plaintext_client_writes_and_reads_through_the_proxy(proxy, tls_server):
     [port] = listed_ports(proxy.port)
     assert port != tls_server.port
-    cli.strom(proxy, "table", "create", "rows", "--schema", "a INT, b STRING", "--buckets", "3")
+    cli.strom(proxy, "table", "create", "rows", "--column", "a INT", "--column", "b STRING", "--buckets", "3")
     rows = [{"a": size, "b": "".join(map(str, range(size)))} for size in (0, 1, 4000, 300_000)]
     cli.write(proxy, "append", "rows", rows)
     assert sorted(cli.scan(proxy, "rows"), key=lambda row: row["a"]) == rows

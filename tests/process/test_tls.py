@@ -71,7 +71,7 @@ def mock_server(identity):
 
 def test_rows_of_any_size_pass_through_tls(tls_server, ca):
     trust = ["--tls-ca", ca.path]
-    cli.strom(tls_server, "table", "create", "sizes", "--schema", "a INT, b STRING", "--buckets", "4", *trust)
+    cli.strom(tls_server, "table", "create", "sizes", "--column", "a INT", "--column", "b STRING", "--buckets", "4", *trust)
     rows = [{"a": size, "b": "".join(map(str, range(size)))} for size in (0, 1, 4000, 300_000)]
     cli.strom(tls_server, "append", "sizes", "--format", "json", *trust, stdin="".join(json.dumps(row) + "\n" for row in rows))
     assert sorted(cli.scan(tls_server, "sizes", *trust), key=lambda row: row["a"]) == rows
@@ -170,7 +170,7 @@ def test_the_server_rejects_bad_client_certificates(make_server, ca, other_ca):
     assert "that expired at 2020-01-02T00:00:00Z" in cli.failure(server, *command, *expired.flags())
     with pytest.raises(ssl.SSLError, match="CERTIFICATE_EXPIRED"):
         databases(server.port, ca.client_context(expired))
-    with pytest.raises(OSError):  # noqa: PT011 (a reset or the end of the stream)
+    with pytest.raises(OSError):  # a reset, or the end of the stream
         databases(server.port, ca.client_context(ca.issue("", hosts=[])))
 
 

@@ -12,7 +12,7 @@ from cluster import Cluster, free_ports
 from harness import poll
 from local_proxy import Proxy
 
-TABLE = ["table", "create", "events", "--schema", "a INT", "--buckets", "3", "--set", "table.replication.factor=3"]
+TABLE = ["table", "create", "events", "--column", "a INT", "--buckets", "3", "--set", "table.replication.factor=3"]
 
 
 def numbers(target, *flags):
