@@ -38,8 +38,9 @@ class Planner {
     snapshot_ = STROM_TRY(usable_snapshot(parts_));
     const auto keys = lookup_keys();
     if (keys) plan_->parts.push_back(parts_.lookup(*keys));
-    if (snapshot_ && needs_lake(keys)) STROM_TRY(add_lake());
-    if (merges() && (!keys || needs_lake(keys))) plan_historical_rows();
+    const bool reads_lake = needs_lake(keys);  // before add_lake() adds the lake's partitions
+    if (snapshot_ && reads_lake) STROM_TRY(add_lake());
+    if (merges() && (!keys || reads_lake)) plan_historical_rows();
     for (auto& [name, partition] : partitions_) {
       if (!merges()) {
         STROM_TRY(plan_log(name, partition));

@@ -123,6 +123,14 @@ def test_expired_partitions_behave_like_live_ones(server, engine):
         assert found == expected
 
 
+def test_a_query_by_key_sees_the_changes_that_are_not_tiered(server):
+    create_expired(server)
+    write(server, "upsert", "t", [(1, OLD, 5, "late")])
+    write(server, "delete", "t", [(2, OLD)])
+    found = sql.values(server, f"SELECT b FROM t WHERE id IN (1, 2, 3) AND day = '{OLD}' ORDER BY id")
+    assert found == [("late",), ("x",)]
+
+
 def test_late_appends_reach_their_lake_partitions(server):
     rows = create_expired(server, "append")
     late = [row for days in range(5, 25) for row in rows_of(days_ago(days), [100])] + rows_of(TODAY, [1])
