@@ -113,7 +113,9 @@ class Planner {
     if (!merges() || request_.resumable || parts_.keeps_expired_rows() || !parts_.table_columns_only())
       return std::nullopt;
     if (!request_.buckets.empty() || !request_.partitions.entries.empty()) return std::nullopt;
-    const size_t limit = std::max<size_t>(kMaxLookups / static_cast<size_t>(table_.bucket_count), 1);
+    int32_t buckets = table_.bucket_count;
+    for (const auto& [name, partition] : partitions_) buckets = std::max(buckets, partition.bucket_count);
+    const size_t limit = std::max<size_t>(kMaxLookups / static_cast<size_t>(buckets), 1);
     auto keys = candidate_keys(table_, request_.filter, table_.schema.primary_key(), limit);
     const auto encoder = client::TableKeys::whole(table_);
     if (!keys || !encoder.ok()) return std::nullopt;
