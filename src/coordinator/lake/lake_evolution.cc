@@ -28,7 +28,7 @@ Task<Result<FirstNames>> read_first_names(metastore::Metastore& store, TablePath
   co_return names;
 }
 
-bool only_appends_columns(const model::Schema& before, const model::Schema& after) {
+bool keeps_existing_columns(const model::Schema& before, const model::Schema& after) {
   return std::ranges::mismatch(before.columns(), after.columns()).in1 == before.columns().end();
 }
 
@@ -60,7 +60,7 @@ Task<Result<std::optional<LakeOperation>>> Lake::operation_for(LakeDdl ddl) {
   } else if (ddl.previous->schema != ddl.descriptor.schema) {
     // The Flink job does not change the lake table, and needs an added column before it sees the new schema.
     const bool lake_first = !lake_config(coordinator_.state(), coordinator_.settings()).builtin() &&
-                            only_appends_columns(ddl.previous->schema, ddl.descriptor.schema);
+                            keeps_existing_columns(ddl.previous->schema, ddl.descriptor.schema);
     if (!lake_first) operation.kind = kCheck;
   }
   co_return std::optional(std::move(operation));
