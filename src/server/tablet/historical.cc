@@ -88,14 +88,21 @@ TailRows read_tail(const HistoricalTurn& turn, const replica::Replica& replica, 
 }
 
 // The lake's newest snapshot has at least what the tail had released when `rows` were read.
-Task<Result<kv::StoredValues>> complete_from_lake(async::EventLoop& loop, const HistoricalTarget* target,
-                                                  TailRows rows) {
+Task<Result<kv::StoredValues>> complete_from_lake(const replica::Replica& replica,
+                                                  const HistoricalTarget* target, TailRows rows) {
   if (rows.missing.empty()) co_return std::move(rows.values);
+  const model::SchemaId schema = rows.lookup.table->schema_id;
   auto ask = [facts = &target->services->facts(), lookup = std::move(rows.lookup),
               deadline = target->deadline](Home& home) mutable {
     return look_up_at_home(home, facts, std::move(lookup), deadline);
   };
-  kv::StoredValues found = STROM_CO_TRY(co_await target->services->home_from(loop, std::move(ask)));
+  Result<kv::StoredValues> result = co_await target->services->home_from(replica.loop(), std::move(ask));
+  // The lake table may have dropped or widened a column of that schema meanwhile.
+  if (!result.ok() && replica.table().schema_id > schema) {
+    co_return make_error(ErrorCode::kHistoricalPartitionThrottled,
+                         "table {} was altered during a lake lookup; retry", replica.path().path);
+  }
+  kv::StoredValues found = STROM_CO_TRY(std::move(result));
   for (size_t i = 0; i < rows.missing.size(); ++i) rows.values[rows.missing[i]] = std::move(found[i]);
   co_return std::move(rows.values);
 }
@@ -192,7 +199,7 @@ Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<r
       STROM_CO_TRY(table.merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
   kv::PutMerge merge(table, *merger, batch.schema(), records);
   const kv::StoredValues old = STROM_CO_TRY(co_await complete_from_lake(
-      replica->loop(), target.get(), read_tail(turn, *replica, target->partition, merge.keys_to_read())));
+      *replica, target.get(), read_tail(turn, *replica, target->partition, merge.keys_to_read())));
   kv::ChangelogBuilder changelog(table.rows(), batch.writer(), batch.sequence());
   kv::IdPool no_ids;
   STROM_CO_TRY(not_retriable(merge.run(old, no_ids, changelog)));
@@ -221,7 +228,7 @@ Task<Result<kv::StoredValues>> look_up_historical(TabletShard& shard,
   // The tail includes changes that are not replicated yet.
   STROM_CO_TRY(co_await replica->wait_until_committed(end, target->deadline));
   STROM_CO_TRY(turn.check_still_leads());
-  co_return co_await complete_from_lake(replica->loop(), target.get(), std::move(rows));
+  co_return co_await complete_from_lake(*replica, target.get(), std::move(rows));
 }
 
 }  // namespace strom::server
