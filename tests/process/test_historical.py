@@ -272,27 +272,28 @@ def test_the_partition_outlives_the_option_until_the_lake_has_its_rows(server):
 
 
 class RawTable(Table):
-    """One bucket. Its bucket key is a part of its primary key, so its keys are COMPACTED."""
+    """Its bucket key is a part of its primary key, so its keys are COMPACTED."""
 
-    def __init__(self, client):
+    def __init__(self, client, buckets=1):
         columns = {"k": "INTEGER", "n": "INTEGER", "day": "STRING", "v": "STRING"}
         super().__init__(
             client,
             "fluss.raw",
             columns,
             ["k", "n", "day"],
+            buckets=buckets,
             partition_keys=["day"],
             bucket_key=["k"],
             properties={**OPTIONS, RETENTION: "3"},
         )
         self.historical = partition_ids(client, "raw")["__historical__"]
-        self.wait(1, self.historical)
+        self.wait(buckets, self.historical)
 
-    def place(self, original):
-        return wire.number(1, self.historical) + wire.number(2, 0) + (wire.text(4, original) if original else b"")
+    def place(self, original, number=0):
+        return wire.number(1, self.historical) + wire.number(2, number) + (wire.text(4, original) if original else b"")
 
-    def put_into(self, original, rows, writer=-1, sequence=-1):
-        bucket = self.place(original) + wire.blob(3, self.batch(rows, writer, sequence))
+    def put_into(self, original, rows, writer=-1, sequence=-1, number=0):
+        bucket = self.place(original, number) + wire.blob(3, self.batch(rows, writer, sequence))
         body = wire.number(1, -1) + wire.number(2, self.id) + wire.number(3, 10_000) + wire.blob(5, bucket)
         answer = wire.bucket_answer(wire.one(self.client.call(wire.PUT_KV, body, 3), 1), error=3)
         assert wire.one(answer, 7).decode() == original
@@ -325,6 +326,17 @@ def test_invalid_and_repeated_writes_change_nothing(server):
         ]
         client.create_partition("fluss.raw", "day", TODAY)
         expect(error_of(lambda: table.find(TODAY, (1, 1))).message, "exists, but the request is for the lake")
+
+
+def test_misrouted_keys_are_rejected_if_the_table_says_so(server):
+    with server.client() as client:
+        table = RawTable(client, buckets=2)
+        alter(server, "raw", "table.kv.reject-misrouted-keys", "true")
+        row = (1, 1, OLD, "x")
+        cli.write(server, "upsert", "raw", [dict(zip(("k", "n", "day", "v"), row, strict=True))])
+        [other] = [number for number in range(2) if not table.changelog(number, table.historical)]
+        expect(error_of(lambda: table.put_into(OLD, [row], number=other)).message, "misrouted key")
+        assert not table.changelog(other, table.historical)
 
 
 def test_writes_are_throttled_until_the_lake_has_the_changes(make_server):

@@ -197,7 +197,9 @@ Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<r
   auto targets = STROM_CO_TRY(table.newest_positions(batch.schema(), std::move(request.target_columns)));
   const auto merger =
       STROM_CO_TRY(table.merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
-  kv::PutMerge merge(table, *merger, batch.schema(), records);
+  const kv::KeyRouting routing{replica->bucket().bucket, replica->bucket_count(),
+                               &replica->table_traffic().misrouted_keys};
+  kv::PutMerge merge(table, *merger, batch.schema(), records, kv::kNothingExpired, routing);
   const kv::StoredValues old = STROM_CO_TRY(co_await complete_from_lake(
       *replica, target.get(), read_tail(turn, *replica, target->partition, merge.keys_to_read())));
   kv::ChangelogBuilder changelog(table.rows(), batch.writer(), batch.sequence());
