@@ -213,6 +213,17 @@ def test_secrets_stay_out_of_properties_configs_logs_and_metrics(server, root, a
     assert MARKER not in repr(root.configs()) + repr(server_status) + server.text() + access.metrics_page(server)
 
 
+@pytest.mark.parametrize("key", ["header.Authorization", "service.api-key", "fs.azure.account.key"])
+def test_a_foreign_credential_is_hidden_when_it_is_the_only_secret(server, root, alice, key):
+    admin = Shell(server.port, "root")
+    admin.strom("database", "create", "db", "--set", f"{key}={MARKER}")
+    admin.strom("table", "create", "db.t", "--column", "k INT", "--set", f"{key}={MARKER}")
+    grant(root, acl("alice", "READ", CLUSTER))
+    path = blob(1, wire.path("db.t"))
+    for request in [(wire.GET_TABLE_INFO, path), (wire.GET_METADATA, path), (1035, text(1, "db"))]:
+        assert (MARKER in repr(root.call(*request)), MARKER in repr(alice.call(*request))) == (True, False)
+
+
 def test_audit_file_has_denials_failed_logins_and_changes(make_server, tmp_path):
     file = tmp_path / "audit.log"
     server = access.secure(make_server(), "alice", options={"strom.audit.file": file})

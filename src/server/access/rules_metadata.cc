@@ -96,7 +96,7 @@ bool remove_secrets(model::Properties& properties) {
 }
 
 bool may_see_secrets(const GuardedCall& call, std::string_view json) {
-  const bool has_none = !is_secret_option(json) && !json.contains("://");
+  const bool has_none = !is_secret_setting(json, "") && !json.contains("://");
   return has_none || call.access().allows(call.session(), auth::Operation::kAll, Resource::cluster());
 }
 
