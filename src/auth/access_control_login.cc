@@ -29,7 +29,11 @@ Result<Session> AccessControl::log_in(std::string_view listener, std::string_vie
 Result<Session> AccessControl::log_in_with(const LoginAttempt& attempt, Hash hash,
                                            const std::function<bool(const Verifier&)>& proves) {
   std::string host = host_of(attempt.peer);
-  if (is_locked_out(host, attempt.user)) {
+  // A client at a server's address, such as one of Flight SQL, must not lock the server out of the internal
+  // listener by guessing its password on another one.
+  const bool server = is_internal(attempt.listener, {.principal_name = std::string(attempt.user)});
+  const std::string source = server ? host + " internal" : host;
+  if (is_locked_out(source, attempt.user)) {
     metrics_.locked_out_logins.add();
     record_rejected_login(attempt, "locked out");
     return make_error(ErrorCode::kRetriableAuthenticate,
@@ -41,7 +45,7 @@ Result<Session> AccessControl::log_in_with(const LoginAttempt& attempt, Hash has
   const Account* account = known->find(listener, attempt.user);
   const bool succeeded = proves(known->verifier(listener, attempt.user, hash)) && account != nullptr;
   if (!succeeded) {
-    count_failure(host, attempt.user);
+    count_failure(source, attempt.user);
     record_rejected_login(attempt, account == nullptr ? "unknown user" : "wrong password");
     return make_error(ErrorCode::kAuthenticate, "authentication failed: invalid user name or password");
   }

@@ -99,6 +99,16 @@ def test_failed_logins_lock_out_the_user(make_server):
     assert (access.metric(server, "failedLogins"), access.metric(server, "lockedOutLogins")) == (3, 1)
 
 
+def test_guesses_on_a_client_listener_do_not_lock_out_servers(make_server):
+    options = {"strom.security.login.max-failures": "2", "strom.security.login.failure-window": "1h"}
+    server = access.secure(make_server(), options=options)
+    for port in (server.port, server.internal_port):
+        assert code_of(log_in, port, "peer") is None
+        for _ in range(2):
+            assert "invalid user name or password" in error_of(log_in, port, "peer", "guess").message
+        assert "too many failed logins" in error_of(log_in, port, "peer").message
+
+
 def test_first_user_and_changes_without_restart(make_server, tmp_path):
     file = tmp_path / "admin.password"
     server = access.start(make_server({**SASL, "authorizer.enabled": "true", "strom.security.admin.password-file": file}))
