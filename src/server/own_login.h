@@ -12,7 +12,7 @@ namespace strom::server {
 inline rpc::ClientSecurity own_login(const ServerFacts& facts) {
   rpc::ClientSecurity login = facts.tls->peer_security();
   const auth::SecurityConfig& config = facts.access->config();
-  if (facts.standalone && config.protocol(config.internal_listener) == auth::Protocol::kSasl) {
+  if (facts.standalone && config.protocol(config.internal_listener) != auth::Protocol::kPlaintext) {
     login.mechanism = "PLAIN";
     login.user = facts.access->process_login().user;
     login.password = facts.access->process_login().password;

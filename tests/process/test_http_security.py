@@ -194,6 +194,14 @@ def test_a_login_is_needed_whenever_a_listener_is_restricted(make_server, tmp_pa
     assert [api.request("GET", path)[0] for path in ["/api/v1/tables", "/metrics", "/ready"]] == [401, 401, 200]
 
 
+def test_a_single_server_with_only_mtls_serves_its_http_users(make_server, tmp_path):
+    certificate, ca = make_secrets(tmp_path / "secrets")
+    listeners = {"security.ssl.enabled.listeners": "FLUSS", "security.protocol.map": "FLUSS:mTLS"}
+    server = start(make_server(ACCOUNTS | ANY_PORT | certificate | listeners))
+    assert [UserApi(server, user, ca=ca).request("GET", "/api/v1/config")[0] for user in ["admin", "nobody"]] == [200, 403]
+    assert UserApi(server, "nobody", ca=ca).request("GET", "/api/v1/tables")[0] == 200
+
+
 def test_an_open_server_has_no_user(make_server):
     session = UserApi(make_server(ANY_PORT).start(), "anyone").get("session")
     assert (session["user"], session["describe_cluster"]) == (None, True)

@@ -1,5 +1,6 @@
 #include "server/access/guard.h"
 
+#include "auth/crypto.h"
 #include "rpc/messages/target_table.h"
 #include "rpc/proto/connection.pb.h"
 
@@ -81,7 +82,8 @@ class RequestGuard {
     const auth::Protocol protocol = access_.config().protocol(call.context.connection->listener);
     if (protocol == auth::Protocol::kPlaintext) return call.pass();
     const auto request = rpc::parse_message<proto::AuthenticateRequest>(call.body);
-    if (protocol == auth::Protocol::kMutualTls && request.ok() && to_lower(request->protocol()) == "mtls") {
+    if (protocol == auth::Protocol::kMutualTls && request.ok() &&
+        (to_lower(request->protocol()) == "mtls" || log_in_as_process(call, request->token()))) {
       return async::ready(rpc::reply(proto::AuthenticateResponse()));
     }
     return refuse_request(make_error(ErrorCode::kAuthenticate,
@@ -90,6 +92,19 @@ class RequestGuard {
                                      protocol == auth::Protocol::kMutualTls
                                          ? " by its certificate; connect without a user name and password"
                                          : ""));
+  }
+
+  // The services of a standalone server are internal even if its certificate is no internal principal.
+  bool log_in_as_process(const GuardedCall& call, std::string_view token) const {
+    const auth::ClientLogin& own = access_.process_login();
+    if (call.context.connection->listener != access_.config().internal_listener ||
+        !auth::equal_in_constant_time(token, '\0' + own.user + '\0' + own.password)) {
+      return false;
+    }
+    return call.context.replace_session({.principal_name = own.user,
+                                         .principal_type = "Server",
+                                         .internal = true,
+                                         .host = call.session().host});
   }
 
   Services& services_;
