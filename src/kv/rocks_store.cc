@@ -252,6 +252,8 @@ std::vector<size_t> RocksStore::get_cached(std::span<const HashedKey> keys, Stor
   constexpr size_t kMostTried = 8;  // rows on the disk; then most of the others will be there, too
   rocksdb::ReadOptions options;
   options.read_tier = rocksdb::kBlockCacheTier;
+  // RocksDB 7.8 ignores the tier for index partitions. A deadline in the past fails their reads instead.
+  options.deadline = std::chrono::microseconds(1);
   std::unique_ptr<LookupScratch> scratch = shared_->take_scratch(keys);
   std::vector<std::optional<ByteView>> found(keys.size());
   std::vector<size_t> unknown;

@@ -8,6 +8,8 @@
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
+#include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
 
 #include "kv/rocks_stores.h"
 #include "kv/store_testing.h"
@@ -306,6 +308,26 @@ TEST(RocksStore, KnowsWhatIsNotCached) {
     }
   }
   EXPECT_GT(unknown, 0);
+}
+
+// It runs on the shard, so it must not read even an index partition.
+TEST(RocksStore, CachedLookupsReadNoFile) {
+  RocksConfig config = StoreSite::small_buffers();
+  config.store_write_buffer_bytes = 8 << 20;
+  config.block_cache_bytes = 1;
+  StoreSite site(std::string(kStorage), config);
+  const auto store = site.open();
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(put(*store, fmt::format("{}", i), "value", i).ok());
+  ASSERT_TRUE(store->flush().ok());
+  const HashedKey keys[] = {as_bytes("50")};
+  StoredValues found(1);
+  rocksdb::SetPerfLevel(rocksdb::kEnableCount);
+  rocksdb::PerfContext& counts = *rocksdb::get_perf_context();
+  counts.Reset();
+  EXPECT_EQ(store->get_cached(keys, found).size(), 1U);
+  EXPECT_EQ(counts.block_read_count, 0U);
+  EXPECT_TRUE(testing::read(*store, keys)[0].has_value());
+  EXPECT_GT(counts.block_read_count, 0U);
 }
 
 // The options of the server reach RocksDB.
