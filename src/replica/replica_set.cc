@@ -97,6 +97,7 @@ Task<void> ReplicaSet::begin(TableBucket bucket) {
 
 void ReplicaSet::end(const TableBucket& bucket) {
   busy_.erase(bucket);
+  if (busy_.empty()) updated_tables_.clear();
   idle_.notify_all();
 }
 
@@ -183,6 +184,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
       .table_traffic = traffic_.of(order.bucket.table)};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
+  if (const auto updated = updated_tables_.find(order.bucket.table); updated != updated_tables_.end())
+    replica->set_table(updated->second);
   offline_.erase(order.bucket);
   STROM_CHECK(!replicas_.contains(order.bucket), "the log of bucket {} is open twice", order.bucket);
   replicas_[order.bucket] = replica;
@@ -264,6 +267,7 @@ Task<Status> ReplicaSet::remove_left_over(TableBucket bucket) {
 }
 
 void ReplicaSet::update_table(std::shared_ptr<const model::TableInfo> table) {
+  if (!busy_.empty()) updated_tables_[table->table_id] = table;
   for (auto& [bucket, replica] : replicas_) {
     if (bucket.table == table->table_id) replica->set_table(table);
   }

@@ -200,7 +200,9 @@ class ReplicaSet {
   std::set<std::pair<model::TableId, std::optional<model::PartitionId>>> dropped_;  // the newest kMaxDropped
   std::map<model::TableId, std::weak_ptr<TableSchemas>> schemas_;
   std::set<model::TableBucket> busy_;  // between begin() and end()
-  async::WaitList idle_;               // a bucket is not busy any more
+  // What update_table() brought while a bucket was busy, for the replicas that are still opening.
+  std::map<model::TableId, std::shared_ptr<const model::TableInfo>> updated_tables_;
+  async::WaitList idle_;  // a bucket is not busy any more
   bool closed_ = false;
   async::StopSource stop_;  // of states that are being opened
   std::shared_ptr<StandbyLimits> standby_limits_;

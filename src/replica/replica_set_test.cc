@@ -119,6 +119,23 @@ TEST(ReplicaSet, CarriesOutOrdersOfABucketOneAfterTheOther) {
   EXPECT_THAT(files_of(site, 1), IsEmpty());
 }
 
+// The coordinator does not wait for a slow log recovery before it sends the next metadata.
+TEST(ReplicaSet, AppliesATableUpdateToAReplicaThatIsOpening) {
+  ReplicaSite site;
+  auto altered = std::make_shared<model::TableInfo>(*site.tables->tables.at(model::TableId(7)));
+  altered->schema_id = model::SchemaId(2);
+  std::optional<BucketErrors> opened;
+  async::TaskScope scope(site.site.loop());
+  scope.spawn(
+      log::testing::keep_result(site.set->lead_or_follow({ReplicaSite::order(bucket(0), 0)}), &opened));
+  site.site.world.run_for(500us);
+  ASSERT_FALSE(site.set->find(bucket(0)).ok());
+  site.set->update_table(altered);
+  site.site.world.run_for(1s);
+  ASSERT_TRUE(opened.has_value());
+  EXPECT_EQ(site.find(bucket(0))->table().schema_id, model::SchemaId(2));
+}
+
 async::Task<bool> close_all(ReplicaSet& set) {
   co_await set.close();
   co_return true;
