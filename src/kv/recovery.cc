@@ -196,7 +196,8 @@ void Recovery::report(bool warm, Offset from) const {
 }
 
 Task<Status> Recovery::open() {
-  auto work = [this] { return around_.stores.open(spec_.directory, log_.end_offset()); };
+  // Read here: a standby's log grows while the worker runs.
+  auto work = [this, log_end = log_.end_offset()] { return around_.stores.open(spec_.directory, log_end); };
   state_.store = STROM_CO_TRY(co_await async::run_on(around_.runtime.pool(), around_.loop, work));
   state_.applied = state_.store->opened_at();
   if (!spec_.table->maintains_row_count()) state_.applied.row_count.reset();
