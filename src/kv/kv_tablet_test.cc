@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "async/join.h"
+#include "kv/recovery.h"
 #include "kv/tablet_testing.h"
 
 namespace strom::kv {
@@ -422,6 +423,35 @@ TEST(KvTablet, RecoversFromASnapshot) {
   ASSERT_TRUE(site.open().ok());
   EXPECT_EQ(site.rows(), rows);
   EXPECT_EQ(site.tablet->row_count().value(), 7);
+}
+
+class SnapshotWithoutRoom final : public SnapshotSource {
+ public:
+  async::Task<Result<std::optional<SnapshotExtent>>> newest(model::TableBucket, Offset log_end) override {
+    co_return SnapshotExtent{log_end};
+  }
+  async::Task<Result<std::optional<StateMark>>> restore(model::PhysicalTablePath, model::TableBucket,
+                                                        std::string, Offset) override {
+    co_return make_error(ErrorCode::kDiskWriteLocked, "the disk has no room for the snapshot");
+  }
+};
+
+// Replaying the changelog instead would fill the disk, which takes all its logs offline.
+TEST(KvTablet, AStandbyWithoutRoomForTheSnapshotReplaysNothingOnRetry) {
+  TabletSite site(names({{"table.log.arrow.compression.type", "NONE"}}));
+  for (int32_t i = 0; i < 80; ++i) site.put({row(i, std::string(64 << 10, 'x'))}).value();
+  SnapshotWithoutRoom snapshots;
+  const TabletSurroundings around{*site.site.runtime, site.site.loop(), *site.stores,  site.ids,
+                                  snapshots,          site.buffers,     site.row_cache};
+  async::StopSource stop;
+  RecoveredState state;
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const Status advanced =
+        site.run(advance_standby(around, {log::testing::table(), "/data/standby", site.table}, *site.log,
+                                 site.log->end_offset(), stop, state));
+    EXPECT_EQ(advanced.code(), ErrorCode::kDiskWriteLocked);
+    EXPECT_EQ(state.applied.applied, Offset(0));
+  }
 }
 
 // A tablet that closes ends its scans and refuses calls; remove() leaves nothing.

@@ -146,7 +146,11 @@ class Recovery {
     std::swap(state_, state);
     Status done;
     if (state_.store == nullptr || state_.applied.applied < log_.start_offset()) done = co_await prepare();
-    if (done.ok()) done = co_await replay();
+    if (done.ok()) {
+      done = co_await replay();
+    } else {
+      co_await close();  // or the next call would replay without the checks that failed
+    }
     std::swap(state_, state);
     co_return done;
   }
