@@ -131,7 +131,8 @@ class Logins::Exchange {
     succeeded_ = step->session.has_value();
     if (succeeded_) info_.session = *std::move(step->session);
     proto::AuthenticateResponse response;
-    response.set_challenge(step->challenge);
+    // The Rust and Python clients reply to any challenge, even an empty one.
+    if (!step->challenge.empty()) response.set_challenge(step->challenge);
     co_return reply(response);
   }
 

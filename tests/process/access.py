@@ -63,7 +63,7 @@ def secure(server, *users, options=None):
 
 def authenticate(client, mechanism, token):
     """Returns the challenge."""
-    return wire.one(client.call(AUTHENTICATE, wire.text(1, mechanism) + wire.text(2, token)), 1).decode()
+    return wire.one(client.call(AUTHENTICATE, wire.text(1, mechanism) + wire.text(2, token)), 1, b"").decode()
 
 
 def scram(client, mechanism, user, secret):
