@@ -26,6 +26,7 @@ Task<Result<std::optional<metastore::Node>>> read_config(Home& home) {
 }  // namespace
 
 Task<Status> DynamicOptions::refresh() {
+  const auto turn = co_await refreshes_.next();
   auto node = STROM_CO_TRY(co_await services_.home([](Home& home) { return read_config(home); }));
   if (!node || node->version <= version_) co_return Status();
   const auto config = STROM_CO_TRY(model::DynamicConfig::parse_json(as_text(node->data)));

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "async/turns.h"
 #include "base/options.h"
 #include "server/context.h"
 
@@ -23,7 +24,7 @@ class DynamicOptions {
  public:
   // Both outlive it.
   DynamicOptions(const Options& initial, const Services& services)
-      : initial_(initial), services_(services), current_(initial) {}
+      : initial_(initial), services_(services), current_(initial), refreshes_(services.loop()) {}
 
   // Reads what was altered, and applies it. What can't be used beside this server's own configuration is left
   // out, with a warning. Errors: the store can't be read.
@@ -40,7 +41,8 @@ class DynamicOptions {
   const Options& initial_;
   const Services& services_;
   Options current_;
-  int32_t version_ = -1;  // of the node that was read last
+  async::Turns refreshes_;  // a refresh that finds nothing new must wait for the one that is applying it
+  int32_t version_ = -1;    // of the node that was read last
   Options::Alterations altered_;
 };
 
