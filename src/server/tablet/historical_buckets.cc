@@ -68,9 +68,10 @@ Task<Status> HistoricalTurn::catch_up(const TabletShard& shard, const Historical
     bucket.epoch = epoch_;
     bucket.schema = table_->schemas().latest_id();
     bucket.tail = HistoricalTail();
+    bucket.began_empty = replica_->log().end_offset() == model::Offset(0);
   }
   const model::Offset end = replica_->log().end_offset();
-  if (!replica_->lake_end() && end > model::Offset(0)) {
+  if (!replica_->lake_end() && !bucket.began_empty) {
     co_return make_error(ErrorCode::kHistoricalPartitionThrottled,
                          "the lake offsets of {} are not loaded yet; retry", replica_->path());
   }

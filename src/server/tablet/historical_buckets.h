@@ -35,6 +35,7 @@ class HistoricalTurn {
     model::LeaderEpoch epoch{-1};
     model::SchemaId schema{};
     HistoricalTail tail;
+    bool began_empty = false;  // so the tail is complete without the lake offsets
   };
 
  private:
