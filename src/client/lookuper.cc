@@ -164,7 +164,6 @@ Task<Result<std::vector<RowValue>>> Lookuper::lookup_in_every_bucket(std::vector
     const auto known = places_.find(partition);
     auto placement = known != places_.end() ? Result<std::shared_ptr<const Placement>>(known->second)
                                             : co_await place(std::move(partition), deadline);
-    if (placement.code() == ErrorCode::kPartitionNotExists) continue;
     const int32_t count = STROM_CO_TRY(std::move(placement))->bucket_count();
     copies.insert(copies.end(), static_cast<size_t>(count), key);
     for (int32_t bucket = 0; bucket < count; ++bucket) buckets.emplace_back(bucket);

@@ -54,6 +54,7 @@ class Lookuper {
   async::Task<Result<std::vector<format::RowValue>>> lookup_or_insert_all(std::vector<format::RowValue> keys,
                                                                           async::Deadline deadline);
   // The rows with these keys in any bucket, including those that a client with another hash function wrote.
+  // Fails if a key's partition does not exist.
   async::Task<Result<std::vector<format::RowValue>>> lookup_in_every_bucket(
       std::vector<format::RowValue> keys, async::Deadline deadline);
   // All rows whose keys begin so, in the order of their encoded keys.

@@ -37,7 +37,7 @@ class Planner {
     STROM_TRY(list_buckets());
     snapshot_ = STROM_TRY(usable_snapshot(parts_));
     const auto keys = lookup_keys();
-    if (keys) plan_->parts.push_back(parts_.lookup(*keys));
+    if (keys) plan_->parts.push_back(parts_.lookup(on_servers(*keys)));
     const bool reads_lake = needs_lake(keys);  // before add_lake() adds the lake's partitions
     if (snapshot_ && reads_lake) STROM_TRY(add_lake());
     if (merges() && (!keys || reads_lake)) plan_historical_rows();
@@ -123,6 +123,14 @@ class Planner {
       return encoder->encode(key).ok() && encoder->partition(key).ok();
     };
     return std::ranges::all_of(*keys, valid) ? keys : std::nullopt;
+  }
+
+  // If one of their partitions expires before the lookup, that fails and the scan is planned again.
+  std::vector<format::RowValue> on_servers(std::vector<format::RowValue> keys) const {
+    const auto encoder = client::TableKeys::whole(table_);
+    std::erase_if(
+        keys, [&](const format::RowValue& key) { return !partitions_.contains(*encoder->partition(key)); });
+    return keys;
   }
 
   bool needs_lake(const std::optional<std::vector<format::RowValue>>& keys) const {
