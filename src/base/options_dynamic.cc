@@ -71,7 +71,7 @@ bool is_security_option(std::string_view key) {
 }
 
 std::string without_secret(std::string_view setting) {
-  if (!is_secret_option(setting)) return std::string(setting);
+  if (!is_secret_setting(setting, setting)) return std::string(setting);
   return std::string(setting.substr(0, setting.find_first_of(":= \t"))) + " ******";
 }
 
