@@ -32,8 +32,9 @@ def versions(directory):
         with server.client() as client:
             answer = client.call(wire.API_VERSIONS, wire.text(1, "test") + wire.text(2, "1"))
             keys = {wire.one(row, 1): (wire.one(row, 2), wire.one(row, 3)) for row in map(wire.parse, answer[1])}
-            for key in (wire.API_VERSIONS, wire.CREATE_TABLE, wire.PRODUCE_LOG, wire.FETCH_LOG, wire.GET_METADATA):
+            for key in (wire.API_VERSIONS, wire.CREATE_TABLE, wire.FETCH_LOG, wire.GET_METADATA):
                 assert keys.get(key) == (0, 0), (key, keys)
+            assert keys[wire.PRODUCE_LOG] == (0, 1), keys
             assert 2 not in answer, answer
         server.stop()
 

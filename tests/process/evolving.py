@@ -117,7 +117,7 @@ class Evolving:
         self.columns.insert(self.names().index(after) + 1 if after else len(self.columns), Column(name, kind))
 
     def move_first(self, name):
-        self.alter("--move-column", f"{name} FIRST")
+        self.alter("--modify-column", f"{name} FIRST")
         self.columns.sort(key=lambda column: column.name != name)
 
     def alter_at_random(self):

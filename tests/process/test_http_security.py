@@ -54,7 +54,7 @@ def secured(request, tmp_path_factory):
         listeners = {
             "bind.listeners": f"CLIENT://localhost:{server.port},FLUSS://localhost:{server.internal_port}",
             "security.protocol.map": f"CLIENT:SASL,FLUSS:{request.param}",
-            "strom.internal.principals": "User:peer" if request.param == "SASL" else "",
+            **({"strom.internal.principals": "User:peer"} if request.param == "SASL" else {}),
         }
         start(server.with_options(SECURED | FOREIGN_SECRETS | listeners | {"strom.logging.level": "debug"}))
         populate(server)

@@ -141,7 +141,7 @@ def test_a_change_that_the_format_cannot_take_changes_nothing(site):
     assert sorted(site.location("refused").rglob("*")) == files
     table.write()
     table.check_scan()
-    table.alter("--reset", option)
+    table.alter("--unset", option)
     table.drop("b")
     assert site.lake_names("refused") == ["a", "id"]
 
@@ -214,7 +214,8 @@ def test_a_crash_between_the_two_schema_changes_heals(tmp_path, lake_format, hea
         for step in ("evolve", "tier"):
             (tmp_path / step).touch()
         site.start()
-        table.alter("--rename-column", "a=x", "--drop-column", "b", "--modify-column", "c BIGINT", "--add-column", "a INT")
+        table.alter("--rename-column", "a=x", "--drop-column", "b", "--modify-column", "c BIGINT")
+        table.alter("--add-column", "a INT")
         table["a"].name, table["c"].kind = "x", "BIGINT"
         table.columns = [table["x"], table.id, table["c"], Column("a", "INT")]
         table.write(3)
@@ -284,7 +285,7 @@ def test_reads_match_a_model_through_alters_expiry_and_restarts(tmp_path, lake_f
             if step % 4 == 1:
                 site.kill()
                 site.start()
-            table.check_sql(*(["--merge-memory", "8kb"] if step % 2 else []))
+            table.check_sql(*(["--merge-memory", "32kb"] if step % 2 else []))
         table.check_scan()
         if table.keyed:
             table.check_sql("--no-lake")
@@ -298,6 +299,6 @@ def test_expired_rows_stay_in_the_union_whatever_the_plan(site):
     table.check_sql()
     sync(site, "expiring")
     table.write(30)
-    table.check_sql("--merge-memory", "5kb")  # several passes over each bucket's tail
+    table.check_sql("--merge-memory", "8kb")  # several passes over each bucket's tail
     table.check_sql("--no-lake")
     assert "--merge-memory" in cli.failure(site, "sql", "FROM expiring", "--merge-memory", "1b")

@@ -22,7 +22,7 @@ def test_a_lake_table_under_another_name(make_server, tmp_path):
 
     for enabled in ("true", "false"):
         cli.strom(server, "table", "alter", "t", "--set", f"table.datalake.enabled={enabled}")
-        for change in (("--set", f"{TABLE}=other"), ("--reset", DATABASE)):
+        for change in (("--set", f"{TABLE}=other"), ("--unset", DATABASE)):
             assert "already has the lake table archive.orders" in cli.failure(server, "table", "alter", "t", *change)
 
     sql.create(server, "u", ["id INT"])
@@ -32,5 +32,5 @@ def test_a_lake_table_under_another_name(make_server, tmp_path):
     assert "needs the lake format paimon" in cli.failure(server, *enable, "--set", "table.datalake.format=iceberg")
     for key in (DATABASE, TABLE):
         assert f"invalid name '../x' in '{key}'" in cli.failure(server, *enable, "--set", f"{key}=../x")
-    cli.strom(server, *enable, "--reset", TABLE)
+    cli.strom(server, *enable, "--unset", TABLE)
     assert (warehouse / "archive.db/u").is_dir()

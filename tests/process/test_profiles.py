@@ -164,7 +164,7 @@ def test_unsafe_and_malformed_profile_files_are_refused(shell, at):
 @pytest.mark.parametrize(("typed", "status"), [(PASSWORD + "\n", 0), ("\x03", -signal.SIGINT)], ids=["password", "interrupt"])
 def test_the_prompt_does_not_echo_and_restores_the_terminal(shell, at, typed, status):
     terminal, device = pty.openpty()
-    command = ["setsid", "--ctty", BINARY, "database", "list", "--user", "alice", *map(str, at)]
+    command = ["env", "--default-signal", "setsid", "--ctty", BINARY, "database", "list", "--user", "alice", *map(str, at)]
     with subprocess.Popen(command, stdin=device, stdout=subprocess.DEVNULL, env=shell.environment) as process:
         shown = b""
         while b"Password for alice: " not in shown:

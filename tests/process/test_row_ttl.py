@@ -53,7 +53,7 @@ def test_options_are_validated(server):
     assert "primary-key tables only" in failure(server, "table", "create", "t", "--column", "k INT", "--set=table.kv.ttl=1h")
     for name, options in [("plain", []), ("tagged", ["--set=table.kv.ttl=1h"])]:
         strom(server, "table", "create", name, *KEYED, *options)
-        assert ("value-layout-version" in strom(server, "table", "describe", name)) == bool(options)
+        assert ("value-layout-version" in strom(server, "table", "info", name)) == bool(options)
         assert "can't be altered" in failure(server, "table", "alter", name, "--set=table.kv.ttl=2h")
 
 

@@ -71,7 +71,7 @@ def test_a_token_reads_the_files_of_its_tables_and_nothing_else(make_server, min
         assert error_of(lambda: client.call(GET_TOKEN)).code == AUTHORIZATION
         assert error_of(lambda: client.table_id("db.t")).code == AUTHORIZATION
     pages = [UserApi(server, "admin").request("GET", path)[2] for path in ("/api/v1/config", "/api/v1/tables/db/t", "/metrics")]
-    shown = str(pages) + admin.strom("table", "describe", "db.t") + admin.strom("lake", "status", "db.t") + server.text()
+    shown = str(pages) + admin.strom("table", "info", "db.t") + admin.strom("lake", "status", "db.t") + server.text()
     assert not [key for key in (*ROOT_KEYS[:2], *tokens["bob"]) if key in shown]
     server.stop()
 
@@ -131,7 +131,7 @@ def test_a_scope_over_the_size_limit_loses_remote_logs_first(make_server, minio)
         def grant_long_names(numbers):
             with admin.client() as client:
                 for name in [f"db.{'n' * 180}{number}" for number in numbers]:
-                    client.create_table(name, primary_key=["a"])
+                    client.create_table(name, primary_key=["a"], properties={"table.log.format": "ARROW"})
                     admin.grant("alice", "read", "--table", name)
                 return client.table_id(name), name
 

@@ -78,7 +78,7 @@ def test_the_command_line_has_its_users_rights(secured):
         done = User(secured, user, secured.ca).run("sql", text, "--output", "json")
         return done.stderr or [list(json.loads(line).values()) for line in done.stdout.splitlines()]
 
-    check_rights(query, "permission")
+    check_rights(query, "not authorized")
     assert "READ" in User(secured, "bob", secured.ca).failure("scan", "archive")
 
 

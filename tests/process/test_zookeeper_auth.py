@@ -76,7 +76,7 @@ class Deployment:
 
     def metadata(self, options, *arguments):
         config = self.directory / "server.yaml"
-        config.write_text("".join(f"{key}: {value}\n" for key, value in {**self.options, **options}.items()))
+        config.write_text("".join(f"{key}: {value}\n" for key, value in {**self.options, **options}.items() if value))
         return command("metadata", *arguments, "--config", config)
 
     def readable(self, by, owner):

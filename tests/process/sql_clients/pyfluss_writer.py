@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 import sys
 
 import fluss
@@ -15,7 +16,7 @@ async def main():
         for row in rows:
             getattr(writer, operation)(row)
         await writer.flush()
-    await connection.close()
+    os._exit(0)  # the client's threads can abort the interpreter's own shutdown
 
 
 asyncio.run(main())
