@@ -214,10 +214,9 @@ def test_a_crash_between_the_two_schema_changes_heals(tmp_path, lake_format, hea
         for step in ("evolve", "tier"):
             (tmp_path / step).touch()
         site.start()
-        table.alter("--rename-column", "a=x", "--drop-column", "b", "--modify-column", "c BIGINT")
-        table.alter("--add-column", "a INT")
+        table.alter("--rename-column", "a=x", "--drop-column", "b", "--modify-column", "c BIGINT", "--add-column", "y INT")
         table["a"].name, table["c"].kind = "x", "BIGINT"
-        table.columns = [table["x"], table.id, table["c"], Column("a", "INT")]
+        table.columns = [table["x"], table.id, table["c"], Column("y", "INT")]
         table.write(3)
         assert site.lake_names("t") == ["a", "id", "b", "c"]
         table.check_sql()

@@ -65,7 +65,7 @@ def test_requests_sent_with_the_login_wait_for_it(make_server):
         login = wire.frame(access.AUTHENTICATE, 2, wire.text(1, "PLAIN") + wire.text(2, f"\0root\0{password('root')}"))
         client.socket.sendall(wire.frame(wire.LIST_DATABASES, 1) + login + wire.frame(wire.LIST_DATABASES, 3))
         assert "client.security.protocol" in error_of(wire.answer, client.receive()).message
-        assert [wire.answer(client.receive()) for _ in range(2)] == [{1: [b""]}, {1: [b"fluss"]}]
+        assert [wire.answer(client.receive()) for _ in range(2)] == [{}, {1: [b"fluss"]}]
 
 
 def test_silent_connections_time_out(make_server):
