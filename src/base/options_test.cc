@@ -197,7 +197,7 @@ TEST(Options, OnlyDynamicOnesCanBeAltered) {
   EXPECT_THAT(check_alterable("no.such.key").error().message, HasSubstr("unknown option"));
   size_t dynamic = 0;
   for (const OptionRow& row : option_rows()) dynamic += is_dynamic_option(row.key);
-  EXPECT_EQ(dynamic, 12u);
+  EXPECT_EQ(dynamic, 15u);
   EXPECT_TRUE(is_secret_option("security.sasl.credentials"));
   EXPECT_FALSE(is_secret_option("data.dir"));
 }

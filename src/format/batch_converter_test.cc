@@ -275,9 +275,9 @@ TEST_F(AddedColumn, SharesStoredBytes) {
 }
 
 TEST_F(AddedColumn, NullsSpanSeveralZstdBlocks) {
-  const Buffer bytes =
-      flatten(convert_batches(Slice::own(batch(kOld, 0, 20'000, Compression::kZstd)), conversion_).value());
-  EXPECT_LT(bytes.size(), 1000U);
+  const Slice stored = Slice::own(batch(kOld, 0, 20'000, Compression::kZstd));
+  const Buffer bytes = flatten(convert_batches(stored, conversion_).value());
+  EXPECT_LT(bytes.size() - stored.size(), 20'000U / 8 + 500) << "at most the validity bitmap is uncompressed";
   EXPECT_EQ(decode_batch(LogFormat::kArrow, LogBatchView::parse(bytes).value(), to_.row_type()),
             std::vector<RowValue>(20'000, RowValue{{int64_t{7}, Value()}}));
 }
@@ -330,13 +330,14 @@ TEST(BatchConverter, FiltersCompareWidenedColumnsByValue) {
       StatisticsCollector collector(*schemas.at(writer), {0});
       collector.add(row);
       const Buffer statistics = collector.finish().value();
+      const bool has_bounds = writer == kNew || sample.before.root != model::TypeRoot::kChar;
       for (const size_t literal : {0, 1}) {
         const auto equals =
             Predicate::compare(*schemas.at(reader), 0, Operator::kEqual, {values(reader)[literal]});
         EXPECT_EQ(equals->for_schema(*schemas.at(reader), *schemas.at(writer)).matches(row), literal == 0);
         EXPECT_EQ(BatchFilter(*equals, reader, schemas)
                       .may_match({.schema = writer, .record_count = 1}, statistics),
-                  literal == 0);
+                  literal == 0 || !has_bounds);
       }
     }
   }

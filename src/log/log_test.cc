@@ -96,8 +96,6 @@ TEST(Log, ReadBounds) {
   site.close(std::move(log));
 }
 
-// Segments roll by size, a batch that is larger than a segment gets its own, and every offset is read from
-// wherever one begins (index look-ups), in small steps and in large ones.
 // Such a batch is shorter than the longest header.
 TEST(Log, ReadsAnEmptyBatchThatFillsTheLimit) {
   SimSite site(2);
@@ -108,8 +106,11 @@ TEST(Log, ReadsAnEmptyBatchThatFillsTheLimit) {
     const auto read = site.run(log->read({.from = Offset(0), .upper_bound = kNoBound, .max_bytes = limit}));
     EXPECT_EQ(bases_of(read.value().records), std::vector<int64_t>{0});
   }
+  site.close(std::move(log));
 }
 
+// Segments roll by size, a batch that is larger than a segment gets its own, and every offset is read from
+// wherever one begins (index look-ups), in small steps and in large ones.
 TEST(Log, RollsAndReadsEverywhere) {
   SimSite site(3, small_segments());
   auto log = site.log();

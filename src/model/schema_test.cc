@@ -141,7 +141,7 @@ TEST(Schema, RefusesBrokenJson) {
   EXPECT_EQ(DataType::parse_json(deep).code(), ErrorCode::kInvalidTable);
   std::string wide = "{";
   for (int i = 0; i < 200'000; ++i) wide += fmt::format(R"("k{}":1,)", i);
-  EXPECT_EQ(Schema::parse_json(wide + R"("z":1})").code(), ErrorCode::kInvalidTable);
+  EXPECT_EQ(DataType::parse_json(wide + R"("z":1})").code(), ErrorCode::kInvalidTable);
 }
 
 }  // namespace

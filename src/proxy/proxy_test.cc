@@ -6,6 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "async/join.h"
 #include "async/runtime_testing.h"
 #include "proxy/relay.h"
 #include "rpc/codec.h"
@@ -122,10 +123,8 @@ class RouteTest : public ::testing::Test {
     const auto client = (co_await network().connect(loop(), proxy, soon())).value();
     std::vector<Slice> asked{Slice::own(request(ApiKey::kGetMetadata, 1))};
     (co_await client->write(asked, soon())).value();
-    std::unique_ptr<async::Connection> accepted;
-    do {  // past the proxy's probe
-      accepted = (co_await server.accept(loop())).value();
-    } while ((co_await accepted->read(bytes, soon())).value() == 0);
+    const auto accepted = (co_await server.accept(loop())).value();
+    EXPECT_GT((co_await accepted->read(bytes, soon())).value(), 0U);
     std::vector<Slice> response{rpc::encode_response(RequestId(1), metadata_of(servers)).flatten()};
     (co_await accepted->write(response, soon())).value();
     co_await async::sleep_until(loop(), soon());
@@ -146,7 +145,9 @@ class RouteTest : public ::testing::Test {
     const std::vector<Address> both{server->local(), {"gone", 2}};
     const std::vector<Address> one{server->local()};
     Proxy proxy(network(), loop(), {.listen = {"localhost", 9}, .servers = one, .forget_after = 4s});
+    auto probe = async::start(loop(), server->accept(loop()));
     const Address bootstrap = (co_await proxy.start()).value();
+    (co_await probe.join()).value()->close();
     const std::vector<Address> local = co_await list(bootstrap, *server, both);
     co_await async::sleep_until(loop(), Deadline::after(loop(), 10s));
     EXPECT_TRUE(co_await is_open(local[1])) << "idle clients keep their routes";

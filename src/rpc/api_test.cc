@@ -23,13 +23,15 @@ TEST(Api, RowsAreFoundByKey) {
   }
 }
 
-// Only the APIs whose versions differ have more than version 0, and no version is claimed that needs 1.0.0's
-// semantics.
+// The versions of Fluss 1.0.0.
 TEST(Api, Versions) {
   for (const ApiRow& row : api_table()) {
     ApiVersion expected = 0;
-    if (row.key == ApiKey::kPutKv) expected = 2;
-    if (row.key == ApiKey::kLookup || row.key == ApiKey::kPrefixLookup) expected = 1;
+    if (row.key == ApiKey::kPutKv) expected = 3;
+    for (const ApiKey key : {ApiKey::kLookup, ApiKey::kPrefixLookup, ApiKey::kProduceLog, ApiKey::kAlterTable,
+                             ApiKey::kGetKvSnapshotMetadata}) {
+      if (row.key == key) expected = 1;
+    }
     EXPECT_EQ(row.min_version, 0) << row.name;
     EXPECT_EQ(row.max_version, expected) << row.name;
   }

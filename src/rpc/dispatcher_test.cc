@@ -67,7 +67,7 @@ TEST(Dispatcher, ApiVersionsGolden) {
   EXPECT_EQ(to_hex(response.body().flatten().view()),
             "0a0708e80710001800"    // 1000 API_VERSIONS
             "0a0708ec0710001800"    // 1004 DATABASE_EXISTS
-            "0a0708f60710001800"    // 1014 PRODUCE_LOG
+            "0a0708f60710001801"    // 1014 PRODUCE_LOG
             "0a07088e0810001800");  // 1038 AUTHENTICATE; and no server type
 
   Dispatcher tablet(ServerType::kTablet);

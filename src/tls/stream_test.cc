@@ -93,8 +93,9 @@ class StreamTest : public ::testing::Test {
                          std::string host = "localhost", bool require_certificate = false) {
     async::Network& network = test_->runtime().network();
     const auto listener = network.listen(loop(), {"localhost", 0}).value();
+    auto arriving = async::start(loop(), listener->accept(loop()));
     auto near = (co_await network.connect(loop(), listener->local(), soon())).value();
-    auto far = (co_await listener->accept(loop())).value();
+    auto far = (co_await arriving.join()).value();
     listener->close();
     auto accepting =
         async::start(loop(), accept(std::make_unique<Fragmenting>(std::move(far), random_, corrupt_after_),

@@ -176,7 +176,8 @@ def test_a_standby_reads_rows_of_a_new_schema_and_rebuilds_a_lost_store(make_clu
     cluster.wait_until_in_sync()
 
     with cluster.client() as client:
-        bucket.table.with_client(client).add_column("w")
+        bucket.table = bucket.table.with_client(client)
+        bucket.table.add_column("w")
     for key in (100, 101):
         strom(cluster, "upsert", "db.t", "--format", "json", "--columns", "k,w", stdin=f'{{"k": {key}, "w": 7}}\n')
         expected = scan(cluster, "db.t")

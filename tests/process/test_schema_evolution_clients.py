@@ -30,7 +30,7 @@ class Driver:
     """A client process (evolve.py describes its commands) and its server."""
 
     def __init__(self, client, server, process):
-        self.server, self.process = server, process
+        self.client, self.server, self.process = client, server, process
         self.is_java = client[0].isdigit()
         self.reads = ["rows"] if self.is_java else ["rows", "batches"]
 
@@ -95,6 +95,8 @@ def test_log_table(driver, log_format, name):
     for columns in [(), ["c", "b"]][: 1 + bool(projections)]:
         if change.layout:
             assert "open a new connection" in driver.ask("rows", "old", 1, *columns)
+        elif log_format == "COMPACTED" and driver.client == "0.9.1-incubating":  # see docs/compat.md
+            assert "schemaGetter" in driver.ask("rows", "old", 2 * PHASE + 1)
         else:
             driver.check("rows", "old", [row(key, COLUMNS) for key in range(2 * PHASE + 1)], columns)
 

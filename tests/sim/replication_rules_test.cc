@@ -281,22 +281,24 @@ TEST_F(ReplicationRules, ClaimsAreOfOneEpoch) {
 // INV-4, D-101. A server that is back before its session has ended takes its place again, and leads in a new
 // epoch only.
 TEST_F(ReplicationRules, QuickRestartsBeginNewEpochs) {
-  for_each_seed([](ReplicatedLog& log) {
-    log.cluster().metadata().set_session_time(1min);
-    for (int round = 0; round < 3; ++round) {
-      const int32_t leader = log.leader();
-      const model::LeaderEpoch epoch = log.state().leader_epoch;
-      log.append(1);
-      log.crash(leader, Crash::kProcess);
-      EXPECT_EQ(log.leader(), leader);
-      log.start(leader);
-      log.watch(500ms);
-      EXPECT_GT(log.state().leader_epoch, epoch);
-      log.append(1);
-    }
-    log.check();
-    log.expect_same();
-  });
+  for_each_seed(
+      [](ReplicatedLog& log) {
+        log.cluster().metadata().set_session_time(1min);
+        for (int round = 0; round < 3; ++round) {
+          const int32_t leader = log.leader();
+          const model::LeaderEpoch epoch = log.state().leader_epoch;
+          log.append(1);
+          log.crash(leader, Crash::kProcess);
+          EXPECT_EQ(log.leader(), leader);
+          log.start(leader);
+          log.watch(500ms);
+          EXPECT_GT(log.state().leader_epoch, epoch);
+          log.append(1);
+        }
+        log.check();
+        log.expect_same();
+      },
+      {.fast_failover = false});
 }
 
 }  // namespace
