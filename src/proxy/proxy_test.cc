@@ -127,8 +127,9 @@ class RouteTest : public ::testing::Test {
     EXPECT_GT((co_await accepted->read(bytes, soon())).value(), 0U);
     std::vector<Slice> response{rpc::encode_response(RequestId(1), metadata_of(servers)).flatten()};
     (co_await accepted->write(response, soon())).value();
-    co_await async::sleep_until(loop(), soon());
-    const size_t size = (co_await client->read(bytes, soon())).value();
+    size_t size = 0;
+    while (size < 4 || size < 4 + size_t{bytes[3]})  // the frame's length is below 256
+      size += (co_await client->read(MutableBytes(bytes).subspan(size), soon())).value();
     const auto parsed =
         rpc::parse_message<proto::MetadataResponse>(Slice::copy(ByteView(bytes).subspan(9, size - 9)))
             .value();
