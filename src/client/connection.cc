@@ -46,7 +46,10 @@ Task<Result<std::unique_ptr<Connection>>> Connection::open(async::Runtime& runti
                        list(connection->options_.servers), reached.error().message);
 }
 
-Task<void> Connection::close() { co_await channels_.close(); }
+Task<void> Connection::close() {
+  co_await metadata_.close();
+  co_await channels_.close();
+}
 
 Task<bool> Connection::pause(async::Duration duration, Deadline deadline) {
   const async::Instant until = loop_.now() + duration;
@@ -96,7 +99,7 @@ Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payl
       co_return make_error(failure.code, "{}; the request may or may not have been applied", failure.message);
     }
     if (!may_pass(failure.code)) co_return failure;
-    if (means_stale_metadata(failure.code)) metadata_.forget_coordinator();
+    if (sent || means_stale_metadata(failure.code)) metadata_.forget_coordinator();
     if (!co_await pause(pause_after(failure.code, backoff, random()), deadline)) co_return failure;
   }
 }

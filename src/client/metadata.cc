@@ -102,11 +102,17 @@ Task<Result<std::shared_ptr<const Placement>>> Metadata::placement(model::Physic
 
 Task<Status> Metadata::ask(std::optional<model::PhysicalTablePath> path, Deadline deadline) {
   Channel channel = STROM_CO_TRY(co_await any_server(deadline));
+  co_return co_await ask_on(std::move(channel), std::move(path), deadline);
+}
+
+Task<Status> Metadata::ask_on(Channel channel, std::optional<model::PhysicalTablePath> path,
+                              Deadline deadline) {
   auto response =
       STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kGetMetadata>(*channel, request_for(path), deadline));
   servers_.clear();
   for (const auto& node : response.tablet_servers()) {
     servers_[model::ServerId(node.node_id())] = address_of(node);
+    ever_listed_.insert(address_of(node));
   }
   if (response.has_coordinator_server()) coordinator_ = address_of(response.coordinator_server());
   if (path) {
@@ -151,6 +157,7 @@ std::vector<async::Address> Metadata::servers() const {
 }
 
 Task<Result<Channel>> Metadata::first_of(std::vector<async::Address> candidates, Deadline deadline) {
+  watch_for_stalls();
   const size_t first = turn_++;
   Error failure;  // a rejected login takes precedence: it is final, and it has a remedy
   // A server that hangs must not use up the deadline of the others. The pool keeps connecting to it
@@ -177,6 +184,7 @@ Task<Result<Channel>> Metadata::server(model::ServerId id, Deadline deadline) {
   if (found == servers_.end()) {
     co_return make_error(ErrorCode::kLeaderNotAvailable, "server {} is not a live member of the cluster", id);
   }
+  watch_for_stalls();
   co_return co_await channels_.get(found->second, deadline);
 }
 

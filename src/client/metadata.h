@@ -41,7 +41,9 @@ class Metadata {
  public:
   // `bootstrap` are addresses of any servers of the cluster, at least one.
   Metadata(ChannelPool& channels, async::EventLoop& loop, std::vector<async::Address> bootstrap)
-      : channels_(channels), bootstrap_(std::move(bootstrap)), asked_(loop) {}
+      : channels_(channels), bootstrap_(std::move(bootstrap)), asked_(loop), scope_(loop) {}
+  // Before the channels are closed.
+  async::Task<void> close() { return scope_.stop(); }
 
   // One request to a server that can be reached; no retry. kTableNotExist, kPartitionNotExists;
   // kPartitionSpecInvalid for a partitioned table without a partition's name: it has no buckets of its own;
@@ -78,6 +80,14 @@ class Metadata {
   // The first of them that can be reached, beginning with another one each time.
   async::Task<Result<Channel>> first_of(std::vector<async::Address> candidates, async::Deadline deadline);
   std::vector<async::Address> servers() const;
+  async::Task<Status> ask_on(Channel channel, std::optional<model::PhysicalTablePath> path,
+                             async::Deadline deadline);
+
+  // A server that hangs or is cut off keeps its connections open. While requests wait, this asks the other
+  // servers about it, and fails the requests once it has left the cluster (metadata_stalls.cc).
+  void watch_for_stalls();
+  async::Task<void> fail_stalled_requests();
+  async::Task<void> check_membership(std::vector<async::Address> silent);
 
   ChannelPool& channels_;
   std::vector<async::Address> bootstrap_;
@@ -86,7 +96,10 @@ class Metadata {
   std::map<model::PhysicalTablePath, std::shared_ptr<const Placement>> placements_;
   size_t turn_ = 0;
   std::set<model::PhysicalTablePath> asking_;
-  async::WaitList asked_;  // a request for a placement has ended
+  async::WaitList asked_;                 // a request for a placement has ended
+  std::set<async::Address> ever_listed_;  // tablet servers
+  bool watching_ = false;
+  async::TaskScope scope_;
 };
 
 }  // namespace strom::client

@@ -27,6 +27,12 @@ class ChannelPool {
   // reason.
   async::Task<Result<SharedChannel>> get(async::Address address, async::Deadline deadline);
 
+  // The current connection, or nullptr. Never connects.
+  SharedChannel find(const async::Address& address) const {
+    const auto found = entries_.find(address);
+    return found == entries_.end() ? nullptr : found->second.channel;
+  }
+
   // Ends all connections. No other call afterwards.
   async::Task<void> close();
 

@@ -200,6 +200,7 @@ Status TcpChannel::handle(ResponseFrame frame) {
     return make_error(ErrorCode::kNetwork, "{} aborted the connection: {}", connection_->peer(),
                       error.message);
   }
+  ++responses_;
   auto found = open_.find(frame.id);
   if (found == open_.end()) return {};
   if (frame.type == ResponseType::kSuccess) {

@@ -41,6 +41,10 @@ class TcpChannel final : public Channel {
   Result<ApiVersion> highest_version(ApiKey key) const override;
 
   bool connected() const { return !broken_; }
+  bool has_open_requests() const { return !open_.empty(); }
+  uint64_t responses() const { return responses_; }
+  // Fails open and later calls with this error.
+  void fail(const Error& error);
   // 1 coordinator, 2 tablet server; nothing for a server that is both.
   std::optional<int32_t> server_type() const { return server_type_; }
   // Fails what is open and returns when no call is left.
@@ -66,7 +70,6 @@ class TcpChannel final : public Channel {
   async::Task<Result<ResponseFrame>> read_response();
   async::Task<void> write_requests();
   Status handle(ResponseFrame frame);
-  void fail(const Error& error);
 
   Options options_;
   std::unique_ptr<async::Connection> connection_;
@@ -80,6 +83,7 @@ class TcpChannel final : public Channel {
   std::optional<Error> broken_;
   int32_t next_id_ = 0;
   size_t calls_ = 0;
+  uint64_t responses_ = 0;
   bool writing_ = false;
 };
 

@@ -1,7 +1,8 @@
-"""Failover on refused connections, and standby KV stores. No ZooKeeper session expires in these tests."""
+"""Failover on refused connections, and standby KV stores. Sessions are long unless a test needs one to expire."""
 
 import re
 import shutil
+import subprocess
 import types
 
 import pytest
@@ -67,6 +68,7 @@ def test_crashes_fail_over_while_the_registrations_exist(make_cluster):
     after = bucket_status(cluster.port)
     assert after["leader"] != before["leader"] and after["offline_replicas"] == [before["leader"]]
     assert server_states(cluster.port)[before["leader"]] == "unreachable"
+    assert [server["id"] for server in cluster.ask("status")["missing_servers"]] == [before["leader"]]
     cluster.revive(f"tablet-{before['leader']}")
     cluster.wait_until_in_sync()
 
@@ -96,6 +98,26 @@ def test_without_fast_failover_a_crashed_server_leads_until_its_session_expires(
     append(cluster, 1)
     assert server_states(cluster.port)[leader] == "missing"
     assert "refuses connections" not in cluster.log("coordinator")
+
+
+@pytest.mark.full
+def test_a_running_writer_leaves_a_leader_that_hangs(make_cluster):
+    """Its requests have no timeout that could end during the test."""
+    cluster = make_cluster(SAFE)
+    create_log_table(cluster)
+    leader = bucket_status(cluster.port)["leader"]
+    command = [BINARY, "append", "t", "--format", "json", "--timeout", "1h", "--server", f"localhost:{cluster.port}"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as writer:
+        try:
+            print('{"k": 1}', file=writer.stdin, flush=True)
+            poll(lambda: len(scan(cluster, "t")) == 2, "the first row is not written")
+            cluster.pause(f"tablet-{leader}")
+            writer.communicate('{"k": 2}\n', timeout=60)
+        finally:
+            writer.kill()
+    assert writer.returncode == 0
+    assert f"its session expired server={leader}" in cluster.log("coordinator")
+    assert [row["k"] for row in scan(cluster, "t")] == [0, 1, 2]
 
 
 class KeyedBucket:
