@@ -38,7 +38,7 @@ void report_missing_servers(const ClusterOverview& cluster, Output output, Repor
   report.begin_list("missing_servers",
                     {output == Output::kJson ? "id" : "missing server", "address", "rack", "replicas"});
   for (const client::ClusterMember& server : cluster.tablet_servers) {
-    if (server.state != "missing") continue;
+    if (server.state != "missing" && server.state != "unreachable") continue;
     report.entry({server.id.value, server.address ? Json(server.address->to_string()) : Json(),
                   server.rack ? Json(*server.rack) : Json(), server.replicas});
   }

@@ -79,7 +79,9 @@ Task<Result<ServersChanged>> Coordinator::news_of_servers() {
   const Servers found = STROM_CO_TRY(co_await registered_servers());
   ServersChanged event;
   for (const auto& [id, registration] : state_.servers) {
-    if (!found.contains(id)) event.left.push_back(id);
+    if (found.contains(id)) continue;
+    log_warn("coordinator", "tablet server left: it shut down or its session expired server={}", id);
+    event.left.push_back(id);
   }
   for (const auto& [id, registration] : found) {
     auto before = state_.servers.find(id);
