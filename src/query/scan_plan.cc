@@ -24,6 +24,7 @@ struct PartitionContent {
   std::map<int32_t, std::vector<Split>> splits;  // by bucket; -1 mixes buckets
   int32_t bucket_count = 0;                      // on the servers; 0 if unknown
   int32_t lake_bucket_count = 0;
+  bool looked_up = false;
 };
 
 class Planner {
@@ -37,14 +38,14 @@ class Planner {
     STROM_TRY(list_buckets());
     snapshot_ = STROM_TRY(usable_snapshot(parts_));
     const auto keys = lookup_keys();
-    if (keys) plan_->parts.push_back(parts_.lookup(on_servers(*keys)));
-    const bool reads_lake = needs_lake(keys);  // before add_lake() adds the lake's partitions
+    const bool reads_lake = keys ? table_.is_partitioned() : request_.from.kind != Position::Kind::kLatest;
     if (snapshot_ && reads_lake) STROM_TRY(add_lake());
-    if (merges() && (!keys || reads_lake)) plan_historical_rows();
+    if (keys && plan_lookup(*keys)) return plan_;
+    if (merges()) plan_historical_rows();
     for (auto& [name, partition] : partitions_) {
       if (!merges()) {
         STROM_TRY(plan_log(name, partition));
-      } else if (!keys || partition.buckets.empty()) {
+      } else if (!partition.looked_up) {
         STROM_TRY(check_bucket_counts(name, partition));
         plan_current_rows(partition);
       }
@@ -125,19 +126,19 @@ class Planner {
     return std::ranges::all_of(*keys, valid) ? keys : std::nullopt;
   }
 
-  // If one of their partitions expires before the lookup, that fails and the scan is planned again.
-  std::vector<format::RowValue> on_servers(std::vector<format::RowValue> keys) const {
+  // Returns whether the lookup covers all keys. It leaves out a partition in which the lake may have one of
+  // them: that row may be from an earlier partition of the same name, which the KV store knows nothing about.
+  // If a partition expires before the lookup, that fails and the scan is planned again.
+  bool plan_lookup(std::vector<format::RowValue> keys) {
+    for (auto& [name, partition] : partitions_)
+      partition.looked_up = !partition.buckets.empty() && partition.splits.empty();
     const auto encoder = client::TableKeys::whole(table_);
-    std::erase_if(
-        keys, [&](const format::RowValue& key) { return !partitions_.contains(*encoder->partition(key)); });
-    return keys;
-  }
-
-  bool needs_lake(const std::optional<std::vector<format::RowValue>>& keys) const {
-    if (!keys) return request_.from.kind != Position::Kind::kLatest;
-    const auto encoder = client::TableKeys::whole(table_);
-    return std::ranges::any_of(
-        *keys, [&](const format::RowValue& key) { return !partitions_.contains(*encoder->partition(key)); });
+    const size_t left = std::erase_if(keys, [&](const format::RowValue& key) {
+      const auto found = partitions_.find(*encoder->partition(key));
+      return found == partitions_.end() || !found->second.looked_up;
+    });
+    if (!keys.empty()) plan_->parts.push_back(parts_.lookup(std::move(keys)));
+    return left == 0;
   }
 
   bool servers_hold_everything() const {
@@ -187,9 +188,9 @@ class Planner {
     if (partition.bucket_count == 0 || in_lake == 0 || in_lake == partition.bucket_count) return {};
     return make_error(
         ErrorCode::kInvalidTable,
-        "partition {} of {} has {} buckets, but {} in the lake; drop it from the lake table, or "
+        "partition {} of {} has {} bucket{}, but {} in the lake; drop it from the lake table, or "
         "use --no-lake to read only what the servers hold",
-        name, table_.path, partition.bucket_count, in_lake);
+        name, table_.path, partition.bucket_count, partition.bucket_count == 1 ? "" : "s", in_lake);
   }
 
   void plan_current_rows(PartitionContent& partition) {
