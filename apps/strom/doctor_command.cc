@@ -81,6 +81,17 @@ Status read_bucket_rows(Session& session, const client::TableStatus& table, doct
   return {};
 }
 
+Status read_table_options(Session& session, doctor::Evidence& evidence) {
+  for (const client::TableStatus& table : evidence.tables) {
+    if (!doctor::needs_table_options(evidence, table)) continue;
+    const auto info = table_of(session, table.path);
+    if (info.code() == ErrorCode::kTableNotExist) continue;
+    if (!info.ok()) return info.error();
+    evidence.table_options.emplace(table.path, info->options);
+  }
+  return {};
+}
+
 Status read_table_evidence(Session& session, doctor::Evidence& evidence) {
   evidence.tables = STROM_TRY(
       ask_status(session, [](StatusClient& status, Deadline until) { return status.tables(until); }));
@@ -89,6 +100,7 @@ Status read_table_evidence(Session& session, doctor::Evidence& evidence) {
     Status read = read_bucket_rows(session, table, evidence);
     if (!read.ok() && read.code() != ErrorCode::kTableNotExist) return read;
   }
+  STROM_TRY(read_table_options(session, evidence));
   if (std::ranges::none_of(evidence.tables, &client::TableStatus::lake_enabled)) return {};
   client::LakeClient lake(session.connection());
   const auto lake_status = [&](StatusClient&, Deadline until) { return lake.status(std::nullopt, until); };

@@ -173,6 +173,9 @@ def test_many_tiny_buckets(server):
 def test_clients_with_known_faults(server):
     strom(server, "table", "create", "keyed", *COLUMNS, "--primary-key", "k", "--buckets", 2)
     strom(server, "table", "create", "rows", *COLUMNS, "--set", "table.log.format=INDEXED")
+    for lake in ("paimon", "iceberg"):
+        layout = ["--primary-key", "k", "--buckets", 2, "--set", f"table.datalake.format={lake}"]
+        strom(server, "table", "create", lake, *COLUMNS, *layout)
 
     def connect(name, version):
         with server.client() as client:
@@ -187,6 +190,7 @@ def test_clients_with_known_faults(server):
         "warning a Python or Rust client 1.0.0 .*: fluss.keyed ",
         "note a Java .*: fluss.rows ",
     )
+    assert not any(f"fluss.{lake}" in findings(server, "client-version") for lake in ("paimon", "iceberg"))
 
 
 @pytest.mark.full

@@ -42,6 +42,7 @@ def test_misrouted_keys_are_reported_and_can_be_rejected(make_server):
     expect(findings(server)[0], rf"^{len(twice)} writes to fluss.t went to the wrong bucket", "reject-misrouted-keys=true")
 
     strom(server, "table", "alter", "t", "--set", "table.kv.reject-misrouted-keys=true")
+    expect(findings(server)[0], "now rejects such writes")
     for key, outcome in zip(KEYS, pyfluss(server, "upsert", KEYS), strict=True):
         assert "misrouted key" in outcome if key in twice else outcome == "ok"
     assert pyfluss(server, "delete", twice) == ["ok"] * len(twice)

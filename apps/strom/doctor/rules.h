@@ -8,6 +8,7 @@
 
 #include "client/lake.h"
 #include "client/status.h"
+#include "model/table_options.h"
 
 namespace strom::app::doctor {
 
@@ -16,6 +17,8 @@ struct Evidence {
   std::vector<client::TableStatus> tables;
   // Rows by bucket ID, summed over partitions, of the tables for which may_be_skewed() holds.
   std::map<model::TablePath, std::vector<int64_t>> bucket_rows;
+  // Of the tables for which needs_table_options() holds.
+  std::map<model::TablePath, model::TableOptions> table_options;
   std::optional<client::LakeStatus> lake;
   // Why a server's advertised address does not lead to it from this machine.
   std::map<model::ServerId, std::string> probe_errors;
@@ -52,6 +55,7 @@ bool is_wildcard_host(std::string_view host);
 void check_replication(const Evidence& evidence, Findings& findings);
 void check_bucket_counts(const Evidence& evidence, const Thresholds& limits, Findings& findings);
 bool may_be_skewed(const client::TableStatus& table);
+bool needs_table_options(const Evidence& evidence, const client::TableStatus& table);
 void check_skew(const Evidence& evidence, Findings& findings);
 void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findings& findings);
 void check_misrouted_keys(const Evidence& evidence, Findings& findings);

@@ -97,6 +97,20 @@ void check_lake_lag(const client::LakeStatus& lake, const TableStatus& table, Mi
                         : "No tiering worker is connected: start `strom tier` or the Flink tiering job."});
 }
 
+// Python and Rust 1.0.0, which hash some keys differently.
+bool is_rust_1_0(const client::ClientSoftware& software) {
+  return software.name == "fluss-rust" && software.version == "1.0.0";
+}
+
+// All clients agree on the hash functions of Paimon and Iceberg, which apply even while the lake is disabled.
+bool bucket_depends_on_client(const Evidence& evidence, const TableStatus& table) {
+  if (!table.has_bucket_key || table.bucket_count <= 1) return false;
+  const auto options = evidence.table_options.find(table.path);
+  if (options == evidence.table_options.end()) return true;
+  const auto format = options->second.lake_format;
+  return format != model::LakeFormat::kPaimon && format != model::LakeFormat::kIceberg;
+}
+
 }  // namespace
 
 void check_replication(const Evidence& evidence, Findings& findings) {
@@ -192,17 +206,31 @@ void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findi
   }
 }
 
+bool needs_table_options(const Evidence& evidence, const TableStatus& table) {
+  if (table.misrouted_keys > 0) return true;
+  const auto saw_rust = [](const client::ClusterMember* member) {
+    return std::ranges::any_of(member->status->clients, is_rust_1_0);
+  };
+  return bucket_depends_on_client(evidence, table) &&
+         std::ranges::any_of(reporting_members(evidence), saw_rust);
+}
+
 void check_misrouted_keys(const Evidence& evidence, Findings& findings) {
   for (const TableStatus& table : evidence.tables) {
     if (table.misrouted_keys == 0) continue;
+    const auto options = evidence.table_options.find(table.path);
+    const std::string remedy =
+        options != evidence.table_options.end() && options->second.kv_reject_misrouted_keys
+            ? "The table now rejects such writes; send them with Java, Flink or strom."
+            : fmt::format(
+                  "If other clients use the table, reject such writes: `strom table alter {} --set {}=true`.",
+                  table.path, model::kKvRejectMisroutedKeysKey);
     findings.push_back(
         {Level::kWarning, "misrouted-keys",
          fmt::format("{} writes to {} went to the wrong bucket since the servers started; unless they were "
                      "rejected, other clients miss these rows and can store their keys twice",
                      table.misrouted_keys, table.path),
-         fmt::format("The Python and Rust clients 1.0.0 hash some keys differently from Java. If other "
-                     "clients use the table, reject such writes: `strom table alter {} --set {}=true`.",
-                     table.path, model::kKvRejectMisroutedKeysKey)});
+         "The Python and Rust clients 1.0.0 hash some keys differently from Java. " + remedy});
   }
 }
 
@@ -212,7 +240,7 @@ void check_clients(const Evidence& evidence, Findings& findings) {
   std::optional<std::string> java_address;
   for (const client::ClusterMember* member : reporting_members(evidence)) {
     for (const client::ClientSoftware& software : member->status->clients) {
-      if (software.name == "fluss-rust" && software.version == "1.0.0") rust_address = software.last_address;
+      if (is_rust_1_0(software)) rust_address = software.last_address;
       if (software.name == "fluss") java_address = software.last_address;
     }
   }
@@ -224,7 +252,7 @@ void check_clients(const Evidence& evidence, Findings& findings) {
                      "than Java does",
                      *rust_address),
          "Access each of these tables either only from Python and Rust, or only from Java, Flink and strom."},
-        [](const TableStatus& table) { return table.has_bucket_key && table.bucket_count > 1; }, findings);
+        [&](const TableStatus& table) { return bucket_depends_on_client(evidence, table); }, findings);
   }
   if (!java_address) return;
   report_tables(
