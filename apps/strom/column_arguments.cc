@@ -12,13 +12,6 @@ Result<Change> of_option(std::string_view option, Result<Change> parsed) {
   return make_error(parsed.code(), "{}: {}", option, parsed.error().message);
 }
 
-Result<model::RenameColumn> parse_rename_column(const std::string& text) {
-  const size_t equals = text.find('=');
-  if (equals == std::string::npos || equals == 0 || equals + 1 == text.size())
-    return make_error(ErrorCode::kInvalidConfig, "--rename-column: expected OLD=NEW, found '{}'", text);
-  return model::RenameColumn{text.substr(0, equals), text.substr(equals + 1)};
-}
-
 }  // namespace
 
 void add_column_options(CLI::App& command, ColumnArguments& arguments) {
@@ -38,9 +31,11 @@ void add_column_options(CLI::App& command, ColumnArguments& arguments) {
 }
 
 Result<model::ColumnChanges> parse_column_changes(const ColumnArguments& arguments) {
-  model::ColumnChanges changes{.drop = arguments.drop};
+  model::ColumnChanges changes;
   for (const std::string& text : arguments.rename)
-    changes.rename.push_back(STROM_TRY(parse_rename_column(text)));
+    changes.rename.push_back(STROM_TRY(of_option("--rename-column", model::parse_rename_column(text))));
+  for (const std::string& text : arguments.drop)
+    changes.drop.push_back(STROM_TRY(of_option("--drop-column", model::parse_column_name(text))));
   for (const std::string& text : arguments.modify)
     changes.modify.push_back(STROM_TRY(of_option("--modify-column", model::parse_modify_column(text))));
   for (const std::string& text : arguments.add)

@@ -9,6 +9,7 @@
 #include "coordinator/validation_kv.h"
 #include "coordinator/validation_rules.h"
 #include "model/names.h"
+#include "model/schema_mapping.h"
 
 namespace strom::coordinator {
 
@@ -61,6 +62,15 @@ Status check_known(const Properties& properties) {
   return {};
 }
 
+Status check_layout_changes_value(const model::Properties& custom_properties) {
+  const std::string* value = custom_properties.find(model::kLayoutChangesKey);
+  if (value == nullptr || model::equal_ignoring_case(*value, "true") ||
+      model::equal_ignoring_case(*value, "false"))
+    return {};
+  return make_error(ErrorCode::kInvalidConfig, "'{}' must be true or false, found '{:.200}'",
+                    model::kLayoutChangesKey, *value);
+}
+
 }  // namespace
 
 Result<TableDescriptor> apply_system_defaults(TableDescriptor table, const ClusterDefaults& defaults) {
@@ -80,6 +90,7 @@ Result<TableDescriptor> apply_system_defaults(TableDescriptor table, const Clust
 
 Status validate_table(const TableDescriptor& table, const TableLimits& limits) {
   STROM_TRY(check_known(table.properties));
+  STROM_TRY(check_layout_changes_value(table.custom_properties));
   TableOptions options = STROM_TRY(TableOptions::parse(table.properties));
   STROM_TRY(check_distribution(table, limits.max_buckets));
   STROM_TRY(check_key_types(table.schema, table.schema.primary_key(), "primary key"));

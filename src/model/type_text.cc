@@ -88,6 +88,13 @@ class Parser {
     return std::optional<ColumnPosition>();
   }
 
+  Result<RenameColumn> rename() {
+    std::string from = STROM_TRY(name());
+    if (!in_.take('=')) return expected("OLD=NEW");
+    std::string to = STROM_TRY(name());
+    return RenameColumn{std::move(from), std::move(to)};
+  }
+
   bool at_comment_or_position() {
     const size_t begin = in_.position();
     const bool found = in_.take_word("COMMENT") || in_.take_word("FIRST") || in_.take_word("AFTER");
@@ -99,8 +106,9 @@ class Parser {
 
  private:
   Error expected(std::string_view what) const {
-    return make_error(ErrorCode::kInvalidTable, "expected {} at '{}' in '{}'", what,
-                      in_.at_end() ? "the end" : in_.rest(), in_.text());
+    if (in_.at_end())
+      return make_error(ErrorCode::kInvalidTable, "expected {} at the end of '{}'", what, in_.text());
+    return make_error(ErrorCode::kInvalidTable, "expected {} at '{}' in '{}'", what, in_.rest(), in_.text());
   }
 
   Result<std::string> quoted() {
@@ -198,6 +206,20 @@ Result<ModifyColumn> parse_modify_column(std::string_view text) {
   STROM_TRY(parser.end());
   if (change.type) STROM_TRY(validate(*change.type));
   return change;
+}
+
+Result<RenameColumn> parse_rename_column(std::string_view text) {
+  Parser parser(text);
+  RenameColumn change = STROM_TRY(parser.rename());
+  STROM_TRY(parser.end());
+  return change;
+}
+
+Result<std::string> parse_column_name(std::string_view text) {
+  Parser parser(text);
+  std::string name = STROM_TRY(parser.name());
+  STROM_TRY(parser.end());
+  return name;
 }
 
 }  // namespace strom::model

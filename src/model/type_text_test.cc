@@ -52,11 +52,11 @@ TEST(TypeText, Refuses) {
             "expected a type such as BIGINT, STRING, DECIMAL(10, 2) or TIMESTAMP(3) at 'VARCHAR(5)' in 'a "
             "VARCHAR(5)'");
   EXPECT_EQ(message("a"),
-            "expected a type such as BIGINT, STRING, DECIMAL(10, 2) or TIMESTAMP(3) at 'the end' in 'a'");
-  EXPECT_EQ(message(""), "expected a name at 'the end' in ''");
+            "expected a type such as BIGINT, STRING, DECIMAL(10, 2) or TIMESTAMP(3) at the end of 'a'");
+  EXPECT_EQ(message(""), "expected a name at the end of ''");
   EXPECT_EQ(message("a INT b"), "expected the end at 'b' in 'a INT b'");
-  EXPECT_EQ(message("a ARRAY<INT"), "expected '>' at 'the end' in 'a ARRAY<INT'");
-  EXPECT_EQ(message("a INT COMMENT 'x"), "expected the closing ' at 'the end' in 'a INT COMMENT 'x'");
+  EXPECT_EQ(message("a ARRAY<INT"), "expected '>' at the end of 'a ARRAY<INT'");
+  EXPECT_EQ(message("a INT COMMENT 'x"), "expected the closing ' at the end of 'a INT COMMENT 'x'");
   EXPECT_NE(message("a CHAR(0)"), "accepted");
   EXPECT_NE(message("a CHAR(99999999999)"), "accepted");
   std::string deep = "a ";

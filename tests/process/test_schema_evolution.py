@@ -89,6 +89,8 @@ def test_unsafe_changes_are_refused_with_the_reason(server):
         ("keyed", "auto-increment", "--drop-column=n"),
         ("keyed", "expected OLD=NEW", "--rename-column=i"),
         ("keyed", "--modify-column: expected a type", "--modify-column=i"),
+        ("keyed", "at the end of 'i'", "--modify-column=i"),
+        ("log", "must be true or false, found 'yes'", "--set=strom.schema.layout-changes=yes"),
         ("versioned", "version column", "--modify-column=v BIGINT"),
         ("summed", "is aggregated", "--modify-column=v BIGINT"),
         ("expiring", "row TTL", "--drop-column=at"),
@@ -106,6 +108,14 @@ def test_unsafe_changes_are_refused_with_the_reason(server):
         assert {client.columns(f"fluss.{table}")[0] for table in client.tables("fluss")} == {1}
     alter(server, "keyed", "--modify-column", "k INT COMMENT 'key'", "--modify-column", "r ROW<x INT> COMMENT 'nested'")
     alter(server, "log", "--drop-column", "v", *OPT_IN)
+
+
+def test_renames_and_drops_take_quoted_names(server):
+    create(server, "t", ["a INT", "b INT", "c INT", "`d=1` INT"], *OPT_IN)
+    alter(server, "t", "--rename-column", "b= b2", "--rename-column", "c=`c 2`", "--rename-column", "`d=1` = d")
+    assert [column["name"] for column in stored_schema(server, "t")["columns"]] == ["a", "b2", "c 2", "d"]
+    alter(server, "t", "--drop-column", "`c 2`", "--drop-column", " d")
+    assert [column["name"] for column in stored_schema(server, "t")["columns"]] == ["a", "b2"]
 
 
 def test_the_flink_tiering_job_allows_only_added_columns(make_server, tmp_path):
