@@ -52,17 +52,20 @@ Status scan_state(const ScanArguments& arguments, const model::TableInfo& table,
   return printed;
 }
 
-bool needs_strom_lake(const ScanArguments& arguments, const model::TableInfo& table) {
+bool reads_lake(const ScanArguments& arguments, const model::TableInfo& table) {
   const bool changelog = table.has_primary_key() && arguments.print.changes;
+  return table.options.lake_enabled && !arguments.no_lake && !changelog;
+}
+
+bool needs_strom_lake(const ScanArguments& arguments, const model::TableInfo& table) {
   const auto is_metadata = [&](const std::string& name) {
     return (name == "__bucket" || name == "__offset" || name == "__timestamp") &&
            table.schema.find(name) == nullptr;
   };
   const std::string from = arguments.from.value_or("");
-  return (table.options.lake_enabled && !arguments.no_lake && !changelog) ||
-         arguments.print.output == RowOutput::kParquet || arguments.last > 0 || arguments.metadata ||
-         std::ranges::any_of(arguments.columns, is_metadata) || from == kFromSnapshot ||
-         from.starts_with('-');
+  return reads_lake(arguments, table) || arguments.print.output == RowOutput::kParquet ||
+         arguments.last > 0 || arguments.metadata || std::ranges::any_of(arguments.columns, is_metadata) ||
+         from == kFromSnapshot || from.starts_with('-');
 }
 
 void warn_of_disabled_lake(const model::TableInfo& table, Session& session) {
@@ -76,9 +79,32 @@ void warn_of_disabled_lake(const model::TableInfo& table, Session& session) {
                table.path);
 }
 
+// The scanners skip a bucket that a partition of a rescaled table lacks, since another may have it.
+Status check_rescaled_buckets(const ScanArguments& arguments, const model::TableInfo& table,
+                              Session& session) {
+  if (!table.is_rescaled() || arguments.buckets.empty()) return {};
+  const int32_t wanted = std::ranges::max(arguments.buckets);
+  int32_t count = table.bucket_count;
+  if (wanted < count) return {};
+  const auto partitions = STROM_TRY(session.ask(
+      [&](client::Admin& admin, Deadline until) { return admin.list_partitions(table.path, {}, until); }));
+  for (const client::PartitionInfo& partition : partitions)
+    count = std::max(count, partition.bucket_count.value_or(0));
+  if (wanted < count) return {};
+  if (!reads_lake(arguments, table)) {
+    return make_error(ErrorCode::kUnknownTableOrBucket, "{} has buckets 0 to {}, found {}", table.path,
+                      count - 1, wanted);
+  }
+  fmt::print(stderr,
+             "warning: {} has buckets 0 to {} on the servers, so bucket {} is read only from the lake\n",
+             table.path, count - 1, wanted);
+  return {};
+}
+
 Status scan(const ScanArguments& arguments, Session& session) {
   const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   STROM_TRY(validate_scan(arguments, table));
+  STROM_TRY(check_rescaled_buckets(arguments, table, session));
   if (needs_strom_lake(arguments, table)) return exec_strom_lake(own_command_line());
   if (!arguments.no_lake) warn_of_disabled_lake(table, session);
   const bool log = !table.has_primary_key() || arguments.print.changes;

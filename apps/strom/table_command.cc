@@ -134,6 +134,15 @@ Status create(const Arguments& arguments, Session& session) {
   return {};
 }
 
+void warn_if_rescaled(Session& session, const model::TablePath& path) {
+  if (const auto table = table_of(session, path); table.ok() && !table->is_rescaled()) return;
+  fmt::print(
+      stderr,
+      "warning: {} is rescaled, so the Python and Rust clients and Java clients before 1.0.0 can no "
+      "longer use it, even with its old bucket count. Their readers may return no rows instead of an error\n",
+      path);
+}
+
 // The servers take one kind of change at a time: columns first, since they are refused more often, but after
 // the property that allows layout changes.
 Status alter(const Arguments& arguments, Session& session) {
@@ -158,6 +167,7 @@ Status alter(const Arguments& arguments, Session& session) {
     STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
       return admin.set_bucket_count(path, arguments.buckets, until);
     }));
+    warn_if_rescaled(session, path);
   }
   if (changes.empty()) return {};
   STROM_TRY(
@@ -220,7 +230,7 @@ void add_create_options(CLI::App& command, Arguments& arguments) {
       ->allow_extra_args(false)
       ->delimiter(',');
   command.add_option("--buckets", arguments.buckets, "Number of buckets of the table, or of each partition.")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(1, INT32_MAX));
   command.add_option("--comment", arguments.comment, "Description of the table.");
   command
       .add_option("--set", arguments.set,
@@ -260,7 +270,7 @@ Command add_table_command(CLI::App& app) {
       ->add_option("--buckets", arguments->buckets,
                    "Number of buckets of the partitions that are created from now on. Java clients before "
                    "1.0.0 and the Python and Rust clients cannot use a rescaled table.")
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(1, INT32_MAX));
   alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
       ->allow_extra_args(false);
   alter_app

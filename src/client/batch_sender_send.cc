@@ -186,8 +186,8 @@ void BatchSender::fail(const Error& error) {
   for (const auto& [name, target] : targets_) {
     for (const auto& queue : target->queues) rows += queue == nullptr ? 0 : queue->unacknowledged_rows();
   }
-  failed_ =
-      make_error(error.code, "{} rows of {} were not acknowledged: {}", rows, table_.path, error.message);
+  failed_ = make_error(error.code, "{} {} of {} {} not acknowledged: {}", rows, rows == 1 ? "row" : "rows",
+                       table_.path, rows == 1 ? "was" : "were", error.message);
   settled_.notify_all();
   wake();
 }

@@ -39,9 +39,10 @@ class KeyFinder {
     for (const columnar::Split& split : STROM_TRY(lake.plan(snapshot, STROM_TRY(ranges())))) {
       if (STROM_TRY(partition_name(table_, split.partition)) != lookup_.partition) continue;
       if (split.bucket_count != table_.bucket_count) {
-        return make_error(ErrorCode::kInvalidTable,
-                          "the lake partition has {} buckets, expected {}; rewrite it with that count",
-                          split.bucket_count, table_.bucket_count);
+        return make_error(
+            ErrorCode::kInvalidTable,
+            "the lake partition has a bucket count of {}, expected {}; rewrite it with that count",
+            split.bucket_count, table_.bucket_count);
       }
       if (split.bucket != lookup_.bucket) continue;
       columnar::BatchStream batches = STROM_TRY(split.open(schema));

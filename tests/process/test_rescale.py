@@ -64,6 +64,7 @@ def test_partitions_keep_their_counts_across_a_crash(make_server):
     write(server, "upsert", "t", changed)
     assert scan(server, "t") == lookup(server, "t", rows) == ordered(changed)
     assert {row[1] for row in scan(server, "t", "--bucket", 4)} == {"tue"}
+    expect(failure(server, "scan", "t", "--bucket", 5), "has buckets 0 to 4, found 5")
     assert sql.values(server, "SELECT count(*) FROM t WHERE id = 7 AND day IN ('mon', 'tue', 'wed')") == [(3,)]
     assert len(json.loads(strom(server, "table", "info", "t", "--buckets", "--output", "json"))) == 10
     assert "bucket-skew" not in run(server, "doctor", "--output", "json").stdout
@@ -123,6 +124,7 @@ def test_every_data_request_is_checked_against_its_partitions_count(server):
         assert [outcomes(client, data_requests(table, old, count)) for count in (None, 2, 4)] == [{0}, {0}, {74}]
         rescale(server, "t", 4)
         assert [outcomes(client, data_requests(table, old, count)) for count in (None, 2, 4)] == [{74}, {0}, {74}]
+        server.wait_for(lambda: "cannot use a rescaled table table=fluss.t" in server.text(), "did not log the refusal")
         client.create_partition("fluss.t", "v", "tue")
         new = client.partitions("fluss.t")["tue"]
         assert [outcomes(client, data_requests(table, new, count)) for count in (None, 2, 4)] == [{74}, {74}, {0}]
@@ -144,6 +146,13 @@ def test_appends_without_a_count_are_refused_only_with_a_bucket_key(server, buck
         bucket = wire.number(1, partition) + wire.number(2, 0) + wire.blob(3, batch) + wire.number(5, 4)
         body = wire.number(1, -1) + wire.number(2, table) + wire.number(3, 10_000) + wire.blob(4, bucket)
         assert error_of(lambda: wire.base_offset(client.call(wire.PRODUCE_LOG, body))).code == INVALID_BUCKET_ROUTING
+
+
+def test_a_rescale_warns_of_the_clients_that_it_locks_out(server):
+    create(server, "t")
+    expect(run(server, "table", "alter", "t", "--buckets", 0).stderr, r"\b2147483647\b")
+    assert run(server, "table", "alter", "t", "--buckets", 2).stderr == ""
+    expect(run(server, "table", "alter", "t", "--buckets", 3).stderr, "^warning: fluss.t is rescaled", "Python and Rust")
 
 
 def test_unsafe_rescales_are_refused_with_the_reason(server):
@@ -293,6 +302,12 @@ def test_a_partition_that_returns_with_another_count_is_not_mixed_with_the_lakes
     expect(failure(server, "lake", "sync", "t"), "Paimon partition has 2 buckets, but the server's has 5")
     expect(failure(server, "scan", "t"), "has 5 buckets, but 2 in the lake")
     assert scan(server, "t", "--no-lake") == ordered(rows_of("mon", range(20), a=2))
+    untiered = scan(server, "t", "--no-lake", "--partition", "day=mon")
+    rescale(server, "t", 2)
+    strom(server, "partition", "drop", "t", "day=mon")
+    write(server, "upsert", "t", untiered)
+    lake.sync(server, "t")
+    assert scan(server, "t") == untiered
 
 
 @pytest.mark.full

@@ -1,5 +1,9 @@
 #include "server/tablet/routing.h"
 
+#include <set>
+
+#include "base/logging.h"
+
 namespace strom::server {
 
 namespace {
@@ -9,6 +13,13 @@ bool was_rescaled(const TabletShard& shard, const replica::Replica& replica) {
   if (!replica.bucket().partition) return false;
   const MetadataCache::Table* cached = shard.metadata.find(replica.bucket().table);
   return replica.table().is_rescaled() || (cached != nullptr && cached->info->is_rescaled());
+}
+
+// Some of these clients hide the error and retry forever, so each shard logs it once per table.
+void warn_of_refused_client(const model::TableInfo& table) {
+  thread_local std::set<model::TableId> warned;
+  if (!warned.insert(table.table_id).second) return;
+  log_warn("server", "refused a client that cannot use a rescaled table table={}", table.path);
 }
 
 }  // namespace
@@ -22,9 +33,10 @@ Status check_routing(const TabletShard& shard, const replica::Replica& replica, 
   }
   if (count) {
     return make_error(ErrorCode::kInvalidBucketRouting,
-                      "the request was routed for {} buckets, but {} has {}; refresh the metadata", *count,
-                      replica.path(), replica.bucket_count());
+                      "the request was routed for a bucket count of {}, but {} has {}; refresh the metadata",
+                      *count, replica.path(), replica.bucket_count());
   }
+  warn_of_refused_client(replica.table());
   return make_error(
       ErrorCode::kInvalidBucketRouting,
       "table {} was rescaled, and this client does not know the bucket counts of its partitions; "
