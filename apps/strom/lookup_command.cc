@@ -1,6 +1,7 @@
 // strom lookup: rows of a table with a primary key, by their keys or the beginning of these.
 #include <algorithm>
 #include <iterator>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -63,6 +64,42 @@ Task<Result<Found>> find_rows(Lookuper* lookuper, const Arguments* arguments, De
   co_return found;
 }
 
+// The partition of each missing key if only the lake can have it, else an empty name.
+Result<std::vector<std::string>> lake_only_partitions(const model::TableInfo& table, bool prefix,
+                                                      const std::vector<std::string>& missing,
+                                                      Session& session) {
+  std::vector<std::string> names(missing.size());
+  const bool asked_lake = table.options.lake_historical_partition && !prefix;
+  if (missing.empty() || !table.options.lake_enabled || !table.is_partitioned() || asked_lake) return names;
+  const auto partitions = STROM_TRY(session.ask(
+      [&](client::Admin& admin, Deadline until) { return admin.list_partitions(table.path, {}, until); }));
+  std::set<std::string> existing;
+  for (const client::PartitionInfo& info : partitions) existing.insert(info.partition.name());
+  const auto encoder =
+      STROM_TRY(prefix ? client::TableKeys::prefixes(table) : client::TableKeys::whole(table));
+  const auto keys = STROM_TRY(parse_keys(missing, encoder.columns()));
+  for (size_t i = 0; i < keys.size(); ++i) {
+    std::string name = STROM_TRY(encoder.partition(keys[i]));
+    if (!existing.contains(name)) names[i] = std::move(name);
+  }
+  return names;
+}
+
+void print_missing(const model::TableInfo& table, bool prefix, const std::vector<std::string>& missing,
+                   Session& session) {
+  const auto partitions = lake_only_partitions(table, prefix, missing, session);
+  for (size_t i = 0; i < missing.size(); ++i) {
+    if (!partitions.ok() || (*partitions)[i].empty()) {
+      fmt::print(stderr, "key {} not found\n", missing[i]);
+    } else {
+      fmt::print(
+          stderr,
+          "key {} not found: partition {} does not exist on the servers; `strom sql` also reads the lake\n",
+          missing[i], (*partitions)[i]);
+    }
+  }
+}
+
 Status lookup(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
   auto lookuper = STROM_TRY(session.run([&](Deadline until) {
@@ -74,7 +111,7 @@ Status lookup(const Arguments& arguments, Session& session) {
   const auto sink = open_sink(arguments.output, lookuper->columns());
   STROM_TRY(sink->write(std::move(found->rows)));
   STROM_TRY(sink->finish());
-  for (const std::string& key : found->missing) fmt::print(stderr, "key {} not found\n", key);
+  print_missing(lookuper->table(), arguments.prefix, found->missing, session);
   return {};
 }
 

@@ -24,9 +24,8 @@ std::string rescale_obstacle(const TableState& table, const model::TableInfo& in
            "after a failure. Copy the rows into a new table";
   }
   if (info.options.lake_historical_partition || has_historical_partition(table)) {
-    return fmt::format(
-        "its historical partition must have the bucket count of every expired partition. Set {}=false first",
-        model::kLakeHistoricalPartitionKey);
+    return fmt::format("its historical partition must have the bucket count of every expired partition. {}",
+                       how_to_drop_historical_partition(table));
   }
   if (info.options.lake_format == model::LakeFormat::kIceberg && info.has_bucket_key() &&
       (info.options.lake_enabled || table.lake)) {

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "base/check.h"
+#include "model/historical.h"
 
 namespace strom::model {
 namespace {
@@ -161,6 +162,33 @@ LocalTime moved(const LocalTime& time, AutoPartitionUnit unit, int32_t offset) {
           time.hour};
 }
 
+// By Field; those that the format lacks are 1.
+std::optional<std::array<int32_t, kFields.size()>> read_time_fields(const AutoPartitionOptions& options,
+                                                                    std::string_view value) {
+  Result<std::vector<Token>> tokens = tokenize(options.format());
+  if (!tokens.ok()) return std::nullopt;
+  std::array<int32_t, kFields.size()> fields{};
+  fields.fill(1);
+  for (const Token& token : *tokens) {
+    if (token.letter == 0) {
+      if (!value.starts_with(token.literal)) return std::nullopt;
+      value.remove_prefix(token.literal.size());
+      continue;
+    }
+    auto field = field_of(token.letter);
+    if (!field || value.size() < token.width) return std::nullopt;
+    int32_t number = 0;
+    for (char c : value.substr(0, token.width)) {
+      if (c < '0' || c > '9') return std::nullopt;
+      number = number * 10 + (c - '0');
+    }
+    if (number < rule(*field).low || number > rule(*field).high) return std::nullopt;
+    fields[static_cast<size_t>(*field)] = number;
+    value.remove_prefix(token.width);
+  }
+  return value.empty() ? std::optional(fields) : std::nullopt;
+}
+
 }  // namespace
 
 std::string_view to_string(AutoPartitionUnit unit) { return rule(unit).name; }
@@ -193,25 +221,14 @@ std::string auto_partition_value(const AutoPartitionOptions& options, const Time
 }
 
 bool is_partition_time(const AutoPartitionOptions& options, std::string_view value) {
-  Result<std::vector<Token>> tokens = tokenize(options.format());
-  if (!tokens.ok()) return false;
-  for (const Token& token : *tokens) {
-    if (token.letter == 0) {
-      if (!value.starts_with(token.literal)) return false;
-      value.remove_prefix(token.literal.size());
-      continue;
-    }
-    auto field = field_of(token.letter);
-    if (!field || value.size() < token.width) return false;
-    int32_t number = 0;
-    for (char c : value.substr(0, token.width)) {
-      if (c < '0' || c > '9') return false;
-      number = number * 10 + (c - '0');
-    }
-    if (number < rule(*field).low || number > rule(*field).high) return false;
-    value.remove_prefix(token.width);
-  }
-  return value.empty();
+  return read_time_fields(options, value).has_value();
+}
+
+bool is_calendar_time(const AutoPartitionOptions& options, std::string_view name) {
+  const auto fields = read_time_fields(options, name);
+  if (!fields) return false;
+  const auto of = [&](Field field) { return (*fields)[static_cast<size_t>(field)]; };
+  return (std::chrono::year(of(Field::kYear)) / of(Field::kMonth) / of(Field::kDay)).ok();
 }
 
 Status validate_time_format(std::string_view format, AutoPartitionUnit unit) {

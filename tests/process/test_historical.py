@@ -131,6 +131,21 @@ def test_a_query_by_key_sees_the_changes_that_are_not_tiered(server):
     assert found == [("late",), ("x",)]
 
 
+def test_a_query_by_key_finds_the_lakes_rows_of_a_recreated_partition(server):
+    create_expired(server, properties={HISTORICAL: "false"})
+    missing = cli.run(server, "lookup", "t", f"2,{OLD}")
+    assert missing.returncode == 0
+    expect(missing.stderr, f"partition {OLD} does not exist on the servers; `strom sql`")
+    alter(server, "t", RETENTION, 30)
+    write(server, "upsert", "t", [(1, OLD, 5, "new"), (1, TODAY, 5, "today")])
+    assert cli.run(server, "lookup", "t", f"2,{OLD}").stderr == f"key 2,{OLD} not found\n"
+    for _ in range(2):
+        for key in ("id", "id + 0"):
+            query = f"SELECT b FROM t WHERE {key} IN (1, 2) AND day IN ('{OLD}', '{TODAY}') ORDER BY b"
+            assert sql.values(server, query) == [("new",), ("today",), ("x",)]
+        lake.sync(server, "t")
+
+
 def test_late_appends_reach_their_lake_partitions(server):
     rows = create_expired(server, "append")
     late = [row for days in range(5, 25) for row in rows_of(days_ago(days), [100])] + rows_of(TODAY, [1])
@@ -263,6 +278,8 @@ def test_the_partition_outlives_the_option_until_the_lake_has_its_rows(server):
     alter(server, "t", HISTORICAL, "false")
     server.wait_for(lambda: "until the lake has its rows partition=fluss.t(p=__historical__)" in server.text(), "did not keep it")
     expect(failure(server, "table", "alter", "t", "--set", "table.datalake.enabled=false"), "cannot disable the lake")
+    for change in ("--set=table.datalake.enabled=false", f"--set={RETENTION}=30", "--buckets=3"):
+        expect(failure(server, "table", "alter", "t", change), "Run `strom lake sync fluss.t` and wait")
     assert lookup(server, "t", rows) == []
     assert scan(server, "t") == ordered(rows + rows_of(OLD, [77]))
     lake.sync(server, "t")
@@ -314,6 +331,7 @@ def test_invalid_and_repeated_writes_change_nothing(server):
             (None, (1, 1, OLD, "x"), "must name its original partition"),
             (OLD, (1, 1, OLDER, "x"), f"belongs to partition {OLDER}"),
             (TODAY, (1, 1, TODAY, "x"), "not a time past its retention"),
+            ("20200230", (1, 1, "20200230", "x"), "not a time past its retention"),
             ("../x", (1, 1, "../x", "x"), "not a time past its retention"),
         ]:
             expect(error_of(lambda original=original, row=row: table.put_into(original, [row])).message, reason)

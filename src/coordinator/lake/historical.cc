@@ -57,11 +57,19 @@ Status check_historical_alteration(const TableState& table, const model::TableOp
   } else {
     return {};
   }
-  return make_error(
-      ErrorCode::kInvalidAlterTable,
-      "cannot {} while table {} has a historical partition. Set {}=false first; the partition is "
-      "dropped once the lake has its rows",
-      change, table.path, model::kLakeHistoricalPartitionKey);
+  return make_error(ErrorCode::kInvalidAlterTable, "cannot {} while table {} has a historical partition. {}",
+                    change, table.path, how_to_drop_historical_partition(table));
+}
+
+std::string how_to_drop_historical_partition(const TableState& table) {
+  if (!table_info(table).options.lake_historical_partition) {
+    return fmt::format(
+        "Run `strom lake sync {}` and wait for the next auto-partitioning check, which drops the partition "
+        "once the lake has its rows",
+        table.path);
+  }
+  return fmt::format("Set {}=false first; the partition is dropped once the lake has its rows",
+                     model::kLakeHistoricalPartitionKey);
 }
 
 std::optional<Event> historical_partition_event(const TableState& table) {

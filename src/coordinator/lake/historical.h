@@ -9,6 +9,8 @@
 namespace strom::coordinator {
 
 bool has_historical_partition(const TableState& table);
+// The operator's next step, for the message of a refusal.
+std::string how_to_drop_historical_partition(const TableState& table);
 
 // kInvalidConfig if the option is set, but the table cannot have a historical partition.
 Status check_historical_table(const model::TableOptions& options, const model::TableDescriptor& table);

@@ -171,7 +171,9 @@ Status check_historical_write(const TabletShard& shard, const replica::Replica& 
                       "table {} has {} primary key: use {}", table.path, keyed ? "no" : "a",
                       keyed ? "appends (PRODUCE_LOG)" : "upserts (PUT_KV)");
   }
-  if (model::is_expired_partition(table, target->partition, target->services->now())) return {};
+  if (model::is_expired_partition(table, target->partition, target->services->now()) &&
+      model::is_calendar_time(table.options.auto_partition, target->partition))
+    return {};
   return make_error(
       ErrorCode::kPartitionSpecInvalid,
       "partition {:.200} of table {} is not a time past its retention, so it is not historical; "
