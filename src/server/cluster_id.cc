@@ -92,6 +92,17 @@ bool mark_data_dirs(async::Disk& disk, const std::vector<std::string>& directori
   return contains_remote;
 }
 
+// Servers that mark a mounted directory at the same time share a temporary file, so all but one may fail.
+// FileSystem::create would need hard links or conditional writes, which not every store has.
+Task<Status> write_remote_marker(fs::FileSystem& remote, async::EventLoop& loop, std::string root,
+                                 std::string id) {
+  const Status written = co_await remote.write(loop, marker_path(root), marker_bytes(id));
+  if (written.ok()) co_return written;
+  const auto content = co_await remote.read(loop, marker_path(root));
+  if (content.ok() && content->has_value() && id_in_marker(**content) == id) co_return Status();
+  co_return written;
+}
+
 enum class LostMarker { kFail, kRewrite };
 
 Task<Status> check_or_mark_remote(fs::FileSystem& remote, Metastore& store, async::EventLoop& loop,
@@ -110,7 +121,7 @@ Task<Status> check_or_mark_remote(fs::FileSystem& remote, Metastore& store, asyn
   }
   const auto found = content ? id_in_marker(*content) : std::nullopt;
   if (found && found != id) co_return foreign_directory({root, *found}, id);
-  if (!found) STROM_CO_TRY(co_await remote.write(loop, marker_path(root), marker_bytes(*id)));
+  if (!found) STROM_CO_TRY(co_await write_remote_marker(remote, loop, root, *id));
   // Another server may create the node first, which is as good.
   if (!was_marked) STROM_CO_TRY(co_await store.commit({Operation::create(node, {root.begin(), root.end()})}));
   co_return Status();
