@@ -27,8 +27,11 @@ GATE = """#!{python} -SE
 import json, os, subprocess, sys, time
 closed = lambda name: os.path.exists(os.path.join(os.path.dirname(__file__), name))
 if sys.argv[1] != "catalog":
+    server = os.getppid()
     while closed("tier"):
         time.sleep(0.01)
+        if os.getppid() != server:
+            sys.exit()
     os.execv("{real}", ["{real}", *sys.argv[1:]])
 line = sys.stdin.readline()
 sys.exit("interrupted" if closed(json.loads(line)["op"]) else subprocess.run(["{real}", "catalog"], input=line, text=True).returncode)
