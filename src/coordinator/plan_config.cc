@@ -3,6 +3,7 @@
 
 #include <fmt/ranges.h>
 
+#include "auth/lockout.h"
 #include "auth/security_config.h"
 #include "base/options_dynamic.h"
 #include "base/remote_dirs.h"
@@ -109,7 +110,10 @@ Plan plan_alter_cluster_configs(const State& state, const Settings& settings,
     plan.reply = make_error(ErrorCode::kConfig, "{}", options.error().message);
     return plan;
   }
-  if (const auto security = auth::DynamicSecurity::from(*options); !security.ok()) {
+  const auto current = settings.options.altered(state.config.entries);
+  // This also validates users and quotas.
+  if (const Status security = auth::check_no_lockout(current.ok() ? *current : settings.options, *options);
+      !security.ok()) {
     plan.reply = Error{ErrorCode::kConfig, security.error().message};
     return plan;
   }
