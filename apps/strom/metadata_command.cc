@@ -3,12 +3,14 @@
 #include <fstream>
 #include <iostream>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 
 #include "async/posix_disk.h"
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
 #include "base/logging.h"
+#include "child_process.h"
 #include "commands.h"
 #include "metadata_file.h"
 #include "metastore/embedded.h"
@@ -57,7 +59,11 @@ Status export_metadata(const Arguments& arguments) {
   for (auto& [path, node] : STROM_TRY(metastore::read_embedded(store)))
     nodes.emplace(path, std::move(node.data));
   std::ofstream file;
-  if (arguments.file != "-") file.open(arguments.file, std::ios::binary);
+  if (arguments.file != "-") {
+    // The export has password verifiers and dynamic secrets. An existing file keeps its mode.
+    const Descriptor created(::open(arguments.file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    file.open(arguments.file, std::ios::binary);
+  }
   std::ostream& out = arguments.file == "-" ? std::cout : file;
   write_metadata(nodes, out);
   if (!out.flush()) return make_error(ErrorCode::kStorage, "failed to write {}", arguments.file);

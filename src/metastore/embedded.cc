@@ -1,6 +1,7 @@
 #include "metastore/embedded.h"
 
 #include <rocksdb/db.h>
+#include <sys/stat.h>
 
 #include "async/turns.h"
 #include "base/endian.h"
@@ -172,6 +173,9 @@ class NoLog final : public rocksdb::Logger {
 
 async::Task<Result<std::unique_ptr<Metastore>>> open_embedded(async::Runtime& runtime, async::EventLoop& loop,
                                                               std::string directory) {
+  // It holds password verifiers and dynamic secrets. An existing directory keeps its mode, and the next line
+  // reports failures. Like RocksDB, this bypasses async::Disk.
+  ::mkdir(directory.c_str(), 0700);
   STROM_CO_TRY(runtime.disk().create_directories(directory));
   Opened opened = STROM_CO_TRY(co_await async::run_on(
       runtime.pool(), loop, [&disk = runtime.disk(), directory] { return open_blocking(disk, directory); }));
