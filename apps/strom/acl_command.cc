@@ -2,6 +2,7 @@
 #include <set>
 
 #include "base/display_text.h"
+#include "base/options_value.h"
 #include "commands.h"
 #include "listing.h"
 #include "row_sink.h"
@@ -83,6 +84,29 @@ Status list_acls(const AclArguments& arguments, Session& session) {
   return print_acls(arguments.output, {acls.begin(), acls.end()});
 }
 
+// Servers accept these rules, as Fluss does, but no request would ever match them.
+Status check_rule_can_match(const auth::AclFilter& rule) {
+  const auth::Principal& principal = *rule.principal;
+  if (principal.name == auth::kWildcard && principal.type != auth::kWildcard) {
+    return make_error(ErrorCode::kInvalidConfig, "principal {} matches nobody; use '*' for every principal",
+                      principal.to_string());
+  }
+  if (principal.type != "User" && to_lower(principal.type) == "user") {
+    return make_error(ErrorCode::kInvalidConfig, "principal types are case-sensitive; use User:{}",
+                      principal.name);
+  }
+  // A certificate's distinguished name has commas too.
+  if (principal.name.contains(',') && !principal.name.contains('=')) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--principal takes one name, found '{}'; grant to each in turn", principal.name);
+  }
+  if (rule.operation == auth::Operation::kCreate && rule.resource_type == auth::ResourceType::kTable) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "CREATE has no effect on a table; grant it with --database to allow creating tables");
+  }
+  return {};
+}
+
 Status grant_acls(const AclArguments& arguments, Session& session) {
   const std::string host = arguments.host.value_or(std::string(auth::kWildcard));
   if (host != auth::kWildcard && !auth::canonical_ip(host)) {
@@ -96,10 +120,7 @@ Status grant_acls(const AclArguments& arguments, Session& session) {
       return make_error(ErrorCode::kInvalidConfig,
                         "no resource is named; specify --cluster, --database or --table");
     }
-    if (filter.principal->name == auth::kWildcard && filter.principal->type != auth::kWildcard) {
-      return make_error(ErrorCode::kInvalidConfig, "principal {} matches nobody; use '*' for every principal",
-                        filter.principal->to_string());
-    }
+    STROM_TRY(check_rule_can_match(filter));
     acls.push_back(
         {{*filter.resource_type, *filter.resource_name}, *filter.principal, host, *filter.operation});
   }
@@ -136,7 +157,9 @@ CLI::App* add_acl_subcommand(CLI::App& group, const std::string& name, std::stri
   CLI::Option* cluster =
       command->add_flag("--cluster", arguments.cluster, "The cluster, with all databases and tables.");
   CLI::Option* database =
-      command->add_option("--database", arguments.database, "A database, with all its tables.")
+      command
+          ->add_option("--database", arguments.database,
+                       "A database with all its tables, or * for all databases without their tables.")
           ->excludes(cluster);
   command->add_option("--table", arguments.table, "A table (database.table), or * for all tables.")
       ->excludes(cluster)

@@ -60,11 +60,24 @@ def test_command_line_grants_lists_and_revokes(server, root):
         (["revoke", "--principal", "alice"], "no ACL matches"),
         (["revoke"], "every principal on every resource"),
         (["grant", "--principal", "a", "--operation", "read"], "no resource is named"),
+        (["grant", "--principal", "a,b", "--operation", "read", "--cluster"], "takes one name"),
+        (["grant", "--principal", "user:a", "--operation", "read", "--cluster"], "use User:a"),
+        (["grant", "--principal", "a", "--operation", "create", "--table", "db.t"], "CREATE has no effect"),
         (["grant", "--principal", "a", "--operation", "fly", "--cluster"], "invalid operation 'fly'"),
         (["grant", "--principal", "a", "--operation", "read", "--table", "db.*"], "a rule on a database covers"),
         (["grant", "--principal", "a", "--operation", "read", "--cluster", "--host", "box"], "expected an IP address"),
     ]:
         assert message in admin.failure("acl", *arguments)
+
+
+def test_the_rust_client_is_denied_per_bucket(root, alice):
+    body = wire.produce_body(root.new_table("fluss.t"), ROW)
+    assert code_of(alice.call, wire.PRODUCE_LOG, body) == NOT_AUTHORIZED
+    with wire.Client(root.socket.getpeername()[1]) as rust:
+        rust.call(wire.API_VERSIONS, text(1, "fluss-rust") + text(2, "1.0.0"))
+        access.authenticate(rust, "PLAIN", f"\0alice\0{access.password('alice')}")
+        response = rust.call(wire.PRODUCE_LOG, body)
+    assert code_of(wire.base_offset, response) == NOT_AUTHORIZED
 
 
 def test_revocation_reaches_writers_and_waiting_fetches(root, alice):

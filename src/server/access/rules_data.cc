@@ -8,6 +8,7 @@
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/scan.pb.h"
 #include "server/access/guard.h"
+#include "server/tablet/client_errors.h"
 #include "server/tablet/scanners.h"
 
 namespace strom::server {
@@ -40,7 +41,10 @@ Task<rpc::Response> guard_buckets(GuardedCall call) {
     if (writes && allowed.ok()) allowed = call.require(request.table, auth::Operation::kWrite);
   }
   if (allowed.ok()) co_return co_await call.pass();
-  if (writes && allowed.code() == ErrorCode::kAuthorization) co_return allowed.error();
+  // The Rust and Python writers take any error of the whole request for a network error, and retry forever.
+  const bool per_bucket = call.row.kind == rpc::ApiKind::kWrite &&
+                          client_kind(call.context, request.buckets) == ClientKind::kRust;
+  if (writes && !per_bucket && allowed.code() == ErrorCode::kAuthorization) co_return allowed.error();
   co_return Response{failed_buckets<typename Response::Bucket>(request, allowed.error())}.encode();
 }
 
