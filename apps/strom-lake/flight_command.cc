@@ -85,7 +85,9 @@ Status choose_login(const FlightArguments& arguments, query::FlightOptions& opti
   }
   if (anonymous.ok()) return {};
   // A rejected certificate has the same code as a missing login.
-  if (anonymous.code() != ErrorCode::kAuthenticate || anonymous.error().message.contains(" TLS "))
+  const std::string& reason = anonymous.error().message;
+  if (anonymous.code() != ErrorCode::kAuthenticate || reason.contains(" TLS ") ||
+      reason.contains("requires TLS"))
     return anonymous.error();
   options.verify_login = [cluster](const client::BasicCredentials& user) -> Status {
     ServerArguments login = cluster;
@@ -93,7 +95,9 @@ Status choose_login(const FlightArguments& arguments, query::FlightOptions& opti
     login.login.resolved->password = user.password;
     const auto session = Session::open(login);
     if (session.ok()) return {};
-    return query::query_failure(session.error());
+    // Advice about flags is of no use to a Flight client.
+    const std::string& message = session.error().message;
+    return query::query_failure({session.code(), message.substr(0, message.rfind(". Check "))});
   };
   return {};
 }

@@ -162,6 +162,12 @@ Status ServerTls::open_client(const Options& options) {
     client_.tls_context = STROM_TRY(tls::Context::load(std::move(settings)));
   }
   peer_ = security_for(internal);
+  // Child processes load these files themselves, and would fail while a rotation has replaced only one.
+  if (const auto own = listener(internal); own != nullptr && !own->accept.require_certificate) {
+    peer_.certificate_file.clear();
+    peer_.key_file.clear();
+    peer_.key_password.clear();
+  }
   if (!logs_in) return {};
   peer_.mechanism = given.mechanism;
   peer_.user = given.user;

@@ -92,12 +92,24 @@ def test_the_http_api_has_its_callers_rights(secured):
     assert "Permission Error" in query("bob", f"FROM read_parquet('{file}')")
 
 
+def test_queries_run_during_a_half_finished_certificate_rotation(secured, tmp_path):
+    make_secrets(tmp_path / "new")
+    certificate = secured.ca.with_name("tls.crt")
+    previous = certificate.read_text()
+    certificate.write_text((tmp_path / "new/tls.crt").read_text())
+    try:
+        assert UserApi(secured, "alice", ca=secured.ca).sql("SELECT count(*) FROM orders")[0] == 200
+    finally:
+        certificate.write_text(previous)
+
+
 def test_flight_sql_has_each_clients_rights(secured, tmp_path):
     admin = User(secured, "admin", secured.ca)
     with flight(secured) as query:
         check_rights(lambda user, text: query(user, password(user), text), "UNAUTHORIZED")
         for user, secret in [(None, None), ("alice", f"wrong-{CANARY}"), (None, "Bearer " + "0" * 64)]:
             assert "UNAUTHENTICATED" in query(user, secret, "SELECT 1")
+        assert "--user" not in query("alice", f"wrong-{CANARY}", "SELECT 1")
         assert query(None, basic("alice")["Authorization"], "SELECT count(*) FROM orders") == [[2]]
         (tmp_path / "password").write_text(password("erin"))
         admin.strom("user", "create", "erin", "--new-password-file", tmp_path / "password")
