@@ -16,11 +16,14 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "async/run_blocking.h"
+#include "async/system_runtime.h"
 #include "base/logging.h"
 #include "base/options.h"
 #include "local_http.h"
 #include "local_security.h"
 #include "metastore/local_zookeeper.h"
+#include "metastore/zookeeper.h"
 #include "session.h"
 
 namespace strom::app {
@@ -117,11 +120,38 @@ Status write_config(const Server& server, const std::vector<OptionSetting>& comm
   return write_server_config(server.home / "server.yaml", settings);
 }
 
+// Whether the previous start was a secured one. A new ZooKeeper password could not open its znodes.
+Result<bool> was_secured(const fs::path& directory) {
+  const fs::path config = directory / "coordinator/server.yaml";
+  if (!read_file(config).contains("/security/admin.password")) return false;
+  const fs::path password = directory / "security/zookeeper.password";
+  if (std::error_code none; fs::exists(password, none)) return true;
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "the cluster was started with --secure, but {} is missing; restore the directory, or create "
+      "that file with the value of strom.zookeeper.digest.password in {}",
+      password.string(), config.string());
+}
+
+// Servers restrict only the znodes that they create.
+Status secure_existing_znodes(const Server& server, const std::vector<std::string>& options) {
+  std::vector<OptionSetting> settings = STROM_TRY(read_option_file(server.home / "server.yaml"));
+  for (const std::string& option : options) settings.push_back(STROM_TRY(parse_option_override(option)));
+  const auto config = metastore::ZooKeeperConfig::from(STROM_TRY(Options::from_settings(settings)));
+  if (!config.set_acl) return {};
+  async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
+  async::EventLoop& loop = runtime.loop(0);
+  STROM_TRY(
+      async::run_blocking(loop, [&] { return metastore::apply_zookeeper_acls(runtime, loop, config); }));
+  return {};
+}
+
 // What every server.yaml has. Takes the secret ones out of `options`.
 Result<std::vector<OptionSetting>> common_settings(const LocalCluster& cluster, const fs::path& directory,
                                                    std::vector<std::string>& options) {
   std::vector<OptionSetting> settings;
-  if (cluster.secure || is_secured_cluster(directory))
+  const bool secured_before = STROM_TRY(was_secured(directory));
+  if (cluster.secure || secured_before || is_secured_cluster(directory))
     settings = STROM_TRY(secure_cluster(directory, fmt::format("localhost:{}", cluster.port)));
   if (!cluster.config.empty()) {
     const std::vector<OptionSetting> lines = STROM_TRY(read_option_file(cluster.config));
@@ -231,6 +261,7 @@ Status check_is_cluster(const fs::path& directory) {
 // Returns the URL of the coordinator's HTTP listener, if it has one.
 Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const fs::path& directory) {
   std::vector<std::string> options = cluster.options;
+  const bool existed = fs::exists(directory / "zookeeper");
   const auto common = STROM_TRY(common_settings(cluster, directory, options));
   const auto http = STROM_TRY(take_http_addresses(options, static_cast<size_t>(cluster.tablet_servers) + 1));
   const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
@@ -251,6 +282,7 @@ Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const 
     homes.push_back(server.home);
   }
   STROM_TRY(wait_until_complete(cluster, homes, login));
+  if (cluster.secure && existed) STROM_TRY(secure_existing_znodes(servers[0], options));
   return http[0] ? wait_for_http(*http[0], log, log_start) : std::nullopt;
 }
 

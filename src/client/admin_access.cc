@@ -29,6 +29,15 @@ Result<proto::AlterUserRequest> password_request(const std::string& name, rpc::U
   return request;
 }
 
+// The coordinator responds too, which matters when a login problem keeps the tablet servers out.
+template <ApiKey kKey>
+Task<Result<ResponseOf<kKey>>> ask_any_role(Connection& connection, RequestOf<kKey> request,
+                                            Deadline deadline) {
+  const auto tablet_server = co_await connection.metadata().any_tablet_server(connection.attempt(deadline));
+  if (tablet_server.ok()) co_return co_await ask_any<kKey>(connection, std::move(request), deadline);
+  co_return co_await ask_coordinator<kKey>(connection, std::move(request), Repeat::kAlways, deadline);
+}
+
 }  // namespace
 
 Task<Status> Admin::create_acls(std::vector<auth::Acl> acls, Deadline deadline) {
@@ -47,7 +56,7 @@ Task<Result<std::vector<auth::Acl>>> Admin::list_acls(auth::AclFilter filter, De
   proto::ListAclsRequest request;
   rpc::write_acl_filter(filter, *request.mutable_acl_filter());
   const auto response =
-      STROM_CO_TRY(co_await ask_any<ApiKey::kListAcls>(connection_, std::move(request), deadline));
+      STROM_CO_TRY(co_await ask_any_role<ApiKey::kListAcls>(connection_, std::move(request), deadline));
   std::vector<auth::Acl> acls;
   for (const auto& message : response.acl()) acls.push_back(STROM_CO_TRY(rpc::read_acl(message)));
   std::ranges::sort(acls);
@@ -79,7 +88,7 @@ Task<Result<std::vector<auth::Acl>>> Admin::drop_acls(std::vector<auth::AclFilte
 }
 
 Task<Result<std::vector<UserInfo>>> Admin::list_users(Deadline deadline) {
-  const auto response = STROM_CO_TRY(co_await ask_any<ApiKey::kListUsers>(connection_, {}, deadline));
+  const auto response = STROM_CO_TRY(co_await ask_any_role<ApiKey::kListUsers>(connection_, {}, deadline));
   std::vector<UserInfo> users;
   for (const proto::PbUser& user : response.users()) {
     users.push_back(

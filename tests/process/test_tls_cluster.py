@@ -3,6 +3,7 @@
 import json
 import pathlib
 import stat
+import types
 
 import pytest
 
@@ -11,6 +12,7 @@ from certificates import Authority
 from cluster import Cluster, free_ports
 from harness import poll
 from local_proxy import Proxy
+from roles import ZooKeeper
 
 TABLE = ["table", "create", "events", "--column", "a INT", "--buckets", "3", "--set", "table.replication.factor=3"]
 
@@ -59,6 +61,22 @@ def test_a_secured_local_cluster_fails_over_and_the_proxy_follows_a_server_that_
             cluster.end("tablet-2")
             assert numbers(proxy, *login) == numbers(cluster) == list(range(200))
             assert f"route added server=localhost:{cluster.port_of('tablet-0')}" in proxy.text()
+
+
+@pytest.mark.full
+def test_an_existing_local_cluster_is_secured_and_needs_its_secrets(tmp_path, monkeypatch):
+    with Cluster(tmp_path, 1) as cluster:
+        cluster.stop()
+        SecuredCluster.start(cluster)
+        zookeeper = types.SimpleNamespace(port=cluster.port + 2)
+        assert ZooKeeper._call(zookeeper, 4, "/fluss", b"\0") == -102  # reading needs authentication
+        monkeypatch.setenv("STROM_PROFILES_FILE", str(cluster.home / "security/profiles"))
+        cluster.end("tablet-0")
+        assert "admin" in cli.strom(cluster, "user", "list")
+        assert "principal" in cli.strom(cluster, "acl", "list")
+        cluster.stop()
+        (cluster.home / "security").rename(tmp_path / "moved")
+        assert "zookeeper.password is missing" in cluster.start(status=1)
 
 
 @pytest.mark.full
