@@ -19,10 +19,10 @@ std::string login_variable(const char* name) {
 }
 
 // What the flags and, below them, the environment set; by the keys of a profile.
-Profile given_settings(const LoginArguments& flags) {
+Profile given_settings(const LoginArguments& flags, bool with_environment = true) {
   Profile given;
   const auto add = [&](const char* key, const std::string& flag, const char* variable) {
-    const std::string value = flag.empty() ? login_variable(variable) : flag;
+    const std::string value = flag.empty() && with_environment ? login_variable(variable) : flag;
     if (!value.empty()) given[key] = value;
   };
   add("user", flags.user, "STROM_USER");
@@ -60,6 +60,16 @@ Profile merged_settings(Profile given, Profile profile) {
   if (given.contains("tls-cert")) profile.erase("tls-key");
   given.merge(profile);
   return given;
+}
+
+// A profile that a flag names ranks above the environment, like the flag itself.
+Profile effective_settings(const LoginArguments& flags, Profile profile) {
+  if (flags.profile.empty()) return merged_settings(given_settings(flags), std::move(profile));
+  Profile named = merged_settings(given_settings(flags, /*with_environment=*/false), std::move(profile));
+  std::erase_if(named, [](const auto& entry) { return entry.second.empty(); });
+  Profile environment = given_settings({});
+  if (named.contains("tls-ca") || named.contains("tls-cert")) environment.erase("tls");
+  return merged_settings(std::move(named), std::move(environment));
 }
 
 Status set_sasl(Profile& settings, const LoginArguments& flags, rpc::ClientSecurity& security) {
@@ -142,7 +152,7 @@ void add_login_options(CLI::App& command, LoginArguments& arguments) {
 Result<ServerArguments> resolve_login(ServerArguments arguments, LoginParts parts) {
   LoginArguments& login = arguments.login;
   if (!login.resolved) {
-    Profile settings = merged_settings(given_settings(login), STROM_TRY(applicable_profile(arguments)));
+    Profile settings = effective_settings(login, STROM_TRY(applicable_profile(arguments)));
     rpc::ClientSecurity security;
     STROM_TRY(set_tls(settings, login, security));
     if (parts == LoginParts::kAll) STROM_TRY(set_sasl(settings, login, security));

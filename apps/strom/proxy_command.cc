@@ -79,6 +79,9 @@ Command add_proxy_command(CLI::App& app) {
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
   add_tls_options(*command, arguments->server.login);
+  command->get_option("--profile")->each([command, &server = arguments->server](const std::string&) {
+    server.default_servers = command->count("--server") == 0;
+  });
   return [command, arguments] { return run_command(*command, [&] { return run_proxy(*arguments); }); };
 }
 

@@ -8,6 +8,7 @@
 #include "base/logging.h"
 #include "base/options_value.h"
 #include "base/quantity.h"
+#include "profile_file.h"
 #include "s3/token_file_systems.h"
 
 namespace strom::app {
@@ -19,11 +20,26 @@ constexpr size_t kLongestError = 1500;  // errors may quote input of any size
 
 // TLS errors have their own.
 std::string_view remedy_for(const Error& error, const rpc::ClientSecurity& security) {
-  if (error.code != ErrorCode::kAuthenticate)
+  if (error.code != ErrorCode::kAuthenticate && error.code != ErrorCode::kRetriableAuthenticate)
     return ". Check that the server is running, or set its address with --server or $STROM_SERVER";
-  if (error.message.contains(" TLS ")) return "";
+  for (const std::string_view explained : {" TLS ", "requires TLS", "too many failed logins"}) {
+    if (error.message.contains(explained)) return "";
+  }
   return security.user.empty() ? ". Log in with --user, $STROM_USER or --profile"
                                : ". Check --user, the password and --sasl-mechanism, or the profile";
+}
+
+// Empty unless the profile `default` was left out because the command names other servers.
+std::string skipped_profile_note(const ServerArguments& resolved) {
+  const char* named = std::getenv("STROM_PROFILE");
+  if (!resolved.login.profile.empty() || (named != nullptr && *named != '\0')) return "";
+  auto profile = load_profile("");
+  if (!profile.ok() || !profile->has_value()) return "";
+  const std::string servers = (**profile)["server"];
+  if (servers.empty() || servers == resolved.servers) return "";
+  return fmt::format(
+      ". The profile [default] was not used, because it is for {}; pass --profile default to use it",
+      servers);
 }
 
 }  // namespace
@@ -68,6 +84,10 @@ void add_server_options(CLI::App& command, ServerArguments& arguments) {
   add_server_option(command, arguments);
   command.add_option("--timeout", arguments.timeout, "Request timeout, such as 30s.")->capture_default_str();
   add_login_options(command, arguments.login);
+  // The server of a profile that a flag names takes precedence over $STROM_SERVER.
+  command.get_option("--profile")->each([&command, &arguments](const std::string&) {
+    arguments.default_servers = command.count("--server") == 0;
+  });
 }
 
 Result<Millis> parse_timeout(const ServerArguments& arguments) {
@@ -90,8 +110,11 @@ Result<std::unique_ptr<Session>> Session::open(const ServerArguments& arguments)
                                     deadline);
   });
   if (!connection.ok()) {
-    return make_error(connection.code(), "{}{}", connection.error().message,
-                      remedy_for(connection.error(), security));
+    const bool profile_may_help =
+        connection.code() == ErrorCode::kAuthenticate && (!arguments.login.resolved || security.user.empty());
+    return make_error(connection.code(), "{}{}{}", connection.error().message,
+                      remedy_for(connection.error(), security),
+                      profile_may_help ? skipped_profile_note(resolved) : "");
   }
   session->connection_ = std::move(*connection);
   session->admin_.emplace(*session->connection_);

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "auth/access_control.h"
+#include "base/display_text.h"
 #include "base/quantity.h"
 
 namespace strom::auth {
@@ -36,8 +37,12 @@ Result<Session> AccessControl::log_in_with(const LoginAttempt& attempt, Hash has
   if (is_locked_out(source, attempt.user)) {
     metrics_.locked_out_logins.add();
     record_rejected_login(attempt, "locked out");
+    const std::scoped_lock lock(mutex_);
+    const bool whole_host = failures_by_host_.count(source, clock_.monotonic_ns()) >=
+                            config_.max_login_failures * kHostFailureFactor;
     return make_error(ErrorCode::kRetriableAuthenticate,
-                      "authentication failed: too many failed logins from {}; retry in {}", host,
+                      "authentication failed: too many failed logins {}from {}; retry in {}",
+                      whole_host ? "" : fmt::format("for user '{}' ", excerpt(attempt.user)), host,
                       format_duration(config_.login_failure_window));
   }
   const std::shared_ptr<const Users> known = users();

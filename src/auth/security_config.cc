@@ -190,7 +190,17 @@ bool is_loopback_host(const std::string& host) {
 }
 
 void add_warnings(const Options& options, SecurityConfig& config) {
+  const bool https = options.get(option::kHttpTls) == "true" && options.get(option::kHttpListen).has_value();
+  if (!options.get(option::kSslCertificatePath).empty() &&
+      options.get(option::kSslEnabledListeners).empty() && !https) {
+    config.warnings.emplace_back(
+        "a certificate is set but no listener uses TLS, set security.ssl.enabled.listeners");
+  }
   if (!config.requires_login() && !config.authorizer) return;
+  if (config.authorizer && config.super_users.empty()) {
+    config.warnings.emplace_back(
+        "there is no super user to grant ACLs, set super.users or strom.security.admin.password-file");
+  }
   std::string tls_names(raw_setting(options, "security.ssl.enabled.listeners"));
   std::ranges::replace(tls_names, ';', ',');
   const std::vector<std::string_view> with_tls = list_entries(tls_names, ',');

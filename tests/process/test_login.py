@@ -1,8 +1,10 @@
 """SASL logins, the limits on connections that have not logged in, users, and security options."""
 
 import contextlib
+import pathlib
 import stat
 import struct
+import subprocess
 
 import pytest
 
@@ -10,8 +12,9 @@ import access
 import cli
 import wire
 from access import MARKER, NOT_AUTHENTICATED, Shell, code_of, error_of, log_in, password
+from certificates import Authority
 from harness import poll
-from server import free_port
+from server import BINARY, free_port
 
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
 MODULE = "org.apache.fluss.security.auth.sasl.plain.PlainLoginModule"
@@ -94,9 +97,10 @@ def test_failed_logins_lock_out_the_user(make_server):
     for _ in range(2):
         assert "invalid user name or password" in error_of(log_in, server.port, "alice", "guess").message
     locked = error_of(log_in, server.port, "alice")
-    assert (locked.code, "too many failed logins from 127.0.0.1" in locked.message) == (NOT_AUTHENTICATED, True)
-    assert code_of(log_in, server.port, "root") is None
+    assert (locked.code, "too many failed logins for user 'alice' from 127.0.0.1" in locked.message) == (NOT_AUTHENTICATED, True)
     assert (access.metric(server, "failedLogins"), access.metric(server, "lockedOutLogins")) == (3, 1)
+    assert "Check " not in Shell(server.port, "alice").failure("database", "list", "--timeout", "1s")
+    assert code_of(log_in, server.port, "root") is None
 
 
 def test_guesses_on_a_client_listener_do_not_lock_out_servers(make_server):
@@ -118,7 +122,7 @@ def test_first_user_and_changes_without_restart(make_server, tmp_path):
     generated = admin.strom("user", "create", "bob", "--generate").strip()
     assert [code_of(log_in, server.port, "alice", mechanism=one) for one in MECHANISMS] == [None] * 3
     assert "already exists" in admin.failure("user", "create", "alice", stdin="other\n")
-    assert "defined in the server configuration" in admin.failure("user", "passwd", "admin", stdin="other\n")
+    assert "strom.security.admin.password-file and restart" in admin.failure("user", "passwd", "admin", stdin="other\n")
     assert "invalid user name" in admin.failure("user", "create", "../x", stdin="other\n")
     assert "has no password" in admin.failure("user", "create", "carol")
     assert "invalid password" in admin.failure("user", "create", "carol", stdin="x" * 2000)
@@ -180,6 +184,45 @@ def test_fluss_configuration_with_jaas_and_dynamic_credentials(make_server):
             access.alter_config(root, key, f"bob:{password('bob')}", subtract)
             assert access.is_closed(bob)
     assert MARKER not in server.text()
+
+
+def test_dynamic_credentials_cannot_lock_out_servers_or_the_last_super_user(make_server):
+    server = access.secure(make_server())
+    key, subtract = "security.sasl.plain.credentials", 3
+    with log_in(server.port, "root") as root:
+        for change, message in [
+            (["carl:pw"], "login of peer"),
+            ([f"root:{password('root')},peer:other"], "login of peer"),
+            (["peer", subtract], "login of peer"),
+            (["root", subtract], "last super user"),
+        ]:
+            assert message in error_of(access.alter_config, root, key, *change).message
+        access.alter_config(root, key, access.accounts("carl")[key])
+    assert code_of(log_in, server.port, "carl") is None
+    Shell(server.port, "root").strom("cluster", "config", "--unset", key)
+    assert code_of(log_in, server.port, "carl") == NOT_AUTHENTICATED
+
+
+def test_files_with_verifiers_are_private(server, tmp_path):
+    server.stop()
+    data, exported = pathlib.Path(server.options["data.dir"]), tmp_path / "export"
+    subprocess.run([BINARY, "metadata", "export", data, exported], check=True, umask=0o022)
+    assert [stat.S_IMODE(path.stat().st_mode) for path in (data / "metadata.store", exported)] == [0o700, 0o600]
+
+
+def test_risky_options_are_logged(make_server, tmp_path):
+    file = tmp_path / "admin.password"
+    file.write_text("secret\n")
+    file.chmod(0o644)
+    unused = Authority(tmp_path).server_options() | {"security.ssl.enabled.listeners": ""}
+    server = access.start(make_server({**SASL, **unused, "strom.security.admin.password-file": file}))
+    assert "other users can read or change the admin password" in server.text()
+    assert "no listener uses TLS" in server.text()
+    admin = Shell(server.port, "admin", "secret")
+    assert "set authorizer.enabled" in admin.failure("acl", "list")
+    server.stop()
+    access.start(server.with_options({"authorizer.enabled": "true", "strom.security.admin.password-file": ""}))
+    assert "there is no super user" in server.text()
 
 
 @pytest.mark.parametrize(

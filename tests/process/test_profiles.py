@@ -143,6 +143,23 @@ def test_the_default_profile_does_not_send_its_password_to_other_servers(shell, 
     assert "as user 'alice' failed" in shell.error("--server", f"localhost:{server.port}", "--profile", "default")
 
 
+def test_a_skipped_default_profile_is_named(shell, secured):
+    shell.write_profiles("[default]\nserver = localhost:1\n")
+    error = shell.error("--server", f"localhost:{secured.port}", USER="alice", PASSWORD=PASSWORD)
+    assert "requires TLS" in error and "pass --profile default" in error
+    assert "Check --user" not in error
+
+
+def test_a_profile_flag_takes_precedence_over_variables(shell, secured, server, ca):
+    shell.write_profiles(f"[own]\nserver = localhost:{secured.port}\ntls-ca = {ca.path}\nuser = alice\npassword = {PASSWORD}\n")
+    assert shell.works("--profile", "own", SERVER=f"localhost:{server.port}", USER="bob", PASSWORD="wrong")
+    assert "as user 'bob' failed" in shell.error(PROFILE="own", USER="bob", PASSWORD="wrong")
+
+
+def test_the_doctor_reports_logins_without_acls(shell, at):
+    assert "[authorizer]" in shell.run("doctor", *at, USER="alice", PASSWORD=PASSWORD).stdout
+
+
 def test_unsafe_and_malformed_profile_files_are_refused(shell, at):
     login = {"USER": "alice", "PASSWORD": PASSWORD}
     shell.write_profiles("[default]\nuser = alice\n", 0o644)

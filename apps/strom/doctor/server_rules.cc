@@ -3,6 +3,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/options_value.h"
 #include "doctor/rules.h"
 #include "model/endpoint.h"
 
@@ -178,6 +179,22 @@ void check_addresses(const Evidence& evidence, Findings& findings) {
          fmt::format("{} advertises {}, which does not lead to it from this machine: {}",
                      member_name(*member), member->address->to_string(), error->second),
          "Correct advertised.listeners, or the DNS entry, firewall or port mapping of that address."});
+  }
+}
+
+void check_authorizer(const Evidence& evidence, Findings& findings) {
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    const std::string protocols = to_lower(option_of(*member, "security.protocol.map"));
+    const auto requires_login = [](std::string_view entry) {
+      return entry.ends_with("sasl") || entry.ends_with("mtls");
+    };
+    if (std::ranges::none_of(split(protocols, ','), requires_login)) continue;
+    if (to_lower(option_of(*member, "authorizer.enabled")) == "true") continue;
+    findings.push_back(
+        {Level::kNote, "authorizer",
+         fmt::format("{} requires logins but applies no ACLs, so every user has full access",
+                     member_name(*member)),
+         "Set authorizer.enabled and super.users, restart, and grant rights with `strom acl grant`."});
   }
 }
 

@@ -4,6 +4,7 @@
 #include <system_error>
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/logging.h"
@@ -41,6 +42,11 @@ Result<std::string> admin_password(async::Disk& disk, const std::string& path, b
     }
     STROM_TRY(write_private_file(path, O_EXCL | O_SYNC, auth::random_hex(16) + "\n"));
     log_info("auth", "generated a password user={} file={}", auth::kAdminUser, path);
+  }
+  if (struct stat facts{};
+      ::stat(path.c_str(), &facts) == 0 && (facts.st_mode & (S_IROTH | S_IWOTH | S_IWGRP)) != 0) {
+    log_warn("auth", "other users can read or change the admin password, run chmod 600 file={} mode={:04o}",
+             path, facts.st_mode & 07777);
   }
   const Buffer content = STROM_TRY(disk.read_file(path, 64 * 1024));
   const std::string_view text = as_text(content);

@@ -27,7 +27,8 @@ Status check_authorizer_enabled(const auth::AccessControl& access) {
   if (access.authorizes()) return {};
   return make_error(
       ErrorCode::kSecurityDisabled,
-      "authorization is disabled: all operations are allowed, and there are no ACLs to list or alter");
+      "authorization is disabled: all operations are allowed, and there are no ACLs to list or alter; "
+      "set authorizer.enabled and restart");
 }
 
 Status check_acl_request_size(int entries, int limit) {

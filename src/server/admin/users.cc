@@ -75,8 +75,12 @@ Result<AccessStore::Edits> plan_user_change(const auth::Users& users, const User
   if (change.action == UserAction::kCreate && (exists || configured) && change.lenient)
     return AccessStore::Edits();
   if (configured) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "user {} is defined in the server configuration; change it there", change.name);
+    const bool from_file = users.configured().everywhere.contains(change.name);
+    return make_error(
+        ErrorCode::kInvalidConfig, "user {} is defined in the server configuration; {}", change.name,
+        from_file ? "edit the file in strom.security.admin.password-file and restart the servers"
+                  : "change security.sasl.plain.credentials or the JAAS option in the servers' files and "
+                    "restart them");
   }
   if (change.action != UserAction::kCreate && !exists) {
     if (change.action == UserAction::kDrop && change.lenient) return AccessStore::Edits();
