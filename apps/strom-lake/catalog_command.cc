@@ -61,7 +61,7 @@ Status change_lake_table(columnar::Catalog& catalog, const model::TablePath& pat
   if (op == "check") {
     lake::Evolution evolution = evolution_of(request.at("committed"), kPrepare, previous);
     evolution.proposed = descriptor;
-    const Status checked = catalog.evolve_table(path, evolution);
+    Status checked = catalog.evolve_table(path, evolution);
     if (checked.code() != ErrorCode::kInvalidTable) return checked;
     return make_error(ErrorCode::kInvalidAlterTable, "cannot alter lake table {}: {}", path,
                       checked.error().message);

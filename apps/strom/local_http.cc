@@ -83,7 +83,7 @@ std::optional<std::string> wait_for_http(const HostPort& address, const std::str
     // The log has the scheme, unless the log level hides the line.
     const bool open =
         address.port != 0 && async::run_blocking(loop, [&] { return accepts_connections(loop, target); });
-    const std::optional<std::string> url = logged_http_url(log, log_start);
+    std::optional<std::string> url = logged_http_url(log, log_start);
     if (url && address.port == 0) return url;
     if (open && (url || ++silent > 5))
       return (url && url->starts_with("https:") ? "https://" : "http://") + target.to_string();

@@ -15,10 +15,10 @@ constexpr size_t kPool = 8000;
 // A budget outgrows its share, all stay within shares plus pool, and every loan is repaid.
 Task<bool> borrow_at_random(EventLoop& loop, uint32_t seed) {
   const auto pool = std::make_shared<BudgetPool>(kPool);
-  std::vector<std::shared_ptr<Budget>> budgets;
-  std::vector<std::shared_ptr<Account>> accounts;
-  for (int i = 0; i < 4; ++i) budgets.push_back(Budget::create(loop, kShare, [] {}, pool));
-  for (size_t i = 0; i < 8; ++i) accounts.push_back(budgets[i % 4]->open_account());
+  std::vector<std::shared_ptr<Budget>> budgets(4);
+  std::vector<std::shared_ptr<Account>> accounts(8);
+  for (auto& budget : budgets) budget = Budget::create(loop, kShare, [] {}, pool);
+  for (size_t i = 0; i < accounts.size(); ++i) accounts[i] = budgets[i % 4]->open_account();
   EXPECT_TRUE(accounts[0]->try_reserve(4 * kShare).has_value());
 
   std::mt19937 random(seed);

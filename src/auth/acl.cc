@@ -103,7 +103,7 @@ bool AclFilter::matches(const Acl& acl, bool ignore_case) const {
 }
 
 std::optional<std::string> canonical_ip(std::string_view text) {
-  const std::string address(text.substr(0, text.find('%')));  // without an IPv6 zone
+  std::string address(text.substr(0, text.find('%')));  // without an IPv6 zone
   std::array<char, INET6_ADDRSTRLEN> out{};
   in6_addr bytes{};
   if (inet_pton(AF_INET, address.c_str(), &bytes) == 1) return address;

@@ -37,9 +37,9 @@ std::string hmac(Hash hash, std::string_view key, std::string_view data) {
 
 std::string pbkdf2(Hash hash, std::string_view password, std::string_view salt, int32_t iterations) {
   std::string out(digest_size(hash), '\0');
-  const int done =
-      PKCS5_PBKDF2_HMAC(password.data(), size_as_int(password), as_bytes(salt).data(), size_as_int(salt),
-                        iterations, algorithm_of(hash), size_as_int(out), writable_bytes(out));
+  const char* const text = password.data();  // with a length, so it needs no terminator
+  const int done = PKCS5_PBKDF2_HMAC(text, size_as_int(password), as_bytes(salt).data(), size_as_int(salt),
+                                     iterations, algorithm_of(hash), size_as_int(out), writable_bytes(out));
   STROM_CHECK(done == 1, "OpenSSL failed to derive a key");
   return out;
 }

@@ -76,7 +76,8 @@ Result<std::string> rewrite_addresses(rpc::ApiKey api, ByteView body, const MapA
   const AddressFields* fields = address_fields(api);
   STROM_CHECK(fields != nullptr, "{} has no addresses", api);
   std::string out;
-  protozero::pbf_reader reader(protozero::data_view(as_text(body).data(), body.size()));
+  const std::string_view text = as_text(body);
+  protozero::pbf_reader reader(protozero::data_view(text.data(), text.size()));
   for (const char* start = reader.data().data(); reader.next(); start = reader.data().data()) {
     const uint32_t tag = reader.tag();
     if (std::ranges::find(fields->servers, tag) == fields->servers.end()) {

@@ -5,6 +5,7 @@
 #include "rpc/frame.h"
 #include "rpc/messages/fetch_log.h"
 #include "rpc/messages/produce_log.h"
+#include "rpc/proto/access.pb.h"
 #include "rpc/proto/acl.pb.h"
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/connection.pb.h"

@@ -16,6 +16,7 @@ constexpr int kTablesEach = 100;
 struct SecuredServer {
   SecuredServer() {
     std::vector<auth::Acl> acls;
+    acls.reserve(size_t{kPrincipals} * kTablesEach);
     for (int i = 0; i < kPrincipals * kTablesEach; ++i) {
       acls.push_back({.resource = auth::Resource::table({"sales", fmt::format("orders_{}", i)}),
                       .principal = {.name = fmt::format("user_{}", i / kTablesEach)},

@@ -31,7 +31,8 @@ def server_states(port):
 def start_standby_coordinator(cluster, *options):
     port = free_port()
     config = cluster.home / "coordinator/server.yaml"
-    cluster.launch("standby", [BINARY, "coordinator", "--config", config, "-D", f"bind.listeners=FLUSS://localhost:{port}", *options])
+    listener = f"bind.listeners=FLUSS://localhost:{port}"
+    cluster.launch("standby", [BINARY, "coordinator", "--config", config, "-D", listener, *options])
     poll(lambda: "running as standby" in cluster.log("standby"), "the second coordinator has not started")
     return port
 

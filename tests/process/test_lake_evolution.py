@@ -34,7 +34,9 @@ if sys.argv[1] != "catalog":
             sys.exit()
     os.execv("{real}", ["{real}", *sys.argv[1:]])
 line = sys.stdin.readline()
-sys.exit("interrupted" if closed(json.loads(line)["op"]) else subprocess.run(["{real}", "catalog"], input=line, text=True).returncode)
+if closed(json.loads(line)["op"]):
+    sys.exit("interrupted")
+sys.exit(subprocess.run(["{real}", "catalog"], input=line, text=True).returncode)
 """
 
 
@@ -136,7 +138,8 @@ def test_comments_and_nullability_reach_the_lake_with_a_snapshot(site, reader):
 def test_a_change_that_the_format_cannot_take_changes_nothing(site):
     option, name, reason = {"paimon": ("paimon.file-index.bloom-filter.columns", "_VALUE_KIND", "is reserved"),
                             "iceberg": ("iceberg.write.metadata.metrics.column.b", "id_bucket", "partition field")}[site.format]
-    table = Evolving(site, "refused", integers(*"ab"), keyed=True, properties={option: "b" if site.format == "paimon" else "full"})
+    value = "b" if site.format == "paimon" else "full"
+    table = Evolving(site, "refused", integers(*"ab"), keyed=True, properties={option: value})
     files = sorted(site.location("refused").rglob("*"))
     assert reason in cli.failure(site, "table", "alter", "refused", "--rename-column", f"a={name}")
     assert f"reset the property {option}" in cli.failure(site, "table", "alter", "refused", "--drop-column", "b")

@@ -34,7 +34,8 @@ def check(server, table, expected):
 
 
 def test_rows_that_pyfluss_wrote_are_found_in_the_log_and_the_kv_store(server):
-    tables = {"log": ["--bucket-by", "k"], "keyed": ["--primary-key", "k"], "prefixed": ["--primary-key", "k,n", "--bucket-by", "k"]}
+    tables = {"log": ["--bucket-by", "k"], "keyed": ["--primary-key", "k"],
+              "prefixed": ["--primary-key", "k,n", "--bucket-by", "k"]}
     for table, layout in tables.items():
         sql.create(server, table, COLUMNS, "--buckets", "5", *layout)
     pyfluss(server, ["append", "log", rows(1)], ["upsert", "keyed", rows(1)], ["upsert", "prefixed", rows(1)])
@@ -52,7 +53,8 @@ def test_rows_that_pyfluss_wrote_are_found_in_the_log_and_the_kv_store(server):
 def test_pyfluss_and_java_agree_on_the_buckets_of_lake_tables(server, lake_format):
     """Paimon's keys are whole words, and Iceberg's hash is the standard one. Lake readers rely on this to skip buckets."""
     for table, layout in (("log", "--bucket-by"), ("keyed", "--primary-key")):
-        create_lake_table(server, table, COLUMNS, "--buckets", "5", layout, "k", properties={"table.datalake.format": lake_format})
+        create_lake_table(server, table, COLUMNS, "--buckets", "5", layout, "k",
+                          properties={"table.datalake.format": lake_format})
     pyfluss(server, ["append", "log", rows(1)], ["upsert", "keyed", rows(1)])
     sync(server, "log")
     sync(server, "keyed")
