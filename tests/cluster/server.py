@@ -1,6 +1,9 @@
 """Strom as a process: started in a directory of its own, asked, stopped, killed. Whatever was started ends with the case."""
+import contextlib
+import itertools
 import os
 import pathlib
+import random
 import resource
 import signal
 import socket
@@ -15,9 +18,15 @@ BINARY = os.environ.get("STROM_BIN", str(ROOT / "build/release/strom"))
 START_LIMIT_S, STOP_LIMIT_S = 30, 20
 
 
+# Below the ephemeral range, where an outgoing connection could take a port before its server starts.
+PORTS = itertools.cycle(random.SystemRandom().sample(range(10_000, 20_000), 10_000))
+
+
 def free_port():
-    with socket.create_server(("localhost", 0)) as held:
-        return held.getsockname()[1]
+    for port in itertools.islice(PORTS, 10_000):
+        with contextlib.suppress(OSError), socket.create_server(("localhost", port)):
+            return port
+    raise AssertionError("no free port")
 
 
 def read_page(port, page):

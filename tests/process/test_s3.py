@@ -29,7 +29,7 @@ def test_lost_kv_store_is_restored_and_dropped_table_is_deleted(make_server, min
 
 
 def test_new_replica_takes_over_from_a_snapshot(make_cluster, minio):
-    cluster = make_cluster(QUICK | minio.options(), servers=2)
+    cluster = make_cluster(QUICK | minio.options() | {"strom.kv.standby.enabled": "false"}, servers=2)
     with cluster.client() as client:
         table = new_table(client, replicas=2, wait=False)
     poll(lambda: cluster.serves("db.t"), "the table is not served")
