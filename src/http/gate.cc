@@ -9,9 +9,11 @@ using async::Task;
 
 namespace {
 
-Response login_challenge(std::string_view message) {
+// A browser prompts for a Basic challenge, and holds the request meanwhile.
+Response login_challenge(std::string_view message, bool prompt = true) {
   Response response = error_response(401, message);
-  response.headers.emplace_back("WWW-Authenticate", R"(Basic realm="Strom", charset="UTF-8")");
+  response.headers.emplace_back("WWW-Authenticate",
+                                prompt ? R"(Basic realm="Strom", charset="UTF-8")" : "Reload");
   return response;
 }
 
@@ -62,7 +64,8 @@ Task<std::optional<Response>> Gate::log_in(Request& request) {
   });
   if (session.code() == ErrorCode::kRetriableAuthenticate)
     co_return error_response(429, session.error().message);
-  if (!session.ok()) co_return login_challenge(session.error().message);
+  const bool from_script = request.header("sec-fetch-dest") == "empty";  // the console then asks for a reload
+  if (!session.ok()) co_return login_challenge(session.error().message, !from_script);
   request.user = std::make_shared<const auth::Session>(*std::move(session));
   co_return std::nullopt;
 }
