@@ -93,7 +93,7 @@ def rolling_restart(cluster, writer):
 
 
 def under_load(cluster, arguments):
-    wanted = {name: loads.LOG_LOADS[0][1][name] for name in ("append_cpu_s_per_gb", "append_mb_per_s", "loaded_mb")}
+    wanted = {name: loads.APPEND[0][1][name] for name in ("append_cpu_s_per_gb", "append_mb_per_s", "loaded_mb")}
     loads.warm_up(cluster, [(APPEND, {})], arguments)
     cluster.settle()
     memory.fill()

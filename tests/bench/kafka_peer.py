@@ -43,10 +43,11 @@ class Strom(servers.Strom):
     UNCOMPRESSED = f"--row-bytes {RECORD_BYTES} --set table.log.arrow.compression.type=none"
 
     def append(self, name, records):
-        self.bench(f"append bench.{name} --bytes {records * RECORD_BYTES}b --batch {BATCH_BYTES}b {self.UNCOMPRESSED}")
+        found = self.bench(f"append bench.{name} --bytes {records * RECORD_BYTES}b --batch {BATCH_BYTES}b {self.UNCOMPRESSED}")
+        self.appended = found["rows"]  # rounded up to whole batches
 
     def scan(self, name, records):
-        assert self.bench(f"scan bench.{name}")["rows"] == records
+        assert self.bench(f"scan bench.{name}")["rows"] == self.appended >= records
 
     def latency(self, name):
         found = self.bench(f"latency bench.{name} --rate 1000 --seconds {LATENCY_RECORDS // 1000} {self.UNCOMPRESSED}")
