@@ -3,7 +3,7 @@ import statistics
 
 # Figure, what it is, its unit, whether more is better, and what it should be.
 LOG_FIGURES = [
-    ("append_cpu_s_per_gb", "Append, CPU time per GB", "s", False, "5 ×"),
+    ("append_cpu_s_per_gb", "Append, CPU time per GB", "s", False, "3 ×"),
     ("append_mb_per_s", "Append, throughput", "MB/s", True, "3 ×"),
     ("append_of_bare", "Append, share of baseline throughput", "%", True, ""),
     ("scan_cpu_s_per_gb", "Scan, CPU time per GB", "s", False, ""),
@@ -26,8 +26,8 @@ KEYED_FIGURES = [
     ("put_partial_per_cpu_s", "Partial update of one column", "/ CPU s", True, "3 ×"),
     ("put_sum_per_cpu_s", "Aggregation merge engine (sum)", "/ CPU s", True, "3 ×"),
     ("lookup_per_cpu_s", "Batched lookup", "/ CPU s", True, "5 ×"),
-    ("prefix_per_cpu_s", "Prefix lookup", "/ CPU s", True, ""),
-    ("keyed_scan_per_cpu_s", "Full scan", "/ CPU s", True, ""),
+    ("prefix_per_cpu_s", "Prefix lookup", "/ CPU s", True, "4 ×"),
+    ("keyed_scan_per_cpu_s", "Full scan", "/ CPU s", True, "4 ×"),
     ("lookup_p50_ms", "Sequential lookup latency, p50", "ms", False, ""),
     ("lookup_p99_ms", "Sequential lookup latency, p99", "ms", False, ""),
     ("mixed_put_p99_ms", "Mixed workload, upsert latency, p99", "ms", False, ""),
@@ -42,7 +42,7 @@ SERVER_FIGURES = [
     ("buckets_mb", "Memory with {buckets} log buckets", "MB", False, "10 ×"),
     ("bucket_mb", "Memory per idle primary-key bucket", "MB", False, ""),
     ("connected_mb", "Memory with 1,000 clients", "MB", False, ""),
-    ("connections_per_cpu_s", "Single-row appends from 100 of 1,000 clients", "/ CPU s", True, ""),
+    ("connections_per_cpu_s", "Single-row appends from 100 of 1,000 clients", "/ CPU s", True, "2.5 ×"),
     ("metadata_p99_ms", "Metadata request for 1,000 buckets, p99", "ms", False, "< 50 ms"),
 ]
 
@@ -50,7 +50,7 @@ CLUSTER_FIGURES = [
     ("append_cpu_s_per_gb", "Append, CPU time per GB", "s", False, ""),
     ("append_mb_per_s", "Append, throughput", "MB/s", True, ""),
     ("loaded_mb", "Memory after the append workload", "MB", False, ""),
-    ("fail_over_s", "Failover time after a leader crash", "s", False, "< 15 s"),
+    ("fail_over_s", "Failover time after a leader crash", "s", False, "8 ×"),
     ("restart_pause_s", "Rolling restart, longest write stall", "s", False, "< 1 s"),
     ("buckets_mb", "Many buckets, memory", "MB", False, ""),
     ("buckets_threads", "Many buckets, threads", "", False, ""),
@@ -66,7 +66,7 @@ CLUSTER_TABLES = {"table": CLUSTER_FIGURES}
 
 SERVERS = """# Performance
 
-Strom {version} and the Fluss 0.9.1 Java server ran the same workloads on one machine, one after the other. Figures are medians of {rounds}.
+Strom {version} and the Fluss 0.9.1 Java server ran the same workloads on one machine, one after the other. Figures are {rounds}.
 `./dev bench` measures them and generates this page.
 
 A ratio above 1 favours Strom. The min–max column is the range of that ratio, or of Strom's own figure where the target is absolute.
@@ -93,8 +93,8 @@ CPU time is less sensitive to it, and memory hardly at all.
 ## Missed targets and bottlenecks
 
 - **Append misses both its CPU and its throughput target.** A bare receive-and-write loop already costs {bare_append_s:.2f} CPU s/GB with buffered I/O,
-  which both servers use. Strom adds checksums, fsync of full segments and buffering. With direct I/O the loop costs {bare_direct_s:.2f} CPU s/GB, but
-  [readers lose what writers gain](decisions/0036-no-direct-io.md). The client takes half of the machine, which caps throughput, and Fluss is measured after JIT
+  which both servers use. Strom adds checksums, fsync of full segments and buffering. With direct I/O the loop costs {bare_direct_s:.2f} CPU s/GB;
+  [decision 36](decisions/0036-no-direct-io.md) explains why Strom does not use it. The client takes half of the machine, which caps throughput, and Fluss is measured after JIT
   warm-up. [Decision 5](decisions/0005-one-ordered-writer.md) lists rejected optimisations.
 - **A writer faster than the disk stalls** at segment roll, possibly for seconds. Other buckets do not.
 - **Some scans took several times as long as others.** The cause is unknown, and medians hide it. The reader verifies the data; the baseline
@@ -103,7 +103,9 @@ CPU time is less sensitive to it, and memory hardly at all.
   workload does not show this on either server. In the larger one, SST writes, merging with changelog encoding, and the row cache each take a
   fifth of Strom's CPU time.
 - **Crash recovery of a primary-key table** replays unflushed rows from the changelog. Idle stores are flushed after a few seconds.
-- **Primary-key scans** iterate through RocksDB row by row, on both servers.
+- **Prefix lookups and primary-key scans miss their targets.** Rows leave the KV store in batches, which brought no measurable gain. Neither
+  was profiled.
+- **Single-row appends miss their target.** Each is a request of its own with about 21,000 instructions, plus a receive, a write and a send.
 
 ## Method
 
@@ -181,7 +183,7 @@ this section.
 
 CLUSTERS_TITLE = "## Clusters\n"
 CLUSTERS = CLUSTERS_TITLE + """
-Strom {version} and Fluss 0.9.1, each with three tablet servers, a coordinator and ZooKeeper. Figures are medians of {rounds} of
+Strom {version} and Fluss 0.9.1, each with three tablet servers, a coordinator and ZooKeeper. Figures are {rounds} of
 `./dev bench --cluster`.
 
 {table}
@@ -236,7 +238,7 @@ def render(part, tables, results):
     rounds, facts = results["rounds"], results["facts"]
     drawn = {name: HEADER + rows(figures, results) for name, figures in tables.items()}
     return part.format(**{**facts, "commands": "\n".join("    " + command for command in facts["commands"])}, **drawn,
-                       rounds="one run" if len(rounds) == 1 else f"{len(rounds)} runs",
+                       rounds="from one run" if len(rounds) == 1 else f"medians of {len(rounds)} runs",
                        busy=100 * statistics.median(found["busy"] for each in rounds for found in each.values()))
 
 
