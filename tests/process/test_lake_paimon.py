@@ -108,7 +108,8 @@ def test_the_layout_is_that_of_the_flink_connector(server, location):
         (0, "id", "INT NOT NULL"), (1, "region", "STRING NOT NULL"),
         (2, "at", {"type": "ROW", "fields": [{"id": 3, "name": "x", "type": "TIME(0)"}]}), (7, "note", "STRING"),
         (4, "__bucket", "INT"), (5, "__offset", "BIGINT"), (6, "__timestamp", "TIMESTAMP(3) WITH LOCAL TIME ZONE")]
-    assert (schema["id"], schema["primaryKeys"], schema["partitionKeys"]) == (2, ["id", "region"], ["region"])  # 1 maps the columns
+    # Schema 1 adds the column map.
+    assert (schema["id"], schema["primaryKeys"], schema["partitionKeys"]) == (2, ["id", "region"], ["region"])
     expected = {"bucket": "3", "bucket-key": "id", "changelog-producer": "input", "partition.legacy-name": "false",
                 "target-file-size": "1mb", "fluss.table.datalake.enabled": "true"}
     assert expected.items() <= schema["options"].items()
