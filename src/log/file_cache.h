@@ -1,6 +1,6 @@
 // FileCache: the open files of all logs of a process, least recently used first out. A file that somebody
 // still holds stays open after it left the cache, so the bound is on what is kept, not on what is in use.
-// A large cache is split by path into stripes with a lock each. When the process runs out of file handles,
+// A large cache is split by path into stripes with a lock each. When file descriptors run out,
 // the bound is halved for good. Any thread. Upstream has no counterpart: it keeps every segment open.
 #pragma once
 

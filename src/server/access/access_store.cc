@@ -19,7 +19,7 @@ constexpr size_t kAccessCommitBytes = 256 * 1024;
 constexpr size_t kAccessCommitNodes = 128;
 constexpr size_t kSaltKeyBytes = 32;
 
-// What a corrupt node allowed is denied, and the rest stays usable.
+// Fails closed: a corrupt node grants nothing, and the other nodes still apply.
 template <class T>
 std::optional<T> unless_corrupt(const std::string& path, Result<T> parsed) {
   if (parsed.ok()) return *std::move(parsed);

@@ -58,7 +58,7 @@ struct GuardedCall {
   // kAuthorization, which is audited.
   Status require(const auth::Resource& resource) const { return require(resource, operation()); }
   Status require(const auth::Resource& resource, auth::Operation needed) const;
-  // The same for a table of this shard's cache, without waiting. kUnknownTableOrBucket if it is not there.
+  // By table ID, from this shard's metadata cache. Never blocks; kUnknownTableOrBucket on a cache miss.
   Status require(model::TableId table) const { return require(table, operation()); }
   Status require(model::TableId table, auth::Operation needed) const;
   // For a request that names no table: the session must have the operation on at least one.
