@@ -163,6 +163,8 @@ Task<Status> Coordinator::submit(Event event, std::string client) {
 }
 
 Task<Result<Answer>> Coordinator::decide(Event event, std::string client) {
+  if (leads_ && is_one_of<CreateTable, CreatePartition, StartRebalance, TagServers>(event))
+    co_await await_server_changes();
   auto pending = STROM_CO_TRY(enqueue(std::move(event)));
   pending->client = std::move(client);
   co_return co_await answer_of(std::move(pending));

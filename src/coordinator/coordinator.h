@@ -99,6 +99,8 @@ class Coordinator {
   async::Task<Status> await_leaders();
   async::Task<Result<ServersChanged>> news_of_servers();
   async::Task<Status> take_note_of_servers();
+  // Returns when every registration that the store has announced is in the state or the queue.
+  async::Task<void> await_server_changes();
   async::Task<void> run();
   void refuse_waiting();
   async::Task<void> watch_servers();
@@ -135,6 +137,8 @@ class Coordinator {
   std::unique_ptr<metastore::Watch> watch_;
   bool servers_changed_ = false;
   async::WaitList servers_changed_signal_;
+  bool reading_servers_ = false;
+  async::WaitList servers_read_{loop_};
   async::TaskScope scope_;
   Sender sender_;
 };

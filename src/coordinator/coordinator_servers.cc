@@ -15,6 +15,7 @@ namespace {
 
 constexpr async::Duration kLookAgainAfter = 500ms;  // after a failed reading
 constexpr async::Duration kAwaitLeadersFor = 3s;
+constexpr async::Duration kAwaitServerChangesFor = 1s;
 
 }  // namespace
 
@@ -37,8 +38,19 @@ Task<void> Coordinator::watch_servers() {
 // Does not wait until all have heard. When two servers die, the store ends their sessions one after the
 // other, and the second, which is silent already, would hold up the news that it is gone.
 Task<Status> Coordinator::take_note_of_servers() {
-  auto news = STROM_CO_TRY(co_await news_of_servers());
-  co_return co_await outcome_of(STROM_CO_TRY(enqueue(std::move(news))));
+  reading_servers_ = true;
+  auto news = co_await news_of_servers();
+  reading_servers_ = false;
+  auto queued = news.ok() ? enqueue(*std::move(news)) : news.error();
+  servers_read_.notify_all();
+  co_return co_await outcome_of(STROM_CO_TRY(std::move(queued)));
+}
+
+// Clients learn of servers from the store, so they can know of one before the state does.
+Task<void> Coordinator::await_server_changes() {
+  const async::Deadline deadline = scope_.deadline_after(kAwaitServerChangesFor);
+  while ((servers_changed_ || reading_servers_) && !deadline.passed(loop_) && !deadline.stopped())
+    co_await servers_read_.wait(deadline);
 }
 
 Task<Result<Coordinator::Servers>> Coordinator::registered_servers() {

@@ -69,6 +69,21 @@ TEST_F(CoordinatorTest, FollowsTheServersInTheStore) {
   stop(one);
 }
 
+// A client that has seen a server in the store can place buckets on it at once.
+TEST_F(CoordinatorTest, PlacementUsesAServerThatHasJustRegistered) {
+  server_up(0);
+  Instance one = start();
+  settle();
+  server_up_during_work(1);
+  const auto registered = [&] {
+    return run(one.store->children(std::string(model::node_paths::kTabletServerIds))).value().size();
+  };
+  while (registered() < 2) continue;
+  ASSERT_EQ(one.coordinator->state().servers.size(), 1u);
+  EXPECT_EQ(run(one.coordinator->submit(table("a", 2))).code(), ErrorCode::kNone);
+  stop(one);
+}
+
 // A request is answered when the servers have heard of it: the leaders first, then the caches, and each
 // event's orders arrive in the order of the events.
 TEST_F(CoordinatorTest, AnswersWhenTheServersHaveHeard) {
