@@ -13,6 +13,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kResolveRetryPause = std::chrono::milliseconds(500);
+constexpr async::Duration kFirstConnectAttempt = std::chrono::seconds(2);
 
 // "/a/b" for "a/b/"; "" for "/".
 std::string root_path(std::string_view text) {
@@ -100,10 +101,22 @@ Task<Status> ZooKeeperSession::create_handle(async::Deadline deadline) {
   }
 }
 
-Task<Status> ZooKeeperSession::start() {
+// A ZooKeeper server that is starting can accept a connection and never respond. The library would wait for
+// most of the session timeout, so a new handle replaces one that has not connected in time.
+Task<Status> ZooKeeperSession::connect_first() {
   STROM_CO_TRY(co_await create_handle(patience()));
-  state_changed(zoo_state(handle_));  // what was told before there was a handle
-  STROM_CO_TRY(co_await connected(patience()));
+  const async::Deadline deadline = patience();
+  for (async::Duration attempt = kFirstConnectAttempt;; attempt *= 2) {
+    state_changed(zoo_state(handle_));  // an event from before there was a handle
+    Status done = co_await connected(deadline.earlier(loop_.now() + attempt));
+    if (done.ok() || ended_ || deadline.passed(loop_)) co_return done;
+    co_await release();
+    STROM_CO_TRY(co_await create_handle(deadline));
+  }
+}
+
+Task<Status> ZooKeeperSession::start() {
+  STROM_CO_TRY(co_await connect_first());
   STROM_CO_TRY(co_await authenticate());
   if (config_.create_root) STROM_CO_TRY(co_await make_root());
   co_return co_await check_root_access();

@@ -68,6 +68,7 @@ class ZooKeeperSession {
                    std::function<void(const std::string&)> changed);
   async::Task<Status> start();
   async::Task<Status> create_handle(async::Deadline deadline);
+  async::Task<Status> connect_first();
   async::Task<Status> authenticate();
   async::Task<Status> check_root_access();
   async::Task<Status> make_root();
