@@ -7,6 +7,7 @@
 #include "file_handles.h"
 #include "proxy/proxy.h"
 #include "session.h"
+#include "stop_signals.h"
 
 namespace strom::app {
 
@@ -40,12 +41,7 @@ Status run_proxy(const ProxyArguments& arguments) {
   proxy::ProxyOptions options = STROM_TRY(proxy_options(arguments));
   set_log_level(LogLevel::kInfo);
   take_all_file_handles();
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  std::signal(SIGPIPE, SIG_IGN);
+  const sigset_t signals = block_stop_signals();
 
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
   async::EventLoop& loop = runtime.loop(0);

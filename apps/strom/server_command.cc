@@ -24,6 +24,7 @@
 #include "server/own_login.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
+#include "stop_signals.h"
 #include "value_text.h"
 
 namespace strom::app {
@@ -65,6 +66,11 @@ server::OpenMetastore metastore_of(const Arguments& arguments, const Options& op
   };
 }
 
+bool has_internal_listener(const Options& options) {
+  return std::ranges::count(options.get(option::kBindListeners), options.get(option::kInternalListenerName),
+                            &Listener::name) > 0;
+}
+
 Result<Options> load_options(const Arguments& arguments, const async::ResourceLimits& limits) {
   std::vector<OptionSetting> settings = memory_defaults(limits.memory_bytes);
   for (const std::string& path : arguments.configs)
@@ -73,6 +79,11 @@ Result<Options> load_options(const Arguments& arguments, const async::ResourceLi
     settings.push_back(STROM_TRY(parse_option_override(text)));
   Options options = STROM_TRY(Options::from_settings(settings));
   STROM_TRY(check_cluster_options(arguments, options));
+  if (!arguments.roles.both() && !has_internal_listener(options)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "bind.listeners has several listeners and none named FLUSS; set internal.listener.name "
+                      "to the one for traffic between servers");
+  }
   return options;
 }
 
@@ -87,6 +98,9 @@ void say_what_runs(const Arguments& arguments, const Options& options, const ser
              "advertised.listeners listener={}",
              endpoint.to_string());
   }
+  if (!has_internal_listener(options) && options.get(option::kAuthorizerEnabled))
+    log_warn("server",
+             "no listener is internal, so ACLs apply to the tiering worker; set internal.listener.name");
   if (!options.unknown_keys().empty()) {
     log_warn("server", "unknown configuration keys are ignored keys={}",
              fmt::join(options.unknown_keys(), ", "));
@@ -139,13 +153,7 @@ void let_go_of_start_code() {
 
 int run_server(const Arguments& arguments) {
   take_all_file_handles();
-  // Signals are taken by sigwait below, not by whichever thread is running.
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
-  std::signal(SIGPIPE, SIG_IGN);
+  const sigset_t signals = block_stop_signals();
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow is an error of the write
 
   const async::ResourceLimits limits = async::read_resource_limits();

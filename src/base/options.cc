@@ -123,6 +123,8 @@ Status Options::finish() {
                       "advertised.listeners names {}, which is not in bind.listeners; valid values: {}",
                       listener.name, names_of(bound));
   }
+  if (bound.size() == 1 && !is_set(option::kInternalListenerName))
+    std::get<std::string>(values_[option::kInternalListenerName.row]) = bound.front().name;
   if (is_set(option::kInternalListenerName) && !has_listener(bound, get(option::kInternalListenerName))) {
     return make_error(ErrorCode::kInvalidConfig,
                       "internal.listener.name is {}, which is not in bind.listeners; valid values: {}",

@@ -4,16 +4,19 @@ import contextlib
 import itertools
 import json
 import pathlib
+import socket
 import subprocess
+import threading
 import types
 
 import pytest
 
 import wire
-from cli import scan, strom, write
+from cli import run, scan, strom, write
 from harness import poll
 from java_client import JavaClient
 from roles import Role, ZooKeeper
+from s3_relay import pump
 from server import free_port
 
 
@@ -105,6 +108,20 @@ def test_startup_retries_dns(make_role, resolver):
     wait_until_active(coordinator)
 
 
+def test_startup_abandons_a_connection_that_gets_no_response(make_role, zookeeper):
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        listener.settimeout(30)
+        options = {"zookeeper.address": f"127.0.0.1:{listener.getsockname()[1]}", "zookeeper.client.session-timeout": "60s"}
+        coordinator = make_role("coordinator", options)
+        coordinator.launch()
+        real = socket.create_connection(("127.0.0.1", zookeeper.port))
+        with real, listener.accept()[0], listener.accept()[0] as second:
+            for ends in [(second, real), (real, second)]:
+                threading.Thread(target=pump, args=(*ends, lambda _: None), daemon=True).start()
+            coordinator.wait_for(coordinator.accepts, "does not respond")
+            wait_until_active(coordinator)
+
+
 @pytest.mark.parametrize("address", ["localhost", "localhost:", "localhost:1,localhost", "/path"])
 def test_address_without_a_port_is_rejected(make_role, address):
     assert "expected a comma-separated list of host:port" in make_role("coordinator", {"zookeeper.address": address}).refusal()
@@ -140,6 +157,22 @@ def test_java_client_connects_before_the_coordinator_starts(make_role):
         make_role("coordinator").launch()
         assert java.result() == "ok"
         java.do("create-database early")
+
+
+def test_the_only_listener_is_the_internal_one(make_role):
+    def named(role, *names, **options):
+        process = make_role(role, options)
+        ports = [process.port, free_port()]
+        listeners = ",".join(f"{name}://localhost:{port}" for name, port in zip(names, ports, strict=False))
+        return process.with_options({"bind.listeners": listeners})
+
+    assert "set internal.listener.name" in named("coordinator", "A", "B").refusal()
+    coordinator = named("coordinator", "MAIN").start()
+    named("tablet", "MAIN", **{"tablet-server.id": "0"}).start()
+    poll(lambda: "green" in run(coordinator, "cluster", "health").stdout.lower(), "the cluster is not healthy")
+    strom(coordinator, "table", "create", "t", "--column", "a INT")
+    write(coordinator, "append", "t", [{"a": 1}])
+    assert scan(coordinator, "t") == [{"a": 1}]
 
 
 def connections_to(port):
