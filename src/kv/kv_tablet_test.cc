@@ -431,7 +431,7 @@ class SnapshotWithoutRoom final : public SnapshotSource {
     co_return SnapshotExtent{log_end};
   }
   async::Task<Result<std::optional<StateMark>>> restore(model::PhysicalTablePath, model::TableBucket,
-                                                        std::string, Offset) override {
+                                                        std::string, Offset, async::StopSource*) override {
     co_return make_error(ErrorCode::kDiskWriteLocked, "the disk has no room for the snapshot");
   }
 };

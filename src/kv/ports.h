@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "async/deadline.h"
 #include "async/task.h"
 #include "base/result.h"
 #include "kv/state_mark.h"
@@ -38,11 +39,11 @@ class SnapshotSource {
   // Stores::adopt(); snapshots that are not are skipped, and the reason is logged. Nothing when there is
   // none. Snapshots that reach behind `log_end` are of no use, since a power loss took the end of the
   // changelog. kDiskWriteLocked: the disk has no room for it. Another error: nobody can say whether there is
-  // one.
+  // one; also when `stop`, which may be null, has ended the download.
   virtual async::Task<Result<std::optional<StateMark>>> restore(model::PhysicalTablePath path,
                                                                 model::TableBucket bucket,
-                                                                std::string directory,
-                                                                model::Offset log_end) = 0;
+                                                                std::string directory, model::Offset log_end,
+                                                                async::StopSource* stop) = 0;
 };
 
 // A bucket's changelog including the part that is only in remote storage.

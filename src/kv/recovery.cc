@@ -265,7 +265,8 @@ Task<Status> Recovery::take_snapshot() {
   }
   if (!restored.ok()) {
     // Without one, the changelog is replayed, unless there is no room for the state.
-    if (has_gap || (had == Offset(0) && restored.code() == ErrorCode::kDiskWriteLocked))
+    if (has_gap || stop_.stop_requested() ||
+        (had == Offset(0) && restored.code() == ErrorCode::kDiskWriteLocked))
       co_return restored.error();
     log_warn("kv", "recovering without a snapshot bucket={} reason={}", log_.bucket(),
              restored.error().message);
@@ -285,13 +286,13 @@ Task<Status> Recovery::take_snapshot() {
 
 Task<Result<std::optional<StateMark>>> Recovery::download(bool has_gap) {
   const std::string staging = StoreDirectory(around_.runtime.disk(), spec_.directory).restore_directory();
-  auto restored = co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end());
+  auto restored = co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end(), &stop_);
   if (restored.code() != ErrorCode::kDiskWriteLocked || !has_gap) co_return restored;
   // There is no room for both, and the local files can't be brought up to date.
   co_await close();
   STROM_CO_TRY(co_await on_directory(&StoreDirectory::remove));
   STROM_CO_TRY(co_await open());
-  co_return co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end());
+  co_return co_await around_.snapshots.restore(spec_.path, log_.bucket(), staging, end(), &stop_);
 }
 
 Task<Status> Recovery::install(StateMark mark) {

@@ -7,7 +7,8 @@ namespace strom::kv::testing {
 using async::Task;
 
 Task<Result<std::optional<StateMark>>> CopiedSnapshot::restore(model::PhysicalTablePath, model::TableBucket,
-                                                               std::string to, Offset log_end) {
+                                                               std::string to, Offset log_end,
+                                                               async::StopSource*) {
   if (!mark || mark->applied > log_end) co_return std::nullopt;
   STROM_CO_TRY(disk_.create_directories(to));
   for (const async::DirectoryEntry& file : STROM_CO_TRY(disk_.list(directory))) {

@@ -41,7 +41,8 @@ class CopiedSnapshot final : public SnapshotSource {
     co_return SnapshotExtent{mark->applied};
   }
   async::Task<Result<std::optional<StateMark>>> restore(model::PhysicalTablePath, model::TableBucket,
-                                                        std::string directory, Offset log_end) override;
+                                                        std::string directory, Offset log_end,
+                                                        async::StopSource*) override;
   std::string directory;
   std::optional<StateMark> mark;
 

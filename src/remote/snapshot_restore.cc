@@ -26,9 +26,11 @@ kv::StateMark mark_of(const KvSnapshot& snapshot) {
 }
 
 Task<Status> fetch_all(fs::FileSystem& files, async::EventLoop& loop, const KvSnapshot& snapshot,
-                       const std::string& directory) {
+                       const std::string& directory, async::Deadline deadline) {
   std::vector<KvSnapshotFile> left = snapshot.files();
   while (!left.empty()) {
+    // Only between files: an abandoned copy could go on writing into the directory of the next attempt.
+    if (deadline.stopped()) co_return make_error(ErrorCode::kRequestTimeOut, "the download was cancelled");
     std::vector<Task<Status>> some;
     while (!left.empty() && some.size() < kAtOnce) {
       some.push_back(
@@ -75,7 +77,8 @@ void follow_move(KvSnapshot& snapshot, const std::string& description) {
 
 Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& files, async::EventLoop& loop,
                                      const SnapshotRestore& restore, const std::string& description) {
-  KvSnapshot snapshot = STROM_CO_TRY(co_await read_description(files, loop, description, restore.bucket));
+  KvSnapshot snapshot =
+      STROM_CO_TRY(co_await read_description(files, loop, description, restore.bucket, restore.deadline));
   if (snapshot.log_offset > restore.log_end) {
     co_return make_error(ErrorCode::kLogOffsetOutOfRange,
                          "the snapshot is at offset {}, past the end of the changelog at {}",
@@ -84,7 +87,7 @@ Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& fi
   follow_move(snapshot, description);
   const auto bytes = static_cast<uint64_t>(snapshot.total_bytes());
   STROM_CO_TRY(co_await prepare_directory(runtime, loop, restore.directory, bytes));
-  STROM_CO_TRY(co_await fetch_all(files, loop, snapshot, restore.directory));
+  STROM_CO_TRY(co_await fetch_all(files, loop, snapshot, restore.directory, restore.deadline));
   if (restore.verify)
     STROM_CO_TRY(co_await async::run_on(runtime.pool(), loop, [&] { return restore.verify(snapshot); }));
   co_return snapshot;
@@ -107,8 +110,8 @@ Task<Status> download_verified(fs::FileSystem& files, async::EventLoop& loop, Kv
 }
 
 Task<Result<KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoop& loop, std::string path,
-                                          model::TableBucket bucket) {
-  const auto document = STROM_CO_TRY(co_await files.read(loop, path));
+                                          model::TableBucket bucket, async::Deadline deadline) {
+  const auto document = STROM_CO_TRY(co_await files.read(loop, path, deadline));
   if (!document) co_return make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
   auto snapshot = KvSnapshot::parse_json(as_text(*document));
   if (!snapshot.ok()) co_return make_error(snapshot.code(), "{}: {}", path, snapshot.error().message);
@@ -130,6 +133,8 @@ Task<Result<std::optional<kv::StateMark>>> restore_newest(async::Runtime& runtim
                (loop.now() - begin).count() / 1'000'000);
       co_return std::optional(mark_of(*snapshot));
     }
+    if (restore.deadline.stopped())
+      co_return make_error(ErrorCode::kRequestTimeOut, "the download of {} was cancelled", description);
     // An outage of the store says nothing about this snapshot.
     if (snapshot.code() == ErrorCode::kDiskWriteLocked || fs::is_transient(snapshot.error()))
       co_return snapshot.error();

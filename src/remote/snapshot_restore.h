@@ -17,7 +17,8 @@ namespace strom::remote {
 
 // The description at a URI. kCorruptRecord: it is missing, damaged, or of another bucket.
 async::Task<Result<model::KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoop& loop,
-                                                        std::string path, model::TableBucket bucket);
+                                                        std::string path, model::TableBucket bucket,
+                                                        async::Deadline deadline = {});
 
 // Downloads one file to a local path. kCorruptRecord: its size or checksum is not the snapshot's.
 async::Task<Status> download_verified(fs::FileSystem& files, async::EventLoop& loop,
@@ -31,6 +32,8 @@ struct SnapshotRestore {
   model::Offset log_end;
   // Runs on the pool when a snapshot is in `directory`; an error skips the snapshot.
   std::function<Status(const model::KvSnapshot&)> verify = nullptr;
+  // Once stopped, no further file is started and the result is a transient error.
+  async::Deadline deadline = {};
 };
 
 // What the directory holds; nothing when no snapshot is whole. Each that is skipped is logged with its

@@ -173,6 +173,21 @@ TEST_F(SnapshotTest, NeverGoesBeyondTheLog) {
   EXPECT_EQ(restore(Offset(99)), std::nullopt);
 }
 
+// "No snapshot" would make the caller give the bucket up.
+TEST_F(SnapshotTest, ACancelledRestoreIsATransientError) {
+  const KvSnapshot snapshot = commit(upload(upload_of(1, kFirst)).value());
+  async::StopSource stop;
+  stop.request_stop();
+  const auto cancelled = run(restore_newest(*runtime_, *files_, loop(),
+                                            {.bucket = kBucket,
+                                             .descriptions = {snapshot.document()},
+                                             .directory = "/local/restored",
+                                             .log_end = Offset(1 << 30),
+                                             .deadline = async::Deadline::until_stopped(stop)}));
+  EXPECT_EQ(cancelled.code(), ErrorCode::kRequestTimeOut);
+  EXPECT_TRUE(restore().has_value());
+}
+
 // D-8: a snapshot that would fill the disk stays where it is, and an older one is not tried in its place.
 TEST_F(SnapshotTest, NeedsRoom) {
   async::SimDiskImage& disk = machine_.disk_image();

@@ -214,7 +214,7 @@ Task<Result<bool>> LogOpener::continue_at_snapshot(Offset least) {
       fmt::format("{}-{}-{}", order_.bucket.table, order_.bucket.partition.value_or(model::PartitionId(-1)),
                   order_.bucket.bucket));
   const auto mark =
-      co_await states_.snapshots.restore(order_.path, order_.bucket, download, Offset(INT64_MAX));
+      co_await states_.snapshots.restore(order_.path, order_.bucket, download, Offset(INT64_MAX), nullptr);
   const bool usable = mark.ok() && *mark && (*mark)->applied >= least;
   Status done = mark.ok() ? Status() : Status(mark.error());
   if (usable) done = co_await replace_with_empty_log();

@@ -37,6 +37,8 @@ class KeyedCluster {
   void write(int count);
   // The leader has exactly the rows of the model.
   void expect_rows();
+  // The model, for a test that accepts the loss of rows.
+  std::map<int32_t, int64_t>& rows() { return model_; }
 
   struct View {
     model::Offset start;

@@ -68,6 +68,50 @@ TEST(StandbyReplica, AppliesNothingAboveTheHighWatermark) {
   site.expect_rows();
 }
 
+// The store's keys cannot be rolled back, so it must go, also once the new log has grown past its offset.
+TEST(StandbyReplica, ForgetsRowsThatAnUncleanElectionDiscards) {
+  for (const bool keeps_running : {true, false}) {
+    SCOPED_TRACE(keeps_running);
+    KeyedCluster site(1);
+    site.store().begin_outage();  // a snapshot would save the rows
+    site.write(10);
+    const int32_t leader = site.leader();
+    const int32_t standby = site.standby();
+    const int32_t behind = 3 - leader - standby;
+    ASSERT_TRUE(site.eventually([&] { return site.view(behind).watermark == site.view(leader).watermark; }));
+    ASSERT_TRUE(site.server(behind).stop().ok());
+    const auto surviving = site.rows();
+    site.write(20);
+    ASSERT_TRUE(site.eventually([&] { return site.is_standby_current(); }));
+
+    if (keeps_running) {
+      const async::EventLoop* process = &site.server(standby).server().services().loop();
+      site.server(standby).pause();
+      site.cluster().metadata().expire_sessions(process);
+    } else {
+      ASSERT_TRUE(site.server(standby).stop().ok());
+    }
+    ASSERT_TRUE(site.server(leader).stop().ok());
+    ASSERT_TRUE(site.server(behind).start().ok());
+    const coordinator::ElectLeaders unclean{{{site.bucket(), model::ServerId(behind)}}, true};
+    ASSERT_TRUE(site.eventually([&] { return site.submit(unclean).ok(); }));
+    site.rows() = surviving;
+    site.write(60);
+
+    if (keeps_running) {
+      site.server(standby).resume();
+    } else {
+      ASSERT_TRUE(site.server(standby).start().ok());
+    }
+    ASSERT_TRUE(site.server(leader).start().ok());
+    for (const int32_t next : {standby, leader}) {
+      ASSERT_TRUE(site.eventually([&] { return site.is_in_sync() && site.is_standby_current(); }));
+      ASSERT_TRUE(site.submit(coordinator::ElectLeaders{{{site.bucket(), model::ServerId(next)}}}).ok());
+      site.expect_rows();
+    }
+  }
+}
+
 TEST(StandbyReplica, FollowsTheTableOption) {
   KeyedCluster site(1);
   site.write(5);
@@ -87,7 +131,22 @@ void disturb_keyed_cluster(KeyedCluster& site) {
   async::SimWorld& world = site.world();
   const int32_t leader = site.leader();
   const int32_t victim = world.chance(0.5) ? leader : site.standby();
-  const uint64_t kind = world.random(0, 4);
+  const uint64_t kind = world.random(0, 5);
+  if (kind == 5) {
+    // A wrong verdict: the server runs on, and only the coordinator finds its port closed.
+    const std::string machine = fmt::format("server-{}", victim);
+    const auto& crashed = site.cluster().coordinator().server().coordinator().state().crashed;
+    world.fabric().refuse("coordinator", machine);
+    EXPECT_TRUE(site.eventually(
+        [&] {
+          site.write(1);
+          return crashed.contains(model::ServerId(victim));
+        },
+        2min));
+    site.write(static_cast<int>(world.random(1, 20)));
+    world.fabric().admit("coordinator", machine);
+    return;
+  }
   if (kind == 0) {
     const model::ServerId next(static_cast<int32_t>(world.random(0, 2)));
     ASSERT_TRUE(site.submit(coordinator::ElectLeaders{{{site.bucket(), next}}}).ok());

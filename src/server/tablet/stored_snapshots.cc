@@ -42,11 +42,13 @@ Task<Result<std::optional<kv::SnapshotExtent>>> StoredSnapshots::newest(model::T
 Task<Result<std::optional<kv::StateMark>>> StoredSnapshots::restore(model::PhysicalTablePath path,
                                                                     model::TableBucket bucket,
                                                                     std::string directory,
-                                                                    model::Offset log_end) {
+                                                                    model::Offset log_end,
+                                                                    async::StopSource* stop) {
   const auto committed = STROM_CO_TRY(co_await services_->home(
       [bucket](Home& home) { return coordinator::read_kv_snapshots(home.metastore, bucket); }));
   remote::SnapshotRestore restore{
       .bucket = bucket, .descriptions = {}, .directory = std::move(directory), .log_end = log_end};
+  restore.deadline.stop = stop;
   const std::string bucket_dir = "/" + model::remote_paths::kv_dir(path, bucket) + "/";
   const std::string& root = services_->facts().remote->root();
   for (const model::KvSnapshotNode& one : committed) {

@@ -23,7 +23,8 @@ class StoredSnapshots final : public kv::SnapshotSource {
                                                                 model::Offset log_end) override;
   async::Task<Result<std::optional<kv::StateMark>>> restore(model::PhysicalTablePath path,
                                                             model::TableBucket bucket, std::string directory,
-                                                            model::Offset log_end) override;
+                                                            model::Offset log_end,
+                                                            async::StopSource* stop) override;
 
  private:
   const Services* services_ = nullptr;
