@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 import shop
-from cli import write
+from cli import strom, write
 from harness import poll
 from locators import column, fact, health, link, region, rows, visit
 
@@ -65,6 +65,19 @@ def test_a_killed_server_appears_and_recovers(page, cluster):
     expect(states).to_have_text(["Up", "Up", "Up"])
     expect(health(page)).to_have_text("Healthy")
     expect(region(page, "Affected buckets")).to_have_count(0)
+
+
+def test_a_primary_key_table_shows_its_standby(page, cluster):
+    strom(cluster, "table", "create", "keyed", "--column", "id INT", "--primary-key", "id", "--set", "table.replication.factor=3")
+    visit(page, cluster)
+    link(page, "Tables").click()
+    link(page, "fluss.keyed").click()
+    link(page, "Buckets").click()
+    leader, standby = column(page, "Buckets", 3), column(page, "Buckets", 6)
+    expect(page.get_by_role("columnheader", name="Standby")).to_be_visible()
+    expect(standby).to_have_text([re.compile(r"^[012]$")])
+    assert standby.inner_text() != leader.inner_text()
+    strom(cluster, "table", "drop", "keyed")
 
 
 def test_a_hung_server_makes_the_state_stale(page, make_server):

@@ -162,6 +162,7 @@ export interface Partitions extends Page {
 }
 
 export interface Bucket extends Placement {
+  standby_replicas: number[];
   start_offset: Int64 | null;
   high_watermark: Int64 | null;
   end_offset: Int64 | null;

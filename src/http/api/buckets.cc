@@ -43,6 +43,7 @@ Json bucket_json(const BucketStatus& bucket, const BucketTotals& totals) {
   const bool known = bucket.has_leader_status();
   const proto::PbReplicaStatus& leader = bucket.leader_status();
   Json json = placement_json(bucket);
+  json["standby_replicas"] = number_array(bucket.standby_replicas());
   json["start_offset"] = json_if(known, std::to_string(first_offset(leader)));
   json["high_watermark"] = json_if(known, std::to_string(leader.high_watermark()));
   json["end_offset"] = json_if(known, std::to_string(leader.log_end_offset()));

@@ -8,7 +8,7 @@ import { Card, Empty, Meter, Stat } from "../../ui/basics";
 import { CheckFilter, SelectFilter } from "../../ui/filters";
 import { Grid, type GridColumn, Pager } from "../../ui/grid";
 import { Loaded } from "../../ui/loaded";
-import { PLACEMENT_COLUMNS } from "../../ui/placement";
+import { PLACEMENT_COLUMNS, ServerIds } from "../../ui/placement";
 import { PartitionFilter } from "./filters";
 import type { TabProps } from "./tab";
 
@@ -45,6 +45,11 @@ function columnsOf(table: Table, { summary, buckets }: Buckets): (GridColumn<Buc
       cell: ({ partition, bucket }) => <a href={tableHref(table, logTab, { partition, bucket })}>{bucket}</a>,
     },
     ...PLACEMENT_COLUMNS,
+    buckets.some((row) => row.standby_replicas.length > 0) && {
+      title: "Standby",
+      hint: "The follower that keeps a KV store ready",
+      cell: (bucket) => <ServerIds ids={bucket.standby_replicas} />,
+    },
     { title: "Start offset", class: "number", cell: (bucket) => count(bucket.start_offset) },
     { title: "High watermark", class: "number", cell: (bucket) => count(bucket.high_watermark) },
     { title: "End offset", class: "number", cell: (bucket) => count(bucket.end_offset) },
