@@ -99,24 +99,32 @@ class ParquetBatchSink final : public BatchSink {
 
 class TextBatchSink final : public BatchSink {
  public:
-  explicit TextBatchSink(std::unique_ptr<RowSink> sink) : sink_(std::move(sink)) {}
+  // Rows are passed on once there are `least_rows`: a table takes its column widths from the first of them.
+  TextBatchSink(std::unique_ptr<RowSink> sink, size_t least_rows)
+      : sink_(std::move(sink)), least_rows_(least_rows) {}
 
   Status write(const arrow::RecordBatch& batch) override {
     for (int64_t first = 0; first < batch.num_rows(); first += kRowsPerWrite) {
-      std::vector<format::RowValue> rows(
-          static_cast<size_t>(std::min(kRowsPerWrite, batch.num_rows() - first)));
+      const size_t before = rows_.size();
+      rows_.resize(before + static_cast<size_t>(std::min(kRowsPerWrite, batch.num_rows() - first)));
       for (const auto& column : batch.columns()) {
         int64_t row = first;
-        for (format::RowValue& values : rows) values.fields.push_back(printed_value(*column, row++));
+        for (size_t i = before; i < rows_.size(); ++i)
+          rows_[i].fields.push_back(printed_value(*column, row++));
       }
-      STROM_TRY(sink_->write(std::move(rows)));
+      if (rows_.size() >= least_rows_) STROM_TRY(sink_->write(std::exchange(rows_, {})));
     }
     return {};
   }
-  Status finish() override { return sink_->finish(); }
+  Status finish() override {
+    if (!rows_.empty()) STROM_TRY(sink_->write(std::exchange(rows_, {})));
+    return sink_->finish();
+  }
 
  private:
   std::unique_ptr<RowSink> sink_;
+  const size_t least_rows_;
+  std::vector<format::RowValue> rows_;
 };
 
 // JSON lines for SQL results, where sums of integers have up to 128 bits and names may repeat.
@@ -174,7 +182,8 @@ Result<std::unique_ptr<BatchSink>> open_batch_sink(RowOutput output, const colum
   std::unique_ptr<RowSink> rows = output == RowOutput::kJson && !sql_types.empty()
                                       ? std::make_unique<SqlJsonSink>(std::move(columns), sql_types)
                                       : open_sink(output, columns);
-  return std::unique_ptr<BatchSink>(std::make_unique<TextBatchSink>(std::move(rows)));
+  const size_t least_rows = output == RowOutput::kTable && !sql_types.empty() ? kRowsPerWrite : 1;
+  return std::unique_ptr<BatchSink>(std::make_unique<TextBatchSink>(std::move(rows), least_rows));
 }
 
 }  // namespace strom::app

@@ -233,6 +233,12 @@ class DuckdbEngine final : public SqlEngine {
       result.types.clear();
       for (const auto& field : result.schema->fields()) result.types.push_back(field->type()->ToString());
     }
+    // Arrow would get their internal encoding.
+    for (const std::string& name : result.types) {
+      const std::string_view element = std::string_view(name).substr(0, name.find('['));
+      if (element == "BIT" || element == "BIGNUM")
+        return make_error(kQueryInvalid, "a result cannot have the type {}; cast it to VARCHAR", element);
+    }
     if (type == DUCKDB_V2_STATEMENT_TYPE_EXPLAIN) result.kind = SqlResult::Kind::kPlan;
     return result;
   }

@@ -71,6 +71,18 @@ def test_types_that_tables_do_not_have(shop):
     assert sql.values(shop, infinite) == [("infinity", "-infinity", ["infinity"])]
 
 
+def test_a_type_that_arrow_lacks_is_refused(shop):
+    for query in ("SELECT '1'::BIT", "SELECT [1::BIGNUM]"):
+        assert "cast it to VARCHAR" in cli.failure(shop, "sql", query)
+    assert sql.values(shop, "SELECT '101'::BIT::VARCHAR") == [("101",)]
+
+
+def test_a_table_is_aligned_across_result_batches(shop):
+    lines = cli.strom(shop, "sql", "SELECT 'a' AS c, 'x' AS d UNION ALL SELECT 'a long value', 'x'").splitlines()
+    columns = [line.index("x") for line in lines if "x" in line]
+    assert columns == [columns[0]] * 2
+
+
 def test_pruning_never_changes_a_result(shop):
     """Random filters give the same rows on the table as on DuckDB's copy of it."""
     domains = {"day": ["DATE '2024-02-28'", "DATE '2024-02-29'", "DATE '2024-03-01'"], "zone": ["-1", "9", "10"],
