@@ -25,7 +25,13 @@ struct Arguments {
 Result<model::TableBucket> find_bucket(const Arguments& arguments, Session& session) {
   const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   model::TableBucket bucket{table.table_id, std::nullopt, model::BucketId(arguments.bucket)};
-  if (!table.is_partitioned() && arguments.partition.empty()) return bucket;
+  // The coordinator's error would be retried until the timeout.
+  const auto among = [&](int32_t count) -> Result<model::TableBucket> {
+    if (arguments.bucket >= 0 && arguments.bucket < count) return bucket;
+    return make_error(ErrorCode::kInvalidConfig, "{} has no bucket {}; expected 0 to {}", table.path,
+                      arguments.bucket, count - 1);
+  };
+  if (!table.is_partitioned() && arguments.partition.empty()) return among(table.bucket_count);
   const auto spec = STROM_TRY(parse_partition(arguments.partition));
   const auto found = STROM_TRY(session.ask(
       [&](Admin& admin, Deadline until) { return admin.list_partitions(table.path, spec, until); }));
@@ -36,7 +42,7 @@ Result<model::TableBucket> find_bucket(const Arguments& arguments, Session& sess
         found.size(), table.path);
   }
   bucket.partition = found[0].id;
-  return bucket;
+  return among(found[0].bucket_count.value_or(table.bucket_count));
 }
 
 Status elect(const Arguments& arguments, Session& session) {

@@ -119,7 +119,7 @@ Status sync_lake_table(Session& session, const model::TablePath& path, Output ou
                        {"snapshot", table.snapshot_id ? Json(*table.snapshot_id) : Json()}});
   }
   if (!table.snapshot_id) return write_out(stdout, fmt::format("{} has no rows to tier\n", path));
-  return write_out(stdout, fmt::format("{} is in the lake: {} log offsets further, {} snapshot {} in {}\n",
+  return write_out(stdout, fmt::format("{} is in the lake: offsets advanced by {}, {} snapshot {} in {}\n",
                                        path, sync.rows(), table.format, *table.snapshot_id, table.location));
 }
 

@@ -20,7 +20,7 @@ namespace {
 using async::Task;
 
 struct MigrateArguments {
-  std::string config;
+  std::vector<std::string> configs;
   std::vector<std::string> overrides;
   std::string save;
   std::vector<std::string> compare;
@@ -37,7 +37,8 @@ struct MigrationReport {
 
 Result<Options> migration_options(const MigrateArguments& arguments) {
   std::vector<OptionSetting> settings;
-  if (!arguments.config.empty()) settings = STROM_TRY(read_option_file(arguments.config));
+  for (const std::string& path : arguments.configs)
+    std::ranges::move(STROM_TRY(read_option_file(path)), std::back_inserter(settings));
   for (const std::string& text : arguments.overrides)
     settings.push_back(STROM_TRY(parse_option_override(text)));
   Options options = STROM_TRY(Options::from_settings(settings));
@@ -170,9 +171,10 @@ Command add_migrate_command(CLI::App& app) {
   CLI::App* check = group->add_subcommand(
       "check", "Check, without changing anything, that Strom can take over a stopped Fluss cluster.");
   check
-      ->add_option(
-          "--config", arguments->config,
-          "The server.yaml of a Fluss server. With tablet-server.id, its data directories are checked too.")
+      ->add_option("--config", arguments->configs,
+                   "The server.yaml of a Fluss server. With tablet-server.id, its data directories are "
+                   "checked too. May be repeated.")
+      ->allow_extra_args(false)
       ->check(CLI::ExistingFile);
   check->add_option(
       "-D", arguments->overrides,

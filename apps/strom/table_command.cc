@@ -113,7 +113,8 @@ Status create_from_file(const Arguments& arguments, const model::TablePath& path
   InputFile file = STROM_TRY(InputFile::open(arguments.from));
   // A second run must not load the rows again.
   if (table_of(session, path).ok()) {
-    if (arguments.ignore) return {};
+    if (arguments.ignore)
+      return write_out(stderr, fmt::format("table {} exists; nothing was loaded\n", path));
     return make_error(ErrorCode::kTableAlreadyExist,
                       "table {} already exists: use `strom append` or `strom upsert`", path);
   }

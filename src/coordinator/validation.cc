@@ -110,7 +110,8 @@ Status validate_alter_properties(const TableInfo& table, std::span<const std::st
   std::vector<std::string> fixed;
   for (const std::string& key : keys) {
     if (!model::is_table_property(key)) continue;
-    if (!model::is_alterable_table_option(key)) fixed.push_back("'" + key + "'");
+    if (!model::is_alterable_table_option(key))
+      fixed.push_back("'" + key + (model::is_known_table_option(key) ? "'" : "' (unknown)"));
     if (key == model::kKvStandbyReplicaKey && !table.has_primary_key()) {
       return make_error(ErrorCode::kInvalidAlterTable, "'{}' is for primary-key tables only", key);
     }

@@ -91,7 +91,11 @@ def test_intact_cluster_passes_and_is_not_changed(stopped, tmp_path):
     assert both.pop("remote_segments") > 0
     assert both == {"errors": [], "warnings": [], "tables": 3, "buckets": 4, "logs": 6, "kv_snapshots": 1}
     assert files() == before
-    assert "checked tables=3 buckets=4 logs=0 " in check(*stopped.options).stdout
+    configs = []
+    for number, option in enumerate(stopped.options[1::2]):
+        (tmp_path / f"{number}.yaml").write_text(option.replace("=", ": ", 1))
+        configs += ["--config", tmp_path / f"{number}.yaml"]
+    assert "checked tables=3 buckets=4 logs=0 " in check(*configs).stdout
 
 
 def test_running_servers_are_refused(original):

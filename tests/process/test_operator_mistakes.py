@@ -121,3 +121,14 @@ def test_a_bucket_that_cannot_be_rebuilt_restarts_empty_on_request(make_server):
     poll(lambda: run(server, "cluster", "elect", "t", 0, "--accept-loss").returncode == 0, "the loss is not accepted")
     write(server, "upsert", "t", rows(7, 8))
     assert scan(server, "t") == rows(7, 8)
+
+
+def test_mistakes_are_named_at_once(server, tmp_path):
+    strom(server, "table", "create", "t", "--column", "a INT", "--buckets", 2)
+    assert "fluss.t has no bucket 2; expected 0 to 1" in failure(server, "cluster", "elect", "t", 2)
+    assert "'table.log.tl' (unknown)" in failure(server, "table", "alter", "t", "--set", "table.log.tl=1h")
+    (tmp_path / "t.csv").write_text("a\n1\n")
+    assert "nothing was loaded" in run(server, "table", "create", "t", "--from", tmp_path / "t.csv", "--if-not-exists").stderr
+    assert scan(server, "t") == []
+    composite = ["--column", "a INT", "--column", "b INT", "--primary-key", "a,b", "--set", "table.datalake.format=iceberg"]
+    assert "--bucket-by" in failure(server, "table", "create", "keyed", *composite, "--set", "table.datalake.enabled=true")

@@ -119,6 +119,12 @@ Status check_lake_table(const TableOptions& options, const TableDescriptor& tabl
                       "Lance supports only log tables; use paimon or iceberg for a primary-key table");
   }
   if (table.bucket_keys().empty()) return {};
+  if (options.lake_format == LakeFormat::kIceberg && table.bucket_keys().size() > 1) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "Iceberg buckets by exactly one column, but the bucket key has {}; choose one with "
+                      "--bucket-by or 'bucket.key'",
+                      table.bucket_keys().size());
+  }
   STROM_TRY(format::KeyEncoder::make(format::bucket_key_encoding(options.lake_format),
                                      table.schema.row_type(), table.bucket_keys()));
   return {};
