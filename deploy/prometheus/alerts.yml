@@ -128,6 +128,14 @@ groups:
           summary: "{{ $labels.instance }} has paused uploads because other servers do not see its remote.data.dir."
           manual: docs/remote-log.md#failures
 
+      - alert: StromCertificateExpiring
+        expr: fluss_tabletserver_tls_certificateExpiryTime - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 14 days."
+          manual: docs/tls.md#rotation
+
       - alert: StromKvSnapshotsFailing
         expr: fluss_tabletserver_failingKvSnapshotCount > 0
         for: 30m

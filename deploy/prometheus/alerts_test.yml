@@ -240,6 +240,21 @@ tests:
               summary: "a:9249 has paused uploads because other servers do not see its remote.data.dir."
               manual: docs/remote-log.md#failures
 
+  - name: StromCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_tls_certificateExpiryTime{job="strom", instance="a:9249", certificate="server"}'
+        values: 1211400x59 # 14 days and 30 minutes
+    alert_rule_test:
+      - { alertname: StromCertificateExpiring, eval_time: 39m, exp_alerts: [] }
+      - alertname: StromCertificateExpiring
+        eval_time: 43m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", certificate: server, severity: warning }
+            exp_annotations:
+              summary: "The server certificate of a:9249 expires within 14 days."
+              manual: docs/tls.md#rotation
+
   - name: StromKvSnapshotsFailing
     interval: 1m
     input_series:

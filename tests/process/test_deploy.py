@@ -132,6 +132,7 @@ def test_every_dashboard_query_and_alert_metric_has_data(make_cluster):
     strom(cluster, "table", "create", "events", "--column", "k BIGINT", "--set", "table.replication.factor=3", *lake)
     strom(cluster, "table", "create", "keyed", "--column", "k BIGINT", "--primary-key", "k")
     pending = {*dashboard_queries(), *re.findall(r"\b(?:fluss|process)_\w+", ALERTS)}
+    pending.remove("fluss_tabletserver_tls_certificateExpiryTime")  # only with TLS, whose tests read it
 
     def all_have_data():
         write(cluster, "append", "events", [{"k": hash((k, k))} for k in range(1000)])
