@@ -113,7 +113,7 @@ void write_table_families(const TableFamilies& all) {
             [](const TableSeries& t) { return t.totals.backlog_bytes; });
   all.rate("remoteLogCopyBytesPerSecond", "Bytes uploaded to remote storage.", &RatedCounts::upload_bytes);
   all.rate("remoteLogCopyRequestsPerSecond", "Number of log segments uploaded.", &RatedCounts::uploads);
-  all.rate("remoteLogCopyErrorPerSecond", "Number of failed tiering attempts.", &RatedCounts::upload_errors);
+  all.rate("remoteLogCopyErrorPerSecond", "Failed upload attempts per second.", &RatedCounts::upload_errors);
   all.counter("remoteLogCopyBytesTotal", "Bytes uploaded to remote storage.",
               [](const TableSeries& t) { return t.uploads.bytes; });
   all.counter("remoteLogCopyErrorsTotal", "Number of failed tiering attempts.",
