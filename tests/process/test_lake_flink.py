@@ -13,7 +13,7 @@ import fake_lake
 from evolving import Column, Evolving
 from flink_lake import HERE, ROOT, FlinkError, FlinkLake
 from harness import poll
-from lake import FORMATS, create_lake_table, lake_options, sync
+from lake import FORMATS, create_lake_table, lake_options
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 COLUMNS = ["region STRING", "id INT", "note STRING"]
@@ -44,6 +44,13 @@ def await_job(server):
         return json.loads(cli.strom(server, "lake", "status", "--output", "json"))["worker_last_seen"] is not None
 
     poll(is_connected, "the tiering job sent no heartbeat", 120)
+
+
+def sync(server, table):
+    """The job fails one round to register a snapshot that the built-in worker committed while its server was stopping."""
+    if "reported a failure without a reason" in cli.run(server, "lake", "sync", table).stderr:
+        poll(lambda: cli.run(server, "lake", "sync", table).returncode == 0, "the job fails every round", 60)
+    cli.strom(server, "lake", "sync", table)
 
 
 class Site:

@@ -13,7 +13,8 @@ from harness import case
 from server import Server
 
 ORACLE = pathlib.Path(__file__).resolve().parent.parent / "oracle" / "oracle"
-OPTIONS = {"log.segment.file-size": "16kb", "log.index.interval-size": "1kb", "log.index.file-size": "4kb"}
+OPTIONS = {"log.segment.file-size": "16kb", "log.index.interval-size": "1kb", "log.index.file-size": "4kb",
+           "remote.log.task-interval-duration": "0s"}  # all segments stay local
 BATCHES, WRITER = 300, 7
 OUT_OF_ORDER_SEQUENCE = 31
 
