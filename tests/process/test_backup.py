@@ -61,6 +61,7 @@ def test_standalone_backup_and_restore(make_server):
     assert_rows(server, 60)
 
 
+@pytest.mark.full
 def test_cluster_backup_and_restore(make_cluster):
     cluster = make_cluster(SNAPSHOTS)
     create(cluster, "--set", "table.replication.factor=3")

@@ -60,7 +60,8 @@ def test_write_to_a_dropped_partition(server):
         assert [produce_error(client, table, old, writer=2, sequence=n) for n in (0, 1)] == [PARTITION_NOT_EXISTS] * 2
 
 
-@pytest.mark.parametrize("version", ["1.0.0", pytest.param("0.9.1", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("version", ["1.0.0", "0.9.1"])
 def test_java_client_follows_a_recreated_partition(server, version):
     with JavaClient(version, server.port) as java:
         java.do("connect")
@@ -142,7 +143,8 @@ def test_java_write_waits_for_disk_space(server, version, kind):
     assert sorted(row["k"] for row in scan(server, "t")) == [1, 2]
 
 
-@pytest.mark.parametrize("version", ["1.0.0", pytest.param("0.9.1", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("version", ["1.0.0", "0.9.1"])
 def test_tables_stay_readable_without_zookeeper(make_cluster, version):
     cluster = make_cluster({"zookeeper.client.connection-timeout": "10s"}, servers=1)
     strom(cluster, "table", "create", "parts", *COLUMNS, "--partition-by", "v")

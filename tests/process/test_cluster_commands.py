@@ -105,6 +105,7 @@ def test_interrupted_drill_restarts_the_server(make_cluster):
     assert "needs 3 untagged tablet servers, found 2" in drill(cluster).communicate(timeout=60)[1]
 
 
+@pytest.mark.full
 def test_hung_bootstrap_server_is_skipped_and_dead_member_is_named(make_cluster):
     cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
     addresses = [f"localhost:{cluster.port_of(name)}" for name in ("tablet-0", "coordinator")]

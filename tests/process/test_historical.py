@@ -157,6 +157,7 @@ def test_late_appends_reach_their_lake_partitions(server):
     assert strom(server, "partition", "list", "t").split() == [f"day={TODAY}"]
 
 
+@pytest.mark.full
 def test_java_client_writes_and_looks_up_expired_partitions(server):
     rows = {row[:2]: row for row in create_expired(server)}
     create(server, "log", properties={**OPTIONS, RETENTION: "3"})

@@ -42,6 +42,7 @@ def assert_serves(binary, directory, *arguments):
         assert "unknown configuration keys" not in server.text()
 
 
+@pytest.mark.full
 def test_the_archive_needs_only_glibc(packages, outside):
     output_of("tar", "--extract", "--file", packages[".gz"], "--directory", outside)
     [binary] = outside.glob("strom-*/bin/strom")
@@ -52,6 +53,7 @@ def test_the_archive_needs_only_glibc(packages, outside):
     assert_serves(binary, outside)
 
 
+@pytest.mark.full
 def test_the_deb_has_a_service_and_a_working_configuration(packages, outside):
     output_of("dpkg-deb", "--extract", packages[".deb"], outside / "root")
     assert "libjemalloc2" in output_of("dpkg-deb", "--field", packages[".deb"], "Depends")
@@ -72,6 +74,7 @@ def test_an_outside_project_uses_the_installed_client(server, tmp_path):
     assert [row["sensor"] for row in scan(server, "readings")] == ["roof", "cellar"]
 
 
+@pytest.mark.full
 @pytest.mark.timeout(1800)
 def test_a_clone_builds_and_serves(outside):
     """Builds the last commit, which ccache makes quick."""

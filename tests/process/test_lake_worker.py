@@ -172,6 +172,7 @@ def test_a_scan_says_that_it_leaves_a_disabled_lake_out(server):
     assert "only in the lake are not read" in run(server, "scan", "t").stderr
 
 
+@pytest.mark.full
 def test_workers_share_the_tables_of_a_cluster(make_cluster, tmp_path):
     cluster = make_cluster(lake_options("paimon", tmp_path / "lake"))
     tables = [f"t{n}" for n in range(6)]

@@ -18,6 +18,7 @@ def restart_coordinator(cluster):
     cluster.wait_until_in_sync()
 
 
+@pytest.mark.full
 def test_cascading_drop_larger_than_one_transaction(make_cluster):
     cluster = make_cluster(servers=1)
     with cluster.client(timeout=120) as client:
@@ -59,6 +60,7 @@ def test_metadata_larger_than_one_request_reaches_a_restarted_server(make_cluste
     assert scan(cluster, tables[-1]) == [{"k": 1, "v": "a"}]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("log_format", ["COMPACTED", "ARROW"])
 def test_oversized_changelog_is_rejected_and_the_bucket_stays_writable(make_cluster, log_format):
     cluster = make_cluster({"log.replica.min-in-sync-replicas-number": 2}, servers=2)

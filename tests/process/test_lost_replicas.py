@@ -67,7 +67,8 @@ def test_a_killed_leader_returns_without_its_rows(make_cluster, tmp_path):
         wait_until_repaired(cluster, table, 200)
 
 
-@pytest.mark.parametrize("min_isr", [1, pytest.param(2, marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("min_isr", [1, 2])
 def test_the_server_that_lost_its_logs_starts_first(make_cluster, min_isr):
     cluster = make_cluster({**QUICK, "log.replica.min-in-sync-replicas-number": str(min_isr)})
     create(cluster, "t", *REPLICATED, "--buckets", "3", "--bucket-by", "k")
@@ -133,6 +134,7 @@ def test_the_only_server_loses_its_disk(make_cluster, tmp_path):
     wait_for_health(cluster, "green")
 
 
+@pytest.mark.full
 def test_all_replicas_are_incomplete(make_cluster):
     """Accepting the loss elects the longest log, and the others replicate it."""
     cluster = make_cluster({**SAFE, **QUICK, **SMALL_SEGMENTS})

@@ -49,6 +49,7 @@ def test_rows_that_pyfluss_wrote_are_found_in_the_log_and_the_kv_store(server):
     check(server, "keyed", [(key, 2) for key in KEYS] + [(key, 1) for key in twice])
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("lake_format", FORMATS)
 def test_pyfluss_and_java_agree_on_the_buckets_of_lake_tables(server, lake_format):
     """Paimon's keys are whole words, and Iceberg's hash is the standard one. Lake readers rely on this to skip buckets."""

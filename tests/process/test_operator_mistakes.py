@@ -2,6 +2,8 @@
 
 import shutil
 
+import pytest
+
 from cli import failure, run, scan, strom, write
 from harness import find, poll
 
@@ -62,6 +64,7 @@ def test_older_metadata_does_not_reissue_writer_ids(server):
     assert scan(server, "t") == rows(0, 6)
 
 
+@pytest.mark.full
 def test_a_scan_that_meets_corruption_causes_a_failover(make_cluster):
     cluster = make_cluster({"log.segment.file-size": "1kb", "strom.scrub.interval": "0s", "default.replication.factor": "3"})
     create(cluster)
@@ -109,6 +112,7 @@ def test_snapshots_are_found_in_a_moved_remote_directory(make_server):
     assert sorted_rows(server) == rows(0, 150)
 
 
+@pytest.mark.full
 def test_a_bucket_that_cannot_be_rebuilt_restarts_empty_on_request(make_server):
     server, data = needing_its_snapshot(make_server)
     shutil.rmtree(data / "remote.data/kv")

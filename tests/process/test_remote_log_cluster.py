@@ -2,6 +2,8 @@
 
 import shutil
 
+import pytest
+
 import wire
 from cli import strom
 from harness import poll
@@ -72,6 +74,7 @@ def test_followers_free_their_disks_and_take_over(make_cluster):
     assert_rows(way, table, 150, writer)
 
 
+@pytest.mark.full
 def test_only_replica_continues_at_the_remote_end_after_losing_its_log(make_cluster):
     cluster = make_cluster(OPTIONS, servers=1)
     table, way = create(cluster, 1)

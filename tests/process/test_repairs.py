@@ -2,6 +2,8 @@
 
 import shutil
 
+import pytest
+
 from cli import failure
 from harness import poll
 from lost_logs import create, data_of, fill, keys, log_of, replace, segments, wait_for_health
@@ -65,6 +67,7 @@ def test_a_disk_that_returns(make_server, tmp_path):
     wait_for_health(server, "green")
 
 
+@pytest.mark.full
 def test_a_follower_that_diverges(cluster, tmp_path):
     create(cluster, "t", "--set", "table.replication.factor=3")
     fill(cluster, "t", 0, 10)

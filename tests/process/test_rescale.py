@@ -181,6 +181,7 @@ def test_unsafe_rescales_are_refused_with_the_reason(server):
             expect(error_of(lambda body=body: client.call(wire.ALTER_TABLE, head + body, 1)).message, reason)
 
 
+@pytest.mark.full
 def test_java_client_rescales_writes_and_reads(server):
     create(server, "keyed", *KEYED)
     create(server, "log", "--bucket-by", "id")

@@ -70,6 +70,7 @@ def test_leases_and_producer_offsets_survive_a_restart(make_server, minio):
     assert "failed to read a lease" not in server.text()
 
 
+@pytest.mark.full
 def test_restart_during_an_outage(make_server, minio):
     """Log tables are served at once; a bucket that needs its snapshot comes back with the store."""
     server = make_server(QUICK | minio.options()).start()
@@ -85,6 +86,7 @@ def test_restart_during_an_outage(make_server, minio):
     expect_rows(server, table)
 
 
+@pytest.mark.full
 def test_hanging_store_stops_neither_writes_nor_shutdown(make_server, minio):
     server = make_server(QUICK | minio.options() | {"strom.s3.request-timeout": "10 min"}).start()
     table = fill(server)
@@ -119,6 +121,7 @@ def test_startup_names_the_wrong_option(make_server, make_minio):
     assert not [key for key in minio.objects() if "probe" in key]
 
 
+@pytest.mark.full
 def test_tls_verifies_the_certificate(make_server, make_minio):
     stranger, minio = make_minio(tls=True), make_minio(tls=True)
     assert "strom.s3.ca-file" in make_server(minio.options() | {"strom.s3.ca-file": stranger.certificate}).refusal()

@@ -110,6 +110,7 @@ def test_a_new_cluster_admits_only_its_password(deployment):
     assert "znode /absent not found" in deployment.metadata({PASSWORD: FIRST, "zookeeper.path.root": "/absent"}, "secure")[2]
 
 
+@pytest.mark.full
 def test_a_running_cluster_is_secured_and_its_password_rotated(deployment):
     deployment.roll({})
     first_step = {PASSWORD: FIRST, "strom.zookeeper.set-acl": "false"}

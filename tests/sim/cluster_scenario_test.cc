@@ -102,7 +102,7 @@ TEST_F(ClusterSimulation, ManySeeds) {
                  ClusterFault::kCutLink, ClusterFault::kLateLink, ClusterFault::kIsolation,
                  ClusterFault::kWrongVerdict, ClusterFault::kSlowDisk, ClusterFault::kBrokenDisk},
       .schema_changes = true};
-  for (SeedsFor seeds(30s, 20min); const auto seed = seeds.next();) {
+  for (SeedsFor seeds(10s, 20min); const auto seed = seeds.next();) {
     run(settings, *seed);
     if (HasFailure()) break;
   }

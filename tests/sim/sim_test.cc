@@ -115,7 +115,7 @@ TEST_F(Simulation, ManySeeds) {
                                        Fault::kFailedSync, Fault::kFullDisk, Fault::kNearlyFullDisk},
                             .rounds = 6,
                             .schema_changes = true};
-  for (SeedsFor seeds(15s, 15min); const auto seed = seeds.next();) {
+  for (SeedsFor seeds(5s, 15min); const auto seed = seeds.next();) {
     settings.seed = *seed;
     run(settings);
     if (HasFailure()) break;
