@@ -27,7 +27,7 @@ def test_a_partition_leads_to_its_buckets(page, cluster):
     expect(column(page, "Buckets", 1)).to_have_text(["us"] * 3)
     expect(column(page, "Buckets", 3)).to_have_text(["Healthy"] * 3)
     page.get_by_label("Sort by").select_option("Largest size")
-    expect(column(page, "Buckets", 8)).to_have_text(["2", "0", "0"])  # high watermarks: one insert and its delete
+    expect(column(page, "Buckets", 9)).to_have_text(["2", "0", "0"])  # high watermarks: one insert and its delete
     expect(fact(page, "Skew")).to_have_text("3.00×")
 
 
