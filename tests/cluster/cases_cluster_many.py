@@ -79,7 +79,7 @@ def d31_d103_leaders_come_first(directory):
 
 @case(limit_s=scaled(60, 1800))
 def d69_partitions_of_a_keyed_table(directory):
-    """1,000 partitions with 64 buckets each: the coordinator stays small."""
+    """1,000 partitions with 64 buckets each: the coordinator stays small, and each partition is there within a second."""
     count, buckets = scaled(10, 1000), 64
     with Cluster(directory) as cluster, cluster.client(timeout=60) as client:
         client.create_database("db")
@@ -93,3 +93,4 @@ def d69_partitions_of_a_keyed_table(directory):
         peak = peak_mb(cluster.pid("coordinator"))
         print(f"     {count * buckets} buckets, {peak} MB of memory at most, slowest partition {slowest:.2f} s", flush=True)
         assert peak < 1024, peak
+        assert slowest < 1 or not full_scale(), slowest

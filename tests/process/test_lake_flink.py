@@ -13,7 +13,7 @@ import fake_lake
 from evolving import Column, Evolving
 from flink_lake import HERE, ROOT, FlinkError, FlinkLake
 from harness import poll
-from lake import FORMATS, create_lake_table, lake_options
+from lake import FORMATS, create_lake_table, lake_options, sync
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 COLUMNS = ["region STRING", "id INT", "note STRING"]
@@ -46,11 +46,11 @@ def await_job(server):
     poll(is_connected, "the tiering job sent no heartbeat", 120)
 
 
-def sync(server, table):
+def sync_after_handover(server, table):
     """The job fails one round to register a snapshot that the built-in worker committed while its server was stopping."""
     if "reported a failure without a reason" in cli.run(server, "lake", "sync", table).stderr:
         poll(lambda: cli.run(server, "lake", "sync", table).returncode == 0, "the job fails every round", 60)
-    cli.strom(server, "lake", "sync", table)
+    sync(server, table)
 
 
 class Site:
@@ -186,7 +186,7 @@ def test_the_job_continues_a_table_that_evolved_under_builtin_tiering(site):
     table.add("b", "INT", after="id")
     site.tier_with("external")
     table.write()
-    sync(site.server, "t")
+    sync_after_handover(site.server, "t")
     table.add("d", "INT")
     table.write()
     sync(site.server, "t")
