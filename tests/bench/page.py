@@ -104,7 +104,7 @@ CPU time is less sensitive to it, and memory hardly at all.
   fifth of Strom's CPU time.
 - **Crash recovery of a primary-key table** replays unflushed rows from the changelog. Idle stores are flushed after a few seconds.
 - **Prefix lookups and primary-key scans miss their targets.** In a CPU profile, RocksDB's iterators and block cache take about half of the
-  server's time and the kernel a quarter; no function exceeds 8 %. Fluss uses the same iterators, so batching the rows brought no measurable gain.
+  server's time and the kernel a quarter; no function exceeds 8 %. Batching the rows brought no measurable gain.
 - **Single-row appends miss their target.** Each is a request of its own with about 21,000 instructions, plus a receive, a write and a send.
   The kernel takes 55 % of the CPU time, and no function of Strom more than 3 %.
 
