@@ -14,6 +14,7 @@
 #include "lake_options.h"
 #include "rpc/login_properties.h"
 #include "session.h"
+#include "stop_signals.h"
 #include "tier/lake_tiering.h"
 
 namespace strom::app {
@@ -59,16 +60,6 @@ std::string worker_name(const TierArguments& arguments, const model::Properties&
   return fmt::format("{}-{}", host.data(), getpid());
 }
 
-// Before any thread starts, since threads inherit the mask.
-int block_stop_signals() {
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGINT);
-  sigaddset(&signals, SIGTERM);
-  sigprocmask(SIG_BLOCK, &signals, nullptr);
-  return signalfd(-1, &signals, SFD_CLOEXEC);
-}
-
 // The server writes nothing after the options, so any event on standard input is its end.
 void await_stop(int signals, bool supervised) {
   std::array<pollfd, 2> watched{{{signals, POLLIN, 0}, {supervised ? STDIN_FILENO : -1, POLLIN, 0}}};
@@ -103,8 +94,8 @@ Status run_tier(const TierArguments& arguments) {
   model::Properties options = STROM_TRY(tier_options(arguments));
   const tier::TieringLimits limits = STROM_TRY(tiering_limits(options));
   const std::string name = worker_name(arguments, options);
-  std::signal(SIGPIPE, SIG_IGN);
-  const int signals = block_stop_signals();
+  const sigset_t blocked = block_stop_signals();
+  const int signals = signalfd(-1, &blocked, SFD_CLOEXEC);
   ServerArguments server = arguments.server;
   if (arguments.supervised) server.login.resolved = rpc::take_login(options);
   const auto session = STROM_TRY(Session::open(server));

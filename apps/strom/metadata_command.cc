@@ -17,6 +17,7 @@
 #include "metastore/zookeeper.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
+#include "option_sources.h"
 
 namespace strom::app {
 
@@ -38,10 +39,7 @@ struct Arguments {
 };
 
 Result<metastore::ZooKeeperConfig> configured_zookeeper(const Arguments& arguments) {
-  std::vector<OptionSetting> settings;
-  for (const std::string& path : arguments.configs)
-    std::ranges::move(STROM_TRY(read_option_file(path)), std::back_inserter(settings));
-  return metastore::ZooKeeperConfig::from(STROM_TRY(Options::from_settings(settings)));
+  return metastore::ZooKeeperConfig::from(STROM_TRY(read_options(arguments.configs)));
 }
 
 Status export_metadata(const Arguments& arguments) {

@@ -9,6 +9,7 @@
 #include "listing.h"
 #include "metastore/zookeeper.h"
 #include "migrate/checks.h"
+#include "option_sources.h"
 #include "row_sink.h"
 #include "server/remote_storage.h"
 #include "session.h"
@@ -36,12 +37,7 @@ struct MigrationReport {
 };
 
 Result<Options> migration_options(const MigrateArguments& arguments) {
-  std::vector<OptionSetting> settings;
-  for (const std::string& path : arguments.configs)
-    std::ranges::move(STROM_TRY(read_option_file(path)), std::back_inserter(settings));
-  for (const std::string& text : arguments.overrides)
-    settings.push_back(STROM_TRY(parse_option_override(text)));
-  Options options = STROM_TRY(Options::from_settings(settings));
+  Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
   if (options.get(option::kZooKeeperAddress).empty() || !options.is_set(option::kRemoteDataDir)) {
     return make_error(ErrorCode::kInvalidConfig,
                       "{} is not set; pass the cluster's server.yaml with --config",

@@ -21,6 +21,7 @@
 #include "lake_process.h"
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
+#include "option_sources.h"
 #include "server/own_login.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
@@ -72,12 +73,8 @@ bool has_internal_listener(const Options& options) {
 }
 
 Result<Options> load_options(const Arguments& arguments, const async::ResourceLimits& limits) {
-  std::vector<OptionSetting> settings = memory_defaults(limits.memory_bytes);
-  for (const std::string& path : arguments.configs)
-    std::ranges::move(STROM_TRY(read_option_file(path)), std::back_inserter(settings));
-  for (const std::string& text : arguments.overrides)
-    settings.push_back(STROM_TRY(parse_option_override(text)));
-  Options options = STROM_TRY(Options::from_settings(settings));
+  Options options =
+      STROM_TRY(read_options(arguments.configs, arguments.overrides, memory_defaults(limits.memory_bytes)));
   STROM_TRY(check_cluster_options(arguments, options));
   if (!arguments.roles.both() && !has_internal_listener(options)) {
     return make_error(ErrorCode::kInvalidConfig,
