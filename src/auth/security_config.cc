@@ -86,11 +86,9 @@ Result<std::vector<Principal>> parse_principals(const Options& options, Option<s
 Status read_protocols(const Options& options, SecurityConfig& config) {
   static const std::map<std::string, Protocol> kProtocols = {
       {"plaintext", Protocol::kPlaintext}, {"sasl", Protocol::kSasl}, {"mtls", Protocol::kMutualTls}};
-  const Listeners& bound = options.get(option::kBindListeners);
-  for (const Listener& listener : bound) {
+  for (const Listener& listener : options.get(option::kBindListeners)) {
     config.protocols[listener.name] = Protocol::kPlaintext;
-    const bool internal = bound.size() == 1 || listener.name == options.get(option::kInternalListenerName);
-    if (internal) config.internal_listener = listener.name;
+    if (listener.name == options.get(option::kInternalListenerName)) config.internal_listener = listener.name;
   }
   for (const std::string_view entry : list_entries(options.get(option::kSecurityProtocolMap), ',')) {
     const std::vector<std::string_view> parts = split(entry, ':');

@@ -265,8 +265,7 @@ void Server::accept() {
   for (auto& shard : shards_) hosts.push_back(shard->host.get());
   for (rpc::ConnectionHost* host : hosts) host->know(hosts);
   for (auto& [name, listener] : listeners_) {
-    const bool internal = name == options_.get(option::kInternalListenerName) ||
-                          options_.get(option::kBindListeners).size() == 1;
+    const bool internal = name == options_.get(option::kInternalListenerName);
     acceptors_.push_back(std::make_unique<rpc::Acceptor>(
         runtime_.loop(0), std::move(listener), hosts,
         rpc::Acceptor::Options{.listener_name = name, .internal = internal, .tls = tls_->listener(name)}));

@@ -136,9 +136,7 @@ Status ServerTls::open_listeners(const Options& options, const MetricScope& metr
 }
 
 Status ServerTls::open_client(const Options& options) {
-  const Listeners& bound = options.get(option::kBindListeners);
-  const std::string& internal =
-      bound.size() == 1 ? bound.front().name : options.get(option::kInternalListenerName);
+  const std::string& internal = options.get(option::kInternalListenerName);
   const bool logs_in = listeners_with_protocol(options, "sasl").contains(internal);
   // The client.security.* keys may then be meant for clients that share the file.
   if (!logs_in && listeners_.empty()) return {};
