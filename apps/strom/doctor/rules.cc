@@ -45,6 +45,7 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   check_file_descriptors(evidence, found);
   check_remote_storage(evidence, found);
   check_addresses(evidence, found);
+  check_open_listeners(evidence, found);
   check_authorizer(evidence, found);
   check_replication(evidence, found);
   check_bucket_counts(evidence, limits, found);

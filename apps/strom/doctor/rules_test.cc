@@ -48,6 +48,23 @@ TEST(DoctorRules, SettingsOfOtherMachines) {
             "note remote-storage;note advertised-address;");
 }
 
+TEST(DoctorRules, ListenerWithoutLoginBesideOneWithLogin) {
+  Evidence evidence = sound_cluster();
+  client::ServerStatus& status = *evidence.cluster.tablet_servers[0].status;
+  status.bind_listeners = "FLUSS://0.0.0.0:9123,Clients://0.0.0.0:9124";
+  EXPECT_EQ(summary(evidence), "");
+  status.config["security.protocol.map"] = {"FLUSS:PLAINTEXT, Clients : sasl", "file"};
+  EXPECT_EQ(summary(evidence), "note open-listener;note authorizer;");
+  EXPECT_TRUE(diagnose(evidence, {})[0].message.ends_with("FLUSS://0.0.0.0:9123"));
+  status.config["authorizer.enabled"] = {"true", "file"};
+  status.config["security.protocol.map"] = {"FLUSS:mTLS,Clients:SASL", "file"};
+  EXPECT_EQ(summary(evidence), "");
+  status.config["security.protocol.map"] = {"Clients:SASL", "file"};
+  EXPECT_EQ(summary(evidence), "note open-listener;");
+  status.bind_listeners = "FLUSS://127.0.0.1:9123,Clients://0.0.0.0:9124";
+  EXPECT_EQ(summary(evidence), "");
+}
+
 // Rows that are hashed evenly are never called skewed; a key that takes most rows always is.
 TEST(DoctorRules, SkewHasNoFalseAlarms) {
   std::mt19937 random(7);  // NOLINT: seeded on purpose

@@ -98,6 +98,16 @@ void check_listeners(const client::ClusterMember& member, Findings& findings) {
   }
 }
 
+std::set<std::string> listeners_with_login(const client::ClusterMember& member) {
+  const std::string protocols = option_of(member, "security.protocol.map");
+  std::set<std::string> names;
+  for (const std::string_view entry : split(protocols, ',')) {
+    const std::vector<std::string_view> parts = split(entry, ':');
+    if (parts.size() == 2 && to_lower(parts[1]) != "plaintext") names.emplace(parts[0]);
+  }
+  return names;
+}
+
 }  // namespace
 
 bool is_wildcard_host(std::string_view host) {
@@ -182,13 +192,25 @@ void check_addresses(const Evidence& evidence, Findings& findings) {
   }
 }
 
+void check_open_listeners(const Evidence& evidence, Findings& findings) {
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    const std::set<std::string> guarded = listeners_with_login(*member);
+    const auto bound = model::parse_endpoints(member->status->bind_listeners);
+    if (guarded.empty() || !bound.ok()) continue;
+    for (const model::Endpoint& endpoint : *bound) {
+      if (guarded.contains(endpoint.listener) || is_loopback_host(endpoint.host)) continue;
+      findings.push_back({Level::kNote, "open-listener",
+                          fmt::format("{} requires logins on other listeners, but not on {}",
+                                      member_name(*member), endpoint.to_string()),
+                          "Remove it from bind.listeners, or set it to SASL or mTLS in "
+                          "security.protocol.map, unless only trusted machines reach it."});
+    }
+  }
+}
+
 void check_authorizer(const Evidence& evidence, Findings& findings) {
   for (const client::ClusterMember* member : reporting_members(evidence)) {
-    const std::string protocols = to_lower(option_of(*member, "security.protocol.map"));
-    const auto requires_login = [](std::string_view entry) {
-      return entry.ends_with("sasl") || entry.ends_with("mtls");
-    };
-    if (std::ranges::none_of(split(protocols, ','), requires_login)) continue;
+    if (listeners_with_login(*member).empty()) continue;
     if (to_lower(option_of(*member, "authorizer.enabled")) == "true") continue;
     findings.push_back(
         {Level::kNote, "authorizer",
