@@ -3,7 +3,9 @@
 #include <ranges>
 #include <thread>
 
+#include "base/contains.h"
 #include "commands.h"
+#include "health_report.h"
 #include "listing.h"
 #include "progress.h"
 #include "report.h"
@@ -117,13 +119,35 @@ Status check_all_moved(const RebalanceProgress& progress) {
                     to_string(progress.rebalance.status), left, progress.moves.size());
 }
 
+// A completed rebalance has moved what it planned, which may be less than a decommissioning needs.
+Status check_drained(Session& session) {
+  auto cluster = cluster_overview(session);
+  if (cluster.code() == ErrorCode::kUnsupportedVersion) return {};
+  const client::ClusterOverview overview = STROM_TRY(std::move(cluster));
+  std::vector<std::string> undrained;
+  for (const client::ClusterMember& server : overview.tablet_servers) {
+    if (server.tag == model::to_string(model::ServerTag::kPermanentOffline) && server.replicas > 0)
+      undrained.push_back(fmt::format("server {} holds {}", server.id, server.replicas));
+  }
+  if (undrained.empty()) return {};
+  return make_error(
+      ErrorCode::kRebalanceFailure,
+      "servers tagged permanent-offline still hold replicas ({}); do not remove them. Check that "
+      "all buckets have a leader and that enough untagged servers remain for each table's "
+      "replication factor, then rebalance again",
+      abridged_list(undrained));
+}
+
 Status rebalance(const Arguments& arguments, Session& session) {
   if (arguments.action == Action::kStart) STROM_TRY(start(arguments, session));
   if (arguments.action == Action::kCancel) STROM_TRY(cancel(session));
   const bool follow = arguments.follow && arguments.action != Action::kCancel;
   const RebalanceProgress now = STROM_TRY(follow ? wait_for_end(session) : look(session));
   print(arguments, now);
-  return follow ? check_all_moved(now) : Status();
+  if (!follow) return {};
+  STROM_TRY(check_all_moved(now));
+  const bool drains = arguments.goals.empty() || contains(arguments.goals, RebalanceGoal::kReplicas);
+  return arguments.action == Action::kStart && drains ? check_drained(session) : Status();
 }
 
 template <class T>
@@ -149,8 +173,10 @@ std::pair<CLI::App*, Command> add_rebalance_command(CLI::App& cluster) {
                              {"leaders", RebalanceGoal::kLeaders},
                              {"racks", RebalanceGoal::kRacks}},
                             "replicas|leaders|racks");
-  command->add_flag("--follow", arguments->follow,
-                    "Wait for the rebalance to finish; fail if a bucket was not moved.");
+  command->add_flag(
+      "--follow", arguments->follow,
+      "Wait for the rebalance to finish; fail if a bucket was not moved, or if it leaves replicas on a "
+      "server tagged permanent-offline.");
   command->add_flag("--buckets", arguments->show_buckets,
                     "List each bucket with its replicas before and after the rebalance.");
   add_server_options(*command, arguments->server);

@@ -44,8 +44,8 @@ Status set_tag(const Arguments& arguments, Session& session) {
 std::pair<CLI::App*, Command> add_tag_command(CLI::App& cluster) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* command = cluster.add_subcommand("tag",
-                                             "Tag tablet servers for decommissioning or maintenance: they "
-                                             "receive no new replicas, and a rebalance drains them.");
+                                             "Tag tablet servers, so that a rebalance drains them. Those "
+                                             "tagged permanent-offline also receive no new tables.");
   command->validate_positionals();  // what is no number is the tag
   command->add_option("SERVER", arguments->servers, "IDs of the tablet servers.")
       ->required()

@@ -105,6 +105,19 @@ def test_interrupted_drill_restarts_the_server(make_cluster):
     assert "needs 3 untagged tablet servers, found 2" in drill(cluster).communicate(timeout=60)[1]
 
 
+def test_rebalance_fails_while_a_decommissioned_server_holds_replicas(make_cluster):
+    cluster = make_cluster(servers=2)
+    strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 2, "--set", "table.replication.factor=2")
+    strom(cluster, "table", "create", "u", *COLUMNS, "--buckets", 2, "--set", "table.replication.factor=1")
+    strom(cluster, "cluster", "tag", 1, "permanent-offline")
+    done = run(cluster, "cluster", "rebalance", "--follow")
+    assert done.returncode == 1
+    expect(done.stderr, r"still hold replicas \(server 1 holds 2\)")
+    strom(cluster, "cluster", "rebalance", "--follow", "--goal", "leaders")
+    strom(cluster, "table", "drop", "t")
+    strom(cluster, "cluster", "rebalance", "--follow")
+
+
 @pytest.mark.full
 def test_hung_bootstrap_server_is_skipped_and_dead_member_is_named(make_cluster):
     cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
