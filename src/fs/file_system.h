@@ -99,8 +99,8 @@ class FileSystem {
                                      async::Deadline deadline = {}) = 0;
   virtual async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                          async::Deadline deadline = {}) = 0;
-  // Room for new files under root(); UINT64_MAX when there is no limit.
-  virtual async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop) = 0;
+  // Room for new files in `directory`, which need not exist yet; UINT64_MAX when there is no limit.
+  virtual async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) = 0;
 
   // Checks the configuration against the store. The error names the option to correct.
   virtual async::Task<Status> verify(async::EventLoop&) { co_return Status(); }

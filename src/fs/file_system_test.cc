@@ -71,7 +71,7 @@ Task<void> copy_there_and_back(FileSystem& files, async::Runtime& runtime, std::
   EXPECT_EQ((co_await files.download(loop, {.from = remote, .to = local + ".back"})).value(), expected);
   EXPECT_EQ(runtime.disk().read_file(local + ".back").value(), content);
   EXPECT_EQ(content_of(runtime.disk(), local).value(), expected);
-  EXPECT_GT((co_await files.free_bytes(loop)).value(), 0U);
+  EXPECT_GT((co_await files.free_bytes(loop, files.root())).value(), 0U);
   EXPECT_THAT((co_await files.list(loop, files.root() + "/shared")).value(),
               ElementsAre(FileEntry{.name = "x", .size = content.size()}));
 

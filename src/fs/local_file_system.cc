@@ -206,9 +206,10 @@ Task<Status> LocalFileSystem::remove_all(async::EventLoop& loop, std::string dir
   });
 }
 
-Task<Result<uint64_t>> LocalFileSystem::free_bytes(async::EventLoop& loop) {
-  return on_disk(runtime_, loop, root_, {}, [path = root_](Disk& disk) -> Result<uint64_t> {
-    STROM_TRY(make_directories(disk, path));
+Task<Result<uint64_t>> LocalFileSystem::free_bytes(async::EventLoop& loop, std::string directory) {
+  return on_disk(runtime_, loop, directory, {}, [directory](Disk& disk) -> Result<uint64_t> {
+    std::string path = STROM_TRY(local_path(directory));
+    while (!disk.exists(path) && path != async::parent_path(path)) path = async::parent_path(path);
     return STROM_TRY(disk.space(path)).free_bytes;
   });
 }

@@ -35,7 +35,7 @@ class LocalFileSystem final : public FileSystem {
                              async::Deadline deadline = {}) override;
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline = {}) override;
-  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop) override;
+  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override;
 
  private:
   async::Runtime& runtime_;

@@ -86,12 +86,12 @@ class Upload {
   Task<Status> check_room(const std::vector<LocalFile>& local) {
     uint64_t wanted = 0;
     for (const LocalFile& file : local) wanted += file.known ? 0 : file.size;
-    const uint64_t free = STROM_CO_TRY(co_await files_.free_bytes(loop_));
+    const uint64_t free = STROM_CO_TRY(co_await files_.free_bytes(loop_, what_.bucket_dir));
     if (wanted <= free / 2) co_return Status();
     co_return make_error(
         ErrorCode::kStorage,
         "the snapshot has {} new bytes, but {} has {} bytes free, half of which are reserved; add disk space",
-        wanted, files_.root(), free);
+        wanted, what_.bucket_dir, free);
   }
 
   Task<Result<KvSnapshotFile>> copy(LocalFile file, bool is_shared) {

@@ -69,6 +69,16 @@ TEST_P(Contract, WritesReplacesAndRemoves) {
   EXPECT_EQ(read("a/b").value(), std::nullopt);
 }
 
+// With remote.data.dirs, a table's directory may be on other storage than the root.
+TEST_P(Contract, ReportsTheFreeSpaceOfTheGivenDirectory) {
+  const uint64_t on_disk = run(files_->free_bytes(loop(), local("other/table"))).value();
+  EXPECT_LT(on_disk, UINT64_MAX);
+  EXPECT_GT(on_disk, 0U);
+  EXPECT_FALSE(runtime().disk().exists(local("other")));
+  if (is_s3_uri(files_->root()))
+    EXPECT_EQ(run(files_->free_bytes(loop(), path("table"))).value(), UINT64_MAX);
+}
+
 TEST_P(Contract, ListsOneLevelByName) {
   const int64_t before = runtime().clock().wall_ms();
   for (const char* name : {"d/b/deep/x", "d/b-1", "d/a", "d2/other"}) write(name, "12345").value();

@@ -157,8 +157,8 @@ Task<Status> S3FileSystem::remove_all(EventLoop& loop, std::string directory, De
   co_return Status();
 }
 
-Task<Result<uint64_t>> S3FileSystem::free_bytes(EventLoop& loop) {
-  if (!is_s3_uri(root_)) co_return co_await local_.free_bytes(loop);
+Task<Result<uint64_t>> S3FileSystem::free_bytes(EventLoop& loop, std::string directory) {
+  if (!is_s3_uri(directory)) co_return co_await local_.free_bytes(loop, std::move(directory));
   co_return uint64_t{UINT64_MAX};
 }
 

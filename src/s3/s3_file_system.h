@@ -29,7 +29,7 @@ class S3FileSystem final : public fs::FileSystem {
   async::Task<Status> remove(async::EventLoop& loop, std::string path, async::Deadline deadline) override;
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline) override;
-  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop) override;
+  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override;
   async::Task<Status> verify(async::EventLoop& loop) override;
   async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
                                                     std::vector<std::string> more_roots) override;
