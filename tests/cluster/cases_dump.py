@@ -136,6 +136,10 @@ def snapshots_of_tables(directory):
     assert dump(copy, status=1)["files"][0]["damage"] == "checksum mismatch"
     table.unlink()
     assert dump(document, status=1)["files"][0]["damage"] == "file not found"
+    files["shared_file_handles"][0]["kv_file_handle"]["path"] = "s3://bucket/kv/a"
+    status, out, error = command("dump", "--output", "json", str(write(directory, "remote", json.dumps(description).encode())))
+    assert (status, json.loads(out)["files"][0]["damage"]) == (0, None), (status, out, error)
+    expect(error, "files in object storage were not verified: 1")
 
 
 @case()

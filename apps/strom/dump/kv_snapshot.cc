@@ -40,15 +40,21 @@ Result<bool> kv_snapshot(const Source& source, Report& report) {
   report.fact("bytes", snapshot->total_bytes());
   report.fact("new_bytes", snapshot->incremental_bytes);
   bool whole = true;
+  size_t unverified = 0;
   report.begin_list("files", {"name", "shared", "bytes", "path", "damage"});
   auto add = [&](const model::KvSnapshotFile& file, bool shared) {
-    const std::string damage = damage_of(source.disk, file);
+    const std::string_view scheme = fs::scheme_of(file.path);
+    const bool is_local = scheme.empty() || scheme == "file";
+    unverified += is_local ? 0 : 1;
+    const std::string damage = is_local ? damage_of(source.disk, file) : "";
     whole = whole && damage.empty();
     report.entry({file.local_name, shared, file.size, file.path, damage.empty() ? Json() : Json(damage)});
   };
   for (const model::KvSnapshotFile& file : snapshot->shared) add(file, true);
   for (const model::KvSnapshotFile& file : snapshot->exclusive) add(file, false);
   report.end_list();
+  if (unverified > 0)
+    fmt::print(stderr, "warning: files in object storage were not verified: {}\n", unverified);
   return whole;
 }
 
