@@ -57,7 +57,7 @@ class DownloadWorld {
       if (!batches.ok()) break;
       for (const client::LogRows& rows : *batches)
         next[rows.bucket()] = history.read(rows.bucket(), next[rows.bucket()], rows.batch().view());
-      world.run_for(pause);
+      if (tokens < 2) world.run_for(pause);
     }
     for (const model::TableBucket& bucket : buckets_) EXPECT_EQ(next[bucket], history.known_end(bucket));
     run(scanner->close());
@@ -83,15 +83,12 @@ class DownloadWorld {
 };
 
 TEST(ClientDownload, ReadsEveryBatchOnceAndRenewsItsToken) {
-  size_t renewals = 0;  // a small table is read with its first token
   for (const uint64_t seed : seeds(2, 50)) {
     DownloadWorld downloads(seed);
-    downloads.scan(5s);  // a token lasts a minute
+    downloads.scan(61s);  // a token lasts a minute
     ASSERT_EQ(downloads.history.violation(), "") << run_again(seed);
-    ASSERT_GT(downloads.tokens, 0u) << run_again(seed);
-    renewals += downloads.tokens - 1;
+    EXPECT_GT(downloads.tokens, 1u) << run_again(seed);
   }
-  if (many_seeds()) EXPECT_GT(renewals, 0u);
 }
 
 TEST(ClientDownload, SurvivesSlowAndFailedRequests) {
