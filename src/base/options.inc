@@ -180,7 +180,7 @@ STROM_OPTION(kS3RequestTimeout, "strom.s3.request-timeout", Duration, "30 s", kS
 
 // Identity.
 STROM_OPTION(kTabletServerId, "tablet-server.id", int32_t, "0", kTablet, at_least(0),
-             "Server ID of this tablet server. A data directory is permanently bound to one ID.")
+             "Server ID, which `strom tablet` requires. A data directory is permanently bound to one ID.")
 STROM_OPTION(kTabletServerRack, "tablet-server.rack", std::string, "", kTablet, {},
              "Rack of this tablet server, for rack-aware replica placement.")
 
@@ -266,7 +266,7 @@ STROM_OPTION(kLakeWorkerTimeout, "strom.lake.worker-timeout", Duration, "15 s", 
              between(100, 3600000),
              "Time without a heartbeat after which a Strom tiering worker loses its table. The Flink tiering "
              "job has 2 minutes.")
-STROM_OPTION(kLakeExecutable, "strom.lake.executable", std::string, "", kCoordinator, {},
+STROM_OPTION(kLakeExecutable, "strom.lake.executable", std::string, "", kServer, {},
              "Path of `strom-lake`. Defaults to the directory of `strom`, then PATH.")
 STROM_OPTION(kLakeLookupProcesses, "strom.lake.lookup.processes", int32_t, "2", kTablet, between(1, 64),
              "Maximum number of strom-lake child processes that look up keys of historical partitions.")

@@ -125,10 +125,11 @@ struct RowRequests {
 struct CoordinatorMetrics {
   explicit CoordinatorMetrics(const MetricScope& coordinator)
       : leads(coordinator.gauge("activeCoordinatorCount", "1 on the active coordinator, else 0.")),
-        servers(coordinator.gauge("activeTabletServerCount", "Number of registered tablet servers.")),
-        missing_servers(
-            coordinator.gauge("missingTabletServerCount",
-                              "Number of tablet servers that hold replicas but are not registered.")),
+        servers(
+            coordinator.gauge("activeTabletServerCount",
+                              "Number of registered tablet servers, except those known to have crashed.")),
+        missing_servers(coordinator.gauge("missingTabletServerCount",
+                                          "Number of tablet servers that hold replicas but are not active.")),
         under_replicated(coordinator.gauge("underReplicatedBucketCount",
                                            "Number of buckets with a leader whose ISR lacks a replica.")),
         tables(coordinator.gauge("tableCount", "Number of tables.")),

@@ -1,5 +1,5 @@
-// Checks of a bucket's latest snapshot while its leader has the rows to replace it. Followers build no KV
-// store, so a failover depends on this snapshot, and later snapshots inherit its files.
+// Checks of a bucket's latest snapshot while its leader has the rows to replace it. Without a standby, a
+// failover depends on this snapshot, and later snapshots inherit its files.
 #include "base/logging.h"
 #include "coordinator/snapshot_files.h"
 #include "log/log_directory.h"
