@@ -101,8 +101,13 @@ Task<Result<std::shared_ptr<const Placement>>> Metadata::placement(model::Physic
 }
 
 Task<Status> Metadata::ask(std::optional<model::PhysicalTablePath> path, Deadline deadline) {
-  Channel channel = STROM_CO_TRY(co_await any_server(deadline));
-  co_return co_await ask_on(std::move(channel), std::move(path), deadline);
+  // A bootstrap server may die after the handshake. Later requests are retried by their callers.
+  size_t attempts = servers_.empty() ? bootstrap_.size() : 1;
+  while (true) {
+    Channel channel = STROM_CO_TRY(co_await any_server(deadline));
+    Status asked = co_await ask_on(std::move(channel), path, deadline);
+    if (asked.code() != ErrorCode::kNetwork || --attempts == 0) co_return asked;
+  }
 }
 
 Task<Status> Metadata::ask_on(Channel channel, std::optional<model::PhysicalTablePath> path,
