@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "model/names.h"
 #include "model/table_options.h"
 
 namespace strom::coordinator {
@@ -66,7 +67,8 @@ LeaderAndIsr with_standby(const TableState& table, const std::vector<ServerId>& 
                           LeaderAndIsr state) {
   std::vector<ServerId> candidates = std::exchange(state.standby_replicas, {});
   const std::string* wanted = table.registration.properties.find(model::kKvStandbyReplicaKey);
-  if (!table.schema.has_primary_key() || wanted == nullptr || *wanted != "true") return state;
+  if (!table.schema.has_primary_key() || wanted == nullptr || !model::equal_ignoring_case(*wanted, "true"))
+    return state;
   if (state.leader == model::kNoServer) return state;
   candidates.insert(candidates.end(), replicas.begin(), replicas.end());
   std::erase(candidates, state.leader);

@@ -1,5 +1,7 @@
 #include "tier/bucket_plan.h"
 
+#include "model/names.h"
+
 namespace strom::tier {
 
 std::string describe(const SourceBucket& bucket) {
@@ -24,7 +26,7 @@ Result<std::optional<BucketPlan>> plan_bucket(const model::TableInfo& table, con
     return std::optional(BucketPlan{source, tiered ? WriteMode::kReplace : WriteMode::kBackfill, from});
   }
   const std::string* accepted = table.custom_properties.find(kAcceptGapsKey);
-  if (tiered && (accepted == nullptr || *accepted != "true")) {
+  if (tiered && (accepted == nullptr || !model::equal_ignoring_case(*accepted, "true"))) {
     return make_error(
         ErrorCode::kLogOffsetOutOfRange,
         "offsets {} to {} of {} were deleted before they were tiered; to go on without them, set the "
