@@ -45,6 +45,13 @@ void report_missing_servers(const ClusterOverview& cluster, Output output, Repor
   report.end_list();
 }
 
+const client::ClusterMember* find_tablet_server(const ClusterOverview& cluster, model::ServerId id) {
+  // Only the coordinator knows the replicas and tags.
+  if (!cluster.counts) return nullptr;
+  const auto found = std::ranges::find(cluster.tablet_servers, id, &client::ClusterMember::id);
+  return found == cluster.tablet_servers.end() ? nullptr : &*found;
+}
+
 // Those without a leader first.
 std::vector<BucketStatus> affected_buckets(const ClusterOverview& cluster, Session& session) {
   if (!cluster.counts || cluster.health == "green") return {};
@@ -110,9 +117,13 @@ Status print_cluster_status(Output output, Session& session) {
   Report report(output, stdout);
   report.fact("coordinator", servers.coordinator ? Json(servers.coordinator->to_string()) : Json());
   if (cluster.ok()) report.fact("health", cluster->health);
-  report.begin_list("tablet_servers", {"id", "address", "rack"});
-  for (const client::ServerNode& server : servers.tablet_servers)
-    report.entry({server.id.value, server.address.to_string(), server.rack ? Json(*server.rack) : Json()});
+  report.begin_list("tablet_servers", {"id", "address", "rack", "replicas", "tag"});
+  for (const client::ServerNode& server : servers.tablet_servers) {
+    const client::ClusterMember* member = cluster.ok() ? find_tablet_server(*cluster, server.id) : nullptr;
+    report.entry({server.id.value, server.address.to_string(), server.rack ? Json(*server.rack) : Json(),
+                  member != nullptr ? Json(member->replicas) : Json(),
+                  member != nullptr && member->tag ? Json(*member->tag) : Json()});
+  }
   report.end_list();
   if (cluster.ok()) {
     report_missing_servers(*cluster, output, report);

@@ -134,7 +134,7 @@ Status check_drained(Session& session) {
       ErrorCode::kRebalanceFailure,
       "servers tagged permanent-offline still hold replicas ({}); do not remove them. Check that "
       "all buckets have a leader and that enough untagged servers remain for each table's "
-      "replication factor, then rebalance again",
+      "replication factor, then rebalance with the goal `replicas`",
       abridged_list(undrained));
 }
 
@@ -146,8 +146,11 @@ Status rebalance(const Arguments& arguments, Session& session) {
   print(arguments, now);
   if (!follow) return {};
   STROM_TRY(check_all_moved(now));
-  const bool drains = arguments.goals.empty() || contains(arguments.goals, RebalanceGoal::kReplicas);
-  return arguments.action == Action::kStart && drains ? check_drained(session) : Status();
+  Status drained = check_drained(session);
+  const bool moves_replicas = arguments.goals.empty() || contains(arguments.goals, RebalanceGoal::kReplicas);
+  if (drained.ok() || moves_replicas) return drained;
+  fmt::print(stderr, "warning: {}\n", drained.error().message);
+  return {};
 }
 
 template <class T>

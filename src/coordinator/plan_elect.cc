@@ -27,6 +27,13 @@ Result<ServerId> choose(const State& state, const TableBucket& name, const Bucke
   if (named == model::kNoServer) {
     if (best != model::kNoServer)
       return contains(whole, now.leader) && !state.is_incomplete(now.leader, name) ? now.leader : best;
+    if (accept_loss) {
+      return make_error(
+          ErrorCode::kIneligibleReplica,
+          "bucket {}: no replica is online; start a server that holds one, or drop the table or "
+          "partition",
+          name);
+    }
     return make_error(
         ErrorCode::kIneligibleReplica,
         "bucket {}: no live replica has all acknowledged rows; restart one that does, or accept data loss "

@@ -29,7 +29,8 @@ Layout layout_of(const State& state) {
   }
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     const ServerId leader = place.bucket->leadership.leader;
-    if (leader != model::kNoServer) layout.buckets[bucket] = {place.bucket->replicas, leader};
+    // A crashed server stays the leader of a bucket that has no other replica, but cannot hand it over.
+    if (state.is_reachable(leader)) layout.buckets[bucket] = {place.bucket->replicas, leader};
   });
   return layout;
 }

@@ -11,6 +11,14 @@ using metastore::Operation;
 
 namespace {
 
+bool holds_replicas(const State& state, ServerId server) {
+  bool holds = false;
+  state.each_bucket([&](const BucketPlace& place, const TableBucket&) {
+    holds = holds || contains(place.bucket->replicas, server);
+  });
+  return holds;
+}
+
 Status check_tag(const State& state, const TagServers& event, ServerId server) {
   const auto tag = state.server_tags.tags.find(server);
   const bool other_tag = tag != state.server_tags.tags.end() && tag->second != event.tag;
@@ -19,9 +27,12 @@ Status check_tag(const State& state, const TagServers& event, ServerId server) {
     return make_error(ErrorCode::kSeverTagNotExist, "server {} has the tag {}, not {}", server,
                       to_string(tag->second), to_string(event.tag));
   }
-  if (!state.servers.contains(server)) {
-    return make_error(ErrorCode::kServerNotExist,
-                      "failed to tag server {}: no live tablet server has this ID", server);
+  // Tagging a dead server is the only way to have its replicas recreated elsewhere.
+  if (!state.servers.contains(server) && !holds_replicas(state, server)) {
+    return make_error(
+        ErrorCode::kServerNotExist,
+        "failed to tag server {}: no live tablet server has this ID, and no replica is assigned to it",
+        server);
   }
   if (!other_tag) return {};
   return make_error(ErrorCode::kSeverTagAlreadyExist,

@@ -3,12 +3,13 @@
 import json
 import shutil
 import signal
+import socket
 import subprocess
 import types
 
 import pytest
 
-from cli import failure, run, strom, write
+from cli import failure, run, scan, strom, write
 from cluster import SAFE, runs
 from harness import expect, poll
 from server import BINARY, ROOT, command
@@ -113,9 +114,50 @@ def test_rebalance_fails_while_a_decommissioned_server_holds_replicas(make_clust
     done = run(cluster, "cluster", "rebalance", "--follow")
     assert done.returncode == 1
     expect(done.stderr, r"still hold replicas \(server 1 holds 2\)")
-    strom(cluster, "cluster", "rebalance", "--follow", "--goal", "leaders")
+    assert [(one["replicas"], one["tag"]) for one in cluster.ask("status")["tablet_servers"]] == [
+        (4, None),
+        (2, "PERMANENT_OFFLINE"),
+    ]
+    assert "still hold replicas" in failure(cluster, "cluster", "rebalance", "status", "--follow")
+    done = run(cluster, "cluster", "rebalance", "--follow", "--goal", "leaders")
+    assert done.returncode == 0 and done.stderr.startswith("warning: servers tagged")
     strom(cluster, "table", "drop", "t")
     strom(cluster, "cluster", "rebalance", "--follow")
+
+
+def test_dead_server_is_decommissioned(make_cluster):
+    cluster = make_cluster()
+    rows = [{"k": number} for number in range(20)]
+    strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 3, "--set", "table.replication.factor=2")
+    strom(cluster, "table", "create", "u", *COLUMNS, "--buckets", 3, "--set", "table.replication.factor=1")
+    write(cluster, "append", "t", rows)
+    lost = [one["leader"] for one in json.loads(strom(cluster, "table", "info", "u", "--buckets", "--output", "json"))].index(2)
+    cluster.kill("tablet-2")
+    poll(lambda: "tablet server 2 (" in strom(cluster, "cluster", "health"), "the session does not expire")
+    assert "no replica is online" in failure(cluster, "cluster", "elect", "u", lost, "--accept-loss")
+    strom(cluster, "cluster", "tag", 2, "permanent-offline")
+    assert "(server 2 holds 1)" in failure(cluster, "cluster", "rebalance", "--follow")
+    strom(cluster, "table", "drop", "u")
+    poll(lambda: run(cluster, "cluster", "health", "--check").returncode == 0, "the cluster is not green")
+    assert sorted(scan(cluster, "t"), key=lambda row: row["k"]) == rows
+
+
+def test_bootstrap_server_that_dies_after_the_handshake_is_skipped(server):
+    def frame(stream):
+        size = stream.read(4)
+        return size + stream.read(int.from_bytes(size, "big"))
+
+    with socket.create_server(("127.0.0.1", 0)) as dying:
+        dying.settimeout(60)
+        addresses = f"127.0.0.1:{dying.getsockname()[1]},localhost:{server.port}"
+        with subprocess.Popen([BINARY, "database", "list", "--server", addresses], stdout=subprocess.PIPE, text=True) as listing:
+            client, real = dying.accept()[0], socket.create_connection(("localhost", server.port))
+            with client, real, client.makefile("rb") as requests, real.makefile("rb") as responses:
+                real.sendall(frame(requests))
+                client.sendall(frame(responses))
+                assert frame(requests)
+                dying.close()
+            assert listing.communicate(timeout=60)[0] == "fluss\n"
 
 
 @pytest.mark.full
