@@ -66,9 +66,13 @@ class Rounds:
         return json.loads(strom(self.target, "lake", "status", "t", "--output", "json"))["tables"][0]
 
     def await_lake(self):
-        poll(
-            lambda: sum(entry["offset"] for entry in self.status()["offsets"]) == len(self.ids), "the lake has not caught up", 90
-        )
+        """Also awaits the end of the round: its cleanup commits to an Iceberg table too, which a hold would catch."""
+
+        def caught_up():
+            status = self.status()
+            return sum(entry["offset"] for entry in status["offsets"]) == len(self.ids) and status["state"] != "tiering"
+
+        poll(caught_up, "the lake has not caught up", 90)
 
     def verify(self, case):
         """With no lag, a scan reads only the lake."""
