@@ -9,7 +9,7 @@ import subprocess
 
 import wire
 from harness import expect, poll
-from server import BINARY
+from server import BINARY, CLUSTER_PORTS
 
 REPLICATED = {"table.replication.factor": "3"}  # a table's
 SAFE = {"log.replica.min-in-sync-replicas-number": "2"}  # a cluster's
@@ -18,7 +18,7 @@ GIVEN_UP_S = 3  # ZooKeeper ends the session of a process that is gone: after tw
 
 def free_ports(count):
     """The first of so many that follow each other, below those that connections get: one would take that of a dead server."""
-    for first in range(20000 + os.getpid() % 10000, 32000, count):
+    for first in CLUSTER_PORTS[os.getpid() % 5000::count]:
         held = []
         try:
             held = [socket.create_server(("localhost", first + i)) for i in range(count)]

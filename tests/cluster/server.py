@@ -18,12 +18,15 @@ BINARY = os.environ.get("STROM_BIN", str(ROOT / "build/release/strom"))
 START_LIMIT_S, STOP_LIMIT_S = 30, 20
 
 
-# Below the ephemeral range, where an outgoing connection could take a port before its server starts.
-PORTS = itertools.cycle(random.SystemRandom().sample(range(10_000, 20_000), 10_000))
+# Below the ephemeral range, where an outgoing connection could take a port before its server starts. The two suites that
+# tools/run_parts runs at the same time have separate ranges, so that neither takes the port of the other's stopped server.
+FIRST_PORT = 10_000 + 11_000 * int(os.environ.get("STROM_TEST_LANE", "0"))
+CLUSTER_PORTS = range(FIRST_PORT + 5000, FIRST_PORT + 11_000)
+PORTS = itertools.cycle(random.SystemRandom().sample(range(FIRST_PORT, CLUSTER_PORTS.start), 5000))
 
 
 def free_port():
-    for port in itertools.islice(PORTS, 10_000):
+    for port in itertools.islice(PORTS, 5000):
         with contextlib.suppress(OSError), socket.create_server(("localhost", port)):
             return port
     raise AssertionError("no free port")
