@@ -124,6 +124,10 @@ Status check_drained(Session& session) {
   auto cluster = cluster_overview(session);
   if (cluster.code() == ErrorCode::kUnsupportedVersion) return {};
   const client::ClusterOverview overview = STROM_TRY(std::move(cluster));
+  if (!overview.counts) {
+    return make_error(ErrorCode::kLeaderNotAvailable,
+                      "failed to check for replicas on tagged servers: there is no active coordinator");
+  }
   std::vector<std::string> undrained;
   for (const client::ClusterMember& server : overview.tablet_servers) {
     if (server.tag == model::to_string(model::ServerTag::kPermanentOffline) && server.replicas > 0)
