@@ -5,10 +5,17 @@
 #include <new>
 #include <utility>
 
-#include <sanitizer/asan_interface.h>
 #include <sys/mman.h>
 
 #include "base/check.h"
+
+// The header belongs to the sanitizer runtime, which a product build does not install.
+#if __has_feature(address_sanitizer)
+#include <sanitizer/asan_interface.h>
+#else
+#define ASAN_POISON_MEMORY_REGION(address, size) ((void)(address), (void)(size))
+#define ASAN_UNPOISON_MEMORY_REGION(address, size) ((void)(address), (void)(size))
+#endif
 
 namespace strom::kv {
 namespace {
