@@ -11,7 +11,7 @@
 #include "base/options_dynamic.h"
 #include "child_process.h"
 #include "login.h"
-#include "server/server_tls.h"
+#include "server/access/server_tls.h"
 #include "tls/issuer.h"
 
 namespace strom::app {

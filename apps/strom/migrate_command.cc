@@ -11,7 +11,7 @@
 #include "migrate/checks.h"
 #include "option_sources.h"
 #include "row_sink.h"
-#include "server/remote_storage.h"
+#include "server/storage/remote_storage.h"
 #include "session.h"
 
 namespace strom::app {

@@ -22,7 +22,7 @@
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
 #include "option_sources.h"
-#include "server/own_login.h"
+#include "server/access/own_login.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
 #include "stop_signals.h"

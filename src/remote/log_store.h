@@ -1,5 +1,5 @@
 // LogStore: what the tiered logs of one shard share: remote storage, the metadata nodes and the read cache.
-// Lives on: one shard. Implemented by server/tablet/stored_logs.h.
+// Lives on: one shard. Implemented by server/storage/stored_logs.h.
 #pragma once
 
 #include <optional>

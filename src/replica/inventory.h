@@ -1,5 +1,5 @@
-// Inventory: the LogRecords of one server, shared by its shards. server/inventory_store.h keeps them in the
-// metadata store, where they survive the loss or rollback of a disk. Any thread.
+// Inventory: the LogRecords of one server, shared by its shards. server/storage/inventory_store.h keeps them
+// in the metadata store, where they survive the loss or rollback of a disk. Any thread.
 #pragma once
 
 #include <array>

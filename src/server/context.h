@@ -22,10 +22,10 @@
 #include "model/endpoint.h"
 #include "replica/fetch_wait.h"
 #include "replica/replica_set.h"
-#include "server/disk_guard.h"
-#include "server/metadata_cache.h"
+#include "server/metadata/metadata_cache.h"
 #include "server/metrics.h"
 #include "server/placement.h"
+#include "server/storage/disk_guard.h"
 #include "server/tablet/stale_writes.h"
 
 namespace strom::auth {

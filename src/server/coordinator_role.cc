@@ -7,10 +7,10 @@
 #include "coordinator/lake/lake.h"
 #include "coordinator/plan.h"
 #include "model/node_paths.h"
+#include "server/access/own_login.h"
+#include "server/access/server_tls.h"
+#include "server/cluster/peers.h"
 #include "server/coordinator/control_client.h"
-#include "server/own_login.h"
-#include "server/peers.h"
-#include "server/server_tls.h"
 
 namespace strom::server {
 

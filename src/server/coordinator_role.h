@@ -8,8 +8,8 @@
 
 #include "base/metrics.h"
 #include "base/options.h"
+#include "server/cluster/election_monitor.h"
 #include "server/context.h"
-#include "server/election_monitor.h"
 #include "server/metrics.h"
 
 namespace strom::server {

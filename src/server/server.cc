@@ -8,12 +8,12 @@
 #include "model/node_paths.h"
 #include "rpc/in_process_channel.h"
 #include "server/access/server_access.h"
-#include "server/cluster_id.h"
+#include "server/access/server_tls.h"
+#include "server/cluster/cluster_id.h"
 #include "server/handlers.h"
-#include "server/metadata_reader.h"
-#include "server/remote_storage.h"
-#include "server/server_tls.h"
+#include "server/metadata/metadata_reader.h"
 #include "server/status/status_service.h"
+#include "server/storage/remote_storage.h"
 
 namespace strom::server {
 

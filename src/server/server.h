@@ -14,7 +14,7 @@
 #include "base/options.h"
 #include "rpc/channel.h"
 #include "server/coordinator_role.h"
-#include "server/dynamic_options.h"
+#include "server/metadata/dynamic_options.h"
 #include "server/shard.h"
 #include "server/tablet_role.h"
 #include "server/test_port.h"

@@ -5,14 +5,14 @@
 #include <memory>
 
 #include "rpc/connection_host.h"
+#include "server/cluster/isr_requests.h"
+#include "server/cluster/peers.h"
 #include "server/context.h"
-#include "server/isr_requests.h"
-#include "server/peers.h"
-#include "server/table_source.h"
+#include "server/metadata/table_source.h"
+#include "server/storage/stored_logs.h"
+#include "server/storage/stored_snapshots.h"
 #include "server/tablet/id_ranges.h"
 #include "server/tablet/scanners.h"
-#include "server/tablet/stored_logs.h"
-#include "server/tablet/stored_snapshots.h"
 
 namespace strom::server {
 

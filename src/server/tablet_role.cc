@@ -4,7 +4,7 @@
 #include "base/logging.h"
 #include "rpc/proto/replication.pb.h"
 #include "rpc/typed.h"
-#include "server/orphans.h"
+#include "server/storage/orphans.h"
 
 namespace strom::server {
 

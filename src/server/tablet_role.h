@@ -9,14 +9,14 @@
 #include "base/metrics.h"
 #include "base/options.h"
 #include "rpc/channel.h"
-#include "server/failure_reports.h"
-#include "server/inventory_store.h"
-#include "server/maintenance.h"
-#include "server/membership.h"
+#include "server/cluster/failure_reports.h"
+#include "server/cluster/membership.h"
 #include "server/shard.h"
 #include "server/status/table_metrics.h"
-#include "server/tablet/kv_snapshots.h"
-#include "server/tablet/log_tiering.h"
+#include "server/storage/inventory_store.h"
+#include "server/storage/kv_snapshots.h"
+#include "server/storage/log_tiering.h"
+#include "server/storage/maintenance.h"
 
 namespace strom::server {
 

@@ -13,7 +13,7 @@
 #include <string>
 
 #include "server/context.h"
-#include "server/tablet/kv_snapshots.h"
+#include "server/storage/kv_snapshots.h"
 
 namespace strom::server {
 

@@ -37,7 +37,7 @@ fuzz_sources(migrate ${PROJECT_SOURCE_DIR}/apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
 fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/payload.cc src/rpc/messages/fetch_log_request.cc
              src/server/convert/metadata.cc src/server/convert/names.cc src/server/convert/predicate.cc
-             src/server/convert/servers.cc src/server/metadata_cache.cc)
+             src/server/convert/servers.cc src/server/metadata/metadata_cache.cc)
 fuzz_sources(kv puts.cc src/kv/changelog.cc src/kv/pre_write_buffer.cc src/kv/put_merge.cc src/kv/read_changes.cc
              src/kv/key_router.cc src/kv/value_codec.cc
              src/kv/schemas.cc src/kv/table.cc src/kv/merge/aggregate_field.cc src/kv/merge/aggregation.cc

@@ -2,8 +2,8 @@
 // whole cluster while it runs.
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/typed.h"
-#include "server/dynamic_options.h"
 #include "server/handlers.h"
+#include "server/metadata/dynamic_options.h"
 
 namespace strom::server {
 

@@ -2,7 +2,7 @@
 // S3, nothing for a local file system.
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
-#include "server/client_tokens.h"
+#include "server/access/client_tokens.h"
 #include "server/handlers.h"
 
 namespace strom::server {

@@ -10,7 +10,7 @@
 #include "server/convert/names.h"
 #include "server/convert/servers.h"
 #include "server/handlers.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

@@ -3,11 +3,11 @@
 #include "coordinator/lake/config.h"
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
-#include "server/cached_reads.h"
 #include "server/convert/names.h"
-#include "server/dynamic_options.h"
 #include "server/handlers.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/cached_reads.h"
+#include "server/metadata/dynamic_options.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

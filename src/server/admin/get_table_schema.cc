@@ -1,10 +1,10 @@
 // GET_TABLE_SCHEMA: one of a table's schemas, or its newest.
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
-#include "server/cached_reads.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/cached_reads.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

@@ -2,10 +2,10 @@
 #include "model/partition.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/typed.h"
-#include "server/cached_reads.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/cached_reads.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

@@ -2,7 +2,7 @@
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/handlers.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

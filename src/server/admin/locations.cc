@@ -3,7 +3,7 @@
 #include "coordinator/read_nodes.h"
 #include "model/assignment.h"
 #include "model/node_paths.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

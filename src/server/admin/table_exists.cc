@@ -3,7 +3,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

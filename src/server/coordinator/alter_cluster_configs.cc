@@ -3,8 +3,8 @@
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
-#include "server/dynamic_options.h"
 #include "server/handlers.h"
+#include "server/metadata/dynamic_options.h"
 
 namespace strom::server {
 

@@ -4,7 +4,7 @@
 #include "async/resource_limits.h"
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
-#include "server/dynamic_options.h"
+#include "server/metadata/dynamic_options.h"
 #include "server/status/sample.h"
 #include "server/tablet_role.h"
 

@@ -1,11 +1,11 @@
 #include "server/status/status_service.h"
 
 #include "async/join.h"
+#include "server/access/server_tls.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
-#include "server/dynamic_options.h"
-#include "server/metadata_reader.h"
-#include "server/server_tls.h"
+#include "server/metadata/dynamic_options.h"
+#include "server/metadata/metadata_reader.h"
 #include "server/status/cluster_view.h"
 #include "server/status/health.h"
 

@@ -2,9 +2,9 @@
 
 #include "base/logging.h"
 #include "rpc/codec.h"
-#include "server/cached_reads.h"
 #include "server/convert/predicate.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/cached_reads.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

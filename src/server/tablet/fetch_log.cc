@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "rpc/typed.h"
-#include "server/client_tokens.h"
+#include "server/access/client_tokens.h"
 #include "server/handlers.h"
 #include "server/tablet/client_errors.h"
 #include "server/tablet/fetch_reader.h"

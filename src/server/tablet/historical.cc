@@ -6,7 +6,7 @@
 #include "kv/put_merge.h"
 #include "model/historical.h"
 #include "model/node_paths.h"
-#include "server/dynamic_options.h"
+#include "server/metadata/dynamic_options.h"
 #include "server/tablet/historical_buckets.h"
 
 namespace strom::server {

@@ -4,7 +4,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
-#include "server/tablet/log_tiering.h"
+#include "server/storage/log_tiering.h"
 
 namespace strom::server {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "model/schema_mapping.h"
-#include "server/cached_reads.h"
-#include "server/metadata_reader.h"
+#include "server/metadata/cached_reads.h"
+#include "server/metadata/metadata_reader.h"
 
 namespace strom::server {
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "server/metadata_cache.h"
+#include "server/metadata/metadata_cache.h"
 #include "server/tablet/client_errors.h"
 
 namespace strom::server {

@@ -1,0 +1,90 @@
+#include "server/access/token_scope.h"
+
+#include <algorithm>
+
+#include "model/lake_path.h"
+#include "model/local_paths.h"
+#include "s3/address.h"
+
+namespace strom::server {
+
+using model::LakeFormat;
+
+namespace {
+
+bool is_within(const std::string& inner, const std::string& outer) {
+  const auto a = s3::parse_location(inner);
+  const auto b = s3::parse_location(outer);
+  return a.ok() && b.ok() && a->bucket == b->bucket && a->prefix().starts_with(b->prefix());
+}
+
+// If a warehouse is remote.data.dir itself, the Iceberg database `log` has the directory of all remote logs.
+bool overlaps_other_data(const std::string& directory, const std::string& warehouse,
+                         const StorageLayout& layout) {
+  std::vector<std::string> others;
+  for (const std::string& root : layout.roots) {
+    for (const char* name : {"/log", "/kv", "/lake", "/lease", "/producers"}) others.push_back(root + name);
+  }
+  others.insert(others.end(), {layout.paimon_warehouse, layout.iceberg_warehouse});
+  return std::ranges::any_of(others, [&](const std::string& other) {
+    return is_within(other, directory) || (is_within(directory, other) && !is_within(warehouse, other));
+  });
+}
+
+// `table` is empty for the whole database.
+void add_lake_directory(fs::TokenScope& scope, const StorageLayout& layout, LakeFormat format,
+                        const model::TablePath& path) {
+  const bool paimon = format == LakeFormat::kPaimon;
+  const std::string& warehouse = paimon ? layout.paimon_warehouse : layout.iceberg_warehouse;
+  if (warehouse.empty() || (!paimon && format != LakeFormat::kIceberg)) return;
+  std::string directory =
+      fmt::format("{}/{}{}/{}", warehouse, path.database, paimon ? ".db" : "", path.table);
+  if (!overlaps_other_data(directory, warehouse, layout)) scope.listable.push_back(std::move(directory));
+}
+
+std::string directory_warehouse(const coordinator::LakeConfig& lake, LakeFormat format,
+                                std::string_view type_key, std::string_view type) {
+  const model::Properties catalog = lake.catalog(format);
+  const std::string* found = catalog.find(type_key);
+  const bool used = lake.cluster_format().empty() || lake.cluster_format() == to_string(format);
+  return used && found != nullptr && *found == type ? lake.location(format) : "";
+}
+
+}  // namespace
+
+StorageLayout StorageLayout::of(std::vector<std::string> roots, const coordinator::LakeConfig& lake) {
+  if (!lake.unavailable().empty()) return {std::move(roots)};
+  return {std::move(roots), directory_warehouse(lake, LakeFormat::kPaimon, "metastore", "filesystem"),
+          directory_warehouse(lake, LakeFormat::kIceberg, "type", "hadoop")};
+}
+
+fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout, RemoteLogs logs) {
+  fs::TokenScope scope;
+  if (data.everything) {
+    scope.listable = layout.roots;
+    scope.listable.insert(scope.listable.end(), {layout.paimon_warehouse, layout.iceberg_warehouse});
+    return scope;
+  }
+  const auto add = [&](const std::string& directory, bool has_snapshots) {
+    for (const std::string& root : layout.roots) {
+      if (logs == RemoteLogs::kIncluded) scope.readable.push_back(fmt::format("{}/log/{}", root, directory));
+      if (has_snapshots) scope.readable.push_back(fmt::format("{}/kv/{}", root, directory));
+    }
+  };
+  for (const std::string& database : data.databases) {
+    if (model::invalid_name_reason(database)) continue;  // no such database can exist
+    add(database, true);
+    for (const LakeFormat format : {LakeFormat::kPaimon, LakeFormat::kIceberg})
+      add_lake_directory(scope, layout, format, {database, ""});
+  }
+  for (const auto& table : data.tables) {
+    // With the ID, because a pattern for any ID of table `t` would also match table `t-1`.
+    add(model::local_paths::table_dir(table->path, table->table_id), table->has_primary_key());
+    if (table->options.lake_format)
+      add_lake_directory(scope, layout, *table->options.lake_format,
+                         model::lake_path(table->path, table->properties));
+  }
+  return scope;
+}
+
+}  // namespace strom::server

@@ -1,0 +1,135 @@
+#include "server/storage/inventory_store.h"
+
+#include <algorithm>
+
+#include "base/logging.h"
+#include "model/node_paths.h"
+
+namespace strom::server {
+
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kInventoryStartupTimeout = std::chrono::seconds(60);
+constexpr size_t kInventoryCommitBytes = 256 << 10;
+// Limits background writes to 50 kB/s per server.
+constexpr async::Duration kInventoryTimePerByte = std::chrono::microseconds(20);
+
+}  // namespace
+
+InventoryStore::InventoryStore(async::Runtime& runtime, metastore::Metastore& store, model::ServerId server)
+    : runtime_(runtime),
+      store_(store),
+      path_(fmt::format("/strom/inventory/{}", server)),
+      written_(runtime.loop(0)),
+      scope_(runtime.loop(0)) {}
+
+Task<Status> InventoryStore::load() {
+  for (const std::string& name : STROM_CO_TRY(co_await store_.children(path_))) {
+    const std::string path = path_ + "/" + name;
+    const auto node = STROM_CO_TRY(co_await store_.get(path));
+    if (!node) continue;
+    const auto page = replica::InventoryPage::parse_json(as_text(node->data));
+    if (!page.ok()) co_return make_error(page.code(), "{}: {}", path, page.error().message);
+    inventory_->load(*page);
+  }
+  co_return Status();
+}
+
+// A crash between deleting a log and persisting that leaves its record behind.
+Task<Status> InventoryStore::forget_dropped(const log::DataDirectories& directories) {
+  std::map<std::string, bool> assigned;
+  for (const auto& [bucket, record] : inventory_->all()) {
+    if (directories.find(bucket) != nullptr) continue;
+    const std::string node = bucket.partition ? model::node_paths::partition_assignment(*bucket.partition)
+                                              : model::node_paths::table_assignment(bucket.table);
+    if (!assigned.contains(node)) {
+      const bool exists = STROM_CO_TRY(co_await store_.get(node)).has_value();
+      assigned[node] = exists;
+    }
+    if (!assigned[node]) inventory_->erase(bucket);
+  }
+  co_return Status();
+}
+
+// The order makes a crash at any point harmless: a rollback is recorded before the new stamp hides it, and a
+// record never has a stamp that its directory did not receive.
+Task<Status> InventoryStore::open(log::DataDirectories& directories) {
+  STROM_CO_TRY(co_await load());
+  STROM_CO_TRY(co_await forget_dropped(directories));
+  const auto records = inventory_->all();
+  model::Incarnation stamp = directories.life().incarnation;
+  for (const auto& [bucket, record] : records) {
+    stamp = std::max(stamp, record.stamp.next());
+    if (const log::LogDirectory* directory = directories.find(bucket))
+      inventory_->compare_stamp(bucket, directory->stamp());
+  }
+  STROM_CO_TRY(co_await persist(kInventoryStartupTimeout));
+  for (const auto& directory : directories.all()) {
+    STROM_CO_TRY(co_await async::run_on(runtime_.pool(), scope_.loop(),
+                                        [&directory, stamp] { return directory->set_stamp(stamp); }));
+  }
+  inventory_->set_stamp(stamp);
+  for (const auto& [bucket, record] : records) {
+    if (const log::LogDirectory* directory = directories.find(bucket))
+      inventory_->unseal(bucket, !directory->started_clean() && !directory->kept_by_system());
+  }
+  co_return co_await persist(kInventoryStartupTimeout);
+}
+
+Task<Status> InventoryStore::persist(async::Duration timeout) {
+  const uint64_t wanted = inventory_->version();
+  const async::Deadline deadline = scope_.deadline_after(timeout);
+  while (persisted_ < wanted) {
+    start_writing();
+    if (scope_.stopping() || (writing_ && co_await written_.wait(deadline) != async::WaitResult::kReady)) {
+      co_return make_error(ErrorCode::kRequestTimeOut, "timed out writing {} to the metadata store", path_);
+    }
+    if (persisted_ < wanted) STROM_CO_TRY(Status(last_write_));
+  }
+  co_return Status();
+}
+
+void InventoryStore::persist_in_background() {
+  if (persisted_ < inventory_->version() && scope_.loop().now() >= throttled_until_) start_writing();
+}
+
+void InventoryStore::start_writing() {
+  if (writing_ || scope_.stopping()) return;
+  writing_ = true;
+  scope_.spawn(write());
+}
+
+Task<void> InventoryStore::write() {
+  replica::Inventory::Changes changes = inventory_->changes(persisted_);
+  Status done = co_await commit(std::move(changes.pages));
+  if (done.ok()) persisted_ = changes.version;
+  if (!done.ok() && last_write_.ok())
+    log_warn("server", "failed to write the log inventory, retrying reason={}", done.error().message);
+  last_write_ = std::move(done);
+  writing_ = false;
+  written_.notify_all();
+}
+
+Task<Status> InventoryStore::commit(std::map<size_t, replica::InventoryPage> pages) {
+  throttled_until_ = scope_.loop().now();
+  while (!pages.empty()) {
+    std::vector<metastore::Operation> writes;
+    size_t bytes = 0;
+    for (; !pages.empty() && bytes < kInventoryCommitBytes; pages.erase(pages.begin())) {
+      const auto& [number, page] = *pages.begin();
+      const std::string json = page.to_json();
+      bytes += json.size();
+      writes.push_back(
+          metastore::Operation::put(fmt::format("{}/{}", path_, number), Buffer(json.begin(), json.end())));
+    }
+    throttled_until_ = throttled_until_ + static_cast<int64_t>(bytes) * kInventoryTimePerByte;
+    if (!STROM_CO_TRY(co_await store_.commit(std::move(writes))).committed())
+      co_return make_error(ErrorCode::kUnknownServerError, "the metadata store rejected a write to {}",
+                           path_);
+  }
+  co_return Status();
+}
+
+}  // namespace strom::server

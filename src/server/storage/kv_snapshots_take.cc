@@ -1,0 +1,269 @@
+// One snapshot of one bucket: what happens in which order, and what is done when a step fails.
+#include <array>
+
+#include "base/contains.h"
+#include "base/logging.h"
+#include "coordinator/load.h"
+#include "coordinator/snapshot_files.h"
+#include "model/assignment.h"
+#include "model/local_paths.h"
+#include "model/node_paths.h"
+#include "model/remote_paths.h"
+#include "remote/snapshot_directory.h"
+#include "remote/snapshot_upload.h"
+#include "rpc/proto/snapshot.pb.h"
+#include "rpc/typed.h"
+#include "server/cluster/cluster_id.h"
+#include "server/storage/kv_snapshots.h"
+#include "server/storage/remote_storage.h"
+#include "server/tablet/id_ranges.h"
+
+namespace strom::server {
+
+using async::Task;
+using model::KvSnapshot;
+using model::TableBucket;
+namespace node_paths = model::node_paths;
+
+namespace {
+
+constexpr int kCommitAttempts = 3;
+constexpr async::Duration kCommitTime = std::chrono::seconds(30);
+constexpr async::Duration kCommitPause = std::chrono::seconds(1);
+// After a commit without an answer: longer than any request lives, so that it is not on its way any more.
+constexpr async::Duration kCommitForgotten = std::chrono::minutes(3);
+// Beside the state, since a checkpoint shares its files.
+constexpr std::string_view kCheckpointDir = "checkpoint";
+
+struct Checkpoint {
+  kv::StateMark mark;
+  model::LeaderEpoch epoch;
+  std::weak_ptr<const void> store;
+  uint64_t swept_rows = 0;
+  bool tagged_values = false;
+};
+
+struct Progress {
+  model::Offset applied;  // up to where the state has the changelog
+  model::LeaderEpoch epoch;
+  std::string state;  // its directory
+  std::weak_ptr<const void> store;
+  uint64_t swept_rows = 0;
+  model::SchemaId widened_to;
+  bool is_widening = false;
+};
+
+Result<Progress> progress_of(TabletShard& shard, const TableBucket& bucket) {
+  const auto replica = STROM_TRY(shard.replicas.find(bucket));
+  const auto state = STROM_TRY(replica->kv());
+  return Progress{.applied = state->mark().applied,
+                  .epoch = replica->leader_epoch(),
+                  .state = model::local_paths::kv_dir_beside(replica->log().path()),
+                  .store = state,
+                  .swept_rows = state->swept_rows(),
+                  .widened_to = state->mark().widened_to,
+                  .is_widening = state->is_widening()};
+}
+
+Task<Result<Checkpoint>> make_checkpoint(TabletShard& shard, TableBucket bucket, std::string directory) {
+  const auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  const model::LeaderEpoch epoch = replica->leader_epoch();
+  const auto state = STROM_CO_TRY(replica->kv());
+  const uint64_t swept_rows = state->swept_rows();
+  const kv::StateMark mark = STROM_CO_TRY(co_await state->checkpoint(std::move(directory)));
+  co_return Checkpoint{mark, epoch, state, swept_rows, state->table()->values()->is_tagged()};
+}
+
+Task<Status> verify_checkpoint_file(TabletShard& shard, TableBucket bucket, std::string path) {
+  const auto state = STROM_CO_TRY(STROM_CO_TRY(shard.replicas.find(bucket))->kv());
+  co_return co_await state->verify_checkpoint_file(std::move(path));
+}
+
+// What a snapshot holds must not go with the power while the snapshot stays: rows that come later would get
+// the same offsets.
+Task<Status> sync_log(TabletShard& shard, TableBucket bucket) {
+  const auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
+  co_return co_await replica->log().flush();
+}
+
+// The coordinator has looked at it, and will never commit it.
+bool is_refusal(ErrorCode code) {
+  constexpr std::array kRefusals = {ErrorCode::kUnknownTableOrBucket, ErrorCode::kNonPrimaryKeyTable,
+                                    ErrorCode::kInvalidCoordinator,   ErrorCode::kFencedLeaderEpoch,
+                                    ErrorCode::kInvalidUpdateVersion, ErrorCode::kCorruptRecord};
+  return contains(kRefusals, code);
+}
+
+// Whether nobody was elected since. A server that was paused hears of it late.
+Task<Status> check_still_leads(metastore::Metastore& store, TableBucket bucket, model::LeaderEpoch epoch) {
+  const auto node = STROM_CO_TRY(co_await store.get(node_paths::leader_and_isr(bucket)));
+  if (node) {
+    const auto state = STROM_CO_TRY(model::LeaderAndIsr::parse_json(as_text(node->data)));
+    if (state.leader_epoch == epoch) co_return Status();
+  }
+  co_return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {} is no longer in leader epoch {}", bucket,
+                       epoch);
+}
+
+bool same(const std::weak_ptr<const void>& a, const std::weak_ptr<const void>& b) {
+  return !a.owner_before(b) && !b.owner_before(a);
+}
+
+}  // namespace
+
+Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
+  const size_t owner = services_.owner(bucket.id);
+  const auto progress = co_await services_.tablet(
+      owner, [id = bucket.id](TabletShard& shard) { return progress_of(shard, id); }, Services::stopping);
+  if (!progress.ok()) co_return Status();  // it is not led any more, or not ready yet
+  // Clients could not read it, and it might replace one that an earlier leader has already widened.
+  if (progress->is_widening) co_return Status();
+  STROM_CO_TRY(co_await tidy(bucket, progress->epoch));
+  const bool replace = STROM_CO_TRY(co_await base_needs_replacing(bucket, progress->epoch));
+  const bool changed = progress->applied > (bucket.base ? bucket.base->log_offset : model::Offset(0));
+  const bool narrow = bucket.base && bucket.base->widened_to < progress->widened_to;
+  // Clients that read a snapshot see its expired rows.
+  const uint64_t swept_before = same(bucket.store, progress->store) ? bucket.swept_rows : 0;
+  const bool swept = bucket.base && progress->swept_rows > swept_before;
+  if (!narrow && !replace) {
+    bucket.snapshot_widened_to = progress->widened_to;
+    if (occasion == Occasion::kWidening || (!changed && !swept)) co_return Status();
+  }
+  const std::string directory = async::join_path(progress->state, kCheckpointDir);
+  co_await remove_local(directory);  // a crash may have left one
+  Status taken = co_await take(bucket, directory);
+  co_await remove_local(directory);
+  co_return taken;
+}
+
+Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
+  const async::Instant begin = scope_.loop().now();
+  STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
+    return check_remote_root(*remote, home.metastore, home.loop, root);
+  }));
+  const size_t owner = services_.owner(bucket.id);
+  const auto checkpoint = STROM_CO_TRY(co_await services_.tablet(
+      owner,
+      [id = bucket.id, directory](TabletShard& shard) { return make_checkpoint(shard, id, directory); },
+      Services::stopping));
+  STROM_CO_TRY(co_await tidy(bucket, checkpoint.epoch));  // which may be a new one
+  const int64_t id = STROM_CO_TRY(co_await services_.home([id = bucket.id](Home& home) {
+    return reserve_range(home.metastore, node_paths::snapshot_id_counter(id), 1);
+  }));
+  KvSnapshot snapshot = STROM_CO_TRY(co_await remote::upload_snapshot(
+      services_.runtime(), *services_.facts().remote, scope_.loop(),
+      {.bucket = bucket.id,
+       .id = id,
+       .bucket_dir = remote_dir(bucket),
+       .checkpoint = directory,
+       .mark = checkpoint.mark,
+       .tagged_values = checkpoint.tagged_values,
+       .base = bucket.base,
+       .same_store = same(bucket.store, checkpoint.store),
+       .stop = &scope_.stop_source(),
+       .verify = std::bind_front(&KvSnapshots::verify_local, this, bucket.id)}));
+  // From here on, whatever is not known to be committed is for tidy().
+  bucket.tidy_in.reset();
+  STROM_CO_TRY(co_await services_.tablet(
+      owner, [id = bucket.id](TabletShard& shard) { return sync_log(shard, id); }, Services::stopping));
+  STROM_CO_TRY(
+      co_await coordinator::check_snapshot_files(*services_.facts().remote, scope_.loop(), snapshot));
+  STROM_CO_TRY(co_await commit(snapshot, checkpoint.epoch, bucket));
+  bucket.tidy_in = checkpoint.epoch;
+  metrics_.taken.add();
+  metrics_.bytes.add(static_cast<int64_t>(snapshot.incremental_bytes));
+  log_info("server", "took a snapshot bucket={} table={} snapshot={} offset={} bytes={} new_bytes={} ms={}",
+           bucket.id, bucket.path, id, snapshot.log_offset, snapshot.total_bytes(),
+           snapshot.incremental_bytes, (scope_.loop().now() - begin).count() / 1'000'000);
+  bucket.base = std::move(snapshot);
+  bucket.store = checkpoint.store;
+  bucket.swept_rows = checkpoint.swept_rows;
+  bucket.snapshot_widened_to = checkpoint.mark.widened_to;
+  co_return Status();
+}
+
+Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
+  if (bucket.tidy_in == epoch) co_return Status();
+  bucket.root = STROM_CO_TRY(co_await remote_root_of(services_, bucket.path));
+  // Startup has checked only remote.data.dir; another directory may belong to another cluster.
+  if (bucket.root != services_.facts().remote_data_dir) {
+    STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
+      return check_remote_root(*remote, home.metastore, home.loop, root);
+    }));
+  }
+  auto there = co_await remote::list_bucket(*services_.facts().remote, scope_.loop(), remote_dir(bucket));
+  auto committed = STROM_CO_TRY(co_await services_.home(
+      [id = bucket.id](Home& home) { return coordinator::read_kv_snapshots(home.metastore, id); }));
+  STROM_CO_TRY(co_await services_.home(
+      [id = bucket.id, epoch](Home& home) { return check_still_leads(home.metastore, id, epoch); }));
+  // The log is kept for each of them: the newest may turn out to be damaged, and clients read the others.
+  if (!committed.empty()) co_await keep_log_from(bucket.id, committed.back().log_offset);
+  auto base = co_await remote::tidy_directory(*services_.facts().remote, scope_.loop(), bucket.id,
+                                              std::move(there), std::move(committed));
+  if (!base || !bucket.base || base->id != bucket.base->id) bucket.store.reset();
+  if (base) {
+    std::erase_if(base->shared, [&](const model::KvSnapshotFile& file) {
+      return bucket.corrupt_files.contains(file.remote_name());
+    });
+  }
+  bucket.base = std::move(base);
+  bucket.tidy_in = epoch;
+  co_return Status();
+}
+
+// D-58: an answer that is lost says nothing, so the same is asked again; the coordinator knows what it has
+// committed. When it can't be asked, its node tells. Without one the files stay as long as the commit may be
+// on its way, and go with tidy().
+Task<Status> KvSnapshots::commit(const KvSnapshot& snapshot, model::LeaderEpoch epoch, Bucket& bucket) {
+  proto::CommitKvSnapshotRequest request;
+  request.set_completed_snapshot(snapshot.to_json());
+  request.set_coordinator_epoch(services_.tablet().coordinator_epoch.value);
+  request.set_bucket_leader_epoch(epoch.value);
+  Status answer;
+  for (int attempt = 0; attempt < kCommitAttempts && !scope_.stopping(); ++attempt) {
+    const auto answered = co_await rpc::call<rpc::ApiKey::kCommitKvSnapshot>(
+        coordinator_, request, scope_.deadline_after(kCommitTime));
+    if (answered.ok()) co_return Status();
+    answer = answered.error();
+    if (is_refusal(answer.code())) co_return answer;
+    co_await async::sleep_for(scope_.loop(), kCommitPause, &scope_.stop_source());
+  }
+  const auto node = co_await services_.home([id = bucket.id, number = snapshot.id](Home& home) {
+    return home.metastore.get(node_paths::snapshot(id, number));
+  });
+  if (node.ok() && node->has_value()) co_return Status();
+  bucket.not_before = scope_.loop().now() + kCommitForgotten;
+  if (answer.ok()) co_return Services::stopping();
+  co_return make_error(answer.code(), "the outcome of committing snapshot {} is unknown: {}", snapshot.id,
+                       answer.error().message);
+}
+
+Task<Status> KvSnapshots::verify_local(TableBucket id, std::string path) {
+  co_return co_await services_.tablet(
+      services_.owner(id), [id, path](TabletShard& shard) { return verify_checkpoint_file(shard, id, path); },
+      Services::stopping);
+}
+
+Task<void> KvSnapshots::keep_log_from(TableBucket id, model::Offset offset) {
+  co_await services_.tablet(
+      services_.owner(id),
+      [id, offset](TabletShard& shard) {
+        if (auto replica = shard.replicas.find(id); replica.ok()) (*replica)->set_min_retain_offset(offset);
+        return true;
+      },
+      false);
+}
+
+Task<void> KvSnapshots::remove_local(std::string directory) {
+  async::Disk& disk = services_.runtime().disk();
+  const Status removed = co_await async::run_on(
+      services_.runtime().pool(), scope_.loop(),
+      [&disk, path = std::move(directory)]() -> Status { return disk.remove_all(path); });
+  if (!removed.ok()) log_warn("server", "failed to remove KV checkpoint reason={}", removed.error().message);
+}
+
+std::string KvSnapshots::remote_dir(const Bucket& bucket) const {
+  return bucket.root + "/" + model::remote_paths::kv_dir(bucket.path, bucket.id);
+}
+
+}  // namespace strom::server

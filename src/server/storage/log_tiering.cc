@@ -1,0 +1,245 @@
+#include "server/storage/log_tiering.h"
+
+#include <algorithm>
+#include <set>
+
+#include "async/join.h"
+#include "base/logging.h"
+#include "rpc/proto/remote_log.pb.h"
+#include "rpc/typed.h"
+#include "server/storage/shared_roots.h"
+#include "server/storage/stored_logs.h"
+
+namespace strom::server {
+
+using async::Task;
+using model::TableBucket;
+using remote::CommitResult;
+using remote::ManifestCommit;
+
+namespace {
+
+// With a directory as the store, each upload occupies an I/O thread.
+constexpr size_t kTieredBucketsAtOnce = 2;
+constexpr async::Duration kManifestCommitTimeout = std::chrono::seconds(30);
+constexpr async::Duration kRemoteNotifyTimeout = std::chrono::seconds(10);
+
+// Logs that have never rolled need no tiering.
+std::vector<TableBucket> rolled_buckets(TabletShard& shard) {
+  std::vector<TableBucket> buckets;
+  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+    if (replica->log().segments().back().base_offset > model::Offset(0)) buckets.push_back(bucket);
+  }
+  return buckets;
+}
+
+void record_round(remote::TieringActivity& activity, const Status& done) {
+  activity.errors += done.ok() ? 0 : 1;
+  activity.last_error = done.ok() ? "" : done.error().message;
+  activity.unshared = done.code() == ErrorCode::kInvalidConfig;
+  activity.failing = !done.ok() && !activity.unshared;
+}
+
+template <class Request>
+Request remote_log_request(const TableBucket& bucket, model::CoordinatorEpoch epoch) {
+  Request request;
+  request.set_table_id(bucket.table.value);
+  if (bucket.partition) request.set_partition_id(bucket.partition->value);
+  request.set_bucket_id(bucket.bucket.value);
+  request.set_coordinator_epoch(epoch.value);
+  return request;
+}
+
+}  // namespace
+
+Task<Status> free_local_segments(std::shared_ptr<replica::Replica> replica, model::Timestamp now) {
+  if (!replica->tiers().uploads()) co_return Status();
+  if (!replica->is_leader()) replica->tiers().invalidate();  // only the leader knows of each commit
+  const Status verified = co_await replica->tiers().verify_copies(replica->retention(now));
+  STROM_CO_TRY(co_await replica->expire_segments(now, false));
+  co_return verified;
+}
+
+LogTiering::LogTiering(const Services& services, rpc::Channel& coordinator, replica::Peers& peers,
+                       const Options& options, const MetricScope& server)
+    : services_(services),
+      coordinator_(coordinator),
+      peers_(peers),
+      interval_(options.get(option::kRemoteLogTaskInterval)),
+      max_segments_(static_cast<size_t>(options.get(option::kRemoteLogMaxUploadSegments))),
+      enabled_(uploads_log_segments(options)),
+      metrics_(server),
+      scope_(services.loop()),
+      home_({this}, {&scope_}) {}
+
+void LogTiering::start() {
+  if (enabled_) scope_.spawn(run());
+}
+
+Task<void> LogTiering::stop() {
+  stopping_ = true;
+  return scope_.stop();
+}
+
+Task<void> LogTiering::run() {
+  for (const std::string& root : co_await configured_roots(services_))
+    (void)co_await write_server_marker(services_, root);  // check_roots() retries and reports
+  while (co_await async::sleep_for(scope_.loop(), interval_, &scope_.stop_source()) ==
+         async::WaitResult::kTimeout) {
+    while (co_await run_round() && !scope_.stopping()) {
+    }
+  }
+}
+
+Task<bool> LogTiering::run_round() {
+  const auto roots = std::make_shared<const Roots>(co_await check_roots());
+  std::vector<Bucket> buckets;
+  for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
+    for (const TableBucket& id :
+         co_await services_.tablet(shard, rolled_buckets, std::vector<TableBucket>())) {
+      const auto known = buckets_.find(id);
+      buckets.push_back(known != buckets_.end() ? known->second : Bucket{.id = id});
+    }
+  }
+  auto on_owner = [this, roots](const Bucket& bucket) {
+    return services_.tablet(
+        services_.owner(bucket.id),
+        [this, bucket, roots](TabletShard& shard) { return tier(shard, bucket, roots); },
+        Bucket{.id = bucket.id});
+  };
+  buckets = co_await async::for_each(scope_.loop(), std::move(buckets), kTieredBucketsAtOnce, on_owner);
+  buckets_.clear();
+  uint64_t backlog = 0;
+  uint64_t size = 0;
+  for (const Bucket& bucket : buckets) {
+    backlog += bucket.backlog_bytes;
+    size += bucket.remote_bytes;
+    buckets_.emplace(bucket.id, bucket);
+  }
+  metrics_.backlog.set(static_cast<double>(backlog));
+  metrics_.size.set(static_cast<double>(size));
+  co_return std::ranges::any_of(buckets, &Bucket::has_more);
+}
+
+Task<LogTiering::Roots> LogTiering::check_roots() {
+  Roots roots;
+  std::set<model::ServerId> unshared;
+  for (const std::string& root : co_await configured_roots(services_)) {
+    const Status shared = co_await check_shared_root(services_, root, unshared);
+    const std::string error = shared.ok() ? "" : shared.error().message;
+    if (!shared.ok()) metrics_.errors.add();
+    if (std::exchange(root_errors_[root], error) != error && !shared.ok())
+      log_warn("server", "log tiering paused, keeping segments local reason={}", error);
+    roots.emplace(root, shared);
+  }
+  metrics_.unshared.set(static_cast<double>(unshared.size()));
+  const auto failed = std::ranges::find_if(roots, [](const auto& root) { return !root.second.ok(); });
+  if (root_health_.status.ok()) root_health_.failing_since = services_.now();
+  root_health_.status = failed != roots.end() ? failed->second : Status();
+  root_health_.unshared = std::move(unshared);
+  co_return roots;
+}
+
+// A remote log that continues in a directory that is no longer configured follows remote.data.dir.
+Task<Status> LogTiering::check_root_of(remote::TieredLog& log, const Roots& roots) const {
+  const auto status_of = [&](const std::string& root) {
+    const auto found = roots.find(root);
+    return found != roots.end() ? found->second : roots.at(services_.facts().remote->root());
+  };
+  // Checked before the manifest is loaded, too, so that no bucket waits for a store that is known to be down.
+  STROM_CO_TRY(status_of(STROM_CO_TRY(co_await log.root())));
+  if (log.last_remote() != nullptr) co_return Status();
+  STROM_CO_TRY(co_await log.remote());
+  co_return status_of(STROM_CO_TRY(co_await log.root()));
+}
+
+Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
+                                          std::shared_ptr<const Roots> roots) {
+  const auto found = shard.replicas.find(bucket.id);
+  if (!found.ok() || stopping_) co_return Bucket{.id = bucket.id};
+  const std::shared_ptr<replica::Replica>& replica = *found;
+  bucket.has_more = false;
+  Status done = co_await check_root_of(replica->tiers(), *roots);
+  const bool usable = done.ok();
+  if (usable && replica->is_leader()) done = co_await upload(replica, bucket);
+  if (usable && !stopping_) {
+    Status freed = co_await free_local_segments(replica, services_.now());
+    if (done.ok()) done = std::move(freed);
+  }
+  if (stopping_ || !shard.replicas.find(bucket.id).ok()) co_return Bucket{.id = bucket.id};
+  const remote::TieringStats stats =
+      replica->tiers().stats(replica->retention(services_.now()), replica->high_watermark());
+  bucket.backlog_bytes = replica->is_leader() ? stats.backlog_bytes : 0;
+  bucket.remote_bytes = replica->is_leader() ? stats.remote_bytes : 0;
+  bucket.has_more = bucket.has_more && bucket.backlog_bytes > 0;
+  record_round(replica->tiers().activity(), done);
+  const auto is_reported = [&](const auto& root) {  // by check_roots()
+    return !root.second.ok() && root.second.error().message == done.error().message;
+  };
+  if (done.ok() || std::ranges::any_of(*roots, is_reported)) co_return bucket;
+  metrics_.errors.add();
+  if (done.error().message != stats.last_error) {
+    log_warn("server", "log tiering failed, retrying bucket={} table={} reason={}", bucket.id,
+             replica->path(), done.error().message);
+  }
+  co_return bucket;
+}
+
+Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket) {
+  const Leader leader{replica->leader_epoch(), replica->replicas()};
+  async::EventLoop& loop = replica->tiers().store()->loop();
+  remote::LogUploader::Round round{
+      .retention = replica->retention(services_.now()),
+      .high_watermark = replica->high_watermark(),
+      .max_segments = max_segments_,
+      .cancelled =
+          [&] { return stopping_ || !replica->is_leader() || replica->leader_epoch() != leader.epoch; },
+      .commit =
+          [&](ManifestCommit manifest) {
+            return home_.on(
+                loop, 0,
+                [manifest = std::move(manifest), leader](LogTiering& home) {
+                  return home.commit(manifest, leader);
+                },
+                CommitResult{CommitResult::Outcome::kRejected, "the server is shutting down"});
+          }};
+  remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, std::move(round));
+  const Status done = co_await uploader.run(bucket.clean_in != leader.epoch);
+  bucket.clean_in = done.ok() ? std::optional(leader.epoch) : std::nullopt;
+  bucket.has_more = done.ok() && uploader.changed();
+  co_return done;
+}
+
+Task<CommitResult> LogTiering::commit(ManifestCommit manifest, Leader leader) {
+  auto request = remote_log_request<proto::CommitRemoteLogManifestRequest>(
+      manifest.bucket, services_.tablet().coordinator_epoch);
+  request.set_remote_log_manifest_path(manifest.path);
+  request.set_previous_manifest_path(manifest.previous_path);
+  request.set_remote_log_start_offset(manifest.start.value);
+  request.set_remote_log_end_offset(manifest.end.value);
+  request.set_bucket_leader_epoch(leader.epoch.value);
+  const auto response = co_await rpc::call<rpc::ApiKey::kCommitRemoteLogManifest>(
+      coordinator_, std::move(request), scope_.deadline_after(kManifestCommitTimeout));
+  if (!response.ok()) co_return CommitResult{CommitResult::Outcome::kUnknown, response.error().message};
+  if (!response->commitsuccess()) {
+    const bool unshared = response->rejection_code() == static_cast<int32_t>(ErrorCode::kInvalidConfig);
+    co_return CommitResult{CommitResult::Outcome::kRejected, response->rejection(),
+                           unshared ? ErrorCode::kInvalidConfig : ErrorCode::kStorage};
+  }
+  for (model::ServerId server : leader.replicas) {
+    if (server != services_.facts().server) scope_.spawn(notify(server, manifest));
+  }
+  co_return CommitResult{CommitResult::Outcome::kCommitted};
+}
+
+// A follower that misses this finds the manifest in its own next round.
+Task<void> LogTiering::notify(model::ServerId follower, ManifestCommit manifest) {
+  auto request = remote_log_request<proto::NotifyRemoteLogOffsetsRequest>(
+      manifest.bucket, services_.tablet().coordinator_epoch);
+  request.set_remote_start_offset(manifest.start.value);
+  request.set_remote_end_offset(manifest.end.value);
+  (void)co_await rpc::call<rpc::ApiKey::kNotifyRemoteLogOffsets>(
+      peers_.tablet_server(follower), std::move(request), scope_.deadline_after(kRemoteNotifyTimeout));
+}
+
+}  // namespace strom::server
