@@ -1,14 +1,11 @@
 #!/usr/bin/env python3
 """Counts the server's instructions per append without ACLs and with 10,000 rules, under callgrind."""
 
-import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "process"))
+import search_path  # noqa: F401
 
 import access
 import wire

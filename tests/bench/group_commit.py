@@ -5,7 +5,7 @@ import statistics
 import tempfile
 import time
 
-import servers  # noqa: F401 (puts tests/cluster on the path)
+import search_path  # noqa: F401
 
 import wire
 from server import Server

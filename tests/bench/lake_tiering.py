@@ -12,9 +12,9 @@ import sys
 import tempfile
 import time
 
-import servers
+import search_path  # noqa: F401
 
-sys.path.insert(0, str(servers.ROOT / "tests/process"))
+import servers
 
 import cli
 from flink_lake import FlinkLake

@@ -12,14 +12,13 @@ import sys
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(ROOT / "tests/cluster"), str(ROOT / "tests/process")]
+import search_path  # noqa: F401
 
-import pyarrow.csv  # noqa: E402
+import pyarrow.csv
 
-from flink_lake import FlinkLake  # noqa: E402
-from lake import FORMATS, create_lake_table, lake_options, table_location  # noqa: E402
-from server import BINARY, Server  # noqa: E402
+from flink_lake import FlinkLake
+from lake import FORMATS, create_lake_table, lake_options, table_location
+from server import BINARY, Server
 
 COLUMNS = ["id BIGINT", "city STRING", "amount BIGINT", "ratio DOUBLE", "note STRING"]
 QUERY = "SELECT city, count(*), sum(amount), max(ratio) FROM {} GROUP BY city"

@@ -17,10 +17,10 @@ import tempfile
 import time
 from xml.etree import ElementTree
 
+import search_path  # noqa: F401
+
 import page
 import servers
-
-sys.path.insert(0, str(servers.ROOT / "tests/process"))
 
 from fluss_s3 import s3_plugin
 from minio_server import Minio

@@ -9,15 +9,14 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import time
 
+import search_path  # noqa: F401
+
+from cluster import runs
+from server import Server
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-sys.path.insert(0, str(ROOT / "tests/cluster"))
-
-from cluster import runs  # noqa: E402  pylint: disable=wrong-import-position
-from server import Server  # noqa: E402  pylint: disable=wrong-import-position
-
 STROM = ROOT / "build/release/strom"
 RESULTS = ROOT / "build/bench"
 GROWTH = RESULTS / "growth.json"  # by the names of the cases

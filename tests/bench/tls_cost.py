@@ -14,8 +14,7 @@ import sys
 import tempfile
 from collections.abc import Callable
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "cluster"))
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "process"))
+import search_path  # noqa: F401
 
 import wire
 from certificates import Authority, TlsClient

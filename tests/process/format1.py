@@ -1,6 +1,6 @@
 """The tables in fixtures/format-1.tar.gz, a data directory written by the first release (commit da6734f).
 
-That release wrote the fixture with:  STROM_BIN=OLD_BINARY PYTHONPATH=tests/cluster python3 tests/process/format1.py
+That release wrote the fixture with:  STROM_BIN=OLD_BINARY PYTHONPATH=tests/support:tests/cluster python3 tests/process/format1.py
 """
 
 import pathlib

@@ -14,17 +14,17 @@ import tempfile
 import time
 import zipfile
 
+import search_path  # noqa: F401
+
+import fluss
+
+import flights
+from flink import Flink
+from harness import scaled
+from mariadb import DATABASE, MariaDb
+from server import Server
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "flights"), str(HERE.parent.parent / "cluster")]
-
-import fluss  # noqa: E402
-
-import flights  # noqa: E402
-from flink import Flink  # noqa: E402
-from harness import scaled  # noqa: E402
-from mariadb import DATABASE, MariaDb  # noqa: E402
-from server import Server  # noqa: E402
-
 TABLES = ["airlines", "airports", "planes", "weather", "flights"]
 MONTHS = scaled(1, 12)
 DEADLINE_S, EQUAL_S = scaled(600, 1500), scaled(240, 600)

@@ -1,16 +1,14 @@
 """Every acknowledged row is there after kill -9 of the server, and a writer at work gets on when it is back."""
 
 import asyncio
-import os
-import sys
 import tempfile
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "cluster"))
+import search_path  # noqa: F401
 
-from server import Server  # noqa: E402
+from server import Server
 
-import flights  # noqa: E402
-import keyed  # noqa: E402
+import flights
+import keyed
 
 DATABASE, ROUNDS, DEADLINE_S = "recovery", 3, 300
 
