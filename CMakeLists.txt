@@ -14,6 +14,7 @@ if(STROM_WITH_TESTS)
   enable_testing()
 endif()
 add_subdirectory(src)
+add_subdirectory(apps/cli)
 add_subdirectory(apps/strom)
 add_custom_target(strom_product DEPENDS strom) # the executables, without tests
 if(STROM_WITH_LAKE)

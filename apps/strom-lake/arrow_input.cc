@@ -110,7 +110,7 @@ R guarding_input(F work) {
   std::string reason;
   try {
     R result = work();
-    if (result.ok() || interrupted()) return result;
+    if (result.ok() || text::interrupted()) return result;
     reason = result.error().message;
   } catch (const std::exception& thrown) {
     reason = thrown.what();

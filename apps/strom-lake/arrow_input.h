@@ -1,7 +1,7 @@
 // The readers of Arrow IPC, Parquet and compressed files for `append`, `upsert`, `delete` and `table create`.
 #pragma once
 
-#include "load/input_file.h"
+#include "cli/load/input_file.h"
 
 namespace strom::app {
 

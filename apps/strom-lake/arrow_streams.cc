@@ -17,8 +17,8 @@ constexpr int64_t kStreamChunkBytes = int64_t{256} << 10;
 
 class StreamOfBytes final : public arrow::io::InputStream {
  public:
-  explicit StreamOfBytes(std::unique_ptr<ByteStream> bytes) : bytes_(std::move(bytes)) {}
-  const ByteStream& bytes() const { return *bytes_; }
+  explicit StreamOfBytes(std::unique_ptr<text::ByteStream> bytes) : bytes_(std::move(bytes)) {}
+  const text::ByteStream& bytes() const { return *bytes_; }
 
   // NOLINTBEGIN(readability-identifier-naming)
   arrow::Result<std::string_view> Peek(int64_t count) override {
@@ -50,14 +50,14 @@ class StreamOfBytes final : public arrow::io::InputStream {
   // NOLINTEND(readability-identifier-naming)
 
  private:
-  const std::unique_ptr<ByteStream> bytes_;
+  const std::unique_ptr<text::ByteStream> bytes_;
   std::string buffer_;
   int64_t start_ = 0;
   int64_t position_ = 0;
   bool ended_ = false;
 };
 
-struct DecompressedBytes final : ByteStream {
+struct DecompressedBytes final : text::ByteStream {
   Result<std::string_view> next() override {
     auto read = plain->Read(kStreamChunkBytes);
     if (!read.ok()) return make_error(ErrorCode::kStorage, "cannot decompress: {}", read.status().message());
@@ -74,19 +74,19 @@ struct DecompressedBytes final : ByteStream {
 
 }  // namespace
 
-std::shared_ptr<arrow::io::InputStream> arrow_stream_of(std::unique_ptr<ByteStream> bytes) {
+std::shared_ptr<arrow::io::InputStream> arrow_stream_of(std::unique_ptr<text::ByteStream> bytes) {
   return std::make_shared<StreamOfBytes>(std::move(bytes));
 }
 
-Result<std::unique_ptr<ByteStream>> decompress_bytes(std::unique_ptr<ByteStream> bytes,
-                                                     FileCompression compression) {
+Result<std::unique_ptr<text::ByteStream>> decompress_bytes(std::unique_ptr<text::ByteStream> bytes,
+                                                           FileCompression compression) {
   auto stream = std::make_unique<DecompressedBytes>();
   stream->codec = STROM_TRY(columnar::from_arrow(arrow::util::Codec::Create(
       compression == FileCompression::kGzip ? arrow::Compression::GZIP : arrow::Compression::ZSTD)));
   stream->compressed = std::make_shared<StreamOfBytes>(std::move(bytes));
   stream->plain = STROM_TRY(
       columnar::from_arrow(arrow::io::CompressedInputStream::Make(stream->codec.get(), stream->compressed)));
-  return std::unique_ptr<ByteStream>(std::move(stream));
+  return std::unique_ptr<text::ByteStream>(std::move(stream));
 }
 
 Result<std::shared_ptr<arrow::io::RandomAccessFile>> spool_to_file(arrow::io::InputStream& stream) {

@@ -71,7 +71,7 @@ InputValues uuid_texts(const arrow::Array& bytes) {
 
 class InputConverter {
  public:
-  InputConverter(const CellRules& rules, LoadNotices& notices) : rules_(rules), notices_(notices) {}
+  InputConverter(const text::CellRules& rules, LoadNotices& notices) : rules_(rules), notices_(notices) {}
 
   Result<InputValues> convert(const InputArray& given, const model::DataType& type) {
     const InputArray array = STROM_TRY(plain_array(given));
@@ -103,7 +103,7 @@ class InputConverter {
   }
 
   Result<InputValues> through_text(const InputArray& array, const model::DataType& type,
-                                   const CellRules& rules) {
+                                   const text::CellRules& rules) {
     const InputArray cast = STROM_TRY(cast_input(array, arrow::large_utf8()));
     const auto& texts = static_cast<const arrow::LargeStringArray&>(*cast);
     InputValues values(static_cast<size_t>(texts.length()));
@@ -111,7 +111,7 @@ class InputConverter {
       if (texts.IsNull(row) || std::ranges::find(rules.nulls, texts.GetView(row)) != rules.nulls.end())
         continue;
       values[static_cast<size_t>(row)] =
-          STROM_TRY(parse_cell(texts.GetView(row), type, rules, notices_.rounded_time));
+          STROM_TRY(text::parse_cell(texts.GetView(row), type, rules, notices_.rounded_time));
     }
     return values;
   }
@@ -206,7 +206,7 @@ class InputConverter {
     return values;
   }
 
-  const CellRules& rules_;
+  const text::CellRules& rules_;
   LoadNotices& notices_;
 };
 
@@ -231,8 +231,8 @@ Result<model::DataType> nested_type_of(const arrow::DataType& type) {
 
 }  // namespace
 
-Result<InputValues> arrow_values(const InputArray& array, const model::DataType& type, const CellRules& rules,
-                                 LoadNotices& notices) {
+Result<InputValues> arrow_values(const InputArray& array, const model::DataType& type,
+                                 const text::CellRules& rules, LoadNotices& notices) {
   return InputConverter(rules, notices).convert(array, type);
 }
 

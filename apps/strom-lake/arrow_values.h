@@ -7,13 +7,13 @@
 
 #include <arrow/type_fwd.h>
 
-#include "load/row_source.h"
+#include "cli/load/row_source.h"
 
 namespace strom::app {
 
 // kCorruptRecord if the type or any value does not fit. Fields of structs are matched by name.
 Result<std::vector<format::Value>> arrow_values(const std::shared_ptr<arrow::Array>& array,
-                                                const model::DataType& type, const CellRules& rules,
+                                                const model::DataType& type, const text::CellRules& rules,
                                                 LoadNotices& notices);
 
 // The narrowest column type that holds every value of the Arrow type; kCorruptRecord if there is none.

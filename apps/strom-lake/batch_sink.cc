@@ -10,9 +10,9 @@
 #include <parquet/properties.h>
 
 #include "columnar/arrow_status.h"
-#include "json_value.h"
 #include "printed_values.h"
-#include "value_text.h"
+#include "text/json_value.h"
+#include "text/value_text.h"
 
 namespace strom::app {
 
@@ -136,7 +136,7 @@ class SqlJsonSink final : public RowSink {
     for (size_t i = 0; i < columns_.size(); ++i) {
       std::string name = columns_[i].name;
       for (int n = 1; !used.insert(name).second; ++n) name = fmt::format("{}_{}", columns_[i].name, n);
-      keys_.push_back((i == 0 ? "{" : ",") + json_text(name, model::DataType::string()) + ":");
+      keys_.push_back((i == 0 ? "{" : ",") + text::json_text(name, model::DataType::string()) + ":");
       integers_.push_back(sql_types[i] == "HUGEINT" || sql_types[i] == "UHUGEINT" ||
                           sql_types[i] == "UBIGINT");
     }
@@ -148,8 +148,8 @@ class SqlJsonSink final : public RowSink {
       for (size_t i = 0; i < columns_.size(); ++i) {
         const format::Value& value = row.fields[i];
         text += keys_[i];
-        text += integers_[i] && value.is<format::Decimal>() ? value_text(value, columns_[i].type)
-                                                            : json_text(value, columns_[i].type);
+        text += integers_[i] && value.is<format::Decimal>() ? text::value_text(value, columns_[i].type)
+                                                            : text::json_text(value, columns_[i].type);
       }
       text += "}\n";
     }

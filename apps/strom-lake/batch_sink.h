@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/output/row_output.h"
 #include "columnar/batch.h"
-#include "row_output.h"
 
 namespace strom::app {
 

@@ -5,10 +5,10 @@
 #include <nlohmann/json.hpp>
 
 #include "async/system_runtime.h"
-#include "lake_commands.h"
 #include "lake_options.h"
 #include "lance_catalog.h"
 #include "model/lake_path.h"
+#include "subcommands.h"
 #include "tier/warehouse.h"
 
 namespace strom::app {

@@ -5,10 +5,10 @@
 
 #include "async/posix_disk.h"
 #include "base/options_value.h"
-#include "lake_commands.h"
 #include "query/flight_server.h"
 #include "query/query_errors.h"
 #include "query_source.h"
+#include "subcommands.h"
 #include "tls/context.h"
 
 namespace strom::app {

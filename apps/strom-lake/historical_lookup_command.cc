@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "async/system_runtime.h"
-#include "lake_commands.h"
 #include "lake_options.h"
+#include "subcommands.h"
 #include "tier/lake_lookup.h"
 #include "tier/warehouse.h"
 

@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 
 #include "arrow_input.h"
+#include "cli/crash_report.h"
 #include "columnar/batch.h"
-#include "crash_report.h"
-#include "lake_commands.h"
+#include "subcommands.h"
 
 int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reported as a crash
   using namespace strom::app;

@@ -6,7 +6,7 @@
 #include <arrow/scalar.h>
 
 #include "columnar/batch.h"
-#include "time_text.h"
+#include "text/time_text.h"
 
 namespace strom::app {
 
@@ -158,12 +158,12 @@ format::Value printed_value(const arrow::Array& array, int64_t row) {
     case arrow::Type::DATE32: {
       const int32_t days = data.GetValues<int32_t>(1)[row];
       if (const char* text = infinity_text(days)) return text;
-      return date_text(days);
+      return text::date_text(days);
     }
     case arrow::Type::TIMESTAMP: {
       if (const char* text = infinity_text(data.GetValues<int64_t>(1)[row])) return text;
       const bool local = static_cast<const arrow::TimestampType&>(*data.type).timezone().empty();
-      return timestamp_text(columnar::value_at(array, row).get<format::Timestamp>(), local ? "" : "Z");
+      return text::timestamp_text(columnar::value_at(array, row).get<format::Timestamp>(), local ? "" : "Z");
     }
     case arrow::Type::TIME64: {
       const bool micros = static_cast<const arrow::TimeType&>(*data.type).unit() == arrow::TimeUnit::MICRO;

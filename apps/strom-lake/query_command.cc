@@ -13,13 +13,13 @@
 #include "async/thread_worker.h"
 #include "base/logging.h"
 #include "batch_sink.h"
-#include "lake_commands.h"
 #include "printed_values.h"
 #include "query/sandbox_protocol.h"
 #include "query/sql_engine.h"
 #include "query_source.h"
 #include "rpc/login_properties.h"
-#include "value_text.h"
+#include "subcommands.h"
+#include "text/value_text.h"
 
 namespace strom::app {
 
@@ -92,7 +92,7 @@ Result<nlohmann::json> json_response(query::SqlResult& result, int64_t row_limit
       json cells = json::array();
       for (const auto& column : batch->columns()) {
         const format::Value value = printed_value(*column, row);
-        std::string text = value.is_null() ? "" : value_text(value, types[cells.size()]);
+        std::string text = value.is_null() ? "" : text::value_text(value, types[cells.size()]);
         bytes += text.size() + kBytesPerCell;
         cells.push_back(value.is_null() ? json() : json(std::move(text)));
       }

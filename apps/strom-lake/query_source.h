@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/quantity.h"
+#include "cli/session.h"
 #include "lake_options.h"
 #include "query/source.h"
-#include "session.h"
 
 namespace strom::app {
 

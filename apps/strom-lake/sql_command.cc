@@ -4,9 +4,9 @@
 
 #include <unistd.h>
 
-#include "lake_commands.h"
 #include "query_source.h"
 #include "sql_shell.h"
+#include "subcommands.h"
 
 namespace strom::app {
 

@@ -3,8 +3,8 @@
 
 #include <string>
 
+#include "cli/output/row_output.h"
 #include "query/sql_engine.h"
-#include "row_output.h"
 
 namespace strom::app {
 

@@ -9,12 +9,12 @@
 #include "async/resource_limits.h"
 #include "base/logging.h"
 #include "base/options.h"
+#include "cli/session.h"
+#include "cli/stop_signals.h"
 #include "lake/worker.h"
-#include "lake_commands.h"
 #include "lake_options.h"
 #include "rpc/login_properties.h"
-#include "session.h"
-#include "stop_signals.h"
+#include "subcommands.h"
 #include "tier/lake_tiering.h"
 
 namespace strom::app {

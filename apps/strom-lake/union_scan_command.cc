@@ -7,15 +7,15 @@
 
 #include "async/resource_limits.h"
 #include "batch_sink.h"
+#include "cli/data/scan_arguments.h"
+#include "cli/output/progress.h"
 #include "client/row_mapping.h"
 #include "columnar/arrow_status.h"
 #include "format/change_type.h"
-#include "lake_commands.h"
 #include "last_rows.h"
-#include "progress.h"
 #include "query/union_scan.h"
 #include "query_source.h"
-#include "scan_arguments.h"
+#include "subcommands.h"
 
 namespace strom::app {
 

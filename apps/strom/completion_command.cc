@@ -3,7 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "base/options_value.h"
-#include "commands.h"
+#include "strom/commands.h"
 
 namespace strom::app {
 

@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
-#include "commands.h"
-#include "crash_report.h"
-#include "lake_process.h"
+#include "cli/crash_report.h"
+#include "cli/lake_process.h"
+#include "strom/commands.h"
 
 // Read by jemalloc when the process starts: one arena for each processor instead of four. Free memory goes
 // back to the system after 10 s and pieces of 8 MB and more at once, as by default: kept for longer, it comes

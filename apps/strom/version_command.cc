@@ -1,6 +1,6 @@
 #include <fmt/format.h>
 
-#include "commands.h"
+#include "strom/commands.h"
 
 namespace strom::app {
 

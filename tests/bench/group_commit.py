@@ -4,7 +4,6 @@
 import statistics
 import tempfile
 import time
-
 import search_path  # noqa: F401
 
 import wire

@@ -8,7 +8,7 @@ endif()
 add_executable(strom_fuzz)
 set_target_properties(strom_fuzz PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
 function(fuzz_sources group)
-  list(TRANSFORM ARGN REPLACE "^src/" "${PROJECT_SOURCE_DIR}/src/")
+  list(TRANSFORM ARGN REPLACE "^(src|apps)/" "${PROJECT_SOURCE_DIR}/\\1/")
   target_sources(strom_fuzz PRIVATE ${ARGN})
   set_source_files_properties(${ARGN} PROPERTIES UNITY_GROUP ${group})
 endfunction()
@@ -22,18 +22,17 @@ fuzz_sources(logins logins.cc src/rpc/messages/target_table.cc src/rpc/messages/
 fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.cc src/iceberg/layout.cc
              src/iceberg/manifest_reader.cc src/iceberg/manifest_schema.cc src/iceberg/manifest_writer.cc
              src/iceberg/metadata.cc src/iceberg/options.cc src/iceberg/pruning.cc src/iceberg/schema.cc src/iceberg/updates.cc)
-set(input_sources byte_stream cell_text csv_header csv_reader csv_source infer_schema json_parse json_reader json_source
-                  number_cell row_source time_cell type_guess ../time_text ../value_text)
-list(TRANSFORM input_sources REPLACE ".+" "${PROJECT_SOURCE_DIR}/apps/strom/load/\\0.cc")
-fuzz_sources(input input_files.cc ${input_sources})
-fuzz_sources(input_json ${PROJECT_SOURCE_DIR}/apps/strom/json_value.cc)
+fuzz_sources(input input_files.cc apps/cli/load/csv_header.cc apps/cli/load/csv_source.cc apps/cli/load/infer_schema.cc
+             apps/cli/load/json_reader.cc apps/cli/load/json_source.cc apps/cli/load/row_source.cc apps/cli/load/type_guess.cc
+             src/text/byte_stream.cc src/text/cell_text.cc src/text/csv_reader.cc src/text/json_parse.cc src/text/json_value.cc
+             src/text/number_cell.cc src/text/time_cell.cc src/text/time_text.cc src/text/value_text.cc)
 fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fields.cc src/paimon/manifest.cc
              src/paimon/partition_path.cc src/paimon/snapshot.cc src/paimon/table_options.cc src/paimon/table_schema.cc
              src/paimon/types.cc)
-fuzz_sources(proxy proxy_inputs.cc src/proxy/addresses.cc src/proxy/relay.cc ${PROJECT_SOURCE_DIR}/apps/strom/profiles.cc)
+fuzz_sources(proxy proxy_inputs.cc src/proxy/addresses.cc src/proxy/relay.cc apps/cli/login/profiles.cc)
 fuzz_sources(query query_requests.cc src/query/flight_message.cc src/query/sandbox_protocol.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
-fuzz_sources(migrate ${PROJECT_SOURCE_DIR}/apps/strom/migrate/server_logs.cc)
+fuzz_sources(migrate apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
 fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/payload.cc src/rpc/messages/fetch_log_request.cc
              src/server/convert/metadata.cc src/server/convert/names.cc src/server/convert/predicate.cc
@@ -51,7 +50,7 @@ fuzz_sources(log src/async/disk.cc src/async/sim.cc src/async/sim_disk.cc src/as
              src/log/choosing_reader.cc src/log/segment.cc src/log/segment_io.cc src/log/segment_loader.cc
              src/log/segment_scan.cc src/log/writer_state.cc src/rpc/messages/produce_log.cc)
 
-target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/apps/strom)
+target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/apps)
 target_link_libraries(strom_fuzz PRIVATE strom_auth strom_format strom_model strom_base_testing strom_rpc_proto
                                          nlohmann_json::nlohmann_json roaring::roaring z snappy)
 target_link_options(strom_fuzz PRIVATE -fsanitize=fuzzer)

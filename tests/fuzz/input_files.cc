@@ -1,6 +1,6 @@
 #include "tests/fuzz/input_files.h"
 
-#include "load/infer_schema.h"
+#include "cli/load/infer_schema.h"
 
 namespace strom::fuzz {
 
@@ -20,7 +20,7 @@ void input_files(ByteView input) {
   if (input.empty()) return;
   const auto chosen = [&](int bit) { return (input[0] >> bit & 1) != 0; };
   const auto text = [&] {
-    return app::decode_text(app::bytes_of(to_string(input.subspan(1)), chosen(0) ? 3 : SIZE_MAX), "");
+    return text::decode_text(text::bytes_of(to_string(input.subspan(1)), chosen(0) ? 3 : SIZE_MAX), "");
   };
   if (!text().ok()) return;
   const app::ReadOptions options{.cells = {.decimal_comma = chosen(1),

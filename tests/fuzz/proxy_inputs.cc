@@ -1,6 +1,6 @@
 #include "tests/fuzz/proxy_inputs.h"
 
-#include "profiles.h"
+#include "cli/login/profiles.h"
 #include "proxy/relay.h"
 
 namespace strom::fuzz {

@@ -3,11 +3,11 @@
 #include <numeric>
 
 #include "base/crc32c.h"
-#include "bench/load.h"
+#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "client/log_batch_encoder.h"
 #include "format/log_batch.h"
-#include "progress.h"
+#include "strom/bench/load.h"
 
 namespace strom::app::bench {
 

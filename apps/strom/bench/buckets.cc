@@ -1,10 +1,10 @@
 // strom bench buckets: many buckets with a row each: how long they take to be made, and what clients wait for
 // the metadata of a table then.
-#include "bench/load.h"
+#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "client/log_batch_encoder.h"
 #include "format/log_batch.h"
-#include "progress.h"
+#include "strom/bench/load.h"
 
 namespace strom::app::bench {
 

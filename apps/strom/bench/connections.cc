@@ -1,10 +1,10 @@
 // strom bench connections: many clients at once. Some append rows, each the next one when the last is
 // acknowledged; the others are only there.
 #include "async/join.h"
-#include "bench/load.h"
+#include "cli/file_handles.h"
+#include "cli/output/progress.h"
 #include "client/append_writer.h"
-#include "file_handles.h"
-#include "progress.h"
+#include "strom/bench/load.h"
 
 namespace strom::app::bench {
 

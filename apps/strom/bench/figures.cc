@@ -1,11 +1,11 @@
-#include "bench/figures.h"
+#include "strom/bench/figures.h"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include "row_sink.h"
-#include "text_table.h"
+#include "cli/output/row_sink.h"
+#include "cli/output/text_table.h"
 
 namespace strom::app::bench {
 

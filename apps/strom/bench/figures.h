@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "bench/processes.h"
-#include "listing.h"
+#include "cli/output/listing.h"
+#include "strom/bench/processes.h"
 
 namespace strom::app::bench {
 

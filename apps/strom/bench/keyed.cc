@@ -1,4 +1,4 @@
-#include "bench/keyed.h"
+#include "strom/bench/keyed.h"
 
 #include <cmath>
 

@@ -3,7 +3,7 @@
 //     part BIGINT, number BIGINT, hits BIGINT, text STRING      key (part, number), bucket by part
 #pragma once
 
-#include "bench/load.h"
+#include "strom/bench/load.h"
 
 namespace strom::app::bench {
 

@@ -2,10 +2,10 @@
 // for them. Time counts from when a row is due, also when the writer is late: a server that stops for a while
 // makes all rows late that would have come meanwhile.
 #include "async/wait_list.h"
-#include "bench/load.h"
+#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "client/log_scanner.h"
-#include "progress.h"
+#include "strom/bench/load.h"
 
 namespace strom::app::bench {
 

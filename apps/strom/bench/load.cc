@@ -1,4 +1,4 @@
-#include "bench/load.h"
+#include "strom/bench/load.h"
 
 #include <algorithm>
 

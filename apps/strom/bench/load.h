@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "bench/figures.h"
-#include "bench/loads.h"
+#include "cli/session.h"
 #include "client/writer_options.h"
 #include "format/row/value.h"
-#include "session.h"
+#include "strom/bench/figures.h"
+#include "strom/bench/loads.h"
 
 namespace strom::app::bench {
 

@@ -1,7 +1,7 @@
 // The loads of `strom bench`: one file and one subcommand each.
 #pragma once
 
-#include "commands.h"
+#include "strom/commands.h"
 
 namespace strom::app::bench {
 

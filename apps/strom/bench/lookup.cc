@@ -1,9 +1,9 @@
 // strom bench lookup: random rows of the table that `strom bench put` fills, by many callers of which each
 // waits for its row before it asks for the next; by whole keys, or by the beginning that 100 rows have in
 // common.
-#include "bench/keyed.h"
+#include "cli/output/progress.h"
 #include "client/lookuper.h"
-#include "progress.h"
+#include "strom/bench/keyed.h"
 
 namespace strom::app::bench {
 

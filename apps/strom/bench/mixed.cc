@@ -1,10 +1,10 @@
 // strom bench mixed: puts and lookups of random rows at steady rates, at the same time, in a table that
 // `strom bench put` has filled. Each counts from when it is due, however late the servers are with others.
 #include "async/scope.h"
-#include "bench/keyed.h"
+#include "cli/output/progress.h"
 #include "client/lookuper.h"
 #include "client/upsert_writer.h"
-#include "progress.h"
+#include "strom/bench/keyed.h"
 
 namespace strom::app::bench {
 

@@ -1,4 +1,4 @@
-#include "bench/processes.h"
+#include "strom/bench/processes.h"
 
 #include <algorithm>
 #include <ctime>

@@ -1,8 +1,8 @@
 // strom bench put: rows into a table with a primary key, as fast as the servers take them: new ones, new
 // versions of rows in random order, single columns of them, or sums.
-#include "bench/keyed.h"
+#include "cli/output/progress.h"
 #include "client/upsert_writer.h"
-#include "progress.h"
+#include "strom/bench/keyed.h"
 
 namespace strom::app::bench {
 

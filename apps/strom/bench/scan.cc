@@ -1,9 +1,9 @@
 // strom bench scan: reads a log table to its end, or the rows of one with a primary key; by one reader, or by
 // many of which each gets all. They are checked, not decoded.
-#include "bench/load.h"
+#include "cli/output/progress.h"
 #include "client/kv_scanner.h"
 #include "client/log_scanner.h"
-#include "progress.h"
+#include "strom/bench/load.h"
 
 namespace strom::app::bench {
 

@@ -2,8 +2,8 @@
 // used, and until what was in a table before is there again. Both wait for them.
 #include <thread>
 
-#include "bench/load.h"
 #include "client/kv_scanner.h"
+#include "strom/bench/load.h"
 
 namespace strom::app::bench {
 

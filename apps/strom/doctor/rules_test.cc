@@ -1,4 +1,4 @@
-#include "doctor/rules.h"
+#include "strom/doctor/rules.h"
 
 #include <random>
 

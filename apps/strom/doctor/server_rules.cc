@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "base/options_value.h"
-#include "doctor/rules.h"
 #include "model/endpoint.h"
+#include "strom/doctor/rules.h"
 
 namespace strom::app::doctor {
 

@@ -4,9 +4,9 @@
 
 #include "base/options_value.h"
 #include "base/quantity.h"
-#include "doctor/rules.h"
-#include "health_report.h"
+#include "cli/admin/health_report.h"
 #include "model/table_options.h"
+#include "strom/doctor/rules.h"
 
 namespace strom::app::doctor {
 

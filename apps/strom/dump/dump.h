@@ -8,9 +8,9 @@
 #include <string>
 
 #include "async/disk.h"
+#include "cli/output/report.h"
 #include "model/local_paths.h"
 #include "model/table_options.h"
-#include "report.h"
 
 namespace strom::app::dump {
 

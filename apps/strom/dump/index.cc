@@ -1,9 +1,9 @@
 // Offset and time indexes of a segment.
 #include <algorithm>
 
-#include "dump/dump.h"
-#include "listing.h"
+#include "cli/output/listing.h"
 #include "log/segment_scan.h"
+#include "strom/dump/dump.h"
 
 namespace strom::app::dump {
 

@@ -1,10 +1,10 @@
 // The description of a snapshot of a primary-key table. Its files are read and checked, too, where they are.
 #include "model/kv_snapshot.h"
 
-#include "dump/dump.h"
+#include "cli/output/listing.h"
 #include "fs/file_system.h"
 #include "fs/uri.h"
-#include "listing.h"
+#include "strom/dump/dump.h"
 
 namespace strom::app::dump {
 

@@ -1,9 +1,9 @@
 // The metadata store of a server of one process: its nodes.
 #include <algorithm>
 
-#include "dump/dump.h"
 #include "metastore/embedded.h"
 #include "model/server_registration.h"
+#include "strom/dump/dump.h"
 
 namespace strom::app::dump {
 

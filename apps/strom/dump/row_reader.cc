@@ -1,14 +1,14 @@
-#include "dump/row_reader.h"
+#include "strom/dump/row_reader.h"
 
 #include <filesystem>
 
 #include "format/arrow/reader.h"
 #include "format/log_batch_records.h"
 #include "format/row/row_codec.h"
-#include "json_value.h"
 #include "metastore/embedded.h"
 #include "model/node_paths.h"
 #include "model/registration.h"
+#include "text/json_value.h"
 
 namespace strom::app::dump {
 
@@ -52,7 +52,7 @@ Result<std::vector<Json>> arrow_rows(const format::LogBatchView& batch, const mo
     const auto change = format::change_type_of(i < records.change_types.size() ? records.change_types[i] : 0);
     if (!change) return make_error(ErrorCode::kCorruptRecord, "record {} has an unknown change type", i);
     found.push_back(json_of_record(batch.base_offset() + static_cast<int64_t>(i), *change,
-                                   json_of(format::Value(rows[i]), type)));
+                                   text::json_of(format::Value(rows[i]), type)));
   }
   return found;
 }
@@ -64,7 +64,8 @@ Result<std::vector<Json>> encoded_rows(const format::LogBatchView& batch, const 
   while (STROM_TRY(records.next())) {
     format::RowValue row = STROM_TRY(decode_row(format, type, records.record().row));
     found.push_back(json_of_record(batch.base_offset() + static_cast<int64_t>(found.size()),
-                                   records.record().change, json_of(format::Value(std::move(row)), type)));
+                                   records.record().change,
+                                   text::json_of(format::Value(std::move(row)), type)));
   }
   return found;
 }

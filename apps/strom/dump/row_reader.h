@@ -5,9 +5,9 @@
 #include <map>
 #include <vector>
 
-#include "dump/dump.h"
 #include "format/log_batch.h"
 #include "model/schema.h"
+#include "strom/dump/dump.h"
 
 namespace strom::app::dump {
 

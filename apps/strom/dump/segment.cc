@@ -1,8 +1,8 @@
 // Segments: batches, one after the other.
-#include "dump/dump.h"
-#include "dump/row_reader.h"
-#include "listing.h"
+#include "cli/output/listing.h"
 #include "log/segment_scan.h"
+#include "strom/dump/dump.h"
+#include "strom/dump/row_reader.h"
 
 namespace strom::app::dump {
 

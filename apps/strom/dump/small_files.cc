@@ -1,13 +1,13 @@
 // Files that are read as a whole: writer snapshots, checkpoints, the identity of a directory, markers.
 #include <map>
 
-#include "dump/dump.h"
-#include "listing.h"
+#include "cli/output/listing.h"
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/incarnation.h"
 #include "log/writer_snapshot.h"
 #include "model/cluster_marker.h"
+#include "strom/dump/dump.h"
 
 namespace strom::app::dump {
 

@@ -10,7 +10,7 @@
 #include "coordinator/state.h"
 #include "fs/file_system.h"
 #include "metastore/metastore.h"
-#include "server_logs.h"
+#include "strom/migrate/server_logs.h"
 
 namespace strom::app::migrate {
 

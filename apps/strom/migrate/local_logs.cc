@@ -5,10 +5,10 @@
 
 #include "base/contains.h"
 #include "base/data_dirs.h"
-#include "checks.h"
 #include "log/disk_properties.h"
 #include "log/segment_scan.h"
 #include "model/local_paths.h"
+#include "strom/migrate/checks.h"
 
 namespace strom::app::migrate {
 

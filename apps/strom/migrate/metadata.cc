@@ -1,8 +1,8 @@
 #include <fmt/ranges.h>
 
-#include "checks.h"
 #include "model/node_paths.h"
 #include "model/table_options.h"
+#include "strom/migrate/checks.h"
 
 namespace strom::app::migrate {
 

@@ -3,11 +3,11 @@
 #include "async/join.h"
 #include "base/contains.h"
 #include "base/remote_dirs.h"
-#include "checks.h"
 #include "model/remote_log_paths.h"
 #include "model/remote_paths.h"
 #include "remote/segment_reader.h"
 #include "remote/snapshot_restore.h"
+#include "strom/migrate/checks.h"
 
 namespace strom::app::migrate {
 

@@ -1,4 +1,4 @@
-#include "server_logs.h"
+#include "strom/migrate/server_logs.h"
 
 #include <nlohmann/json.hpp>
 

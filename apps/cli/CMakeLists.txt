@@ -1,0 +1,18 @@
+# The commands that need only the client. Both executables link this library.
+file(GLOB sources CONFIGURE_DEPENDS *.cc */*.cc)
+list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
+add_library(strom_cli STATIC ${sources})
+strom_unity(strom_cli OWN Arguments Kind kBytesAtOnce kPause)
+target_include_directories(strom_cli PUBLIC ${PROJECT_SOURCE_DIR}/apps)
+target_link_libraries(strom_cli PUBLIC strom_client strom_s3 strom_text CLI11::CLI11)
+target_compile_definitions(strom_cli PUBLIC STROM_VERSION="${PROJECT_VERSION}")
+
+# libbacktrace, which comes with GCC, names the functions in the stack trace of a crash.
+file(GLOB gcc_directories /usr/lib/gcc/*/*)
+find_library(BACKTRACE_LIBRARY backtrace HINTS ${gcc_directories})
+find_path(BACKTRACE_INCLUDE_DIR backtrace.h HINTS ${gcc_directories} PATH_SUFFIXES include)
+if(BACKTRACE_LIBRARY AND BACKTRACE_INCLUDE_DIR)
+  target_link_libraries(strom_cli PRIVATE ${BACKTRACE_LIBRARY})
+  set_source_files_properties(crash_report.cc PROPERTIES
+                              COMPILE_DEFINITIONS "STROM_BACKTRACE_HEADER=\"${BACKTRACE_INCLUDE_DIR}/backtrace.h\"")
+endif()

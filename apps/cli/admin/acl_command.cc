@@ -1,0 +1,191 @@
+// strom acl: list, grant, revoke.
+#include <set>
+
+#include "base/display_text.h"
+#include "base/options_value.h"
+#include "cli/commands.h"
+#include "cli/output/listing.h"
+#include "cli/output/row_sink.h"
+#include "cli/output/text_table.h"
+#include "cli/session.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using client::Admin;
+
+namespace {
+
+struct AclArguments {
+  ServerArguments server;
+  Output output = Output::kTable;
+  std::optional<std::string> principal;
+  std::vector<std::string> operations;
+  bool cluster = false;
+  std::optional<std::string> database;
+  std::optional<std::string> table;
+  std::optional<std::string> host;
+  bool if_exists = false;
+};
+
+std::optional<auth::Resource> acl_resource(const AclArguments& arguments) {
+  std::optional<auth::Resource> resource;
+  if (arguments.cluster) resource = auth::Resource::cluster();
+  if (arguments.database) resource = auth::Resource::database(*arguments.database);
+  if (arguments.table) {
+    // Not validated here, so that rules with names that Fluss accepted can be listed and revoked.
+    const bool qualified = *arguments.table == auth::kWildcard || arguments.table->contains('.');
+    resource = auth::Resource{auth::ResourceType::kTable, (qualified ? "" : "fluss.") + *arguments.table};
+  }
+  return resource;
+}
+
+// One per operation, or one for all operations.
+Result<std::vector<auth::AclFilter>> acl_filters(const AclArguments& arguments) {
+  auth::AclFilter filter{.host = arguments.host};
+  if (arguments.principal) filter.principal = STROM_TRY(auth::Principal::parse(*arguments.principal));
+  if (const auto resource = acl_resource(arguments)) {
+    filter.resource_type = resource->type;
+    filter.resource_name = resource->name;
+  }
+  std::vector<auth::AclFilter> filters;
+  for (const std::string& operation : arguments.operations) {
+    filter.operation = STROM_TRY(auth::parse_operation(operation));
+    filters.push_back(filter);
+  }
+  if (filters.empty()) filters.push_back(filter);
+  return filters;
+}
+
+Status print_acls(Output output, const std::vector<auth::Acl>& acls) {
+  Json list = Json::array();
+  TextTable table({"principal", "operation", "resource", "name", "host"});
+  for (const auth::Acl& acl : acls) {
+    const std::string operation(name_of(acl.operation));
+    const std::string type(name_of(acl.resource.type));
+    list.push_back({{"principal", acl.principal.to_string()},
+                    {"operation", operation},
+                    {"resource_type", type},
+                    {"resource_name", acl.resource.name},
+                    {"host", acl.host}});
+    table.add({acl.principal.to_string(), operation, type, acl.resource.name, acl.host});
+  }
+  return output == Output::kJson ? print_json(list) : write_out(stdout, table.take());
+}
+
+Status list_acls(const AclArguments& arguments, Session& session) {
+  const auto filters = STROM_TRY(acl_filters(arguments));
+  std::set<auth::Acl> acls;
+  for (const auth::AclFilter& filter : filters) {
+    const auto found =
+        STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.list_acls(filter, until); }));
+    acls.insert(found.begin(), found.end());
+  }
+  return print_acls(arguments.output, {acls.begin(), acls.end()});
+}
+
+// Servers accept these rules, as Fluss does, but no request would ever match them.
+Status check_rule_can_match(const auth::AclFilter& rule) {
+  const auth::Principal& principal = *rule.principal;
+  if (principal.name == auth::kWildcard && principal.type != auth::kWildcard) {
+    return make_error(ErrorCode::kInvalidConfig, "principal {} matches nobody; use '*' for every principal",
+                      principal.to_string());
+  }
+  if (principal.type != "User" && to_lower(principal.type) == "user") {
+    return make_error(ErrorCode::kInvalidConfig, "principal types are case-sensitive; use User:{}",
+                      principal.name);
+  }
+  // A certificate's distinguished name has commas too.
+  if (principal.name.contains(',') && !principal.name.contains('=')) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--principal takes one name, found '{}'; grant to each in turn", principal.name);
+  }
+  if (rule.operation == auth::Operation::kCreate && rule.resource_type == auth::ResourceType::kTable) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "CREATE has no effect on a table; grant it with --database to allow creating tables");
+  }
+  return {};
+}
+
+Status grant_acls(const AclArguments& arguments, Session& session) {
+  const std::string host = arguments.host.value_or(std::string(auth::kWildcard));
+  if (host != auth::kWildcard && !auth::canonical_ip(host)) {
+    return make_error(ErrorCode::kInvalidConfig, "invalid --host '{}'; expected an IP address or *",
+                      excerpt(host));
+  }
+  const auto filters = STROM_TRY(acl_filters(arguments));
+  std::vector<auth::Acl> acls;
+  for (const auth::AclFilter& filter : filters) {
+    if (!filter.resource_type) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "no resource is named; specify --cluster, --database or --table");
+    }
+    STROM_TRY(check_rule_can_match(filter));
+    acls.push_back(
+        {{*filter.resource_type, *filter.resource_name}, *filter.principal, host, *filter.operation});
+  }
+  return session.ask([&](Admin& admin, Deadline until) { return admin.create_acls(acls, until); });
+}
+
+Status revoke_acls(const AclArguments& arguments, Session& session) {
+  const auto filters = STROM_TRY(acl_filters(arguments));
+  if (!filters.front().principal && !filters.front().resource_type) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "this would revoke rules of every principal on every resource; specify --principal, "
+                      "--cluster, --database or --table");
+  }
+  const auto dropped =
+      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.drop_acls(filters, until); }));
+  if (!dropped.empty() || arguments.if_exists) return print_acls(arguments.output, dropped);
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "no ACL matches, so nothing was revoked; access may come from a broader rule, which `strom acl "
+      "list` shows");
+}
+
+CLI::App* add_acl_subcommand(CLI::App& group, const std::string& name, std::string help,
+                             AclArguments& arguments) {
+  CLI::App* command = group.add_subcommand(name, std::move(help));
+  const bool grants = name == "grant";
+  command->add_option("--principal", arguments.principal, "User name, TYPE:NAME, or * for every principal.")
+      ->required(grants);
+  command
+      ->add_option("--operation", arguments.operations,
+                   "Comma-separated list of read, write, describe, create, alter, drop, or all.")
+      ->delimiter(',')
+      ->required(grants);
+  CLI::Option* cluster =
+      command->add_flag("--cluster", arguments.cluster, "The cluster, with all databases and tables.");
+  CLI::Option* database =
+      command
+          ->add_option("--database", arguments.database,
+                       "A database with all its tables, or * for all databases without their tables.")
+          ->excludes(cluster);
+  command->add_option("--table", arguments.table, "A table (database.table), or * for all tables.")
+      ->excludes(cluster)
+      ->excludes(database);
+  command->add_option("--host", arguments.host, "IP address of the client; by default any.");
+  if (!grants) add_output_option(*command, arguments.output);
+  add_server_options(*command, arguments.server);
+  return command;
+}
+
+}  // namespace
+
+Command add_acl_command(CLI::App& app) {
+  auto arguments = std::make_shared<AclArguments>();
+  CLI::App* group =
+      app.add_subcommand("acl", "List, grant and revoke access to the cluster, databases and tables.");
+  group->require_subcommand(1);
+  CLI::App* list =
+      add_acl_subcommand(*group, "list", "List the ACLs that match all given flags.", *arguments);
+  CLI::App* grant =
+      add_acl_subcommand(*group, "grant", "Allow a principal operations on a resource.", *arguments);
+  CLI::App* revoke = add_acl_subcommand(
+      *group, "revoke", "Drop the ACLs that match all given flags, and print them.", *arguments);
+  revoke->add_flag("--if-exists", arguments->if_exists, "Succeed if no ACL matches.");
+  return choose({with_session(list, arguments, list_acls), with_session(grant, arguments, grant_acls),
+                 with_session(revoke, arguments, revoke_acls)});
+}
+
+}  // namespace strom::app

@@ -1,0 +1,131 @@
+// strom database: list, info, create, alter, drop.
+#include <fmt/format.h>
+
+#include "base/display_text.h"
+#include "cli/commands.h"
+#include "cli/output/listing.h"
+#include "cli/output/row_sink.h"
+#include "cli/session.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using client::Admin;
+
+namespace {
+
+struct Arguments {
+  ServerArguments server;
+  Output output = Output::kTable;
+  std::string name;
+  std::string comment;
+  std::vector<std::string> set;
+  std::vector<std::string> unset;
+  bool ignore = false;  // --if-exists, --if-not-exists
+  bool cascade = false;
+};
+
+Status list(const Arguments& arguments, Session& session) {
+  auto names =
+      STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.list_databases(until); }));
+  return print_names(arguments.output, names);
+}
+
+Status info(const Arguments& arguments, Session& session) {
+  const std::string& name = arguments.name;
+  const auto database =
+      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.database(name, until); }));
+  const auto tables =
+      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.list_tables(name, until); }));
+  const auto& descriptor = database.descriptor;
+  if (arguments.output == Output::kJson) {
+    return print_json({{"name", name},
+                       {"comment", descriptor.comment ? Json(*descriptor.comment) : Json()},
+                       {"properties", json_of(descriptor.custom_properties)},
+                       {"created", time_text(database.created)},
+                       {"modified", time_text(database.modified)},
+                       {"tables", tables}});
+  }
+  std::string text = fmt::format("database    {}\n", name);
+  if (descriptor.comment) text += fmt::format("comment     {}\n", printable(*descriptor.comment));
+  text += fmt::format("created     {}\nmodified    {}\ntables      {}\n", time_text(database.created),
+                      time_text(database.modified), tables.size());
+  for (const auto& [key, value] : descriptor.custom_properties)
+    text += fmt::format("property    {}={}\n", printable(key), printable(value));
+  return write_out(stdout, text);
+}
+
+Status create(const Arguments& arguments, Session& session) {
+  model::DatabaseDescriptor descriptor;
+  if (!arguments.comment.empty()) descriptor.comment = arguments.comment;
+  for (const std::string& text : arguments.set) {
+    const auto [key, value] = STROM_TRY(parse_setting(text));
+    descriptor.custom_properties.set(key, value);
+  }
+  const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
+  return session.ask([&](Admin& admin, Deadline until) {
+    return admin.create_database(arguments.name, descriptor, if_exists, until);
+  });
+}
+
+Status alter(const Arguments& arguments, bool has_comment, Session& session) {
+  const auto changes = STROM_TRY(parse_changes(arguments.set, arguments.unset));
+  std::optional<std::string> comment;
+  if (has_comment) comment = arguments.comment;
+  if (changes.empty() && !comment) {
+    return make_error(ErrorCode::kInvalidConfig, "nothing to change: specify --set, --unset or --comment");
+  }
+  return session.ask([&](Admin& admin, Deadline until) {
+    return admin.alter_database(arguments.name, changes, comment, until);
+  });
+}
+
+Status drop(const Arguments& arguments, Session& session) {
+  const client::DropDatabase options{
+      .if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail,
+      .with_tables = arguments.cascade};
+  return session.ask(
+      [&](Admin& admin, Deadline until) { return admin.drop_database(arguments.name, options, until); });
+}
+
+CLI::App* add(CLI::App& group, std::string name, std::string what, Arguments& arguments) {
+  CLI::App* command = group.add_subcommand(name, std::move(what));
+  if (name != "list") command->add_option("NAME", arguments.name, "Name of the database.")->required();
+  add_server_options(*command, arguments.server);
+  return command;
+}
+
+}  // namespace
+
+Command add_database_command(CLI::App& app) {
+  auto arguments = std::make_shared<Arguments>();
+  CLI::App* group = app.add_subcommand("database", "List, show, create, alter and drop databases.");
+  group->require_subcommand(1);
+  CLI::App* list_app = add(*group, "list", "List all databases.", *arguments);
+  CLI::App* info_app =
+      add(*group, "info", "Show a database's comment, properties and table count.", *arguments);
+  for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
+  CLI::App* create_app = add(*group, "create", "Create a database.", *arguments);
+  create_app->add_option("--comment", arguments->comment, "Description of the database.");
+  create_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
+      ->allow_extra_args(false);
+  create_app->add_flag("--if-not-exists", arguments->ignore, "Succeed if the database already exists.");
+  CLI::App* alter_app = add(*group, "alter", "Change a database's comment and properties.", *arguments);
+  alter_app->add_option("--comment", arguments->comment, "New description of the database; \"\" removes it.");
+  alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
+      ->allow_extra_args(false);
+  alter_app->add_option("--unset", arguments->unset, "Remove a property by key; may be repeated.")
+      ->allow_extra_args(false);
+  CLI::App* drop_app = add(*group, "drop", "Drop a database.", *arguments);
+  drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the database does not exist.");
+  drop_app->add_flag("--cascade", arguments->cascade, "Also drop the database's tables and their data.");
+
+  const auto alter_it = [alter_app](const Arguments& a, Session& session) {
+    return alter(a, alter_app->count("--comment") > 0, session);
+  };
+  return choose({with_session(list_app, arguments, list), with_session(info_app, arguments, info),
+                 with_session(create_app, arguments, create), with_session(alter_app, arguments, alter_it),
+                 with_session(drop_app, arguments, drop)});
+}
+
+}  // namespace strom::app

@@ -1,0 +1,55 @@
+// strom lake: status, sync.
+#include "cli/admin/lake_commands.h"
+#include "cli/commands.h"
+#include "model/lake_warnings.h"
+
+namespace strom::app {
+
+namespace {
+
+struct LakeArguments {
+  ServerArguments server;
+  Output output = Output::kTable;
+  std::string table;
+};
+
+Status run_lake_status(const LakeArguments& arguments, Session& session) {
+  std::optional<model::TablePath> path;
+  if (!arguments.table.empty()) path = STROM_TRY(parse_table(arguments.table));
+  return print_lake_status(session, path, arguments.output);
+}
+
+Status run_lake_sync(const LakeArguments& arguments, Session& session) {
+  return sync_lake_table(session, STROM_TRY(parse_table(arguments.table)), arguments.output);
+}
+
+}  // namespace
+
+void print_lake_warnings(Session& session, const model::TablePath& path) {
+  const auto table = table_of(session, path);  // the server has chosen the format
+  if (!table.ok()) return;
+  for (const std::string& warning : model::connector_warnings(table->descriptor()))
+    fmt::print(stderr, "warning: {}\n", warning);
+}
+
+Command add_lake_command(CLI::App& app) {
+  auto arguments = std::make_shared<LakeArguments>();
+  CLI::App* group =
+      app.add_subcommand("lake", "Show the tiering status of lake tables, and tier them on demand.");
+  group->require_subcommand(1);
+  CLI::App* status =
+      group->add_subcommand("status", "Show each lake table's state, snapshot, lag and last error.");
+  status->add_option("TABLE", arguments->table, "Show only this table, in more detail.");
+  CLI::App* sync = group->add_subcommand(
+      "sync",
+      "Tier a table now, and wait until the lake has all rows that were written before this command.");
+  add_table_argument(*sync, arguments->table);
+  for (CLI::App* command : {status, sync}) {
+    add_server_options(*command, arguments->server);
+    add_output_option(*command, arguments->output);
+  }
+  return choose(
+      {with_session(status, arguments, run_lake_status), with_session(sync, arguments, run_lake_sync)});
+}
+
+}  // namespace strom::app

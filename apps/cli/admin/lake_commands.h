@@ -1,0 +1,20 @@
+// What `strom lake status` and `strom lake sync` do.
+#pragma once
+
+#include "cli/output/listing.h"
+#include "cli/session.h"
+#include "client/lake.h"
+
+namespace strom::app {
+
+// Of all lake tables, or in more detail of one.
+Status print_lake_status(Session& session, const std::optional<model::TablePath>& path, Output output);
+// Returns when the lake has all rows that were acknowledged before the call.
+Status sync_lake_table(Session& session, const model::TablePath& path, Output output);
+// Tells the user which faults of the Flink connector a table that was just given a lake is exposed to.
+void print_lake_warnings(Session& session, const model::TablePath& path);
+
+// Why no worker will tier the table; empty if one has been seen recently or is starting.
+std::string missing_lake_worker(const client::LakeStatus& status, const client::LakeTableStatus& table);
+
+}  // namespace strom::app

@@ -1,0 +1,88 @@
+// strom partition: list, create, drop.
+#include <fmt/format.h>
+
+#include "cli/commands.h"
+#include "cli/output/listing.h"
+#include "cli/session.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using client::Admin;
+
+namespace {
+
+struct Arguments {
+  ServerArguments server;
+  Output output = Output::kTable;
+  std::string table;
+  std::vector<std::string> values;  // key=value
+  bool ignore = false;              // --if-exists, --if-not-exists
+};
+
+Status list(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.table));
+  const auto filter = STROM_TRY(parse_partition(arguments.values));
+  const auto partitions = STROM_TRY(
+      session.ask([&](Admin& admin, Deadline until) { return admin.list_partitions(path, filter, until); }));
+  if (arguments.output == Output::kTable) {
+    std::vector<std::string> names;
+    for (const auto& info : partitions) names.push_back(info.partition.qualified_name());
+    return print_names(Output::kTable, names);
+  }
+  Json json = Json::array();
+  for (const auto& info : partitions) {
+    Json values = Json::object();
+    for (const auto& [key, value] : info.partition.spec().entries) values[key] = value;
+    json.push_back({{"id", info.id.value}, {"name", info.partition.name()}, {"values", std::move(values)}});
+    if (info.bucket_count) json.back()["bucket_count"] = *info.bucket_count;
+  }
+  return print_json(json);
+}
+
+Status create(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.table));
+  const auto spec = STROM_TRY(parse_partition(arguments.values));
+  const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
+  return session.ask(
+      [&](Admin& admin, Deadline until) { return admin.create_partition(path, spec, if_exists, until); });
+}
+
+Status drop(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.table));
+  const auto spec = STROM_TRY(parse_partition(arguments.values));
+  const auto if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail;
+  return session.ask(
+      [&](Admin& admin, Deadline until) { return admin.drop_partition(path, spec, if_missing, until); });
+}
+
+CLI::App* add(CLI::App& group, std::string name, std::string what, std::string values, Arguments& arguments) {
+  CLI::App* command = group.add_subcommand(name, std::move(what));
+  command
+      ->add_option("TABLE", arguments.table, "Table name as database.table; the default database is `fluss`.")
+      ->required();
+  command->add_option("KEY=VALUE", arguments.values, std::move(values))->required(name != "list");
+  add_server_options(*command, arguments.server);
+  return command;
+}
+
+}  // namespace
+
+Command add_partition_command(CLI::App& app) {
+  auto arguments = std::make_shared<Arguments>();
+  CLI::App* group = app.add_subcommand("partition", "List, create and drop partitions of a table.");
+  group->require_subcommand(1);
+  const std::string all = "A value for each partition key of the table.";
+  CLI::App* list_app = add(*group, "list", "List a table's partitions.",
+                           "List only partitions with these key values.", *arguments);
+  add_output_option(*list_app, arguments->output);
+  CLI::App* create_app = add(*group, "create", "Create a partition.", all, *arguments);
+  create_app->add_flag("--if-not-exists", arguments->ignore, "Succeed if the partition already exists.");
+  CLI::App* drop_app = add(*group, "drop", "Drop a partition with all its data.", all, *arguments);
+  drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the partition does not exist.");
+
+  return choose({with_session(list_app, arguments, list), with_session(create_app, arguments, create),
+                 with_session(drop_app, arguments, drop)});
+}
+
+}  // namespace strom::app

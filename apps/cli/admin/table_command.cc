@@ -1,0 +1,288 @@
+// strom table: list, info, create, alter, drop.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "cli/admin/column_arguments.h"
+#include "cli/admin/health_report.h"
+#include "cli/admin/lake_commands.h"
+#include "cli/admin/table_info.h"
+#include "cli/commands.h"
+#include "cli/load/load_file.h"
+#include "cli/output/listing.h"
+#include "cli/session.h"
+#include "model/schema_mapping.h"
+#include "model/type_text.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using client::Admin;
+
+namespace {
+
+struct Arguments {
+  ServerArguments server;
+  Output output = Output::kTable;
+  std::string name;  // of the table; of the database for `list`
+  std::vector<std::string> columns;
+  ColumnArguments altered;
+  std::vector<std::string> primary_key;
+  std::string auto_increment;
+  std::vector<std::string> aggregates;
+  std::vector<std::string> partition_keys;
+  std::vector<std::string> bucket_keys;
+  int32_t buckets = 0;  // 0: the server's default
+  std::string comment;
+  std::vector<std::string> set;
+  std::vector<std::string> unset;
+  bool ignore = false;  // --if-exists, --if-not-exists
+  bool show_buckets = false;
+  bool show_sizes = false;
+  FileArguments from{.file = ""};
+};
+
+Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>& texts) {
+  std::vector<model::Column> columns;
+  for (const std::string& text : texts) {
+    auto column = model::parse_column(text);
+    if (!column.ok()) return make_error(column.code(), "--column: {}", column.error().message);
+    columns.push_back(std::move(*column));
+  }
+  return columns;
+}
+
+Status list(const Arguments& arguments, Session& session) {
+  const std::string database = arguments.name.empty() ? "fluss" : arguments.name;
+  auto names = STROM_TRY(
+      session.ask([&](Admin& admin, Deadline until) { return admin.list_tables(database, until); }));
+  return print_names(arguments.output, names);
+}
+
+Status info(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.name));
+  const auto table =
+      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.table(path, until); }));
+  if (!arguments.show_buckets) warn_of_unhealthy_buckets(path, session);
+  if (arguments.show_sizes) return print_sizes(arguments.output, table, session);
+  return arguments.show_buckets ? print_buckets(arguments.output, table, session)
+                                : print_table(arguments.output, table);
+}
+
+// Gives the columns the functions that --aggregate names.
+Status set_aggregates(std::vector<model::Column>& columns, const std::vector<std::string>& texts) {
+  for (const std::string& text : texts) {
+    auto [name, function] = STROM_TRY(parse_setting(text));
+    const auto column = std::ranges::find(columns, name, &model::Column::name);
+    if (column == columns.end()) {
+      return make_error(ErrorCode::kInvalidTable, "--aggregate: unknown column '{}'", name);
+    }
+    column->agg_function = model::AggFunction{std::move(function), {}};
+  }
+  return {};
+}
+
+Result<model::Schema> schema_of(const Arguments& arguments, std::vector<model::Column> columns) {
+  STROM_TRY(set_aggregates(columns, arguments.aggregates));
+  model::SchemaBuilder schema;
+  for (model::Column& column : columns) {
+    schema.column(std::move(column.name), std::move(column.type), std::move(column.comment),
+                  std::move(column.agg_function));
+  }
+  if (!arguments.primary_key.empty()) schema.primary_key(arguments.primary_key);
+  if (!arguments.auto_increment.empty()) schema.auto_increment(arguments.auto_increment);
+  return schema.build();
+}
+
+Result<model::TableDescriptor> descriptor_of(const Arguments& arguments, std::vector<model::Column> columns) {
+  model::TableDescriptor table{.schema = STROM_TRY(schema_of(arguments, std::move(columns)))};
+  if (!arguments.comment.empty()) table.comment = arguments.comment;
+  table.partition_keys = arguments.partition_keys;
+  if (arguments.buckets != 0 || !arguments.bucket_keys.empty()) {
+    table.distribution = model::Distribution{.bucket_keys = arguments.bucket_keys};
+    if (arguments.buckets != 0) table.distribution->bucket_count = arguments.buckets;
+  }
+  for (const std::string& text : arguments.set) {
+    const auto [key, value] = STROM_TRY(parse_setting(text));
+    (model::is_table_property(key) ? table.properties : table.custom_properties).set(key, value);
+  }
+  return model::normalize(std::move(table));
+}
+
+Status create_from_file(const Arguments& arguments, const model::TablePath& path, Session& session) {
+  InputFile file = STROM_TRY(InputFile::open(arguments.from));
+  // A second run must not load the rows again.
+  if (table_of(session, path).ok()) {
+    if (arguments.ignore)
+      return write_out(stderr, fmt::format("table {} exists; nothing was loaded\n", path));
+    return make_error(ErrorCode::kTableAlreadyExist,
+                      "table {} already exists: use `strom append` or `strom upsert`", path);
+  }
+  auto columns =
+      STROM_TRY(columns_for_file(file, STROM_TRY(parse_columns(arguments.columns)), arguments.primary_key));
+  return create_and_load(path, STROM_TRY(descriptor_of(arguments, std::move(columns))), file, session);
+}
+
+Status create(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.name));
+  if (!arguments.from.file.empty()) return create_from_file(arguments, path, session);
+  if (arguments.from.dry_run) return make_error(ErrorCode::kInvalidConfig, "--dry-run needs --from");
+  const auto descriptor = STROM_TRY(descriptor_of(arguments, STROM_TRY(parse_columns(arguments.columns))));
+  const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
+  STROM_TRY(session.ask(
+      [&](Admin& admin, Deadline until) { return admin.create_table(path, descriptor, if_exists, until); }));
+  if (descriptor.properties.contains(model::kLakeEnabledKey)) print_lake_warnings(session, path);
+  return {};
+}
+
+void warn_if_rescaled(Session& session, const model::TablePath& path) {
+  if (const auto table = table_of(session, path); table.ok() && !table->is_rescaled()) return;
+  fmt::print(
+      stderr,
+      "warning: {} is rescaled, so the Python and Rust clients and Java clients before 1.0.0 can no "
+      "longer use it, even with its old bucket count. Their readers may return no rows instead of an error\n",
+      path);
+}
+
+// The servers take one kind of change at a time: columns first, since they are refused more often, but after
+// the property that allows layout changes.
+Status alter(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.name));
+  const auto columns = STROM_TRY(parse_column_changes(arguments.altered));
+  const auto changes = STROM_TRY(parse_changes(arguments.set, arguments.unset));
+  if (columns.empty() && changes.empty() && arguments.buckets == 0) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "nothing to change: specify --add-column, --rename-column, --drop-column, "
+                      "--modify-column, --buckets, --set or --unset");
+  }
+  if (!columns.empty()) {
+    const auto opt_in = std::ranges::find(changes, model::kLayoutChangesKey, &client::PropertyChange::key);
+    if (opt_in != changes.end() && opt_in->value) {
+      STROM_TRY(session.ask(
+          [&](Admin& admin, Deadline until) { return admin.alter_table(path, {*opt_in}, until); }));
+    }
+    STROM_TRY(
+        session.ask([&](Admin& admin, Deadline until) { return admin.alter_columns(path, columns, until); }));
+  }
+  if (arguments.buckets != 0) {
+    STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
+      return admin.set_bucket_count(path, arguments.buckets, until);
+    }));
+    warn_if_rescaled(session, path);
+  }
+  if (changes.empty()) return {};
+  STROM_TRY(
+      session.ask([&](Admin& admin, Deadline until) { return admin.alter_table(path, changes, until); }));
+  if (std::ranges::count(changes, model::kLakeEnabledKey, &client::PropertyChange::key) > 0)
+    print_lake_warnings(session, path);
+  return {};
+}
+
+Status drop(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.name));
+  const auto if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail;
+  return session.ask([&](Admin& admin, Deadline until) { return admin.drop_table(path, if_missing, until); });
+}
+
+CLI::App* add(CLI::App& group, const std::string& name, std::string what, Arguments& arguments) {
+  CLI::App* command = group.add_subcommand(name, std::move(what));
+  if (name == "list") {
+    command->add_option("DATABASE", arguments.name, "Database whose tables are listed. Default: `fluss`.");
+  } else {
+    command
+        ->add_option("TABLE", arguments.name,
+                     "Table name as database.table; the default database is `fluss`.")
+        ->required();
+  }
+  add_server_options(*command, arguments.server);
+  return command;
+}
+
+void add_create_options(CLI::App& command, Arguments& arguments) {
+  command
+      .add_option("--column", arguments.columns,
+                  "Column definition, 'name TYPE [NOT NULL] [COMMENT 'text']'; repeat for each column, in "
+                  "order. Types: BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), "
+                  "CHAR(n), STRING, BINARY(n), BYTES, DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), "
+                  "ARRAY<t>, MAP<k, v>, ROW<name t, …>.")
+      ->allow_extra_args(false);
+  command.add_option(
+      "--from", arguments.from.file,
+      "Infer the columns from this file, and load it. --column then overrides single columns.");
+  command.callback([&arguments] {
+    if (arguments.columns.empty() && arguments.from.file.empty())
+      throw CLI::RequiredError("--column or --from");
+  });
+  add_file_options(command, arguments.from, "named column1, column2 and so on");
+  command
+      .add_option("--primary-key", arguments.primary_key,
+                  "Comma-separated list of primary key columns. Enables upserts, deletes and lookups.")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  command
+      .add_option("--partition-by", arguments.partition_keys,
+                  "Comma-separated list of partition key columns.")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  command
+      .add_option("--bucket-by", arguments.bucket_keys,
+                  "Comma-separated list of columns that determine a row's bucket. Default: the primary key, "
+                  "if any. A prefix of the primary key enables prefix lookups.")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  command.add_option("--buckets", arguments.buckets, "Number of buckets of the table, or of each partition.")
+      ->check(CLI::Range(1, INT32_MAX));
+  command.add_option("--comment", arguments.comment, "Description of the table.");
+  command
+      .add_option("--set", arguments.set,
+                  "Set a table property or custom property (key=value), such as table.log.ttl=7d or "
+                  "table.merge-engine=aggregation; may be repeated.")
+      ->allow_extra_args(false);
+  command
+      .add_option("--aggregate", arguments.aggregates,
+                  "Function for the aggregation merge engine (column=function): sum, max, min, last_value, "
+                  "listagg, …; may be repeated.")
+      ->allow_extra_args(false);
+  command.add_option("--auto-increment", arguments.auto_increment,
+                     "Auto-increment column, to which the server assigns a unique integer for each new key.");
+  command.add_flag("--if-not-exists", arguments.ignore, "Succeed if the table already exists.");
+}
+
+}  // namespace
+
+Command add_table_command(CLI::App& app) {
+  auto arguments = std::make_shared<Arguments>();
+  CLI::App* group = app.add_subcommand("table", "List, show, create, alter and drop tables.");
+  group->require_subcommand(1);
+  CLI::App* list_app = add(*group, "list", "List a database's tables.", *arguments);
+  CLI::App* info_app = add(*group, "info", "Show a table's columns, keys and properties.", *arguments);
+  for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
+  info_app->add_flag("--buckets", arguments->show_buckets,
+                     "List the table's buckets instead: offset range, leader, replicas and ISR.");
+  info_app
+      ->add_flag("--sizes", arguments->show_sizes,
+                 "List the local and remote log size of each bucket instead.")
+      ->excludes("--buckets");
+  CLI::App* create_app = add(*group, "create", "Create a table.", *arguments);
+  add_create_options(*create_app, *arguments);
+  CLI::App* alter_app = add(*group, "alter", "Change a table's columns or properties.", *arguments);
+  add_column_options(*alter_app, arguments->altered);
+  alter_app
+      ->add_option("--buckets", arguments->buckets,
+                   "Number of buckets of the partitions that are created from now on. Java clients before "
+                   "1.0.0 and the Python and Rust clients cannot use a rescaled table.")
+      ->check(CLI::Range(1, INT32_MAX));
+  alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
+      ->allow_extra_args(false);
+  alter_app
+      ->add_option("--unset", arguments->unset, "Reset a property to its default, by key; may be repeated.")
+      ->allow_extra_args(false);
+  CLI::App* drop_app = add(*group, "drop", "Drop a table with all its data.", *arguments);
+  drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the table does not exist.");
+
+  return choose({with_session(list_app, arguments, list), with_session(info_app, arguments, info),
+                 with_session(create_app, arguments, create), with_session(alter_app, arguments, alter),
+                 with_session(drop_app, arguments, drop)});
+}
+
+}  // namespace strom::app

@@ -1,0 +1,77 @@
+#include "cli/admin/table_info.h"
+
+#include <fmt/format.h>
+
+#include "base/display_text.h"
+#include "cli/output/row_sink.h"
+#include "cli/output/text_table.h"
+
+namespace strom::app {
+
+namespace {
+
+Json column_json(const model::Column& column) {
+  Json json{{"name", column.name}, {"type", column.type.to_string()}};
+  if (column.comment) json["comment"] = *column.comment;
+  if (column.agg_function) json["aggregate"] = column.agg_function->type;
+  return json;
+}
+
+Json table_json(const model::TableInfo& table) {
+  Json columns = Json::array();
+  for (const model::Column& column : table.schema.columns()) columns.push_back(column_json(column));
+  return {{"database", table.path.database},
+          {"table", table.path.table},
+          {"id", table.table_id.value},
+          {"schema_id", table.schema_id.value},
+          {"comment", table.comment ? Json(*table.comment) : Json()},
+          {"columns", std::move(columns)},
+          {"primary_key", table.schema.primary_key()},
+          {"auto_increment", table.schema.auto_increment_columns()},
+          {"partition_keys", table.partition_keys},
+          {"bucket_keys", table.bucket_keys},
+          {"bucket_count", table.bucket_count},
+          {"bucket_count_epoch", table.bucket_count_epoch},
+          {"properties", json_of(table.properties)},
+          {"custom_properties", json_of(table.custom_properties)},
+          {"created", time_text(table.created)},
+          {"modified", time_text(table.modified)}};
+}
+
+}  // namespace
+
+Status print_table(Output output, const model::TableInfo& table) {
+  if (output == Output::kJson) return print_json(table_json(table));
+  std::string text = fmt::format("table        {}\n", table.path);
+  const auto line = [&text](std::string_view name, std::string_view value) {
+    text += fmt::format("{:<12} {}\n", name, printable(value));
+  };
+  const auto list = [](const std::vector<std::string>& names) {
+    return fmt::format("{}", fmt::join(names, ", "));
+  };
+  if (table.comment) line("comment", *table.comment);
+  line("id", fmt::format("{}, schema {}", table.table_id, table.schema_id));
+  line("created", time_text(table.created));
+  line("modified", time_text(table.modified));
+  if (table.has_primary_key()) line("primary key", list(table.schema.primary_key()));
+  if (!table.schema.auto_increment_columns().empty()) {
+    line("auto increment", list(table.schema.auto_increment_columns()));
+  }
+  for (const model::Column& column : table.schema.columns()) {
+    if (column.agg_function) line("aggregate", fmt::format("{}={}", column.name, column.agg_function->type));
+  }
+  if (table.is_partitioned()) line("partitions", "by " + list(table.partition_keys));
+  line("buckets", std::to_string(table.bucket_count) +
+                      (table.has_bucket_key() ? " by " + list(table.bucket_keys) : "") +
+                      (table.is_rescaled() ? " in new partitions; the table was rescaled" : ""));
+  for (const auto* properties : {&table.properties, &table.custom_properties}) {
+    for (const auto& [key, value] : *properties) line("property", fmt::format("{}={}", key, value));
+  }
+  TextTable columns({"column", "type", "comment"});
+  for (const model::Column& column : table.schema.columns()) {
+    columns.add({column.name, column.type.to_string(), column.comment.value_or("")});
+  }
+  return write_out(stdout, text + '\n' + columns.take());
+}
+
+}  // namespace strom::app

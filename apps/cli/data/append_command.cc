@@ -1,0 +1,45 @@
+// strom append: rows of a file, or of standard input, into a log table.
+#include "cli/commands.h"
+#include "cli/load/load_file.h"
+#include "cli/session.h"
+
+namespace strom::app {
+
+namespace {
+
+struct Arguments {
+  ServerArguments server;
+  std::string table;
+  FileArguments file;
+  std::vector<std::string> columns;
+};
+
+Status append(const Arguments& arguments, Session& session) {
+  const auto path = STROM_TRY(parse_table(arguments.table));
+  const auto file = STROM_TRY(InputFile::open(arguments.file));
+  const auto table = STROM_TRY(table_of(session, path));
+  if (table.has_primary_key()) {
+    return make_error(ErrorCode::kInvalidTable, "table {} has a primary key: use `strom upsert`", path);
+  }
+  return append_file(file, table, arguments.columns, session);
+}
+
+}  // namespace
+
+Command add_append_command(CLI::App& app) {
+  auto arguments = std::make_shared<Arguments>();
+  CLI::App* command = app.add_subcommand("append", "Append the rows of a file to a log table.");
+  add_table_argument(*command, arguments->table);
+  command->add_option("FILE", arguments->file.file, "Input file. Reads standard input if omitted or -.");
+  command
+      ->add_option("--columns", arguments->columns,
+                   "Comma-separated list of the columns to read. The file's others are ignored, and the "
+                   "table's others become null.")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  add_file_options(*command, arguments->file, "those of --columns, or else the table's columns");
+  add_server_options(*command, arguments->server);
+  return with_session(command, arguments, append).second;
+}
+
+}  // namespace strom::app

@@ -1,0 +1,124 @@
+#include "cli/data/scan_arguments.h"
+
+#include <algorithm>
+
+#include "text/condition.h"
+#include "text/time_text.h"
+
+namespace strom::app {
+
+namespace {
+
+constexpr uint64_t kMaxLastRows = 1'000'000;
+
+void add_choice_options(CLI::App& command, ScanArguments& arguments) {
+  command.add_option("--columns", arguments.columns, "Comma-separated list of columns to print, in order.")
+      ->allow_extra_args(false)
+      ->delimiter(',');
+  command
+      .add_option("--where", arguments.where,
+                  "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
+                  "LIKE, IS NULL, AND, OR, NOT and parentheses.")
+      ->option_text("CONDITION");
+  command.add_option("--limit", arguments.print.limit, "Maximum number of rows to print.")
+      ->check(CLI::PositiveNumber);
+  command
+      .add_option("--bucket", arguments.buckets,
+                  "ID of a bucket to scan; may be repeated. Default: all buckets.")
+      ->allow_extra_args(false);
+  command
+      .add_option("--partition", arguments.partition,
+                  "Scan only partitions that match key=value; may be repeated.")
+      ->allow_extra_args(false);
+}
+
+void add_position_options(CLI::App& command, ScanArguments& arguments) {
+  command.add_flag("--changelog", arguments.print.changes,
+                   "Print the changelog: inserts, updates (before and after images) and deletes.");
+  CLI::Option* from =
+      command
+          .add_option("--from", arguments.from,
+                      "Start position in the log: earliest, latest, an offset (applied to each bucket; -N is "
+                      "N records before its end), or a commit timestamp such as 2024-02-29T13:45:07Z. With "
+                      "--changelog, `snapshot` starts with the current rows. Default: earliest.")
+          ->option_text("POSITION");
+  command
+      .add_option("--last", arguments.last, "Print only the N most recently committed records of the table.")
+      ->option_text("N")
+      ->check(CLI::Range(uint64_t{1}, kMaxLastRows))
+      ->excludes(from);
+  command.add_flag("--follow", arguments.print.follow, "Keep printing new records until interrupted.");
+}
+
+void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
+  command.add_flag("--no-lake", arguments.no_lake, "Read only the rows that the servers hold.");
+  command.add_option("--config", arguments.config,
+                     "A server.yaml with the s3.* and datalake.* keys that give access to the warehouse.");
+  command.add_option("-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.")
+      ->allow_extra_args(false);
+}
+
+}  // namespace
+
+CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments) {
+  CLI::App* command = app.add_subcommand("scan", "Print the rows or the changelog of a table.");
+  add_table_argument(*command, arguments.table);
+  add_query_output_option(*command, arguments.print.output);
+  add_choice_options(*command, arguments);
+  command->add_flag("--metadata", arguments.metadata,
+                    "Add the columns __bucket, __offset and __timestamp (the commit time).");
+  add_position_options(*command, arguments);
+  add_warehouse_options(*command, arguments);
+  add_server_options(*command, arguments.server);
+  return command;
+}
+
+Status validate_scan(const ScanArguments& arguments, const model::TableInfo& table) {
+  const PrintOptions& print = arguments.print;
+  if (table.has_primary_key() && !print.changes && (arguments.from || arguments.last > 0 || print.follow)) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "table {} has a primary key, so a scan returns its current rows; to use --from, --last or "
+        "--follow, add --changelog. --changelog --from snapshot --follow prints the current rows, "
+        "then their changes",
+        table.path);
+  }
+  if (print.follow && print.limit == 0 && print.output == RowOutput::kArrow) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--follow cannot write the Arrow file format: use arrow-stream");
+  }
+  if (print.follow && print.limit == 0 && print.output == RowOutput::kParquet) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--follow cannot write Parquet: add --limit, or use arrow-stream");
+  }
+  return {};
+}
+
+Result<client::Position> scan_position(const ScanArguments& arguments) {
+  const std::string text = arguments.from.value_or("earliest");
+  if (text == "earliest" || text == kFromSnapshot) return client::Position::earliest();
+  if (text == "latest") return client::Position::latest();
+  const std::string_view digits = std::string_view(text).substr(text.starts_with('-') ? 1 : 0);
+  if (!digits.empty() && digits.size() < 19 &&
+      std::ranges::all_of(digits, [](char c) { return c >= '0' && c <= '9'; })) {
+    const model::Offset offset(std::stoll(text));
+    return text.starts_with('-') && offset.value == 0 ? client::Position::latest()
+                                                      : client::Position::offset(offset);
+  }
+  const auto time = text::parse_timestamp(text, true);
+  if (time.ok()) return client::Position::time(model::Timestamp(time->millis));
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "--from: expected earliest, latest, an offset, or a time such as 2024-02-29T13:45:07Z, found '{}'",
+      text);
+}
+
+Result<std::optional<format::Predicate>> scan_filter(const ScanArguments& arguments,
+                                                     const model::TableInfo& table) {
+  if (!arguments.where) return std::optional<format::Predicate>();
+  auto condition = text::parse_condition(*arguments.where, table.schema);
+  if (!condition.ok()) return make_error(condition.code(), "--where: {}", condition.error().message);
+  return std::optional(*std::move(condition));
+}
+
+}  // namespace strom::app

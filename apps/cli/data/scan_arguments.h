@@ -1,0 +1,43 @@
+// The options of `strom scan`, which both executables parse: strom runs the scans that need only the servers,
+// and hands the others to strom-lake.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/data/scan_rows.h"
+#include "cli/session.h"
+#include "format/predicate.h"
+
+namespace strom::app {
+
+// The value of --from that starts a changelog with the current rows.
+inline constexpr std::string_view kFromSnapshot = "snapshot";
+
+struct ScanArguments {
+  ServerArguments server;
+  std::string table;
+  PrintOptions print;
+  std::vector<std::string> columns;
+  std::vector<int32_t> buckets;
+  std::vector<std::string> partition;
+  std::optional<std::string> from;
+  std::optional<std::string> where;
+  uint64_t last = 0;  // 0: all rows
+  bool metadata = false;
+  bool no_lake = false;
+  std::string config;
+  std::vector<std::string> settings;
+};
+
+CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments);
+
+// Rejects options that contradict each other or the table.
+Status validate_scan(const ScanArguments& arguments, const model::TableInfo& table);
+// A negative offset counts back from the end of each bucket.
+Result<client::Position> scan_position(const ScanArguments& arguments);
+Result<std::optional<format::Predicate>> scan_filter(const ScanArguments& arguments,
+                                                     const model::TableInfo& table);
+
+}  // namespace strom::app

@@ -1,0 +1,124 @@
+#include "cli/data/scan_rows.h"
+
+#include <unistd.h>
+
+#include "cli/output/progress.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using async::Task;
+using client::KvScanner;
+using client::LogScanner;
+using format::RowValue;
+
+const char* change_text(format::ChangeType change) {
+  switch (change) {
+    case format::ChangeType::kAppendOnly:
+    case format::ChangeType::kInsert:
+      return "insert";
+    case format::ChangeType::kUpdateBefore:
+      return "update_before";
+    case format::ChangeType::kUpdateAfter:
+      return "update_after";
+    case format::ChangeType::kDelete:
+      return "delete";
+  }
+  return "";
+}
+
+namespace {
+
+// The column of the same name and values that Fluss's Flink connector has in the table `name$changelog`.
+constexpr std::string_view kChangeColumn = "_change_type";
+
+// What is known after a poll; asked on the loop, where the scanner lives.
+template <class Batch>
+struct Step {
+  std::vector<Batch> batches;
+  bool finished = false;
+  bool moved = false;  // rows were read, or left out since they can't match
+  double done = 0;
+};
+
+Task<Result<Step<client::LogRows>>> next_step(LogScanner* scanner, Deadline deadline) {
+  const int64_t left = scanner->left();
+  Step<client::LogRows> step{.batches = STROM_CO_TRY(co_await scanner->poll(deadline))};
+  step.finished = scanner->finished();
+  step.moved = !step.batches.empty() || scanner->left() < left;
+  step.done = scanner->done();
+  co_return step;
+}
+
+Task<Result<Step<client::KvRows>>> next_step(KvScanner* scanner, Deadline deadline) {
+  Step<client::KvRows> step{.batches = STROM_CO_TRY(co_await scanner->poll(deadline))};
+  step.finished = scanner->finished();
+  step.moved = !step.batches.empty();
+  step.done = scanner->done();
+  co_return step;
+}
+
+Result<std::vector<RowValue>> rows_of(const client::LogRows& batch, const PrintOptions& options) {
+  if (!options.changes) return batch.decode();
+  std::vector<RowValue> rows;
+  for (client::ChangedRow& changed : STROM_TRY(batch.decode_changes())) {
+    changed.row.fields.insert(changed.row.fields.begin(), format::Value(change_text(changed.change)));
+    rows.push_back(std::move(changed.row));
+  }
+  return rows;
+}
+
+Result<std::vector<RowValue>> rows_of(const client::KvRows& batch, const PrintOptions&) {
+  return batch.decode();
+}
+
+template <class Scanner>
+Error timeout_reason(const Scanner& scanner) {
+  if constexpr (requires { scanner.retrying(); }) {
+    if (auto error = scanner.retrying()) return *error;
+  }
+  return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers; raise --timeout");
+}
+
+template <class Scanner>
+Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, Session& session) {
+  Progress progress("read");
+  const bool show_progress = ::isatty(STDOUT_FILENO) != 1;
+  uint64_t rows = 0;
+  uint64_t left = options.limit == 0 ? UINT64_MAX : options.limit;
+  while (left > 0) {
+    const auto step = STROM_TRY(session.run([&](Deadline until) { return next_step(&scanner, until); }));
+    if (!step.moved && !step.finished && !options.follow) {
+      return session.run([&](Deadline) { return async::ready(timeout_reason(scanner)); });
+    }
+    for (const auto& batch : step.batches) {
+      auto some = STROM_TRY(rows_of(batch, options));
+      if (some.empty()) continue;
+      if (some.size() > left) some.resize(left);
+      left -= some.size();
+      rows += some.size();
+      STROM_TRY(sink.write(std::move(some)));
+      if (left == 0) break;
+    }
+    if (show_progress) progress.show(rows, options.follow ? std::nullopt : std::optional(step.done));
+    if (step.finished) break;
+  }
+  return sink.finish();
+}
+
+}  // namespace
+
+Status print_rows(LogScanner& scanner, const PrintOptions& options, Session& session) {
+  std::vector<model::Column> columns = scanner.columns();
+  if (options.changes) {
+    columns.insert(columns.begin(),
+                   model::Column{std::string(kChangeColumn), model::DataType::string().not_null()});
+  }
+  return copy_rows(scanner, *open_sink(options.output, columns), options, session);
+}
+
+Status print_rows(KvScanner& scanner, const PrintOptions& options, Session& session) {
+  return copy_rows(scanner, *open_sink(options.output, scanner.columns()), options, session);
+}
+
+}  // namespace strom::app

@@ -1,0 +1,24 @@
+// Printing what a scanner of the client reads, until its end, a limit, or for ever. One thread.
+#pragma once
+
+#include "cli/output/row_output.h"
+#include "cli/session.h"
+#include "client/kv_scanner.h"
+#include "client/log_scanner.h"
+
+namespace strom::app {
+
+struct PrintOptions {
+  RowOutput output = RowOutput::kTable;
+  uint64_t limit = 0;    // 0: no limit
+  bool follow = false;   // the scan has no end
+  bool changes = false;  // of a log: with a first column that says what happened to the row
+};
+
+// The value of the column _change_type.
+const char* change_text(format::ChangeType change);
+
+Status print_rows(client::LogScanner& scanner, const PrintOptions& options, Session& session);
+Status print_rows(client::KvScanner& scanner, const PrintOptions& options, Session& session);
+
+}  // namespace strom::app

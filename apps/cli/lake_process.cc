@@ -1,0 +1,67 @@
+#include "cli/lake_process.h"
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+#include <system_error>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "cli/login/password_cache.h"
+
+namespace strom::app {
+
+Result<std::string> find_strom_lake() {
+  std::error_code ignored;
+  const std::string own = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
+  const char* search = std::getenv("PATH");
+  const std::string directories = own + ":" + (search != nullptr ? search : "");
+  for (std::string_view rest = directories; !rest.empty();) {
+    const std::string_view directory = rest.substr(0, rest.find(':'));
+    rest.remove_prefix(std::min(rest.size(), directory.size() + 1));
+    std::string path = fmt::format("{}/strom-lake", directory);
+    if (!directory.empty() && access(path.c_str(), X_OK) == 0) return path;
+  }
+  return make_error(ErrorCode::kLakeStorageNotConfigured,
+                    "this needs the executable strom-lake, which is neither in {} nor on PATH; copy it from "
+                    "Strom's package",
+                    own);
+}
+
+std::vector<std::string> own_command_line() {
+  std::ifstream file("/proc/self/cmdline", std::ios::binary);
+  std::vector<std::string> words;
+  std::string word;
+  std::getline(file, word, '\0');
+  while (std::getline(file, word, '\0')) words.push_back(word);
+  return words;
+}
+
+Error exec_strom_lake(const std::vector<std::string>& arguments) {
+  auto path = find_strom_lake();
+  if (!path.ok()) return path.error();
+  std::vector<std::string> words = arguments;
+  std::vector<char*> argv{path->data()};
+  for (std::string& word : words) argv.push_back(word.data());
+  argv.push_back(nullptr);
+  hand_over_password();
+  std::fflush(nullptr);
+  execv(path->c_str(), argv.data());
+  return make_error(ErrorCode::kLakeStorageNotConfigured, "cannot run {}: {}", *path,
+                    std::generic_category().message(errno));
+}
+
+Command add_strom_lake_command(CLI::App& app, const std::string& name, const std::string& description) {
+  CLI::App* command = app.add_subcommand(name, description);
+  command->prefix_command();
+  command->set_help_flag();
+  return [command, name] {
+    std::vector<std::string> arguments = command->remaining();
+    arguments.insert(arguments.begin(), name);
+    fmt::print(stderr, "strom {}: {}\n", name, exec_strom_lake(arguments).message);
+    return 1;
+  };
+}
+
+}  // namespace strom::app

@@ -1,0 +1,129 @@
+#include <algorithm>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "cli/load/csv_header.h"
+
+namespace strom::app {
+namespace {
+
+class CsvSource final : public RowSource {
+ public:
+  CsvSource(std::unique_ptr<text::ByteStream> text, ReadContext context)
+      : text_(std::move(text)), reader_(*text_), context_(context) {}
+
+  Result<bool> advance() override {
+    if (!std::exchange(started_, true)) STROM_TRY(start());
+    while (true) {
+      line_ = reader_.line();
+      cells_ = STROM_TRY(reader_.peek(dialect_));
+      reader_.advance();
+      if (cells_.empty()) return false;
+      if (!is_skipped()) return true;
+    }
+  }
+
+  Result<format::RowValue> row() override {
+    STROM_TRY(check_width());
+    const auto& columns = context_.columns.schema().columns();
+    const text::CellRules& rules = context_.options.cells;
+    format::RowValue row;
+    row.fields.resize(columns.size());
+    for (size_t i = 0; i < positions_.size(); ++i) {
+      const text::CsvCell& cell = cells_[i];
+      if (!positions_[i] || cell.is_missing()) continue;
+      const model::Column& column = columns[*positions_[i]];
+      // Quotes make it a string, if the column holds strings.
+      const bool literal = cell.quoted && (column.type.root == model::TypeRoot::kString ||
+                                           column.type.root == model::TypeRoot::kChar);
+      if (!literal && std::ranges::find(rules.nulls, cell.text) != rules.nulls.end()) continue;
+      auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
+      if (!value.ok()) return make_error(value.code(), "column {}: {}", column.name, value.error().message);
+      row.fields[*positions_[i]] = *std::move(value);
+    }
+    return row;
+  }
+
+  uint64_t position() const override { return line_; }
+  bool ready() const override { return reader_.ready(); }
+  std::optional<double> progress() const override { return text_->progress(); }
+
+ private:
+  Status start() {
+    const ColumnMatcher& columns = context_.columns;
+    for (uint64_t i = 0; i < context_.options.skip_lines && reader_.line() == i + 1; ++i)
+      STROM_TRY(reader_.skip_line());
+    all_nullable_ = std::ranges::all_of(
+        columns.wanted(), [&](size_t at) { return columns.schema().columns()[at].type.nullable; });
+    if (context_.options.no_header) {
+      dialect_.delimiter = context_.options.delimiter.value_or(',');
+      positions_.assign(columns.wanted().begin(), columns.wanted().end());
+      fields_ = positions_.size();
+      return {};
+    }
+    line_ = reader_.line();
+    const CsvHeader header = STROM_TRY(find_header(reader_, context_));
+    if (header.names.empty()) return {};
+    line_ = header.line;
+    dialect_ = header.dialect;
+    fields_ = header.fields;
+    if (fields_ == 1 && context_.options.cells.decimal_comma && !context_.options.delimiter)
+      dialect_.delimiter = ';';
+    auto positions = columns.match(header.names, context_.notices);
+    const bool recognized = std::ranges::any_of(
+        header.names, [&](const std::string& name) { return columns.find(name).has_value(); });
+    if (positions.ok() && !recognized)
+      positions = Error{ErrorCode::kCorruptRecord, "the header names no column of the table"};
+    if (!positions.ok()) {
+      const char* advice =
+          !recognized ? "; use --no-header if the file has no header row, or check --delimiter" : "";
+      return make_error(positions.code(), "{}{}", positions.error().message, advice);
+    }
+    positions_ = *std::move(positions);
+    return {};
+  }
+
+  // A row of empty fields is what a spreadsheet leaves at its end, but also how a row of nulls is written.
+  bool is_skipped() {
+    if (cells_.size() == 1 && fields_ != 1)
+      return !cells_[0].quoted && text::trim_spaces(cells_[0].text).empty();
+    if (!std::ranges::all_of(cells_, &text::CsvCell::is_missing)) return false;
+    const bool skipped = context_.options.skip_empty_rows || !all_nullable_;
+    ++(skipped ? context_.notices.empty_rows_skipped : context_.notices.empty_rows_kept);
+    return skipped;
+  }
+
+  Status check_width() const {
+    if (cells_.size() != fields_) {
+      const bool other_delimiter =
+          cells_.size() == 1 && cells_[0].text.find_first_of(",;\t|") != std::string_view::npos;
+      return make_error(ErrorCode::kCorruptRecord, "expected {} fields, found {}{}", fields_, cells_.size(),
+                        other_delimiter ? "; check --delimiter" : "");
+    }
+    for (size_t i = positions_.size(); i < fields_; ++i) {
+      if (text::trim_spaces(cells_[i].text).empty()) continue;
+      return make_error(ErrorCode::kCorruptRecord, "field {} has the value '{}' but no name in the header",
+                        i + 1, excerpt(cells_[i].text));
+    }
+    return {};
+  }
+
+  const std::unique_ptr<text::ByteStream> text_;
+  text::CsvReader reader_;
+  const ReadContext context_;
+  text::CsvDialect dialect_;
+  std::vector<std::optional<size_t>> positions_;  // in the table, of the file's named fields
+  size_t fields_ = 0;
+  std::span<const text::CsvCell> cells_;
+  uint64_t line_ = 1;
+  bool started_ = false;
+  bool all_nullable_ = true;
+};
+
+}  // namespace
+
+std::unique_ptr<RowSource> read_csv(std::unique_ptr<text::ByteStream> text, ReadContext context) {
+  return std::make_unique<CsvSource>(std::move(text), context);
+}
+
+}  // namespace strom::app

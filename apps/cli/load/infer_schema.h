@@ -1,0 +1,22 @@
+// Infers a table's columns from a whole text file, choosing types that keep every value. One thread. Written
+// down in docs/loading-files.md.
+#pragma once
+
+#include "cli/load/row_source.h"
+
+namespace strom::app {
+
+struct CsvLayout {
+  char delimiter = ',';
+  uint64_t skip_lines = 0;  // above the header
+};
+
+// Reads only the first lines.
+Result<CsvLayout> infer_csv_layout(text::ByteStream& text, const ReadOptions& options);
+// `options` has the layout.
+Result<std::vector<model::Column>> infer_csv_columns(text::ByteStream& text, const ReadOptions& options,
+                                                     LoadNotices& notices);
+Result<std::vector<model::Column>> infer_json_columns(text::ByteStream& text, const ReadOptions& options,
+                                                      LoadNotices& notices);
+
+}  // namespace strom::app

@@ -1,0 +1,121 @@
+#include "cli/load/input_file.h"
+
+#include <algorithm>
+#include <cctype>
+#include <filesystem>
+
+#include "base/display_text.h"
+#include "cli/lake_process.h"
+#include "cli/load/infer_schema.h"
+
+namespace strom::app {
+
+namespace {
+
+const ArrowReaders* arrow_readers = nullptr;
+
+FileFormat format_by_name(std::string name) {
+  std::ranges::transform(name, name.begin(),
+                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  std::filesystem::path path(name);
+  if (path.extension() == ".gz" || path.extension() == ".zst" || path.extension() == ".zstd")
+    path.replace_extension();
+  const std::string ending = path.extension();
+  if (ending == ".csv" || ending == ".txt") return FileFormat::kCsv;
+  if (ending == ".tsv" || ending == ".tab") return FileFormat::kTsv;
+  if (ending == ".json" || ending == ".jsonl" || ending == ".ndjson") return FileFormat::kJson;
+  if (ending == ".arrow" || ending == ".arrows" || ending == ".feather" || ending == ".ipc")
+    return FileFormat::kArrow;
+  return ending == ".parquet" || ending == ".pq" ? FileFormat::kParquet : FileFormat::kByName;
+}
+
+Result<std::optional<char>> parse_delimiter(const std::string& text, FileFormat format) {
+  if (text == "\\t" || text == "tab" || (text.empty() && format == FileFormat::kTsv))
+    return std::optional('\t');
+  if (text.empty()) return std::optional<char>();
+  if (text.size() == 1 && text != "\"" && text != "\n" && text != "\r") return std::optional(text[0]);
+  return make_error(ErrorCode::kInvalidConfig, "--delimiter: expected one ASCII character or \\t, found '{}'",
+                    excerpt(text));
+}
+
+}  // namespace
+
+void set_arrow_readers(const ArrowReaders& readers) { arrow_readers = &readers; }
+
+// A regular file's first bytes count more than its name.
+Status InputFile::recognize() {
+  std::error_code ignored;
+  const std::string& path = arguments_.file;
+  regular_ = path != "-" && std::filesystem::is_regular_file(path, ignored);
+  std::string head;
+  if (regular_ || (path != "-" && !std::filesystem::is_other(path, ignored))) {
+    const auto bytes = STROM_TRY(text::open_bytes(path));
+    head = STROM_TRY(bytes->next()).substr(0, 8);
+  }
+  if (head.starts_with("\x1f\x8b")) compression_ = FileCompression::kGzip;
+  if (head.starts_with("\x28\xb5\x2f\xfd")) compression_ = FileCompression::kZstd;
+  if (head.starts_with("PK\x03\x04") || head.starts_with("\xd0\xcf\x11\xe0")) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} is a spreadsheet or a ZIP archive: save the sheet as CSV, or unpack the archive",
+                      path);
+  }
+  FileFormat& format = arguments_.format;
+  if (format != FileFormat::kByName) return {};
+  format = head.starts_with("PAR1\x15") ? FileFormat::kParquet
+           : head.starts_with("ARROW1") ? FileFormat::kArrow
+                                        : format_by_name(path);
+  if (format != FileFormat::kByName) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "cannot infer the format of {}: specify --format csv, tsv, json, parquet or arrow",
+                    name());
+}
+
+Result<InputFile> InputFile::open(FileArguments arguments) {
+  InputFile file(std::move(arguments));
+  STROM_TRY(file.recognize());
+  FileArguments& chosen = file.arguments_;
+  chosen.read.delimiter = STROM_TRY(parse_delimiter(chosen.delimiter, chosen.format));
+  if (chosen.format == FileFormat::kTsv) chosen.format = FileFormat::kCsv;
+  const bool columnar = chosen.format == FileFormat::kArrow || chosen.format == FileFormat::kParquet;
+  if (arrow_readers == nullptr && (columnar || file.compression_ != FileCompression::kNone)) {
+    return make_error(ErrorCode::kInvalidConfig, "cannot read {}: {}", file.name(),
+                      exec_strom_lake(own_command_line()).message);
+  }
+  return file;
+}
+
+Result<std::unique_ptr<text::ByteStream>> InputFile::bytes() const {
+  auto raw = STROM_TRY(text::open_bytes(arguments_.file));
+  if (compression_ == FileCompression::kNone) return raw;
+  return arrow_readers->decompress(std::move(raw), compression_);
+}
+
+Result<std::unique_ptr<text::ByteStream>> InputFile::text() const {
+  return text::decode_text(STROM_TRY(bytes()), arguments_.encoding);
+}
+
+Result<std::unique_ptr<RowSource>> InputFile::read(const ColumnMatcher& columns, LoadNotices& notices) const {
+  const ReadContext context{columns, arguments_.read, notices};
+  if (arguments_.format == FileFormat::kCsv) return read_csv(STROM_TRY(text()), context);
+  if (arguments_.format == FileFormat::kJson) return read_json(STROM_TRY(text()), context);
+  return arrow_readers->read(*this, context);
+}
+
+Result<std::vector<model::Column>> InputFile::infer_columns(LoadNotices& notices) {
+  if (!regular_)
+    return make_error(ErrorCode::kInvalidConfig, "--from reads its input twice, so save it to a file first");
+  ReadOptions& options = arguments_.read;
+  options.json_as_text = true;
+  if (arguments_.format == FileFormat::kJson) return infer_json_columns(*STROM_TRY(text()), options, notices);
+  if (arguments_.format != FileFormat::kCsv) return arrow_readers->columns(*this);
+  const CsvLayout layout = STROM_TRY(infer_csv_layout(*STROM_TRY(text()), options));
+  if (layout.skip_lines > options.skip_lines) {
+    notices.warnings.push_back(
+        fmt::format("ignoring the text above the header in line {}", layout.skip_lines + 1));
+  }
+  options.delimiter = layout.delimiter;
+  options.skip_lines = layout.skip_lines;
+  return infer_csv_columns(*STROM_TRY(text()), options, notices);
+}
+
+}  // namespace strom::app

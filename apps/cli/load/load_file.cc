@@ -1,0 +1,134 @@
+#include "cli/load/load_file.h"
+
+#include <algorithm>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "cli/load/loader.h"
+#include "client/append_writer.h"
+#include "client/row_mapping.h"
+#include "client/upsert_writer.h"
+
+namespace strom::app {
+
+using async::Deadline;
+
+namespace {
+
+template <class Writer>
+using WriteRows = async::Task<Status> (Writer::*)(std::vector<format::RowValue>, Deadline);
+
+template <class Writer>
+Status load_into(Writer& writer, WriteRows<Writer> write, const InputFile& file, const ColumnMatcher& columns,
+                 std::string done, std::string_view preposition, Session& session) {
+  const RowWriter rows{.write = [&](std::vector<format::RowValue> some,
+                                    Deadline until) { return (writer.*write)(std::move(some), until); },
+                       .flush = [&](Deadline until) { return writer.flush(until); },
+                       .close = [&] { return writer.close(); },
+                       .totals = [&] { return writer.totals(); },
+                       .done = std::move(done),
+                       .where = fmt::format("{} {}", preposition, writer.table().path)};
+  // The writer has made one too, so this cannot fail.
+  const client::RowRouter router = client::RowRouter::make(writer.table()).value();
+  return Loader(file, columns, writer.table().is_partitioned() ? &router : nullptr, rows, session).run();
+}
+
+// All but those whose values the servers assign.
+std::vector<std::string> writable_columns(const model::Schema& schema) {
+  std::vector<std::string> names;
+  for (const model::Column& column : schema.columns()) {
+    if (!contains(schema.auto_increment_columns(), column.name)) names.push_back(column.name);
+  }
+  return names;
+}
+
+Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const model::TableInfo& table,
+                                                                 const std::vector<std::string>& columns,
+                                                                 Session& session) {
+  return session.run([&](Deadline until) {
+    return client::UpsertWriter::open(session.connection(), table.path, {.columns = columns}, until);
+  });
+}
+
+}  // namespace
+
+Status append_file(const InputFile& file, const model::TableInfo& table,
+                   const std::vector<std::string>& columns, Session& session) {
+  STROM_TRY(client::columns_of(table, columns));
+  for (const model::Column& column : table.schema.columns()) {
+    if (columns.empty() || column.type.nullable || contains(columns, column.name)) continue;
+    return make_error(ErrorCode::kInvalidTargetColumn, "--columns must include {}, which is NOT NULL",
+                      column.name);
+  }
+  const auto writer = STROM_TRY(session.run([&](Deadline until) {
+    return client::AppendWriter::open(session.connection(), table.path, {}, until);
+  }));
+  const model::Schema& schema = writer->table().schema;
+  const ColumnMatcher matcher =
+      columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kAppend)
+                      : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
+  return load_into(*writer, &client::AppendWriter::append_rows, file, matcher, "appended", "to", session);
+}
+
+Status upsert_file(const InputFile& file, const model::TableInfo& table,
+                   const std::vector<std::string>& columns, Session& session) {
+  const auto writer = STROM_TRY(open_upsert_writer(table, columns, session));
+  const model::Schema& schema = writer->table().schema;
+  const ColumnMatcher matcher =
+      columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kReplace)
+                      : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
+  return load_into(*writer, &client::UpsertWriter::upsert_rows, file, matcher, "upserted", "into", session);
+}
+
+Status delete_file(const InputFile& file, const model::TableInfo& table, Session& session) {
+  const auto writer = STROM_TRY(open_upsert_writer(table, {}, session));
+  const model::Schema& schema = writer->table().schema;
+  const ColumnMatcher matcher(schema, schema.primary_key(), ColumnMatcher::Use::kChosen);
+  return load_into(*writer, &client::UpsertWriter::remove_rows, file, matcher, "deleted", "from", session);
+}
+
+Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key) {
+  LoadNotices notices;
+  auto columns = file.infer_columns(notices);
+  if (!columns.ok()) return make_error(columns.code(), "{}: {}", file.name(), columns.error().message);
+  if (columns->empty())
+    return make_error(ErrorCode::kCorruptRecord, "{} has no columns; check --format", file.name());
+  for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
+  // As numbers, the keys 1.1 and 1.10 would be one.
+  for (model::Column& column : *columns) {
+    if (file.is_text() && contains(key, column.name) && column.type.root == model::TypeRoot::kDouble)
+      column.type = model::DataType::string();
+  }
+  for (const model::Column& column : given) {
+    auto inferred = std::ranges::find(*columns, column.name, &model::Column::name);
+    if (inferred == columns->end()) {
+      inferred = std::ranges::find(*columns, folded_name(column.name),
+                                   [](const model::Column& one) { return folded_name(one.name); });
+    }
+    if (inferred == columns->end()) {
+      columns->push_back(column);
+    } else {
+      *inferred = column;
+    }
+  }
+  return columns;
+}
+
+Status create_and_load(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                       const InputFile& file, Session& session) {
+  for (const model::Column& column : descriptor.schema.columns())
+    fmt::print("{} {}\n", printable(column.name), printable(column.type.to_string()));
+  std::fflush(stdout);
+  if (file.arguments().dry_run) return {};
+  STROM_TRY(session.ask([&](client::Admin& admin, Deadline until) {
+    return admin.create_table(path, descriptor, client::IfExists::kFail, until);
+  }));
+  const model::TableInfo table = STROM_TRY(table_of(session, path));
+  const Status loaded =
+      table.has_primary_key() ? upsert_file(file, table, {}, session) : append_file(file, table, {}, session);
+  if (loaded.ok()) return {};
+  return make_error(loaded.code(), "created {}, but loading stopped at {}", path, loaded.error().message);
+}
+
+}  // namespace strom::app

@@ -1,0 +1,99 @@
+#include "cli/load/row_source.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include <fmt/ranges.h>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+
+namespace strom::app {
+
+namespace {
+
+constexpr size_t kListedNameBytes = 300;
+constexpr size_t kMaxWarnings = 10;
+
+void warn_once(LoadNotices& notices, std::string warning) {
+  if (notices.warnings.size() < kMaxWarnings && !contains(notices.warnings, warning))
+    notices.warnings.push_back(std::move(warning));
+}
+
+}  // namespace
+
+std::string folded_name(std::string_view name) {
+  std::string folded;
+  for (const unsigned char c : text::trim_spaces(name))
+    folded += c == ' ' || c == '-' ? '_' : static_cast<char>(std::tolower(c));
+  return folded;
+}
+
+bool is_index_column(std::string_view name, size_t position) {
+  return name.starts_with("__index_level_") || (position == 0 && (name.empty() || name == "Unnamed: 0"));
+}
+
+ColumnMatcher::ColumnMatcher(model::Schema schema, const std::vector<std::string>& columns, Use use)
+    : schema_(std::move(schema)), use_(use) {
+  for (const std::string& name : columns) wanted_.push_back(schema_.index_of(name).value());
+  for (size_t i = 0; i < schema_.columns().size(); ++i) {
+    const auto [entry, added] = by_folded_name_.try_emplace(folded_name(schema_.columns()[i].name), i);
+    if (!added) entry->second = std::nullopt;
+  }
+}
+
+std::optional<size_t> ColumnMatcher::find(std::string_view name) const {
+  if (const auto exact = schema_.index_of(name)) return exact;
+  const auto found = by_folded_name_.find(folded_name(name));
+  return found == by_folded_name_.end() ? std::nullopt : found->second;
+}
+
+Status ColumnMatcher::check_missing(const std::vector<bool>& present, LoadNotices& notices) const {
+  std::vector<std::string_view> missing;
+  for (const size_t position : wanted_) {
+    if (!present[position]) missing.push_back(schema_.columns()[position].name);
+  }
+  if (missing.empty() || use_ == Use::kAppend) return {};
+  const std::string names = excerpt(fmt::to_string(fmt::join(missing, ", ")), kListedNameBytes);
+  if (use_ == Use::kChosen)
+    return make_error(ErrorCode::kCorruptRecord, "the input lacks the column {}", names);
+  warn_once(
+      notices,
+      fmt::format("the input lacks {}, which becomes null; use --columns to keep stored values", names));
+  return {};
+}
+
+Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vector<std::string>& names,
+                                                                LoadNotices& notices) const {
+  std::vector<std::optional<size_t>> positions;
+  std::vector<bool> present(schema_.columns().size());
+  for (const std::string& name : names) {
+    const std::optional<size_t> position = find(name);
+    if (position && present[*position]) {
+      return make_error(ErrorCode::kCorruptRecord, "the column '{}' appears twice", excerpt(name));
+    }
+    if (position) {
+      present[*position] = true;
+    } else if (use_ != Use::kChosen && is_index_column(name, positions.size())) {
+      warn_once(notices,
+                "ignoring the input's unnamed index column; to keep it, use reset_index() in pandas");
+    } else if (use_ != Use::kChosen) {
+      if (!is_utf8(name)) {
+        return make_error(
+            ErrorCode::kCorruptRecord,
+            "the column name '{}' is not UTF-8; give the encoding, such as --encoding windows-1252",
+            excerpt(name));
+      }
+      std::vector<std::string_view> valid;
+      for (const model::Column& column : schema_.columns()) valid.push_back(column.name);
+      return make_error(ErrorCode::kCorruptRecord,
+                        "the table has no column '{}'; valid columns: {}; --columns reads only some",
+                        excerpt(name), excerpt(fmt::to_string(fmt::join(valid, ", ")), kListedNameBytes));
+    }
+    positions.push_back(position && contains(wanted_, *position) ? position : std::nullopt);
+  }
+  STROM_TRY(check_missing(present, notices));
+  return positions;
+}
+
+}  // namespace strom::app

@@ -1,0 +1,94 @@
+// RowSource: the records of a file as rows of a table. One thread. Written down in docs/loading-files.md.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "model/schema.h"
+#include "text/byte_stream.h"
+#include "text/cell_text.h"
+
+namespace strom::app {
+
+struct ReadOptions {
+  text::CellRules cells;
+  std::optional<char> delimiter;  // CSV; found from the header if not given
+  bool no_header = false;
+  uint64_t skip_lines = 0;
+  bool skip_empty_rows = false;
+  bool skip_bad_rows = false;
+  bool json_as_text = false;  // a STRING column takes any JSON value
+};
+
+// What a user should know although the load goes on.
+struct LoadNotices {
+  std::vector<std::string> warnings;
+  uint64_t empty_rows_kept = 0;
+  uint64_t empty_rows_skipped = 0;
+  bool rounded_time = false;
+};
+
+// Which of a table's columns a file supplies, and under which names.
+class ColumnMatcher {
+ public:
+  enum class Use : uint8_t {
+    kAppend,   // a missing column is null, an unknown one an error
+    kReplace,  // the same, with a warning, since stored values become null
+    kChosen,   // a missing column is an error, an unknown one is ignored
+  };
+  ColumnMatcher(model::Schema schema, const std::vector<std::string>& columns, Use use);
+
+  const model::Schema& schema() const { return schema_; }
+  // The positions in the schema of the columns that are read, in the order given.
+  const std::vector<size_t>& wanted() const { return wanted_; }
+  // By exact name, else ignoring case, surrounding spaces, and the difference between ' ', '-' and '_'.
+  std::optional<size_t> find(std::string_view name) const;
+  // For each name its position in the schema, or nullopt if it is ignored.
+  Result<std::vector<std::optional<size_t>>> match(const std::vector<std::string>& names,
+                                                   LoadNotices& notices) const;
+
+ private:
+  Status check_missing(const std::vector<bool>& present, LoadNotices& notices) const;
+
+  model::Schema schema_;
+  std::vector<size_t> wanted_;
+  Use use_;
+  std::unordered_map<std::string, std::optional<size_t>> by_folded_name_;  // nullopt: ambiguous
+};
+
+// The form in which column names are compared if they differ.
+std::string folded_name(std::string_view name);
+// Whether pandas gives this name to a row index that has none.
+bool is_index_column(std::string_view name, size_t position);
+
+class RowSource {
+ public:
+  virtual ~RowSource() = default;
+  // Moves to the next record; false at the end. After an error, the rest of the file cannot be read.
+  virtual Result<bool> advance() = 0;
+  // The record, with a value or null for each column of the schema; once per record. An error concerns it
+  // alone.
+  virtual Result<format::RowValue> row() = 0;
+  // Of the record or the error, in unit()s from 1; 0 if the whole file is at fault.
+  virtual uint64_t position() const = 0;
+  virtual std::string_view unit() const { return "line"; }
+  // False if advance() would wait for a pipe.
+  virtual bool ready() const { return true; }
+  virtual std::optional<double> progress() const = 0;
+};
+
+// What a source works with. All of it outlives the source.
+struct ReadContext {
+  const ColumnMatcher& columns;
+  const ReadOptions& options;
+  LoadNotices& notices;
+};
+
+// `text` is UTF-8.
+std::unique_ptr<RowSource> read_csv(std::unique_ptr<text::ByteStream> text, ReadContext context);
+std::unique_ptr<RowSource> read_json(std::unique_ptr<text::ByteStream> text, ReadContext context);
+
+}  // namespace strom::app

@@ -1,0 +1,36 @@
+#include "cli/output/listing.h"
+
+#include "cli/output/row_sink.h"
+#include "text/time_text.h"
+
+namespace strom::app {
+
+void add_output_option(CLI::App& command, Output& output) {
+  command.add_option("--output", output, "Output format: table or json.")
+      ->transform(CLI::CheckedTransformer(
+          std::vector<std::pair<std::string, Output>>{{"table", Output::kTable}, {"json", Output::kJson}}))
+      ->option_text("table|json");
+}
+
+Status print_names(Output output, const std::vector<std::string>& names) {
+  if (output == Output::kJson) return print_json(Json(names));
+  std::string text;
+  for (const std::string& name : names) text += name + '\n';
+  return write_out(stdout, text);
+}
+
+Status print_json(const Json& json) { return write_out(stdout, json.dump(2) + '\n'); }
+
+Json json_of(const model::Properties& properties) {
+  Json json = Json::object();
+  for (const auto& [key, value] : properties) json[key] = value;
+  return json;
+}
+
+std::string time_text(model::Timestamp time) { return text::timestamp_text({time.value, 0}, "Z"); }
+
+Json json_of(model::Timestamp time) {
+  return time == model::kNoTimestamp ? Json(nullptr) : Json(time_text(time));
+}
+
+}  // namespace strom::app

@@ -1,0 +1,55 @@
+#include "cli/output/text_table.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "base/display_text.h"
+
+namespace strom::app {
+namespace {
+
+// Characters, not bytes; wide ones count as one.
+size_t width_of(const std::string& text) {
+  return static_cast<size_t>(
+      std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; }));
+}
+
+}  // namespace
+
+TextTable::TextTable(std::vector<std::string> header) : widths_(header.size()) { add(std::move(header)); }
+
+void TextTable::add(std::vector<std::string> cells) {
+  STROM_CHECK(cells.size() == widths_.size(), "{} cells, expected {}", cells.size(), widths_.size());
+  for (size_t i = 0; i < cells.size(); ++i) {
+    for (char& c : cells[i]) {
+      if (static_cast<unsigned char>(c) < ' ' || c == '\x7f') c = ' ';
+    }
+    cells[i] = printable(cells[i]);
+    widths_[i] = std::max(widths_[i], width_of(cells[i]));
+  }
+  rows_.push_back(std::move(cells));
+}
+
+std::string TextTable::take(const std::vector<bool>& numbers) {
+  std::string text;
+  for (size_t r = 0; r < rows_.size(); ++r) {
+    std::string line;
+    for (size_t i = 0; i < widths_.size(); ++i) {
+      const std::string& cell = rows_[r][i];
+      const std::string padding(widths_[i] - width_of(cell), ' ');
+      const bool right = i < numbers.size() && numbers[i];
+      line += (i == 0 ? "" : "  ") + (right ? padding + cell : cell + padding);
+    }
+    line.erase(line.find_last_not_of(' ') + 1);
+    text += line + '\n';
+    if (!began_) {
+      for (size_t i = 0; i < widths_.size(); ++i) text += (i == 0 ? "" : "  ") + std::string(widths_[i], '-');
+      text += '\n';
+      began_ = true;
+    }
+  }
+  rows_.clear();
+  return text;
+}
+
+}  // namespace strom::app

@@ -1,0 +1,108 @@
+// Session: a connection to a cluster for one run of a command. The command's thread asks and waits; the
+// client's tasks run on a loop of their own.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <vector>
+
+#include <CLI/CLI.hpp>
+
+#include "async/run_blocking.h"
+#include "async/system_runtime.h"
+#include "cli/commands.h"
+#include "cli/login/login.h"
+#include "client/admin.h"
+
+namespace strom::app {
+
+struct ServerArguments {
+  std::string servers = "localhost:9123";  // host:port, several with commas
+  std::string timeout = "60 s";            // of each thing that is asked of them
+  LoginArguments login = {};
+  bool default_servers = false;  // neither --server nor $STROM_SERVER is set, so a profile may name them
+};
+
+// --server (or $STROM_SERVER), --timeout, and the login and TLS flags.
+void add_server_options(CLI::App& command, ServerArguments& arguments);
+// --server alone.
+void add_server_option(CLI::App& command, ServerArguments& arguments);
+Result<std::vector<async::Address>> parse_servers(std::string_view text);
+Result<Millis> parse_timeout(const ServerArguments& arguments);
+
+class Session {
+ public:
+  static Result<std::unique_ptr<Session>> open(const ServerArguments& arguments);
+  ~Session();
+
+  client::Connection& connection() { return *connection_; }
+  async::Runtime& runtime() { return runtime_; }
+  // On the loop: one more, to the same servers. Must be closed before the session goes away.
+  async::Task<Result<std::unique_ptr<client::Connection>>> connect(async::Deadline deadline) {
+    return client::Connection::open(runtime_, loop(), connection_->options(), deadline);
+  }
+  // On the loop: until when the servers may take for what is asked at this moment.
+  async::Deadline deadline() { return async::Deadline::after(loop(), timeout_); }
+
+  // Runs the task that `make(deadline)` makes on the loop, and waits for its value.
+  template <class F>
+  auto run(F make) {
+    return async::run_blocking(loop(), [&] { return make(deadline()); });
+  }
+  // The same with an Admin in front of the deadline.
+  template <class F>
+  auto ask(F make) {
+    return run([&](async::Deadline deadline) { return make(*admin_, deadline); });
+  }
+
+ private:
+  explicit Session(Millis timeout) : timeout_(timeout), runtime_({.shards = 1, .pool_threads = 1}) {}
+  async::EventLoop& loop() { return runtime_.loop(0); }
+
+  Millis timeout_;
+  async::SystemRuntime runtime_;
+  std::unique_ptr<client::Connection> connection_;
+  std::optional<client::Admin> admin_;
+};
+
+// The exit status of a command: 0, or 1 after the error of `work` was told.
+int run_command(const CLI::App& command, const std::function<Status()>& work);
+int run_with_session(const CLI::App& command, const ServerArguments& arguments,
+                     const std::function<Status(Session&)>& work);
+
+// A subcommand that talks to servers, for choose(): `work(arguments, session)` is what it does.
+template <class Arguments, class F>
+  requires std::is_class_v<F>
+std::pair<CLI::App*, Command> with_session(CLI::App* command, std::shared_ptr<Arguments> arguments, F work) {
+  return {command, [=] {
+            return run_with_session(*command, arguments->server,
+                                    [&](Session& session) { return work(*arguments, session); });
+          }};
+}
+
+// The same for a function, which may be overloaded.
+template <class Arguments>
+std::pair<CLI::App*, Command> with_session(
+    CLI::App* command, std::shared_ptr<Arguments> arguments,
+    std::type_identity_t<Status (*)(const Arguments&, Session&)> work) {
+  return with_session(command, std::move(arguments),
+                      [work](const Arguments& given, Session& session) { return work(given, session); });
+}
+
+// TABLE
+void add_table_argument(CLI::App& command, std::string& table);
+Result<model::TableInfo> table_of(Session& session, const model::TablePath& path);
+// "database.table", or "table" of the database `fluss`.
+Result<model::TablePath> parse_table(const std::string& text);
+// "key=value".
+Result<std::pair<std::string, std::string>> parse_setting(const std::string& text);
+// What --set key=value and --unset key ask for.
+Result<std::vector<client::PropertyChange>> parse_changes(const std::vector<std::string>& set,
+                                                          const std::vector<std::string>& unset);
+// "key=value" for some or all partition keys.
+Result<model::PartitionSpec> parse_partition(const std::vector<std::string>& values);
+
+}  // namespace strom::app

@@ -1,0 +1,17 @@
+// The subcommands of strom-lake, one file each. Each function adds its command to the command line and
+// returns what runs it.
+#pragma once
+
+#include "cli/commands.h"
+
+namespace strom::app {
+
+Command add_catalog_command(CLI::App& app);
+Command add_flight_command(CLI::App& app);
+Command add_lake_lookup_command(CLI::App& app);
+Command add_query_command(CLI::App& app);
+Command add_sql_command(CLI::App& app);
+Command add_union_scan_command(CLI::App& app);
+Command add_tier_command(CLI::App& app);
+
+}  // namespace strom::app

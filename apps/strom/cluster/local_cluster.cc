@@ -1,0 +1,381 @@
+#include "strom/cluster/local_cluster.h"
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <sstream>
+#include <thread>
+
+#include <fcntl.h>
+#include <fmt/ranges.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "async/run_blocking.h"
+#include "async/system_runtime.h"
+#include "base/logging.h"
+#include "base/options.h"
+#include "cli/session.h"
+#include "metastore/local_zookeeper.h"
+#include "metastore/zookeeper.h"
+#include "strom/cluster/local_http.h"
+#include "strom/cluster/local_security.h"
+
+namespace strom::app {
+
+namespace {
+
+namespace fs = std::filesystem;
+using Command = std::vector<std::string>;
+
+constexpr std::chrono::seconds kStartLimit{60};
+constexpr std::chrono::seconds kStopLimit{30};
+
+Error failure(std::string_view what, const fs::path& home) {
+  return make_error(ErrorCode::kInvalidConfig, "{} {}; see {}", home.filename().string(), what,
+                    (home / "log").string());
+}
+
+std::string read_file(const fs::path& path) {
+  std::ifstream file(path, std::ios::binary);
+  return {std::istreambuf_iterator<char>(file), {}};
+}
+
+// Also when nobody has asked yet how it ended.
+bool has_ended(const fs::path& process) {
+  const std::string facts = read_file(process / "stat");
+  return facts.empty() || facts.substr(facts.rfind(')')).starts_with(") Z");
+}
+
+// The process that was started in `home`, if it still runs. Numbers of processes are given again, so its
+// command must name the directory.
+std::optional<pid_t> process_in(const fs::path& home) {
+  const std::string number = read_file(home / "pid");
+  if (number.empty()) return std::nullopt;
+  const fs::path process = fs::path("/proc") / number;
+  std::string command = read_file(process / "cmdline");
+  // For a moment it has none: while a program gives way to another, as java does to itself.
+  for (int looks = 0; looks < 100 && command.empty() && !has_ended(process); ++looks) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    command = read_file(process / "cmdline");
+  }
+  if (!command.contains(home.string() + "/")) return std::nullopt;
+  return std::atoi(number.c_str());
+}
+
+Status start_process(const fs::path& home, Command command) {
+  std::vector<char*> words;
+  for (std::string& word : command) words.push_back(word.data());
+  words.push_back(nullptr);
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, (home / "log").c_str(),
+                                   O_WRONLY | O_CREAT | O_APPEND, 0644);
+  posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);  // it outlives the terminal
+  pid_t process = 0;
+  const int error = posix_spawnp(&process, words[0], &files, &attributes, words.data(), environ);
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&files);
+  if (error != 0) return failure(std::string("failed to start: ") + std::strerror(error), home);
+  std::ofstream(home / "pid") << process;
+  return {};
+}
+
+Status stop_process(const fs::path& home) {
+  const auto process = process_in(home);
+  const int handle = process ? static_cast<int>(::syscall(SYS_pidfd_open, *process, 0)) : -1;
+  if (handle < 0) return {};
+  ::kill(*process, SIGTERM);
+  pollfd ended{.fd = handle, .events = POLLIN, .revents = 0};
+  const bool in_time = ::poll(&ended, 1, std::chrono::milliseconds(kStopLimit).count()) == 1;
+  if (!in_time) ::kill(*process, SIGKILL);
+  ::close(handle);
+  return in_time ? Status() : failure("timed out during shutdown and was killed", home);
+}
+
+// A server of Strom: its directory and what its configuration says.
+struct Server {
+  fs::path home;
+  std::string role;
+  std::vector<std::pair<std::string, std::string>> settings;
+};
+
+// Its own settings, then those of all servers.
+Status write_config(const Server& server, const std::vector<OptionSetting>& common) {
+  std::vector<OptionSetting> settings;
+  settings.reserve(server.settings.size() + common.size());
+  for (const auto& [key, value] : server.settings) settings.push_back({key, value, ""});
+  settings.insert(settings.end(), common.begin(), common.end());
+  fs::create_directories(server.home);
+  return write_server_config(server.home / "server.yaml", settings);
+}
+
+// Whether the previous start was a secured one. A new ZooKeeper password could not open its znodes.
+Result<bool> was_secured(const fs::path& directory) {
+  const fs::path config = directory / "coordinator/server.yaml";
+  if (!read_file(config).contains("/security/admin.password")) return false;
+  const fs::path password = directory / "security/zookeeper.password";
+  if (std::error_code none; fs::exists(password, none)) return true;
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "the cluster was started with --secure, but {} is missing; restore the directory, or create "
+      "that file with the value of strom.zookeeper.digest.password in {}",
+      password.string(), config.string());
+}
+
+// Servers restrict only the znodes that they create.
+Status secure_existing_znodes(const Server& server, const std::vector<std::string>& options) {
+  std::vector<OptionSetting> settings = STROM_TRY(read_option_file(server.home / "server.yaml"));
+  for (const std::string& option : options) settings.push_back(STROM_TRY(parse_option_override(option)));
+  const auto config = metastore::ZooKeeperConfig::from(STROM_TRY(Options::from_settings(settings)));
+  if (!config.set_acl) return {};
+  async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
+  async::EventLoop& loop = runtime.loop(0);
+  STROM_TRY(
+      async::run_blocking(loop, [&] { return metastore::apply_zookeeper_acls(runtime, loop, config); }));
+  return {};
+}
+
+// What every server.yaml has. Takes the secret ones out of `options`.
+Result<std::vector<OptionSetting>> common_settings(const LocalCluster& cluster, const fs::path& directory,
+                                                   std::vector<std::string>& options) {
+  std::vector<OptionSetting> settings;
+  const bool secured_before = STROM_TRY(was_secured(directory));
+  if (cluster.secure || secured_before || is_secured_cluster(directory))
+    settings = STROM_TRY(secure_cluster(directory, fmt::format("localhost:{}", cluster.port)));
+  if (!cluster.config.empty()) {
+    const std::vector<OptionSetting> lines = STROM_TRY(read_option_file(cluster.config));
+    std::vector<std::string> given;
+    given.reserve(lines.size());
+    for (const OptionSetting& line : lines) given.push_back(line.key + "=" + line.value);
+    options.insert(options.begin(), given.begin(), given.end());
+  }
+  std::ranges::move(STROM_TRY(take_security_options(options)), std::back_inserter(settings));
+  return settings;
+}
+
+Status start_server(const Server& server, const std::vector<std::string>& options) {
+  const fs::path config = server.home / "server.yaml";
+  Command command{fs::read_symlink("/proc/self/exe"), server.role, "--config", config};
+  for (const std::string& option : options) command.insert(command.end(), {"-D", option});
+  return start_process(server.home, std::move(command));
+}
+
+std::vector<Server> servers_of(const LocalCluster& cluster, const fs::path& directory,
+                               const std::string& zookeeper) {
+  std::vector<Server> servers;
+  for (int i = -1; i < cluster.tablet_servers; ++i) {
+    const bool coordinator = i < 0;
+    const fs::path home = directory / (coordinator ? "coordinator" : fmt::format("tablet-{}", i));
+    Server& server = servers.emplace_back(Server{home, coordinator ? "coordinator" : "tablet", {}});
+    server.settings = {{"zookeeper.address", zookeeper},
+                       {"zookeeper.client.session-timeout", "10 s"},
+                       {"bind.listeners", fmt::format("FLUSS://localhost:{}", cluster.port + 1 + i)},
+                       {"remote.data.dir", directory / "remote"},
+                       {"data.dir", home / "data"},
+                       {"strom.shards", "2"}};
+    if (!coordinator) server.settings.emplace_back("tablet-server.id", fmt::format("{}", i));
+  }
+  return servers;
+}
+
+// Whether the coordinator tells of all tablet servers.
+Result<bool> is_complete(const LocalCluster& cluster, const rpc::ClientSecurity& login) {
+  auto session = Session::open(
+      {.servers = fmt::format("localhost:{}", cluster.port), .timeout = "5 s", .login = {.resolved = login}});
+  if (session.code() == ErrorCode::kAuthenticate) {
+    return make_error(
+        session.code(),
+        "the servers cannot log in to each other with their client.security.* and security.ssl.* options: {}",
+        session.error().message);
+  }
+  if (!session.ok()) return false;
+  const auto servers =
+      (*session)->ask([](client::Admin& admin, async::Deadline until) { return admin.servers(until); });
+  return servers.ok() && servers->coordinator &&
+         servers->tablet_servers.size() == static_cast<size_t>(cluster.tablet_servers);
+}
+
+Status wait_until_complete(const LocalCluster& cluster, const std::vector<fs::path>& homes,
+                           const rpc::ClientSecurity& login) {
+  const auto end = std::chrono::steady_clock::now() + kStartLimit;
+  while (!STROM_TRY(is_complete(cluster, login))) {
+    for (const fs::path& home : homes) {
+      if (!process_in(home)) return failure("exited", home);
+    }
+    if (std::chrono::steady_clock::now() > end)
+      return failure("timed out waiting for all tablet servers to register", homes[1]);
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+  return {};
+}
+
+// What is there from a cluster that was larger, too.
+std::vector<fs::path> homes_in(const fs::path& directory) {
+  std::vector<fs::path> homes;
+  std::error_code none;
+  for (const auto& entry : fs::directory_iterator(directory, none)) {
+    if (fs::exists(entry.path() / "pid", none)) homes.push_back(entry.path());
+  }
+  // "tablet-0", "coordinator", "zookeeper": in the order in which they do without each other.
+  std::ranges::sort(homes, {}, [](const fs::path& home) {
+    const std::string name = home.filename();
+    return std::pair(name == "zookeeper" ? 2 : name == "coordinator" ? 1 : 0, name);
+  });
+  return homes;
+}
+
+// Fails if some members of the cluster in `directory` run and others have exited. `given` is the user's
+// spelling.
+Status check_no_dead_member(const fs::path& directory, const std::string& given) {
+  const std::vector<fs::path> homes = homes_in(directory);
+  std::vector<std::string> dead;
+  for (const fs::path& home : homes) {
+    if (!process_in(home)) dead.push_back(home.filename().string());
+  }
+  if (dead.empty() || dead.size() == homes.size()) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "a cluster is already running in {}, but {} exited; run `strom cluster stop {}` and then "
+                    "`strom cluster start` again",
+                    directory.string(), fmt::join(dead, ", "), given);
+}
+
+Status check_is_cluster(const fs::path& directory) {
+  std::error_code error;
+  if (fs::is_directory(directory / "zookeeper", error)) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "no cluster found in {}; expected the directory given to `strom cluster start`",
+                    directory.string());
+}
+
+// Returns the URL of the coordinator's HTTP listener, if it has one.
+Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const fs::path& directory) {
+  std::vector<std::string> options = cluster.options;
+  const bool existed = fs::exists(directory / "zookeeper");
+  const auto common = STROM_TRY(common_settings(cluster, directory, options));
+  const auto http = STROM_TRY(take_http_addresses(options, static_cast<size_t>(cluster.tablet_servers) + 1));
+  const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
+                                            .port = cluster.port + cluster.tablet_servers + 1};
+  STROM_TRY(start_process(zookeeper.directory, STROM_TRY(zookeeper.prepare())));
+  std::vector<fs::path> homes{zookeeper.directory};
+  const std::vector<Server> servers = servers_of(cluster, directory, zookeeper.address());
+  for (const Server& server : servers) STROM_TRY(write_config(server, common));
+  const rpc::ClientSecurity login = STROM_TRY(server_login(servers[0].home / "server.yaml"));
+  const fs::path log = servers[0].home / "log";
+  const size_t log_start = fs::exists(log) ? fs::file_size(log) : 0;
+  for (size_t i = 0; i < servers.size(); ++i) {
+    const Server& server = servers[i];
+    std::vector<std::string> own = options;  // not in server.yaml, from which a standby may be started
+    if (const OptionalHostPort& address = http[i])
+      own.push_back("strom.http.listen=" + async::Address{address->host, address->port}.to_string());
+    STROM_TRY(start_server(server, own));
+    homes.push_back(server.home);
+  }
+  STROM_TRY(wait_until_complete(cluster, homes, login));
+  if (cluster.secure && existed) STROM_TRY(secure_existing_znodes(servers[0], options));
+  return http[0] ? wait_for_http(*http[0], log, log_start) : std::nullopt;
+}
+
+}  // namespace
+
+Status start_cluster(const LocalCluster& cluster) {
+  set_log_level(LogLevel::kError);
+  std::error_code error;
+  const fs::path directory = fs::absolute(cluster.directory, error).lexically_normal();
+  STROM_TRY(check_no_dead_member(directory, cluster.directory));
+  for (const fs::path& home : homes_in(directory)) {
+    if (!process_in(home)) continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "a cluster is already running in {}; stop it with `strom cluster stop {}`",
+                      directory.string(), cluster.directory);
+  }
+  fs::create_directories(directory / "remote", error);
+  if (error)
+    return make_error(ErrorCode::kInvalidConfig, "failed to create {}: {}", directory.string(),
+                      error.message());
+  const auto url = start_all(cluster, directory);
+  if (!url.ok()) {
+    (void)stop_cluster(cluster);
+    return url.error();
+  }
+  fmt::print("{} tablet servers and a coordinator: --server localhost:{}\n", cluster.tablet_servers,
+             cluster.port);
+  if (*url) fmt::print("web console: {}/\n", **url);
+  if (is_secured_cluster(directory))
+    fmt::print("log in as admin: export STROM_PROFILES_FILE={}\n", cluster_profiles_file(directory).string());
+  return {};
+}
+
+Status stop_cluster(const LocalCluster& cluster) {
+  std::error_code error;
+  const fs::path directory = fs::absolute(cluster.directory, error).lexically_normal();
+  STROM_TRY(check_is_cluster(directory));
+  Status stopped;
+  for (const fs::path& home : homes_in(directory)) {
+    const Status one = stop_process(home);
+    if (stopped.ok()) stopped = one;
+    fs::remove(home / "pid", error);
+  }
+  return stopped;
+}
+
+Result<std::string> local_cluster_address(const std::string& directory) {
+  std::error_code error;
+  const fs::path root = fs::absolute(directory, error).lexically_normal();
+  STROM_TRY(check_is_cluster(root));
+  STROM_TRY(check_no_dead_member(root, directory));
+  const fs::path home = root / "coordinator";
+  if (!process_in(home)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "no running cluster found in {}; start one with `strom cluster start 3 {}`", directory,
+                      directory);
+  }
+  const auto settings = STROM_TRY(read_option_file(home / "server.yaml"));
+  const HostPort address =
+      STROM_TRY(Options::from_settings(settings)).get(option::kBindListeners).front().address;
+  return async::Address{address.host, address.port}.to_string();
+}
+
+Result<rpc::ClientSecurity> local_cluster_login(const std::string& directory) {
+  return server_login(fs::path(directory) / "coordinator/server.yaml");
+}
+
+Result<KilledServer> kill_tablet_server(const std::string& directory, int id) {
+  std::error_code error;
+  const fs::path home = fs::absolute(directory, error).lexically_normal() / fmt::format("tablet-{}", id);
+  const auto process = process_in(home);
+  if (!process) return failure("was not started by `strom cluster start`, or has exited", home);
+  const fs::path facts = fs::path("/proc") / std::to_string(*process);
+  KilledServer server{home, fs::read_symlink(facts / "cwd", error), {}};
+  std::istringstream words(read_file(facts / "cmdline"));
+  for (std::string word; std::getline(words, word, '\0');) server.command.push_back(word);
+  if (server.command.empty() || ::access(server.command.front().c_str(), X_OK) != 0)
+    return failure("could not be restarted, because its executable is gone", home);
+  const int handle = static_cast<int>(::syscall(SYS_pidfd_open, *process, 0));
+  if (handle < 0) return failure("has exited", home);
+  const bool killed = ::kill(*process, SIGKILL) == 0;
+  pollfd ended{.fd = handle, .events = POLLIN, .revents = 0};
+  while (killed && ::poll(&ended, 1, std::chrono::milliseconds(kStopLimit).count()) < 0 && errno == EINTR) {
+  }
+  ::close(handle);
+  if (!killed) return failure("belongs to another user", home);
+  return server;
+}
+
+Status restart_tablet_server(const KilledServer& server) {
+  std::error_code gone;  // only relative paths in its options need the directory
+  fs::current_path(server.working_directory, gone);
+  return start_process(server.home, server.command);
+}
+
+}  // namespace strom::app

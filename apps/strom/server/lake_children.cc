@@ -1,0 +1,129 @@
+#include "strom/server/lake_children.h"
+
+#include <nlohmann/json.hpp>
+#include <sys/eventfd.h>
+
+#include "base/logging.h"
+#include "cli/lake_process.h"
+#include "rpc/login_properties.h"
+
+namespace strom::app {
+
+using async::Task;
+
+namespace {
+
+using ChildJson = nlohmann::ordered_json;
+
+std::string child_request(ChildJson request, const model::Properties& options) {
+  request["options"] = ChildJson::object();
+  for (const auto& [key, value] : options) request["options"][key] = value;
+  return request.dump(-1, ' ', false, ChildJson::error_handler_t::replace) + "\n";
+}
+
+ChildJson catalog_request(const coordinator::LakeOperation& operation) {
+  constexpr std::string_view kKinds[] = {"create", "alter", "check", "evolve"};  // in the order of Kind
+  const coordinator::LakeDdl& ddl = operation.ddl;
+  ChildJson request{{"op", kKinds[static_cast<size_t>(operation.kind)]},
+                    {"database", ddl.path.database},
+                    {"table", ddl.path.table},
+                    {"descriptor", ChildJson::parse(ddl.descriptor.to_json(), nullptr, false)},
+                    {"allow_data", ddl.allow_data}};
+  if (ddl.previous) request["previous"] = ChildJson::parse(ddl.previous->to_json(), nullptr, false);
+  if (const auto& table = operation.table) {
+    request["committed"] = {{"table_id", table->id.value},
+                            {"created", table->created.value},
+                            {"schema_id", table->schema_id.value},
+                            {"tiered", table->tiered},
+                            {"first_names", table->first_names}};
+  }
+  return request;
+}
+
+std::string describe_exit(std::string_view what, const ChildOutcome& outcome) {
+  return fmt::format("strom-lake {} exited with {}{}{:.1000}", what, outcome.exit,
+                     outcome.last_error_line.empty() ? "" : ": ", outcome.last_error_line);
+}
+
+Status catalog_response(const model::TablePath& path, const ChildOutcome& outcome) {
+  const ChildJson response =
+      ChildJson::parse(outcome.output.substr(0, outcome.output.find('\n')), nullptr, false);
+  const auto code = response.is_object() ? response.find("error_code") : response.end();
+  if (!response.is_object() || code == response.end() || !code->is_number_integer()) {
+    return make_error(ErrorCode::kUnknownServerError, "no response from the lake catalog for table {}: {}",
+                      path, describe_exit("catalog", outcome));
+  }
+  if (code->get<int64_t>() == 0) return {};
+  const auto message = response.find("message");
+  Error error{ErrorCode(code->get<int32_t>()),
+              message != response.end() && message->is_string() ? message->get<std::string>() : ""};
+  // Clients would take a network error for one of their own connection, and retry until they time out.
+  if (is_retriable(error.code)) error.code = ErrorCode::kUnknownServerError;
+  return error;
+}
+
+// Lines of the form `time level message` keep their level.
+void log_child_line(std::string_view line) {
+  const size_t time_end = line.find("Z ");
+  if (time_end != std::string_view::npos && time_end == line.find(' ') - 1) {
+    const std::string_view rest = line.substr(time_end + 2);
+    for (const auto& [name, level] : {std::pair<std::string_view, LogLevel>{"debug ", LogLevel::kDebug},
+                                      {"info ", LogLevel::kInfo},
+                                      {"warning ", LogLevel::kWarn},
+                                      {"error ", LogLevel::kError}}) {
+      if (rest.starts_with(name)) return log_at(level, "strom-lake", "{}", rest.substr(name.size()));
+    }
+  }
+  log_warn("strom-lake", "{}", line);
+}
+
+}  // namespace
+
+Task<Result<ChildOutcome>> LakeChildren::run(ChildSpec spec, async::StopSource* stop) {
+  const Descriptor stop_event(::eventfd(0, EFD_CLOEXEC));
+  if (stop_event.get() < 0)
+    co_return make_error(ErrorCode::kUnknownServerError, "failed to run strom-lake: out of file descriptors");
+  int stop_fd = spec.stop_fd = stop_event.get();
+  spec.on_error_line = log_child_line;
+  async::StopCallback on_stop;
+  on_stop.arm(stop, [](void* fd) { ::eventfd_write(*static_cast<int*>(fd), 1); }, &stop_fd);
+  const std::unique_ptr<async::Worker> thread = runtime_.make_writer("lake-child");
+  co_return co_await async::run_on(
+      *thread, runtime_.loop(0),
+      [spec = std::move(spec), given = executable_]() mutable -> Result<ChildOutcome> {
+        spec.command.insert(spec.command.begin(), given.empty() ? STROM_TRY(find_strom_lake()) : given);
+        return run_child(spec);
+      });
+}
+
+Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Properties options,
+                                 async::Deadline deadline) {
+  const coordinator::LakeDdl& ddl = operation.ddl;
+  const auto timeout = std::chrono::ceil<Millis>(deadline.at - runtime_.loop(0).now());
+  const ChildOutcome outcome =
+      STROM_CO_TRY(co_await run({.command = {"catalog"},
+                                 .input = child_request(catalog_request(operation), options),
+                                 .timeout = timeout},
+                                deadline.stop));
+  if (deadline.stopped())
+    co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
+  if (!outcome.timed_out) co_return catalog_response(ddl.path, outcome);
+  co_return make_error(
+      ErrorCode::kUnknownServerError,
+      "the lake catalog timed out after {} ms for table {}; check that it is reachable, or raise "
+      "strom.lake.catalog-timeout",
+      timeout.count(), ddl.path);
+}
+
+Task<std::string> LakeChildren::run_worker(std::string server, model::Properties options,
+                                           async::StopSource& stop) {
+  rpc::put_login(login_, options);
+  const auto outcome = co_await run({.command = {"tier", "--server", std::move(server), "--supervised"},
+                                     .input = child_request(ChildJson::object(), options),
+                                     .keep_input_open = true,
+                                     .background = true},
+                                    &stop);
+  co_return outcome.ok() ? describe_exit("tier", *outcome) : outcome.error().message;
+}
+
+}  // namespace strom::app

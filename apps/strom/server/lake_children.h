@@ -1,0 +1,43 @@
+// LakeChildren: the coordinator's LakePort, as `strom-lake` child processes. Each child has a thread that
+// waits for it; without one there is no thread. Options, secrets included, travel only over the child's
+// standard input. Lives on: the coordinator's loop. The messages are described in src/tier/README.md.
+#pragma once
+
+#include "async/runtime.h"
+#include "cli/child_process.h"
+#include "coordinator/lake/ports.h"
+#include "strom/server/lake_lookups.h"
+
+namespace strom::app {
+
+class LakeChildren final : public coordinator::LakePort {
+ public:
+  // `executable` is strom.lake.executable; empty selects the default.
+  LakeChildren(async::Runtime& runtime, std::string executable, size_t lookup_processes)
+      : runtime_(runtime),
+        executable_(std::move(executable)),
+        lookups_(runtime, executable_, lookup_processes) {}
+
+  async::Task<Status> apply(coordinator::LakeOperation operation, model::Properties options,
+                            async::Deadline deadline) override;
+  void set_login(const rpc::ClientSecurity& login) override { login_ = login; }
+  async::Task<std::string> run_worker(std::string server, model::Properties options,
+                                      async::StopSource& stop) override;
+  async::Task<Result<coordinator::LakeRows>> look_up(coordinator::LakeLookup lookup,
+                                                     model::Properties options,
+                                                     async::Instant deadline) override {
+    return lookups_.look_up(std::move(lookup), std::move(options), deadline);
+  }
+  void stop_lookups() override { lookups_.stop(); }
+
+ private:
+  // `spec.command` has only the arguments.
+  async::Task<Result<ChildOutcome>> run(ChildSpec spec, async::StopSource* stop);
+
+  async::Runtime& runtime_;
+  const std::string executable_;
+  LakeLookups lookups_;
+  rpc::ClientSecurity login_;
+};
+
+}  // namespace strom::app

@@ -1,0 +1,242 @@
+// The server processes: strom server is a coordinator and a tablet server, with an embedded metadata store;
+// strom coordinator and strom tablet are one of the two, with their metadata in ZooKeeper.
+#include <csignal>
+
+#include <fmt/format.h>
+#include <link.h>
+#include <sys/mman.h>
+
+#include "async/resource_limits.h"
+#include "async/run_blocking.h"
+#include "async/system_runtime.h"
+#include "base/data_dirs.h"
+#include "base/logging.h"
+#include "base/memory_defaults.h"
+#include "cli/file_handles.h"
+#include "cli/lake_process.h"
+#include "cli/option_sources.h"
+#include "cli/stop_signals.h"
+#include "http/service.h"
+#include "kv/rocks_stores.h"
+#include "metastore/embedded.h"
+#include "metastore/zookeeper.h"
+#include "server/access/own_login.h"
+#include "server/server.h"
+#include "server/status/process_metrics.h"
+#include "strom/commands.h"
+#include "strom/server/clock_file.h"
+#include "strom/server/lake_children.h"
+#include "text/value_text.h"
+
+namespace strom::app {
+
+namespace {
+
+struct Arguments {
+  std::string command;  // "server", "coordinator" or "tablet"
+  server::Roles roles;
+  std::vector<std::string> configs;
+  std::vector<std::string> overrides;
+};
+
+// What has a default for one process, but must be said when there are several.
+Status check_cluster_options(const Arguments& arguments, const Options& options) {
+  const auto missing = [&](std::string_view key, std::string_view expected) {
+    return make_error(ErrorCode::kInvalidConfig, "{} is not set; `strom {}` needs {}", key, arguments.command,
+                      expected);
+  };
+  if (arguments.roles.both()) return {};
+  if (options.get(option::kZooKeeperAddress).empty()) {
+    return missing("zookeeper.address",
+                   "the ZooKeeper servers (host:port) that store the cluster's metadata");
+  }
+  if (!options.is_set(option::kRemoteDataDir)) {
+    return missing("remote.data.dir",
+                   "a shared directory that has the same path on all servers, or s3://bucket/prefix");
+  }
+  if (arguments.roles.tablet_server && !options.is_set(option::kTabletServerId))
+    return missing("tablet-server.id", "a unique ID for each server");
+  return {};
+}
+
+server::OpenMetastore metastore_of(const Arguments& arguments, const Options& options) {
+  if (arguments.roles.both()) return metastore::open_embedded;
+  return [config = metastore::ZooKeeperConfig::from(options)](async::Runtime& runtime, async::EventLoop& loop,
+                                                              std::string) {
+    return metastore::open_zookeeper(runtime, loop, config);
+  };
+}
+
+bool has_internal_listener(const Options& options) {
+  return std::ranges::count(options.get(option::kBindListeners), options.get(option::kInternalListenerName),
+                            &Listener::name) > 0;
+}
+
+Result<Options> load_options(const Arguments& arguments, const async::ResourceLimits& limits) {
+  Options options =
+      STROM_TRY(read_options(arguments.configs, arguments.overrides, memory_defaults(limits.memory_bytes)));
+  STROM_TRY(check_cluster_options(arguments, options));
+  if (!arguments.roles.both() && !has_internal_listener(options)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "bind.listeners has several listeners and none named FLUSS; set internal.listener.name "
+                      "to the one for traffic between servers");
+  }
+  return options;
+}
+
+void say_what_runs(const Arguments& arguments, const Options& options, const server::Server& server) {
+  log_info("server", "strom {} serves Fluss clients at {} role={} data={} remote={} shards={}", STROM_VERSION,
+           to_string(std::span(server.endpoints())), arguments.command,
+           fmt::join(data_dirs(options).value(), ","), options.get(option::kRemoteDataDir), server.shards());
+  for (const model::Endpoint& endpoint : server.endpoints()) {
+    if (endpoint.host.find_first_not_of("0.:") != std::string::npos) continue;
+    log_warn("server",
+             "advertising a wildcard address, which other machines cannot connect to; set "
+             "advertised.listeners listener={}",
+             endpoint.to_string());
+  }
+  if (!has_internal_listener(options) && options.get(option::kAuthorizerEnabled))
+    log_warn("server",
+             "no listener is internal, so ACLs apply to the tiering worker; set internal.listener.name");
+  if (!options.unknown_keys().empty()) {
+    log_warn("server", "unknown configuration keys are ignored keys={}",
+             fmt::join(options.unknown_keys(), ", "));
+  }
+}
+
+Result<std::unique_ptr<http::Service>> open_http(server::Roles roles, const server::Server& server,
+                                                 const Options& options, const MetricRegistry& metrics,
+                                                 const async::ResourceLimits& limits) {
+  const model::ServerId id(options.get(option::kTabletServerId));
+  const server::ServerFacts& facts = server.services().facts();
+  return http::Service::open({.runtime = server.services().runtime(),
+                              .options = options,
+                              .metrics = metrics,
+                              .access = *facts.access,
+                              .login = server::own_login(facts),
+                              .certificate = facts.tls->http_context(),
+                              .version = STROM_VERSION,
+                              .coordinator = roles.coordinator,
+                              .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
+                              .endpoints = server.endpoints(),
+                              .memory_bytes = limits.memory_bytes,
+                              .health = [&server] { return server.health(); },
+                              .find_strom_lake = find_strom_lake,
+                              .value_text = text::value_text,
+                              .parse_value = text::parse_value});
+}
+
+int fail(const Arguments& arguments, const Error& error) {
+  flush_log();
+  fmt::print(stderr, "strom {}: {}\n", arguments.command, error.message);
+  return 1;
+}
+
+// Takes out of the process's memory what only the start has used of the program and its libraries. Pages that
+// are needed again come from the page cache.
+void let_go_of_start_code() {
+  constexpr auto let_go = [](dl_phdr_info* object, size_t, void*) {
+    constexpr uintptr_t kPage = 4096;
+    for (const ElfW(Phdr) & part : std::span(object->dlpi_phdr, object->dlpi_phnum)) {
+      if (part.p_type != PT_LOAD || (part.p_flags & PF_W) != 0) continue;
+      const uintptr_t start = (object->dlpi_addr + part.p_vaddr) & ~(kPage - 1);
+      const uintptr_t end = object->dlpi_addr + part.p_vaddr + part.p_memsz;
+      madvise(reinterpret_cast<void*>(start), end - start, MADV_DONTNEED);
+    }
+    return 0;
+  };
+  dl_iterate_phdr(let_go, nullptr);
+}
+
+int run_server(const Arguments& arguments) {
+  take_all_file_handles();
+  const sigset_t signals = block_stop_signals();
+  std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow is an error of the write
+
+  const async::ResourceLimits limits = async::read_resource_limits();
+  auto options = load_options(arguments, limits);
+  if (!options.ok()) return fail(arguments, options.error());
+  set_log_level(options->get(option::kLoggingLevel));
+  log_info("server", "detected resource limits cpu_cores={} memory_bytes={}", limits.cpu_cores,
+           limits.memory_bytes);
+  const size_t wanted = static_cast<size_t>(options->get(option::kShards));
+  std::unique_ptr<ClockFile> clock;
+  if (const std::string path = options->get(option::kTestClockFile); !path.empty()) {
+    auto opened = ClockFile::open(path);
+    if (!opened.ok()) return fail(arguments, opened.error());
+    clock = std::move(*opened);
+  }
+  async::SystemRuntime runtime(
+      {.shards = wanted != 0 ? wanted : limits.cpu_cores,
+       .pool_threads = static_cast<size_t>(options->get(option::kIoPoolSize)),
+       .wall_clock = clock.get(),
+       .remote_threads = static_cast<size_t>(options->get(option::kRemoteIoThreads))});
+  MetricRegistry metrics;
+  const auto process_metrics = server::export_process_metrics(metrics, runtime.clock().wall_ms());
+  async::EventLoop& home = runtime.loop(0);
+  const kv::RocksConfig rocks = kv::RocksConfig::from(*options, static_cast<int>(limits.cpu_cores));
+  auto make_stores = [rocks](async::Runtime& of, log::FileCache& files) {
+    return kv::make_rocks_stores(files, of.pool(), rocks);
+  };
+  LakeChildren lake(runtime, options->get(option::kLakeExecutable),
+                    static_cast<size_t>(options->get(option::kLakeLookupProcesses)));
+  const server::Backends backends{
+      .open_metastore = metastore_of(arguments, *options), .make_stores = make_stores, .lake = &lake};
+  // A process of a cluster may have to wait for ZooKeeper, or for the end of a session, for minutes.
+  // Meanwhile a signal ends it at once, as kill -9 would: nothing gets lost by that.
+  if (!arguments.roles.both()) pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
+  auto server = async::run_blocking(
+      home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
+  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  if (!server.ok()) return fail(arguments, server.error());
+  auto http = open_http(arguments.roles, **server, *options, metrics, limits);
+  say_what_runs(arguments, *options, **server);
+  Status stopped;
+  if (http.ok()) {
+    let_go_of_start_code();
+    int signal = 0;
+    sigwait(&signals, &signal);
+    log_info("server", "stopping signal={}", signal);
+    http->reset();
+  }
+  stopped = async::run_blocking(home, [&] { return (*server)->stop(); });
+  flush_log();
+  if (!http.ok()) return fail(arguments, http.error());
+  return stopped.ok() ? 0 : fail(arguments, stopped.error());
+}
+
+Command add_process(CLI::App& app, std::string name, std::string what, server::Roles roles) {
+  auto arguments = std::make_shared<Arguments>(Arguments{.command = name, .roles = roles});
+  CLI::App* command = app.add_subcommand(std::move(name), std::move(what));
+  command
+      ->add_option(
+          "--config", arguments->configs,
+          "Configuration file with one `key: value` per line (Fluss's server.yaml). May be repeated, for "
+          "example to keep secrets apart; later files take precedence.")
+      ->allow_extra_args(false)
+      ->check(CLI::ExistingFile);
+  command->add_option(
+      "-D", arguments->overrides,
+      "Set an option (key=value), taking precedence over the configuration file; may be repeated.");
+  return [arguments] { return run_server(*arguments); };
+}
+
+}  // namespace
+
+Command add_server_command(CLI::App& app) {
+  return add_process(
+      app, "server",
+      "Run a standalone server: coordinator and tablet server in one process, without ZooKeeper.", {});
+}
+
+Command add_coordinator_command(CLI::App& app) {
+  return add_process(app, "coordinator", "Run a coordinator of a cluster, with its metadata in ZooKeeper.",
+                     {.coordinator = true, .tablet_server = false});
+}
+
+Command add_tablet_command(CLI::App& app) {
+  return add_process(app, "tablet", "Run a tablet server of a cluster, with its metadata in ZooKeeper.",
+                     {.coordinator = false, .tablet_server = true});
+}
+
+}  // namespace strom::app

@@ -1,0 +1,107 @@
+#include "text/csv_reader.h"
+
+#include <algorithm>
+
+#include "base/display_text.h"
+
+namespace strom::text {
+
+// 0 if no line ends at `at`, which is inside the text; nullopt if the next byte decides.
+std::optional<size_t> CsvReader::line_end_size(std::string_view text, size_t at) {
+  if (text[at] != '\n' && text[at] != '\r') return 0;
+  const bool last = at + 1 == text.size();
+  if (text[at] == '\r' && last && !buffer_.ended()) return std::nullopt;
+  const bool pair = text[at] == '\r' && !last && text[at + 1] == '\n';
+  if (!newline_) newline_ = pair ? '\n' : text[at];
+  if (pair) return 2;
+  return text[at] == '\n' || newline_ == '\r' || last ? 1 : 0;
+}
+
+Result<bool> CsvReader::add_quoted(std::string_view text, size_t& at) {
+  const size_t first = at + 1;
+  bool escaped = false;
+  for (at = text.find('"', first);
+       at != std::string_view::npos && at + 1 < text.size() && text[at + 1] == '"';
+       at = text.find('"', at + 2)) {
+    escaped = true;
+  }
+  if (at == std::string_view::npos) {
+    return buffer_.ended() ? Result<bool>(make_error(ErrorCode::kCorruptRecord, "unterminated quote"))
+                           : false;
+  }
+  std::string_view content = text.substr(first, at++ - first);
+  record_lines_ += static_cast<uint64_t>(std::ranges::count(content, newline_.value_or('\n')));
+  if (escaped) {
+    std::string& plain = unescaped_.emplace_back();
+    for (size_t i = 0; i < content.size(); i += content[i] == '"' ? 2 : 1) plain += content[i];
+    content = plain;
+  }
+  cells_.push_back({content, true});
+  return true;
+}
+
+Result<bool> CsvReader::split(std::string_view text, CsvDialect dialect) {
+  cells_.clear();
+  unescaped_.clear();
+  record_lines_ = 1;
+  for (size_t at = 0; cells_.size() < kMaxCsvFields; ++at) {
+    while (dialect.padded && at > 0 && at < text.size() && text[at] == ' ') ++at;
+    const size_t first = at;
+    const bool quoted = at < text.size() && text[at] == '"';
+    if (quoted && !STROM_TRY(add_quoted(text, at))) return false;
+    size_t line_end = 0;
+    for (; at < text.size() && text[at] != dialect.delimiter; ++at) {
+      if (text[at] > '\r' && !quoted) continue;
+      const std::optional<size_t> size = line_end_size(text, at);
+      if (!size) return false;
+      line_end = *size;
+      if (line_end > 0) break;
+      if (!quoted) continue;
+      const std::string_view rest = text.substr(at, 20);
+      return make_error(ErrorCode::kCorruptRecord, "expected '{}' after the closing quote, found '{}'",
+                        printable({&dialect.delimiter, 1}), printable(rest.substr(0, rest.find('\n'))));
+    }
+    if (at == text.size() && !buffer_.ended()) return false;
+    if (!quoted) cells_.push_back({text.substr(first, at - first)});
+    record_bytes_ = at + line_end;
+    if (line_end > 0 || at == text.size()) return true;
+  }
+  return make_error(ErrorCode::kRecordTooLarge, "the record has more than {} fields", kMaxCsvFields);
+}
+
+Result<std::span<const CsvCell>> CsvReader::peek(CsvDialect dialect) {
+  while (!buffer_.text().empty() || !buffer_.ended()) {
+    if (STROM_TRY(split(buffer_.text(), dialect))) return std::span<const CsvCell>(cells_);
+    STROM_TRY(buffer_.grow());
+  }
+  record_bytes_ = 0;
+  record_lines_ = 0;
+  return std::span<const CsvCell>();
+}
+
+void CsvReader::advance() {
+  buffer_.consume(std::exchange(record_bytes_, 0));
+  line_ += std::exchange(record_lines_, 0);
+}
+
+Status CsvReader::skip_line() {
+  for (size_t at = 0;;) {
+    const std::string_view text = buffer_.text();
+    if (at == text.size() && buffer_.ended()) {
+      buffer_.consume(at);
+      return {};
+    }
+    const std::optional<size_t> size = at < text.size() ? line_end_size(text, at) : std::nullopt;
+    if (!size) {
+      STROM_TRY(buffer_.grow());
+    } else if (*size == 0) {
+      ++at;
+    } else {
+      buffer_.consume(at + *size);
+      ++line_;
+      return {};
+    }
+  }
+}
+
+}  // namespace strom::text
