@@ -1,5 +1,5 @@
 // LakeClient: the calls of tiering workers, union readers and `strom lake`. Calls are retried like those of
-// Admin. docs/lakehouse.md describes the protocol. Lives on: the connection's loop. Upstream counterparts:
+// Admin. src/lake/README.md describes the protocol. Lives on: the connection's loop. Upstream counterparts:
 // client/admin/Admin, flink/tiering.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Which tables can have a historical partition, and when it is created and dropped. Pure. Written down in
-// docs/historical-partitions.md.
+// docs/lakehouse.md.
 #pragma once
 
 #include <optional>
