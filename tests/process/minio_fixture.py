@@ -1,4 +1,4 @@
-"""Fixtures for tests with an object store: `make_server(minio.options())` keeps its remote storage on a real MinIO."""
+"""Fixtures for tests with an object store: `make_server(minio.options())` keeps its remote storage on MinIO or its stand-in."""
 
 import contextlib
 import itertools

@@ -1,16 +1,20 @@
 """A real MinIO on loopback, installed into the cache directory at first use. Needs only the standard library.
 
+Where MinIO cannot be installed, or with STROM_TEST_S3_STAND_IN=1, minio_stand_in.py takes its place.
+
 `minio_server.py COMMAND...` runs a command with a MinIO described in STROM_TEST_S3_{ENDPOINT,ROOT,ACCESS_KEY,SECRET_KEY}.
 """
 
 import contextlib
 import datetime
 import fcntl
+import functools
 import hashlib
 import hmac
 import http.client
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
@@ -24,7 +28,9 @@ from typing import NamedTuple
 from xml.etree import ElementTree
 
 CACHE = pathlib.Path(os.environ.get("STROM_CACHE", pathlib.Path.home() / ".cache/strom"))
+HERE = pathlib.Path(__file__).resolve().parent
 GO_MODULE = "github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c"
+OLDEST_GO = (1, 24)
 START_LIMIT_S = 60
 
 
@@ -35,6 +41,31 @@ class Keys(NamedTuple):
 
 
 ROOT_KEYS = Keys("strom-test-access", "strom-test-s3cr3t")
+
+
+def go_version():
+    """Returns the major and minor version of the Go on PATH, or (0, 0)."""
+    if not shutil.which("go"):
+        return 0, 0
+    output = subprocess.run(["go", "version"], capture_output=True, text=True, check=False).stdout
+    found = re.search(r"\bgo(\d+)\.(\d+)", output)
+    return (int(found[1]), int(found[2])) if found else (0, 0)
+
+
+def why_no_minio():
+    """Returns the reason why the stand-in is used, or None if MinIO is installed or can be."""
+    if os.environ.get("STROM_TEST_S3_STAND_IN") == "1":
+        return "STROM_TEST_S3_STAND_IN=1 selects the stand-in"
+    if (CACHE / "minio/ready").exists() or shutil.which("micromamba") or go_version() >= OLDEST_GO:
+        return None
+    return "installing MinIO needs micromamba, or Go {}.{} or later, on PATH".format(*OLDEST_GO)
+
+
+@functools.cache
+def install_stand_in():
+    """Returns the command that starts the stand-in."""
+    venv = subprocess.check_output([HERE.parents[1] / "tools/python_env", HERE / "minio_requirements.txt"], text=True).strip()
+    return [f"{venv}/bin/python", HERE / "minio_stand_in.py"]
 
 
 def install():
@@ -48,10 +79,8 @@ def install():
             if shutil.which("micromamba"):
                 command = ["micromamba", "create", "-y", "-q", "-p", str(prefix), "--override-channels", "-c", "conda-forge"]
                 subprocess.run([*command, "minio-server"], check=True, stdout=subprocess.DEVNULL)
-            elif shutil.which("go"):
-                subprocess.run(["go", "install", GO_MODULE], check=True, env={**os.environ, "GOBIN": str(prefix / "bin")})
             else:
-                raise RuntimeError("the S3 tests need MinIO: put micromamba or a current Go on PATH, and they install it")
+                subprocess.run(["go", "install", GO_MODULE], check=True, env={**os.environ, "GOBIN": str(prefix / "bin")})
             (prefix / "ready").touch()
     return prefix / "bin/minio"
 
@@ -91,6 +120,14 @@ class Minio:
         subprocess.run([*command.split(), *files], check=True, capture_output=True)
         return certificate
 
+    def _command(self):
+        certificates = self.directory / "certs"
+        if why_no_minio():
+            tls = [self.certificate, certificates / "private.key"] if self.certificate else []
+            return [*install_stand_in(), str(self.port), *tls]
+        addresses = ["--address", f"127.0.0.1:{self.port}", "--console-address", f"127.0.0.1:{free_port()}"]
+        return [install(), "server", "--quiet", *addresses, "--certs-dir", certificates, self.directory / "data"]
+
     def start(self):
         """Returns when the bucket exists."""
         variables = {
@@ -104,9 +141,7 @@ class Minio:
             "MINIO_CALLHOME_ENABLE": "off",
             "MINIO_CI_CD": "on",  # accepts the root disk, and preallocates less memory
         }
-        addresses = ["--address", f"127.0.0.1:{self.port}", "--console-address", f"127.0.0.1:{free_port()}"]
-        command = [install(), "server", "--quiet", *addresses, "--certs-dir", self.directory / "certs", self.directory / "data"]
-        log = self.directory / "log"
+        command, log = self._command(), self.directory / "log"
         with log.open("ab") as output:
             self.process = subprocess.Popen(command, env=variables, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
         end = time.monotonic() + START_LIMIT_S
@@ -207,6 +242,8 @@ class Minio:
 
 
 def main():
+    if reason := why_no_minio():
+        print(f"a stand-in replaces MinIO; {reason}", flush=True)
     with tempfile.TemporaryDirectory() as directory, Minio(directory) as minio:
         minio.start()
         variables = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}

@@ -82,6 +82,7 @@ def test_deleted_s3_bucket(make_server, minio):
 
 
 @pytest.mark.full
+@pytest.mark.needs_minio("objects that survive a restart")
 def test_store_outage_shows_the_backlog_until_it_ends(make_server, minio):
     server = make_server({**minio.options(), **TIERING, "strom.s3.request-timeout": "1s"}).start()
     minio.kill()

@@ -252,6 +252,7 @@ def test_outage_of_the_store_stops_neither_writes_nor_restarts(start, remote):
 
 
 @pytest.mark.full
+@pytest.mark.needs_minio("objects that survive a restart")
 def test_outage_of_s3_shows_in_health_and_table_metrics(start, minio):
     server = start(minio.options() | {"strom.remote.read-through": "true"})
     table = tiered_table(server, 20)

@@ -71,6 +71,7 @@ def test_leases_and_producer_offsets_survive_a_restart(make_server, minio):
 
 
 @pytest.mark.full
+@pytest.mark.needs_minio("objects that survive a restart")
 def test_restart_during_an_outage(make_server, minio):
     """Log tables are served at once; a bucket that needs its snapshot comes back with the store."""
     server = make_server(QUICK | minio.options()).start()
@@ -101,6 +102,7 @@ def test_hanging_store_stops_neither_writes_nor_shutdown(make_server, minio):
         wait_for_snapshot(client, end)
 
 
+@pytest.mark.needs_minio("signature checks")
 def test_startup_names_the_wrong_option(make_server, make_minio):
     minio = make_minio(region="eu-west-1")
     right = minio.options() | {"s3.region": "eu-west-1"}

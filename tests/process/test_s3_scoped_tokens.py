@@ -37,6 +37,7 @@ def plant(minio, *keys):
     return set(keys)
 
 
+@pytest.mark.needs_minio("access policies")
 def test_a_token_reads_the_files_of_its_tables_and_nothing_else(make_server, minio):
     """The tables' names are prefixes of each other. All files are written by the server and its worker."""
     server = start(make_server(SECURED | minio.options() | DOWNLOAD | {"kv.snapshot.interval": "100ms"}))
@@ -92,6 +93,7 @@ def test_a_token_reads_the_files_of_its_tables_and_nothing_else(make_server, min
 
 
 @pytest.mark.parametrize("root", ["aéb", "a*?b"])
+@pytest.mark.needs_minio("access policies")
 def test_special_names_do_not_widen_a_token(make_server, minio, root):
     """The root is also the warehouse, in which the database `log` would hold all remote logs."""
     server = start(make_server(SECURED | minio.options(root) | {"datalake.iceberg.warehouse": minio.root(root)}))
@@ -120,6 +122,7 @@ def reads_through(server, user, table):
         return True
 
 
+@pytest.mark.needs_minio("access policies")
 def test_a_scope_over_the_size_limit_loses_remote_logs_first(make_server, minio):
     with Relay(minio) as relay:
         server = start(make_server(SECURED | relay.options() | DOWNLOAD))
@@ -161,6 +164,7 @@ def test_without_session_policies_only_cluster_readers_get_a_token(make_server, 
 
 @pytest.mark.full
 @pytest.mark.timeout(900)
+@pytest.mark.needs_minio("access policies")
 def test_the_java_client_reads_a_snapshot_with_a_scoped_token(make_server, minio, tmp_path):
     program = [ROOT / "tools/java_program", "0.9.1-incubating", ROOT / "tests/process/java"]
     class_path = os.pathsep.join([subprocess.check_output(program, text=True).strip(), s3_class_path(tmp_path)])

@@ -32,6 +32,7 @@ def without_keys(minio):
     return {key: value for key, value in minio.options().items() if not key.endswith("-key")}
 
 
+@pytest.mark.needs_minio("access policies")
 def test_token_reads_snapshots_and_nothing_else(make_server, minio):
     """No region is configured."""
     server = make_server(QUICK | minio.options()).start()
