@@ -1,7 +1,5 @@
 #include "cli/lake_process.h"
 
-#include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <system_error>
 
@@ -9,25 +7,9 @@
 #include <unistd.h>
 
 #include "cli/login/password_cache.h"
+#include "process/executable.h"
 
 namespace strom::app {
-
-Result<std::string> find_strom_lake() {
-  std::error_code ignored;
-  const std::string own = std::filesystem::read_symlink("/proc/self/exe", ignored).parent_path();
-  const char* search = std::getenv("PATH");
-  const std::string directories = own + ":" + (search != nullptr ? search : "");
-  for (std::string_view rest = directories; !rest.empty();) {
-    const std::string_view directory = rest.substr(0, rest.find(':'));
-    rest.remove_prefix(std::min(rest.size(), directory.size() + 1));
-    std::string path = fmt::format("{}/strom-lake", directory);
-    if (!directory.empty() && access(path.c_str(), X_OK) == 0) return path;
-  }
-  return make_error(ErrorCode::kLakeStorageNotConfigured,
-                    "this needs the executable strom-lake, which is neither in {} nor on PATH; copy it from "
-                    "Strom's package",
-                    own);
-}
 
 std::vector<std::string> own_command_line() {
   std::ifstream file("/proc/self/cmdline", std::ios::binary);
@@ -39,7 +21,7 @@ std::vector<std::string> own_command_line() {
 }
 
 Error exec_strom_lake(const std::vector<std::string>& arguments) {
-  auto path = find_strom_lake();
+  auto path = process::find_strom_lake();
   if (!path.ok()) return path.error();
   std::vector<std::string> words = arguments;
   std::vector<char*> argv{path->data()};

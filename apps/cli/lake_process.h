@@ -9,8 +9,6 @@
 
 namespace strom::app {
 
-// Beside this executable, else on PATH. The error says where it was looked for.
-Result<std::string> find_strom_lake();
 // The arguments of this process, without the program's name.
 std::vector<std::string> own_command_line();
 // Replaces this process with `strom-lake ARGUMENTS`. Returns only if that fails.

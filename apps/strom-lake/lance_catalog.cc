@@ -4,13 +4,10 @@
 #include <arrow/ipc/writer.h>
 #include <arrow/type.h>
 #include <nlohmann/json.hpp>
-#include <spawn.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "columnar/arrow_status.h"
 #include "columnar/batch.h"
+#include "process/child.h"
 
 namespace strom::app {
 
@@ -47,24 +44,15 @@ Result<std::string> lance_schema(const model::Schema& schema) {
 }
 
 // The exit status. The input is not an argument, because it holds secrets.
-int run_lance_program(std::string python, const std::string& input) {
-  const int fd = memfd_create("request", MFD_CLOEXEC);
-  if (fd < 0) return 1;
-  std::string flag = "-c";
-  std::string program = kLanceProgram;
-  const std::array<char*, 4> argv{python.data(), flag.data(), program.data(), nullptr};
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, fd, STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
-  pid_t child = 0;
-  const bool started = pwrite(fd, input.data(), input.size(), 0) == std::ssize(input) &&
-                       posix_spawnp(&child, python.c_str(), &actions, nullptr, argv.data(), environ) == 0;
-  posix_spawn_file_actions_destroy(&actions);
-  close(fd);
-  if (!started) return kLanceNotInstalled;
-  int status = 0;
-  return waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+int run_lance_program(const std::string& python, std::string input) {
+  const auto child = process::Child::start({.command = {python, "-c", kLanceProgram},
+                                            .input = process::Stream::kMemoryFile,
+                                            .output = process::Stream::kParentErrors,
+                                            .errors = process::Stream::kParentErrors,
+                                            .input_text = std::move(input)});
+  if (!child.ok()) return kLanceNotInstalled;
+  const process::Exit exit = (*child)->wait();
+  return exit.signaled ? 1 : exit.number;
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "async/alarm.h"
 #include "async/asio_loop.h"
 #include "async/refusal.h"
+#include "async/wait_list.h"
 
 namespace strom::async {
 namespace {
@@ -365,6 +366,20 @@ Task<Result<std::unique_ptr<Connection>>> AsioNetwork::connect(EventLoop& loop, 
   end_when_nobody_answers(socket);
   co_return std::unique_ptr<Connection>(
       std::make_unique<AsioConnection>(loop, std::move(socket), address.to_string()));
+}
+
+Task<void> wait_readable(EventLoop& loop, int descriptor, Deadline deadline) {
+  boost::asio::posix::stream_descriptor watched(context_of(loop));
+  boost::system::error_code error;
+  watched.assign(descriptor, error);
+  if (error) {
+    co_await sleep_until(loop, deadline);
+    co_return;
+  }
+  Alarm alarm(loop);
+  auto start = [&watched](auto handler) { watched.async_wait(watched.wait_read, std::move(handler)); };
+  co_await OperationAwaiter<decltype(start)>(alarm, deadline, std::move(start));
+  watched.release();
 }
 
 }  // namespace strom::async

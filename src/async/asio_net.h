@@ -13,4 +13,8 @@ class AsioNetwork final : public Network {
                                                     Deadline deadline) override;
 };
 
+// Waits on an AsioLoop until the file descriptor is readable, the deadline passes or it is stopped. The
+// caller keeps the descriptor. For one that cannot be polled, this waits for the deadline.
+Task<void> wait_readable(EventLoop& loop, int descriptor, Deadline deadline);
+
 }  // namespace strom::async

@@ -1,4 +1,5 @@
-strom_module(http DEPS base async model format rpc client LIBS nlohmann_json::nlohmann_json strom_console_assets APART parser.cc)
+strom_module(http DEPS base async process model format text rpc client
+             LIBS nlohmann_json::nlohmann_json strom_console_assets APART parser.cc)
 
 set(openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${openapi_file})

@@ -4,14 +4,11 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "async/runtime.h"
 #include "base/metrics.h"
 #include "base/options.h"
-#include "format/row/value.h"
-#include "model/data_type.h"
 #include "model/endpoint.h"
 #include "model/ids.h"
 #include "rpc/client_security.h"
@@ -36,10 +33,6 @@ struct Host {
   std::vector<model::Endpoint> endpoints;  // as advertised, in the order of bind.listeners
   uint64_t memory_bytes = 0;               // available to the process
   std::function<Status()> health;
-  std::function<Result<std::string>()> find_strom_lake;
-  // Cell values have the same text as on the command line.
-  std::function<std::string(const format::Value&, const model::DataType&)> value_text;
-  std::function<Result<format::Value>(std::string_view, const model::DataType&)> parse_value;
 
   bool standalone() const { return coordinator && tablet_server; }
 };

@@ -1,19 +1,12 @@
 #include "query/sandbox_process.h"
 
-#include <array>
-#include <csignal>
 #include <system_error>
 
 #include <arrow/buffer.h>
 #include <arrow/io/interfaces.h>
 #include <arrow/ipc/reader.h>
 #include <arrow/record_batch.h>
-#include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "columnar/arrow_status.h"
@@ -24,12 +17,7 @@ namespace strom::query {
 namespace {
 
 constexpr int kCancelPollMs = 50;
-constexpr off_t kMaxErrorBytes = off_t{4} << 20;
-
-Error cannot_start(int code) {
-  return make_error(kQueryFailed, "cannot start the query process: {}",
-                    std::generic_category().message(code));
-}
+constexpr size_t kMaxErrorBytes = size_t{4} << 20;
 
 class PipeStream final : public arrow::io::InputStream {
  public:
@@ -43,7 +31,8 @@ class PipeStream final : public arrow::io::InputStream {
       if (poll(&readable, 1, kCancelPollMs) <= 0) continue;
       const ssize_t count = read(pipe_, static_cast<char*>(out) + done, static_cast<size_t>(bytes - done));
       if (count == 0) break;
-      if (count < 0 && errno != EINTR) return arrow::Status::IOError(std::generic_category().message(errno));
+      if (count < 0 && errno != EINTR && errno != EAGAIN)
+        return arrow::Status::IOError(std::generic_category().message(errno));
       done += std::max<ssize_t>(count, 0);
     }
     position_ += done;
@@ -66,20 +55,9 @@ class PipeStream final : public arrow::io::InputStream {
   int64_t position_ = 0;
 };
 
-// The child is not reaped, so that its ID stays reserved until the destructor.
-siginfo_t exit_state(pid_t pid, int flags) {
-  siginfo_t info{};
-  while (waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOWAIT | flags) != 0 && errno == EINTR) {
-  }
-  return info;
-}
-
-std::string last_line_of(int file) {
-  struct stat status{};
-  if (fstat(file, &status) != 0) return {};
-  const off_t bytes = std::min(status.st_size, kMaxErrorBytes);
-  std::string text(static_cast<size_t>(bytes), '\0');
-  if (pread(file, text.data(), text.size(), status.st_size - bytes) != bytes) return {};
+std::string last_line_of(const process::Descriptor& file) {
+  const size_t size = process::memory_file_size(file);
+  std::string text = process::read_memory_file(file, size - std::min(size, kMaxErrorBytes), kMaxErrorBytes);
   while (text.ends_with('\n')) text.pop_back();
   return text.substr(text.rfind('\n') + 1);
 }
@@ -94,56 +72,24 @@ Result<std::shared_ptr<SandboxProcess>> SandboxProcess::start(SandboxRequest req
     return make_error(kQueryInvalid, "the query takes {} bytes, more than the limit of {}", line.size(),
                       kMaxSandboxRequestBytes);
   }
-  std::shared_ptr<SandboxProcess> process(new SandboxProcess(std::move(cancelled)));
-  std::array<int, 2> pipe{};
-  process->errors_ = memfd_create("query-errors", MFD_CLOEXEC);
-  if (process->errors_ < 0 || pipe2(pipe.data(), O_CLOEXEC) != 0) return cannot_start(errno);
-  process->output_ = pipe[0];
-  const int input = memfd_create("query-request", MFD_CLOEXEC);
-  const bool written = input >= 0 && pwrite(input, line.data(), line.size(), 0) == std::ssize(line);
-  const Status spawned = written ? process->spawn(input, pipe[1]) : cannot_start(errno);
-  close(pipe[1]);
-  if (input >= 0) close(input);
-  STROM_TRY(spawned);
-  return process;
+  auto child = process::Child::start({.command = {"strom-lake", "query"},
+                                      .executable = "/proc/self/exe",
+                                      .input = process::Stream::kMemoryFile,
+                                      .output = process::Stream::kPipe,
+                                      .errors = process::Stream::kMemoryFile,
+                                      .input_text = line});
+  if (!child.ok())
+    return make_error(kQueryFailed, "cannot start the query process: {}", child.error().message);
+  return std::shared_ptr<SandboxProcess>(new SandboxProcess(std::move(*child), std::move(cancelled)));
 }
 
-Status SandboxProcess::spawn(int input, int output) {
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, errors_, STDERR_FILENO);
-  posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  std::string name = "strom-lake";
-  std::string command = "query";
-  const std::array<char*, 3> arguments{name.data(), command.data(), nullptr};
-  pid_t pid = -1;
-  const int code = posix_spawn(&pid, "/proc/self/exe", &actions, nullptr, arguments.data(), environ);
-  posix_spawn_file_actions_destroy(&actions);
-  if (code != 0) return cannot_start(code);
-  pid_ = pid;
-  return {};
-}
-
-SandboxProcess::~SandboxProcess() {
-  if (pid_ > 0) {
-    kill(pid_, SIGKILL);
-    while (waitpid(pid_, nullptr, 0) < 0 && errno == EINTR) {
-    }
-  }
-  if (output_ >= 0) close(output_);
-  if (errors_ >= 0) close(errors_);
-}
-
-bool SandboxProcess::running() const { return exit_state(pid_, WNOHANG).si_pid == 0; }
+bool SandboxProcess::running() const { return child_->running(); }
 
 Status SandboxProcess::outcome() const {
-  const siginfo_t state = exit_state(pid_, 0);
-  if (state.si_code == CLD_EXITED && state.si_status == 0) return {};
-  if (auto error = parse_sandbox_error(last_line_of(errors_))) return *std::move(error);
-  return make_error(kQueryFailed, "the query process ended with {} {}",
-                    state.si_code == CLD_EXITED ? "status" : "signal", state.si_status);
+  const process::Exit exit = child_->wait();
+  if (exit.success()) return {};
+  if (auto error = parse_sandbox_error(last_line_of(child_->errors()))) return *std::move(error);
+  return make_error(kQueryFailed, "the query process ended with {}", exit.to_string());
 }
 
 Error SandboxProcess::failure(const Error& reading) const {
@@ -153,8 +99,8 @@ Error SandboxProcess::failure(const Error& reading) const {
 }
 
 Result<columnar::SchemaPtr> SandboxProcess::schema() {
-  auto reader = columnar::from_arrow(
-      arrow::ipc::RecordBatchStreamReader::Open(std::make_shared<PipeStream>(output_, cancelled_)));
+  auto reader = columnar::from_arrow(arrow::ipc::RecordBatchStreamReader::Open(
+      std::make_shared<PipeStream>(child_->output().get(), cancelled_)));
   if (!reader.ok()) return failure(reader.error());
   reader_ = *std::move(reader);
   return reader_->schema();

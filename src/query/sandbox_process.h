@@ -6,9 +6,9 @@
 #include <memory>
 
 #include <arrow/type_fwd.h>
-#include <sys/types.h>
 
 #include "columnar/batch.h"
+#include "process/child.h"
 #include "query/sandbox_protocol.h"
 
 namespace strom::query {
@@ -19,7 +19,6 @@ class SandboxProcess {
   static Result<std::shared_ptr<SandboxProcess>> start(SandboxRequest request,
                                                        std::function<bool()> cancelled);
   SandboxProcess(const SandboxProcess&) = delete;
-  ~SandboxProcess();
 
   bool running() const;
 
@@ -29,16 +28,14 @@ class SandboxProcess {
   Result<columnar::Batch> next();
 
  private:
-  explicit SandboxProcess(std::function<bool()> cancelled) : cancelled_(std::move(cancelled)) {}
-  Status spawn(int input, int output);
+  SandboxProcess(std::unique_ptr<process::Child> child, std::function<bool()> cancelled)
+      : child_(std::move(child)), cancelled_(std::move(cancelled)) {}
   // After the child's output has ended.
   Status outcome() const;
   Error failure(const Error& reading) const;
 
+  std::unique_ptr<process::Child> child_;
   std::function<bool()> cancelled_;
-  pid_t pid_ = -1;
-  int output_ = -1;
-  int errors_ = -1;  // a memory file, so that the child never blocks on it
   std::shared_ptr<arrow::RecordBatchReader> reader_;
 };
 

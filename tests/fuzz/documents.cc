@@ -3,7 +3,6 @@
 #include <fstream>
 #include <iterator>
 
-#include "apps/strom/migrate/server_logs.h"
 #include "base/options.h"
 #include "base/quantity.h"
 #include "model/assignment.h"
@@ -22,6 +21,7 @@
 #include "model/table_options.h"
 #include "model/type_text.h"
 #include "replica/log_record.h"
+#include "strom/migrate/server_logs.h"
 #include "tests/golden/fixtures.h"
 
 namespace strom::fuzz {

@@ -6,8 +6,8 @@
 
 #include <unistd.h>
 
-#include "cli/child_process.h"
 #include "cli/login/login.h"
+#include "process/descriptor.h"
 
 namespace strom::app {
 namespace {
@@ -30,7 +30,7 @@ std::string take_handed_password() {
   const char* number = std::getenv(kHandoverVariable);
   const long descriptor = number != nullptr ? std::strtol(number, nullptr, 10) : -1;
   if (descriptor <= STDERR_FILENO) return {};
-  const Descriptor pipe(static_cast<int>(descriptor));
+  const process::Descriptor pipe(static_cast<int>(descriptor));
   char bytes[PIPE_BUF];
   const ssize_t count = ::read(pipe.get(), bytes, sizeof(bytes));
   ::unsetenv(kHandoverVariable);
@@ -65,7 +65,7 @@ void hand_over_password() {
   const std::scoped_lock lock(cached.mutex);
   int ends[2];
   if (cached.password.empty() || ::pipe(ends) != 0) return;
-  const Descriptor writer(ends[1]);
+  const process::Descriptor writer(ends[1]);
   if (::write(writer.get(), cached.password.data(), cached.password.size()) > 0)
     ::setenv(kHandoverVariable, std::to_string(ends[0]).c_str(), 1);
 }

@@ -8,8 +8,8 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "cli/child_process.h"
 #include "cli/login/login.h"
+#include "process/descriptor.h"
 
 namespace strom::app {
 namespace {
@@ -42,7 +42,7 @@ Result<std::string> read_password_line(int input, int interrupt) {
 }  // namespace
 
 Result<std::string> read_password_file(const std::string& path) {
-  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  const process::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
   auto line = file.get() >= 0 ? read_password_line(file.get(), -1)
                               : make_error(ErrorCode::kInvalidConfig, "{}", std::strerror(errno));
   if (line.ok()) return line;
@@ -51,7 +51,7 @@ Result<std::string> read_password_file(const std::string& path) {
 
 // The controlling terminal, since standard input may carry rows.
 Result<std::string> prompt_password(std::string_view prompt) {
-  const Descriptor terminal(::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY));
+  const process::Descriptor terminal(::open("/dev/tty", O_RDWR | O_CLOEXEC | O_NOCTTY));
   termios normal{};
   if (terminal.get() < 0 || ::tcgetpgrp(terminal.get()) != ::getpgrp() ||
       ::tcgetattr(terminal.get(), &normal) != 0)
@@ -62,7 +62,7 @@ Result<std::string> prompt_password(std::string_view prompt) {
   sigemptyset(&signals);
   for (const int number : {SIGINT, SIGQUIT, SIGTERM, SIGHUP, SIGTSTP}) sigaddset(&signals, number);
   ::pthread_sigmask(SIG_BLOCK, &signals, &previous);
-  const Descriptor interrupt(::signalfd(-1, &signals, SFD_CLOEXEC));
+  const process::Descriptor interrupt(::signalfd(-1, &signals, SFD_CLOEXEC));
   termios silent = normal;
   silent.c_lflag = (silent.c_lflag & ~static_cast<tcflag_t>(ECHO)) | ECHONL;
   ::tcsetattr(terminal.get(), TCSAFLUSH, &silent);

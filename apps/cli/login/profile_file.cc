@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/child_process.h"
+#include "process/descriptor.h"
 #include "rpc/client_security.h"
 
 namespace strom::app {
@@ -46,7 +46,7 @@ Status check_profile_permissions(const struct stat& facts, const std::string& pa
 }
 
 Result<Profiles> read_profiles(const std::string& path) {
-  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  const process::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
   struct stat facts{};
   if (file.get() < 0 || ::fstat(file.get(), &facts) != 0)
     return unreadable_profiles(path, std::strerror(errno));

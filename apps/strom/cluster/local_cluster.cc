@@ -9,10 +9,8 @@
 #include <sstream>
 #include <thread>
 
-#include <fcntl.h>
 #include <fmt/ranges.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -23,6 +21,7 @@
 #include "cli/session.h"
 #include "metastore/local_zookeeper.h"
 #include "metastore/zookeeper.h"
+#include "process/child.h"
 #include "strom/cluster/local_http.h"
 #include "strom/cluster/local_security.h"
 
@@ -69,25 +68,14 @@ std::optional<pid_t> process_in(const fs::path& home) {
 }
 
 Status start_process(const fs::path& home, Command command) {
-  std::vector<char*> words;
-  for (std::string& word : command) words.push_back(word.data());
-  words.push_back(nullptr);
-  posix_spawn_file_actions_t files;
-  posix_spawn_file_actions_init(&files);
-  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, (home / "log").c_str(),
-                                   O_WRONLY | O_CREAT | O_APPEND, 0644);
-  posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
-  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);  // it outlives the terminal
-  pid_t process = 0;
-  const int error = posix_spawnp(&process, words[0], &files, &attributes, words.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&files);
-  if (error != 0) return failure(std::string("failed to start: ") + std::strerror(error), home);
-  std::ofstream(home / "pid") << process;
+  const auto child = process::Child::start({.command = std::move(command),
+                                            .output = process::Stream::kLogFile,
+                                            .errors = process::Stream::kLogFile,
+                                            .log_file = home / "log",
+                                            .group = process::Group::kNewSession});
+  if (!child.ok()) return failure("failed to start: " + child.error().message, home);
+  (*child)->release();
+  std::ofstream(home / "pid") << (*child)->pid();
   return {};
 }
 

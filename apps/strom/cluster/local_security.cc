@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/options_dynamic.h"
-#include "cli/child_process.h"
 #include "cli/login/login.h"
+#include "process/descriptor.h"
 #include "server/access/server_tls.h"
 #include "tls/issuer.h"
 
@@ -25,7 +25,7 @@ constexpr std::chrono::days kLocalCertificateValidity{10 * 365};
 Status write_private_file(const path& target, std::string_view text) {
   const std::string temporary = target.string() + ".tmp";
   ::unlink(temporary.c_str());
-  const Descriptor file(::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  const process::Descriptor file(::open(temporary.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   if (file.get() >= 0 && ::write(file.get(), text.data(), text.size()) == static_cast<ssize_t>(text.size()) &&
       ::rename(temporary.c_str(), target.c_str()) == 0) {
     return {};

@@ -10,12 +10,12 @@
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
 #include "base/logging.h"
-#include "cli/child_process.h"
 #include "cli/option_sources.h"
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
+#include "process/descriptor.h"
 #include "strom/commands.h"
 #include "strom/metadata/metadata_file.h"
 
@@ -59,7 +59,8 @@ Status export_metadata(const Arguments& arguments) {
   std::ofstream file;
   if (arguments.file != "-") {
     // The export has password verifiers and dynamic secrets. An existing file keeps its mode.
-    const Descriptor created(::open(arguments.file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    const process::Descriptor created(
+        ::open(arguments.file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     file.open(arguments.file, std::ios::binary);
   }
   std::ostream& out = arguments.file == "-" ? std::cout : file;

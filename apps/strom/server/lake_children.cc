@@ -4,7 +4,7 @@
 #include <sys/eventfd.h>
 
 #include "base/logging.h"
-#include "cli/lake_process.h"
+#include "process/executable.h"
 #include "rpc/login_properties.h"
 
 namespace strom::app {
@@ -40,12 +40,12 @@ ChildJson catalog_request(const coordinator::LakeOperation& operation) {
   return request;
 }
 
-std::string describe_exit(std::string_view what, const ChildOutcome& outcome) {
+std::string describe_exit(std::string_view what, const process::ChildOutcome& outcome) {
   return fmt::format("strom-lake {} exited with {}{}{:.1000}", what, outcome.exit,
                      outcome.last_error_line.empty() ? "" : ": ", outcome.last_error_line);
 }
 
-Status catalog_response(const model::TablePath& path, const ChildOutcome& outcome) {
+Status catalog_response(const model::TablePath& path, const process::ChildOutcome& outcome) {
   const ChildJson response =
       ChildJson::parse(outcome.output.substr(0, outcome.output.find('\n')), nullptr, false);
   const auto code = response.is_object() ? response.find("error_code") : response.end();
@@ -79,8 +79,8 @@ void log_child_line(std::string_view line) {
 
 }  // namespace
 
-Task<Result<ChildOutcome>> LakeChildren::run(ChildSpec spec, async::StopSource* stop) {
-  const Descriptor stop_event(::eventfd(0, EFD_CLOEXEC));
+Task<Result<process::ChildOutcome>> LakeChildren::run(process::ChildSpec spec, async::StopSource* stop) {
+  const process::Descriptor stop_event(::eventfd(0, EFD_CLOEXEC));
   if (stop_event.get() < 0)
     co_return make_error(ErrorCode::kUnknownServerError, "failed to run strom-lake: out of file descriptors");
   int stop_fd = spec.stop_fd = stop_event.get();
@@ -90,9 +90,9 @@ Task<Result<ChildOutcome>> LakeChildren::run(ChildSpec spec, async::StopSource* 
   const std::unique_ptr<async::Worker> thread = runtime_.make_writer("lake-child");
   co_return co_await async::run_on(
       *thread, runtime_.loop(0),
-      [spec = std::move(spec), given = executable_]() mutable -> Result<ChildOutcome> {
-        spec.command.insert(spec.command.begin(), given.empty() ? STROM_TRY(find_strom_lake()) : given);
-        return run_child(spec);
+      [spec = std::move(spec), given = executable_]() mutable -> Result<process::ChildOutcome> {
+        spec.command.insert(spec.command.begin(), STROM_TRY(process::find_strom_lake(given)));
+        return process::run_child(spec);
       });
 }
 
@@ -100,7 +100,7 @@ Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Pr
                                  async::Deadline deadline) {
   const coordinator::LakeDdl& ddl = operation.ddl;
   const auto timeout = std::chrono::ceil<Millis>(deadline.at - runtime_.loop(0).now());
-  const ChildOutcome outcome =
+  const process::ChildOutcome outcome =
       STROM_CO_TRY(co_await run({.command = {"catalog"},
                                  .input = child_request(catalog_request(operation), options),
                                  .timeout = timeout},

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "async/runtime.h"
-#include "cli/child_process.h"
 #include "coordinator/lake/ports.h"
+#include "process/run.h"
 #include "strom/server/lake_lookups.h"
 
 namespace strom::app {
@@ -32,7 +32,7 @@ class LakeChildren final : public coordinator::LakePort {
 
  private:
   // `spec.command` has only the arguments.
-  async::Task<Result<ChildOutcome>> run(ChildSpec spec, async::StopSource* stop);
+  async::Task<Result<process::ChildOutcome>> run(process::ChildSpec spec, async::StopSource* stop);
 
   async::Runtime& runtime_;
   const std::string executable_;

@@ -4,7 +4,7 @@
 #include <sys/eventfd.h>
 
 #include "base/logging.h"
-#include "cli/lake_process.h"
+#include "process/executable.h"
 
 namespace strom::app {
 
@@ -104,8 +104,8 @@ Result<std::string> LakeLookups::ask(Slot& slot, const std::string& request, Mil
   while (true) {
     const bool fresh = slot.child == nullptr;
     if (fresh) {
-      slot.child = STROM_TRY(ResidentChild::start(
-          {.command = {executable_.empty() ? STROM_TRY(find_strom_lake()) : executable_, "historical-lookup"},
+      slot.child = STROM_TRY(process::ResidentChild::start(
+          {.command = {STROM_TRY(process::find_strom_lake(executable_)), "historical-lookup"},
            .stop_fd = stop_event_.get(),
            .max_output = kMaxLookupResponseBytes}));
     }

@@ -8,8 +8,9 @@
 
 #include "async/runtime.h"
 #include "async/wait_list.h"
-#include "cli/child_process.h"
 #include "coordinator/lake/ports.h"
+#include "process/descriptor.h"
+#include "process/run.h"
 
 namespace strom::app {
 
@@ -25,7 +26,7 @@ class LakeLookups {
 
  private:
   struct Slot {
-    std::unique_ptr<ResidentChild> child;  // used on `thread` while the slot is busy
+    std::unique_ptr<process::ResidentChild> child;  // used on `thread` while the slot is busy
     std::unique_ptr<async::Worker> thread;
     bool busy = false;
   };
@@ -34,7 +35,7 @@ class LakeLookups {
 
   async::Runtime& runtime_;
   const std::string executable_;
-  const Descriptor stop_event_;
+  const process::Descriptor stop_event_;
   std::vector<Slot> slots_;
   async::WaitList freed_;
   size_t waiting_ = 0;

@@ -13,7 +13,6 @@
 #include "base/logging.h"
 #include "base/memory_defaults.h"
 #include "cli/file_handles.h"
-#include "cli/lake_process.h"
 #include "cli/option_sources.h"
 #include "cli/stop_signals.h"
 #include "http/service.h"
@@ -26,7 +25,6 @@
 #include "strom/commands.h"
 #include "strom/server/clock_file.h"
 #include "strom/server/lake_children.h"
-#include "text/value_text.h"
 
 namespace strom::app {
 
@@ -120,10 +118,7 @@ Result<std::unique_ptr<http::Service>> open_http(server::Roles roles, const serv
                               .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
                               .endpoints = server.endpoints(),
                               .memory_bytes = limits.memory_bytes,
-                              .health = [&server] { return server.health(); },
-                              .find_strom_lake = find_strom_lake,
-                              .value_text = text::value_text,
-                              .parse_value = text::parse_value});
+                              .health = [&server] { return server.health(); }});
 }
 
 int fail(const Arguments& arguments, const Error& error) {

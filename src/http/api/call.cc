@@ -8,6 +8,7 @@
 #include "auth/access_control.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/proto/table.pb.h"
+#include "text/value_text.h"
 
 namespace strom::http {
 
@@ -130,8 +131,7 @@ std::string cut_cell(std::string text) {
   return text.substr(0, end) + "…";
 }
 
-Json cells_json(const Host& host, const format::RowValue& row, const std::vector<model::Column>& columns,
-                size_t& bytes) {
+Json cells_json(const format::RowValue& row, const std::vector<model::Column>& columns, size_t& bytes) {
   Json cells = Json::array();
   for (size_t i = 0; i < columns.size(); ++i) {
     bytes += sizeof("null");
@@ -139,7 +139,7 @@ Json cells_json(const Host& host, const format::RowValue& row, const std::vector
       cells.push_back(nullptr);
       continue;
     }
-    std::string text = cut_cell(host.value_text(row.fields[i], columns[i].type));
+    std::string text = cut_cell(text::value_text(row.fields[i], columns[i].type));
     bytes += text.size();
     cells.push_back(std::move(text));
   }

@@ -73,8 +73,7 @@ inline constexpr size_t kMaxCellBytes = 16 << 10;
 inline constexpr size_t kMaxRowsBytes = 8 << 20;
 std::string cut_cell(std::string text);
 // An array of strings and nulls. Adds their size to `bytes`.
-Json cells_json(const Host& host, const format::RowValue& row, const std::vector<model::Column>& columns,
-                size_t& bytes);
+Json cells_json(const format::RowValue& row, const std::vector<model::Column>& columns, size_t& bytes);
 Json result_columns_json(const std::vector<model::Column>& columns);
 
 }  // namespace strom::http

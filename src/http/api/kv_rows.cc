@@ -6,6 +6,7 @@
 #include "client/lookuper.h"
 #include "http/api/bucket_status.h"
 #include "http/api/routes.h"
+#include "text/value_text.h"
 
 namespace strom::http {
 
@@ -28,7 +29,7 @@ class RowList {
     for (const RowValue& row : rows) {
       truncated_ = room() == 0 || bytes_ >= kMaxRowsBytes;
       if (truncated_) return;
-      rows_.push_back(cells_json(call_.host, row, columns_, bytes_));
+      rows_.push_back(cells_json(row, columns_, bytes_));
     }
   }
 
@@ -62,7 +63,7 @@ Result<RowValue> parse_key(const ApiCall& call, const std::vector<model::Column>
   }
   RowValue key;
   for (size_t i = 0; i < columns.size(); ++i) {
-    auto value = call.host.parse_value(texts[i], columns[i].type);
+    auto value = text::parse_value(texts[i], columns[i].type);
     if (!value.ok()) {
       return make_error(ErrorCode::kInvalidConfig, "invalid key column {}: {}", columns[i].name,
                         value.error().message);

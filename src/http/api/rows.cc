@@ -175,13 +175,12 @@ class RowReader {
     for (size_t done = 0; done < rows->size() && bytes_ < kMaxRowsBytes; ++done) {
       const size_t index = tail_ ? done : rows->size() - 1 - done;
       const Offset offset = part.from + static_cast<int64_t>(index);
-      rows_.push_back(
-          {{"partition", partition_names_[part.range]},
-           {"bucket", key.bucket.value},
-           {"offset", std::to_string(offset.value)},
-           {"time", batch.commit_timestamp().value},
-           {"change", change_word((*rows)[index].change)},
-           {"values", cells_json(call_.host, (*rows)[index].row, table_.schema.columns(), bytes_)}});
+      rows_.push_back({{"partition", partition_names_[part.range]},
+                       {"bucket", key.bucket.value},
+                       {"offset", std::to_string(offset.value)},
+                       {"time", batch.commit_timestamp().value},
+                       {"change", change_word((*rows)[index].change)},
+                       {"values", cells_json((*rows)[index].row, table_.schema.columns(), bytes_)}});
       if (tail_) cursor_.next[key] = offset.next();
     }
     co_return Status();

@@ -1,11 +1,11 @@
 #include "http/api/sql.h"
 
 #include <nlohmann/json.hpp>
-#include <sys/wait.h>
 
 #include "base/logging.h"
 #include "http/api/call.h"
-#include "http/api/child_process.h"
+#include "process/capture.h"
+#include "process/executable.h"
 #include "rpc/login_properties.h"
 
 namespace strom::http {
@@ -41,16 +41,14 @@ std::string query_input(const Host& host, const Request& request, const std::str
       .body;
 }
 
-Response query_crashed(const ChildOutput& child) {
-  const std::string end = WIFSIGNALED(child.wait_status)
-                              ? fmt::format("signal {}", WTERMSIG(child.wait_status))
-                              : fmt::format("exit status {}", WEXITSTATUS(child.wait_status));
+Response query_crashed(const process::Captured& child) {
+  const std::string end = (child.exit.signaled ? "" : "exit ") + child.exit.to_string();
   log_warn("http", "SQL query process failed end=\"{}\" stderr={:?}", end, child.errors);
   return error_response(
       500, fmt::format("the query process ended with {} and without a result; see the server log", end));
 }
 
-Response query_response(const ChildOutput& child, Millis elapsed) {
+Response query_response(const process::Captured& child, Millis elapsed) {
   Json result = Json::parse(child.output, nullptr, false);
   if (const Json& error = member(result, "error"); member(error, "message").is_string()) {
     const Json& kind = member(error, "kind");
@@ -60,7 +58,7 @@ Response query_response(const ChildOutput& child, Millis elapsed) {
                                                                 : 400,
                           member(error, "message").get<std::string>());
   }
-  if (child.wait_status != 0 || !member(result, "columns").is_array() || !member(result, "rows").is_array())
+  if (!child.exit.success() || !member(result, "columns").is_array() || !member(result, "rows").is_array())
     return query_crashed(child);
   for (Json& row : result["rows"]) {
     for (Json& cell : row) {
@@ -78,9 +76,7 @@ Response query_response(const ChildOutput& child, Millis elapsed) {
 Result<std::string> sql_executable(const Host& host) {
   if (!host.options.get(option::kHttpSqlEnabled))
     return make_error(ErrorCode::kInvalidConfig, "SQL queries are disabled by strom.http.sql.enabled");
-  const std::string& configured = host.options.get(option::kLakeExecutable);
-  if (!configured.empty()) return configured;
-  return host.find_strom_lake();
+  return process::find_strom_lake(host.options.get(option::kLakeExecutable));
 }
 
 async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& stop) {
@@ -103,9 +99,9 @@ async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& 
   const Millis timeout = host_.options.get(option::kHttpSqlTimeout);
   const async::Instant start = loop_.now();
   ++running_;
-  const auto child = co_await run_child(loop_, {*executable, "query"},
-                                        query_input(host_, request, member(body, "sql").get<std::string>()),
-                                        kMaxQueryOutputBytes, async::Deadline::after(loop_, timeout, &stop));
+  const auto child = co_await process::capture(
+      loop_, {*executable, "query"}, query_input(host_, request, member(body, "sql").get<std::string>()),
+      kMaxQueryOutputBytes, async::Deadline::after(loop_, timeout, &stop));
   --running_;
   if (child.ok()) co_return query_response(*child, std::chrono::duration_cast<Millis>(loop_.now() - start));
   if (stop.stop_requested()) co_return error_response(503, "the query was cancelled");

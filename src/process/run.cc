@@ -1,40 +1,22 @@
-#include "cli/child_process.h"
+#include "process/run.h"
 
 #include <algorithm>
 #include <array>
-#include <csignal>
-#include <fstream>
-#include <system_error>
 
-#include <fcntl.h>
 #include <poll.h>
-#include <spawn.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-namespace strom::app {
+#include "process/child.h"
 
-void Descriptor::reset(int fd) {
-  if (fd_ >= 0) ::close(fd_);
-  fd_ = fd;
-}
-
+namespace strom::process {
 namespace {
 
 using ChildClock = std::chrono::steady_clock;
 
 constexpr size_t kMaxChildLine = size_t{16} << 10;
-constexpr int kBackgroundNice = 10;
 constexpr int kBackgroundOomScore = 500;
 constexpr auto kChildGrace = std::chrono::seconds(2);
-// A grandchild may hold the pipes open, so their end does not always announce the exit.
+// Without a pidfd, only this interval reveals the exit of a child whose pipes a grandchild holds open.
 constexpr int kChildPollMs = 500;
-
-Error spawn_error(const ChildSpec& spec, int code) {
-  return make_error(ErrorCode::kLakeStorageNotConfigured, "failed to run {}: {}", spec.command.front(),
-                    std::generic_category().message(code));
-}
 
 class RunningChild {
  public:
@@ -46,7 +28,6 @@ class RunningChild {
   ChildOutcome kill();
 
  private:
-  bool has_exited() const;
   void exchange(int timeout_ms);
   // Returns whether there was anything.
   bool read_some(Descriptor& pipe, std::string& text) const;
@@ -54,57 +35,29 @@ class RunningChild {
 
   const ChildSpec& spec_;
   std::string_view unsent_;
-  pid_t pid_ = -1;
-  std::array<Descriptor, 3> pipes_;  // this process's ends of stdin, stdout and stderr
-  std::string errors_;               // an incomplete line
+  std::unique_ptr<Child> child_;
+  std::string errors_;  // an incomplete line
   std::optional<ChildClock::time_point> kill_at_;
   bool stopping_ = false;
   ChildOutcome outcome_;
 };
 
 Status RunningChild::spawn() {
-  std::array<Descriptor, 3> theirs;
-  for (size_t fd = 0; fd < pipes_.size(); ++fd) {
-    std::array<int, 2> ends{};
-    if (::pipe2(ends.data(), O_CLOEXEC) != 0) return spawn_error(spec_, errno);
-    pipes_[fd].reset(ends[fd == 0 ? 1 : 0]);
-    theirs[fd].reset(ends[fd == 0 ? 0 : 1]);
-    ::fcntl(pipes_[fd].get(), F_SETFL, O_NONBLOCK);
+  auto started =
+      Child::start({.command = spec_.command,
+                    .input = Stream::kPipe,
+                    .output = Stream::kPipe,
+                    .errors = Stream::kPipe,
+                    .group = Group::kOwn,
+                    .low_priority = spec_.background,
+                    .oom_score = spec_.background ? std::optional(kBackgroundOomScore) : std::nullopt});
+  if (!started.ok()) {
+    return make_error(ErrorCode::kLakeStorageNotConfigured, "failed to run {}: {}", spec_.command.front(),
+                      started.error().message);
   }
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  for (size_t fd = 0; fd < theirs.size(); ++fd)
-    posix_spawn_file_actions_adddup2(&actions, theirs[fd].get(), static_cast<int>(fd));
-  posix_spawn_file_actions_addclosefrom_np(&actions, static_cast<int>(theirs.size()));
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t signals;
-  sigemptyset(&signals);
-  posix_spawnattr_setsigmask(&attributes, &signals);
-  sigfillset(&signals);
-  posix_spawnattr_setsigdefault(&attributes, &signals);
-  posix_spawnattr_setflags(&attributes,
-                           POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-  std::vector<std::string> words = spec_.command;
-  std::vector<char*> argv(words.size() + 1);
-  std::ranges::transform(words, argv.begin(), [](std::string& word) { return word.data(); });
-  // On Linux the priority belongs to the thread, and the child inherits it.
-  if (spec_.background && ::getpriority(PRIO_PROCESS, 0) < kBackgroundNice)
-    ::setpriority(PRIO_PROCESS, 0, kBackgroundNice);
-  const int failure = ::posix_spawn(&pid_, argv[0], &actions, &attributes, argv.data(), environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  if (failure != 0) return spawn_error(spec_, failure);
-  if (spec_.background) std::ofstream(fmt::format("/proc/{}/oom_score_adj", pid_)) << kBackgroundOomScore;
+  child_ = std::move(*started);
   if (spec_.timeout) kill_at_ = ChildClock::now() + *spec_.timeout;
   return {};
-}
-
-// Leaves the child a zombie, so that its ID still names its process group.
-bool RunningChild::has_exited() const {
-  siginfo_t info{};
-  return ::waitid(P_PID, static_cast<id_t>(pid_), &info, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-         info.si_pid != 0;
 }
 
 bool RunningChild::read_some(Descriptor& pipe, std::string& text) const {
@@ -129,29 +82,30 @@ void RunningChild::take_error_lines(bool last) {
 }
 
 void RunningChild::exchange(int timeout_ms) {
-  if (unsent_.empty() && !spec_.keep_input_open) pipes_[0].reset();
-  std::array<pollfd, 4> polled{{{unsent_.empty() ? -1 : pipes_[0].get(), POLLOUT, 0},
-                                {pipes_[1].get(), POLLIN, 0},
-                                {pipes_[2].get(), POLLIN, 0},
-                                {stopping_ ? -1 : spec_.stop_fd, POLLIN, 0}}};
+  if (unsent_.empty() && !spec_.keep_input_open) child_->input().reset();
+  std::array<pollfd, 5> polled{{{unsent_.empty() ? -1 : child_->input().get(), POLLOUT, 0},
+                                {child_->output().get(), POLLIN, 0},
+                                {child_->errors().get(), POLLIN, 0},
+                                {stopping_ ? -1 : spec_.stop_fd, POLLIN, 0},
+                                {child_->exit_descriptor(), POLLIN, 0}}};
   if (::poll(polled.data(), polled.size(), timeout_ms) <= 0) return;
   if (polled[0].revents != 0) {
-    const ssize_t sent = ::write(pipes_[0].get(), unsent_.data(), unsent_.size());
+    const ssize_t sent = ::write(child_->input().get(), unsent_.data(), unsent_.size());
     if (sent >= 0) unsent_.remove_prefix(static_cast<size_t>(sent));
     if (sent < 0 && errno != EAGAIN && errno != EINTR) unsent_ = {};
   }
-  if (polled[1].revents != 0) read_some(pipes_[1], outcome_.output);
-  if (polled[2].revents != 0 && read_some(pipes_[2], errors_)) take_error_lines(false);
+  if (polled[1].revents != 0) read_some(child_->output(), outcome_.output);
+  if (polled[2].revents != 0 && read_some(child_->errors(), errors_)) take_error_lines(false);
   if (polled[3].revents != 0) {
     stopping_ = true;
-    pipes_[0].reset();
+    child_->input().reset();
     kill_at_ = ChildClock::now() + (spec_.keep_input_open ? kChildGrace : std::chrono::seconds(0));
   }
 }
 
 ChildOutcome RunningChild::wait() {
-  while (!has_exited()) {
-    int64_t wait_ms = pipes_[1].get() < 0 && pipes_[2].get() < 0 ? 2 : kChildPollMs;
+  while (child_->running()) {
+    int64_t wait_ms = child_->output().get() < 0 && child_->errors().get() < 0 ? 2 : kChildPollMs;
     if (kill_at_) {
       const auto left = std::chrono::ceil<std::chrono::milliseconds>(*kill_at_ - ChildClock::now()).count();
       outcome_.timed_out = left <= 0;
@@ -160,15 +114,11 @@ ChildOutcome RunningChild::wait() {
     }
     exchange(static_cast<int>(wait_ms));
   }
-  ::kill(-pid_, SIGKILL);
-  int status = 0;
-  while (::waitpid(pid_, &status, 0) < 0 && errno == EINTR) {
-  }
-  read_some(pipes_[1], outcome_.output);
-  read_some(pipes_[2], errors_);
+  child_->kill();
+  outcome_.exit = child_->wait().to_string();
+  read_some(child_->output(), outcome_.output);
+  read_some(child_->errors(), errors_);
   take_error_lines(true);
-  outcome_.exit = WIFSIGNALED(status) ? fmt::format("signal {}", WTERMSIG(status))
-                                      : fmt::format("status {}", WEXITSTATUS(status));
   return std::move(outcome_);
 }
 
@@ -179,8 +129,11 @@ Result<std::string> RunningChild::ask(std::string_view request, std::chrono::mil
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - ChildClock::now()).count();
     if (left <= 0) return Error{ErrorCode::kRequestTimeOut, {}};
     if (outcome_.output.size() >= spec_.max_output) return Error{ErrorCode::kRecordTooLarge, {}};
-    if (stopping_ || pipes_[1].get() < 0) return Error{ErrorCode::kNetwork, {}};
+    if (stopping_ || child_->output().get() < 0) return Error{ErrorCode::kNetwork, {}};
+    const bool exited = !child_->running();
+    const size_t received = outcome_.output.size();
     exchange(static_cast<int>(std::min<int64_t>(left, kChildPollMs)));
+    if (exited && outcome_.output.size() == received) return Error{ErrorCode::kNetwork, {}};
   }
   unsent_ = {};
   return std::exchange(outcome_.output, {});
@@ -226,4 +179,4 @@ Result<ChildOutcome> run_child(const ChildSpec& spec) {
   return child.wait();
 }
 
-}  // namespace strom::app
+}  // namespace strom::process

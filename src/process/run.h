@@ -1,4 +1,5 @@
-// Runs a child process that gets one message on its standard input. Blocks; any thread.
+// Runs a child process that is spoken to over pipes. The calls block; any thread. The process must ignore
+// SIGPIPE, since the child may exit without reading its input.
 #pragma once
 
 #include <chrono>
@@ -10,24 +11,10 @@
 
 #include "base/result.h"
 
-namespace strom::app {
-
-// An owned file descriptor; -1 is none.
-class Descriptor {
- public:
-  explicit Descriptor(int fd = -1) : fd_(fd) {}
-  Descriptor(const Descriptor&) = delete;
-  Descriptor& operator=(const Descriptor&) = delete;
-  ~Descriptor() { reset(); }
-  int get() const { return fd_; }
-  void reset(int fd = -1);
-
- private:
-  int fd_;
-};
+namespace strom::process {
 
 struct ChildSpec {
-  std::vector<std::string> command;  // the first word is a path
+  std::vector<std::string> command;
   std::string input;
   bool keep_input_open = false;  // the child exits when it closes, so it cannot outlive this process
   bool background = false;       // low CPU priority, and the first choice of the OOM killer
@@ -44,8 +31,8 @@ struct ChildOutcome {
   bool timed_out = false;
 };
 
-// The child has its own process group, which is killed at the end, and inherits no other file descriptors.
-// With `background`, the calling thread keeps the low priority. kLakeStorageNotConfigured: it did not start.
+// The child has its own process group, which is killed at the end. kLakeStorageNotConfigured means that it
+// did not start.
 Result<ChildOutcome> run_child(const ChildSpec& spec);
 
 // A child like those of run_child() that stays, and answers each line of input with one line. It is killed
@@ -65,4 +52,4 @@ class ResidentChild {
   std::unique_ptr<Process> process_;
 };
 
-}  // namespace strom::app
+}  // namespace strom::process

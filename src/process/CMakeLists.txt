@@ -1,0 +1,1 @@
+strom_module(process DEPS base async)
