@@ -2,10 +2,12 @@
 // The message of an Error says what was expected, what was found, where, and what the user can do.
 #pragma once
 
+#include <new>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
-#include <variant>
+#include <variant>  // for code that relies on this header to include it
 
 #include "base/check.h"
 #include "base/error_code.h"
@@ -23,33 +25,80 @@ template <class... Args>
   return Error{code, fmt::format(format, std::forward<Args>(args)...)};
 }
 
+namespace internal_result {
+// These abort like STROM_CHECK. They are out of line, so that the accessors stay small.
+[[noreturn]] void no_value(const Error& error);
+[[noreturn]] void no_error();
+}  // namespace internal_result
+
+// The state is a plain union, because a std::variant per result type makes every file slower to compile.
 template <class T>
 class [[nodiscard]] Result {
  public:
   using value_type = T;
 
-  Result(T value) : state_(std::in_place_index<0>, std::move(value)) {}      // NOLINT: implicit on purpose
-  Result(Error error) : state_(std::in_place_index<1>, std::move(error)) {}  // NOLINT: implicit on purpose
+  Result(T value) : value_(std::move(value)), ok_(true) {}       // NOLINT: implicit on purpose
+  Result(Error error) : error_(std::move(error)), ok_(false) {}  // NOLINT: implicit on purpose
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+      : ok_(other.ok_) {
+    if (ok_) {
+      ::new (static_cast<void*>(&value_)) T(other.value_);
+    } else {
+      ::new (&error_) Error(other.error_);
+    }
+  }
+  Result(Result&& other) noexcept : ok_(other.ok_) {
+    if (ok_) {
+      ::new (static_cast<void*>(&value_)) T(std::move(other.value_));
+    } else {
+      ::new (&error_) Error(std::move(other.error_));
+    }
+  }
+  // Taking a copy first makes it safe to assign a result that this one owns.
+  Result& operator=(Result other) noexcept {
+    this->~Result();
+    return *::new (this) Result(std::move(other));
+  }
+  ~Result() {
+    if (ok_) {
+      value_.~T();
+    } else {
+      error_.~Error();
+    }
+  }
 
-  bool ok() const { return state_.index() == 0; }
+  bool ok() const { return ok_; }
   explicit operator bool() const { return ok(); }
 
-  T& value() & { return check(), std::get<0>(state_); }
-  const T& value() const& { return check(), std::get<0>(state_); }
-  T&& value() && { return check(), std::get<0>(std::move(state_)); }
+  T& value() & { return check(), value_; }
+  const T& value() const& { return check(), value_; }
+  T&& value() && { return check(), std::move(value_); }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
   T&& operator*() && { return std::move(*this).value(); }
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
 
-  const Error& error() const& { return std::get<1>(state_); }
-  Error&& error() && { return std::get<1>(std::move(state_)); }
-  ErrorCode code() const { return ok() ? ErrorCode::kNone : error().code; }
+  const Error& error() const& { return check_error(), error_; }
+  Error&& error() && { return check_error(), std::move(error_); }
+  ErrorCode code() const { return ok() ? ErrorCode::kNone : error_.code; }
 
  private:
-  void check() const { STROM_CHECK(ok(), "value of a failed result: {}", std::get<1>(state_).message); }
-  std::variant<T, Error> state_;
+  void check() const {
+    if (!ok_) [[unlikely]]
+      internal_result::no_value(error_);
+  }
+  void check_error() const {
+    if (ok_) [[unlikely]]
+      internal_result::no_error();
+  }
+
+  union {
+    T value_;
+    Error error_;
+  };
+  bool ok_;
 };
 
 template <>
@@ -62,7 +111,10 @@ class [[nodiscard]] Result<void> {
 
   bool ok() const { return !error_; }
   explicit operator bool() const { return ok(); }
-  void value() const { STROM_CHECK(ok(), "value of a failed result: {}", error_->message); }
+  void value() const {
+    if (!ok()) [[unlikely]]
+      internal_result::no_value(*error_);
+  }
   const Error& error() const& { return *error_; }
   Error&& error() && { return *std::move(error_); }
   ErrorCode code() const { return ok() ? ErrorCode::kNone : error_->code; }

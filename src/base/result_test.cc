@@ -1,6 +1,8 @@
 #include "base/result.h"
 
+#include <algorithm>
 #include <memory>
+#include <random>
 
 #include <gtest/gtest.h>
 
@@ -31,6 +33,32 @@ TEST(Result, TryYieldsTheValueOrReturnsTheError) {
   EXPECT_EQ(failed.error().message, "expected a digit, found 'x'");
   EXPECT_TRUE(only_digits("0123").ok());
   EXPECT_FALSE(only_digits("01a3").ok());
+}
+
+// Copies, moves and assignments between all states keep the content, and destroy every value exactly once.
+TEST(Result, CopiesAndMovesLikeAValue) {
+  using Shared = Result<std::shared_ptr<int>>;
+  static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
+  const auto value = std::make_shared<int>(7);
+  const Error error{ErrorCode::kStorage, std::string(100, 'e')};
+  std::vector<Shared> results(4, Shared(error));
+  std::vector<bool> holds(4, false);
+  std::mt19937 random(1);
+  for (int step = 0; step < 1000; ++step) {
+    const size_t from = random() % 4;
+    const size_t to = random() % 4;
+    if (const auto kind = random() % 4; kind < 2) {
+      results[to] = kind == 0 ? Shared(value) : Shared(error);
+      holds[to] = kind == 0;
+    } else {
+      Shared copy = results[from];
+      results[to] = kind == 2 ? results[from] : std::move(copy);
+      holds[to] = holds[from];
+    }
+    ASSERT_EQ(results[to].ok(), holds[to]);
+    ASSERT_TRUE(holds[to] ? *results[to] == value : results[to].error().message == error.message);
+    ASSERT_EQ(value.use_count(), 1 + std::ranges::count(holds, true));
+  }
 }
 
 // Values that can only be moved go through a Result and STROM_TRY.
