@@ -17,6 +17,8 @@ set(CMAKE_CXX_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 
+option(STROM_QUICK_BUILD "Compile control code at -O1, which shortens the build (cmake/module.cmake)" OFF)
+
 find_program(STROM_CCACHE ccache)
 if(STROM_CCACHE)
   # A clone in another folder hits the same cache: paths are taken relative to the source directory, and the working
@@ -26,7 +28,7 @@ if(STROM_CCACHE)
 endif()
 
 add_compile_options(-Wall -Wextra -Werror -Wno-missing-field-initializers -Wno-gnu-statement-expression
-                    -fno-omit-frame-pointer -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
+                    -fno-omit-frame-pointer -fstack-protector-strong -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$")
   set(STROM_X86_64 ON)
   add_compile_options(-msse4.2)
@@ -36,7 +38,7 @@ endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Debug")
   add_compile_options(-gline-tables-only)
 endif()
-add_link_options(-Wl,--gc-sections)
+add_link_options(-Wl,--gc-sections -Wl,-z,relro,-z,now)
 find_program(STROM_MOLD mold)
 if(STROM_MOLD)
   add_link_options(-fuse-ld=mold)

@@ -16,7 +16,7 @@ pkg_check_modules(strom_pc_lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(strom_pc_isal REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(strom_pc_jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 
-# The presets name the source that tools/setup downloads; a plain `cmake` uses the distribution's library.
+# The preset `optimized` names the source that tools/fetch_rocksdb downloads; other builds use the distribution's library.
 set(STROM_ROCKSDB_SOURCE "" CACHE PATH "Source directory of RocksDB 7.8 to build, instead of using an installed RocksDB")
 if(NOT STROM_ROCKSDB_SOURCE)
   find_package(RocksDB CONFIG QUIET)
@@ -25,7 +25,7 @@ endif()
 if(NOT RocksDB_FOUND)
   if(NOT EXISTS ${STROM_ROCKSDB_SOURCE}/CMakeLists.txt)
     message(FATAL_ERROR "RocksDB not found, neither installed nor as source in ${STROM_ROCKSDB_SOURCE}: install its "
-                        "development package, set STROM_ROCKSDB_SOURCE, or run ./dev setup")
+                        "development package, set STROM_ROCKSDB_SOURCE, or run tools/fetch_rocksdb")
   endif()
   add_subdirectory(${PROJECT_SOURCE_DIR}/cmake/rocksdb)
 endif()

@@ -1,10 +1,14 @@
-# strom_unity(TARGET [APART file...] [OWN name...]): compiles many files of the target as one translation unit, which
-# parses the headers and instantiates their templates once. The preset `debug` compiles each file alone, for clang-tidy.
+# strom_unity(TARGET [CONTROL] [UNITS "dir..."...] [DATA_UNITS "dir..."...] [APART file...] [OWN name...]): compiles the
+# target as one translation unit, which parses the headers and instantiates their templates once. The preset `debug`
+# compiles each file alone, for clang-tidy.
 #
-# File-local names must then be unique in the target. OWN lists names that several files define for themselves and that no
-# header uses; APART lists files that are compiled alone.
+# Each argument of UNITS and DATA_UNITS names subdirectories that form a unit of their own. File-local names must be unique in
+# a unit. OWN lists names that several files define for themselves and that no header uses; APART lists files that are
+# compiled alone.
+#
+# CONTROL marks a target that rows do not pass through. STROM_QUICK_BUILD compiles it at -O1, except for its DATA_UNITS.
 function(strom_unity target)
-  cmake_parse_arguments(arg "" "" "APART;OWN" ${ARGN})
+  cmake_parse_arguments(arg "CONTROL" "" "UNITS;DATA_UNITS;APART;OWN" ${ARGN})
   if(CMAKE_BUILD_TYPE STREQUAL "Debug")
     return()
   endif()
@@ -12,10 +16,30 @@ function(strom_unity target)
   foreach(name IN LISTS arg_OWN)
     string(APPEND prologue "\n#define ${name} STROM_JOIN(${name}_, STROM_FILE)")
   endforeach()
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 20 UNITY_BUILD_UNIQUE_ID STROM_FILE
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP UNITY_BUILD_UNIQUE_ID STROM_FILE
                         UNITY_BUILD_CODE_BEFORE_INCLUDE "${prologue}")
   set_source_files_properties(${arg_APART} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  get_target_property(sources ${target} SOURCES)
+  set_source_files_properties(${sources} PROPERTIES UNITY_GROUP rest)
+  foreach(unit IN LISTS arg_UNITS arg_DATA_UNITS)
+    string(REPLACE " " "|" directories "${unit}")
+    string(REPLACE " " "_" group "${unit}")
+    set(members ${sources})
+    list(FILTER members INCLUDE REGEX "/(${directories})/[^/]*$")
+    set_source_files_properties(${members} PROPERTIES UNITY_GROUP ${group})
+    # An option on a member would take it out of the unit, so it is set on the file that CMake generates.
+    if(STROM_QUICK_BUILD AND unit IN_LIST arg_DATA_UNITS)
+      set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${group}_cxx.cxx
+                                  PROPERTIES COMPILE_OPTIONS -O3)
+    endif()
+  endforeach()
+  if(STROM_QUICK_BUILD AND arg_CONTROL)
+    target_compile_options(${target} PRIVATE -O1)
+  endif()
 endfunction()
+
+# Executables link these first: of an inline function the linker keeps the first copy, which should be a fully optimized one.
+set(STROM_DATA_PATH_LIBRARIES strom_base strom_async strom_format strom_rpc)
 
 # strom_test_code(TARGET [header...]): test code is compiled without optimization, with GoogleTest and the given headers
 # precompiled. The library under test keeps its flags.
@@ -34,9 +58,9 @@ endfunction()
 
 # strom_module(NAME DEPS module... LIBS target...): library strom_NAME from *.cc, and strom_NAME_test from *_test.cc.
 # Test support shared between modules is in *_testing.{h,cc} and in the files named by SIMULATOR: it goes into
-# strom_NAME_testing, which only tests link. APART and OWN are those of strom_unity. TEST_HEADERS are precompiled for the tests.
+# strom_NAME_testing, which only tests link. TEST_HEADERS are precompiled for the tests. The other options go to strom_unity.
 function(strom_module name)
-  cmake_parse_arguments(arg "" "" "DEPS;LIBS;APART;OWN;SIMULATOR;TEST_HEADERS" ${ARGN})
+  cmake_parse_arguments(arg "CONTROL" "" "DEPS;LIBS;UNITS;DATA_UNITS;APART;OWN;SIMULATOR;TEST_HEADERS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cc)
   set(tests ${sources})
   set(testing ${sources})
@@ -48,7 +72,11 @@ function(strom_module name)
   list(TRANSFORM arg_DEPS PREPEND strom_)
 
   add_library(strom_${name} STATIC ${sources})
-  strom_unity(strom_${name} APART ${arg_APART} OWN ${arg_OWN})
+  set(control)
+  if(arg_CONTROL)
+    set(control CONTROL)
+  endif()
+  strom_unity(strom_${name} ${control} UNITS ${arg_UNITS} DATA_UNITS ${arg_DATA_UNITS} APART ${arg_APART} OWN ${arg_OWN})
   target_include_directories(strom_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/src>
                              $<BUILD_INTERFACE:${PROJECT_BINARY_DIR}/src> $<INSTALL_INTERFACE:include/strom>)
   target_link_libraries(strom_${name} PUBLIC ${arg_DEPS} ${arg_LIBS})

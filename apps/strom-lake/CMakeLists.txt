@@ -2,8 +2,9 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 pkg_check_modules(strom_pc_libedit REQUIRED IMPORTED_TARGET libedit)
 add_executable(strom-lake ${sources})
-strom_unity(strom-lake)
-target_link_libraries(strom-lake PRIVATE strom_cli strom_tier strom_query PkgConfig::strom_pc_libedit)
+strom_unity(strom-lake CONTROL)
+target_link_libraries(strom-lake PRIVATE ${STROM_DATA_PATH_LIBRARIES} strom_cli strom_tier strom_query
+                      PkgConfig::strom_pc_libedit)
 if(NOT STROM_SANITIZE)
   target_link_libraries(strom-lake PRIVATE PkgConfig::strom_pc_jemalloc)
 endif()

@@ -2,15 +2,16 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc */*.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|/main)\\.cc$")
 add_library(strom_app STATIC ${sources})
-strom_unity(strom_app OWN Arguments Kind Run kPause)
+strom_unity(strom_app CONTROL UNITS "bench dump migrate" OWN Arguments Kind Run kPause)
 target_link_libraries(strom_app PUBLIC strom_cli strom_server strom_http strom_proxy)
 
 add_executable(strom main.cc)
+strom_unity(strom CONTROL)
 set_target_properties(strom PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 # The archive bundles libraries in lib/strom. DT_RPATH, unlike DT_RUNPATH, also applies to their dependencies.
 set_target_properties(strom PROPERTIES INSTALL_RPATH "$ORIGIN/../lib/strom" BUILD_WITH_INSTALL_RPATH ON)
 target_link_options(strom PRIVATE -Wl,--disable-new-dtags)
-target_link_libraries(strom PRIVATE strom_app)
+target_link_libraries(strom PRIVATE ${STROM_DATA_PATH_LIBRARIES} strom_log strom_kv strom_replica strom_app)
 if(NOT STROM_SANITIZE) # sanitizers need their own allocator
   target_link_libraries(strom PRIVATE PkgConfig::strom_pc_jemalloc)
 endif()

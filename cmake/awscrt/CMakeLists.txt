@@ -12,7 +12,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 # Hashing and encryption run in libcrypto, so a higher optimization level would only cost build time.
 set(CMAKE_C_FLAGS_RELEASE "-O1 -DNDEBUG -ffunction-sections -fdata-sections")
-add_compile_options(-w -ffile-prefix-map=${AWSCRT_SOURCE}=awscrt)
+add_compile_options(-w -fstack-protector-strong -ffile-prefix-map=${AWSCRT_SOURCE}=awscrt)
 list(APPEND CMAKE_MODULE_PATH ${AWSCRT_SOURCE}/aws-c-common/cmake)
 include(AwsFindPackage)
 

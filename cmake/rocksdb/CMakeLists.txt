@@ -1,5 +1,5 @@
-# RocksDB, built from the source that tools/setup downloads. Debian's library has assertions enabled, which makes random
-# puts a quarter more expensive. The flags are the same in all presets; sanitizers cover Strom's code only.
+# RocksDB, built from the source that tools/fetch_rocksdb downloads. Debian's library has assertions enabled, which makes
+# random puts a quarter more expensive. Sanitizers cover Strom's code only.
 set(ROCKSDB_SOURCE ${STROM_ROCKSDB_SOURCE})
 
 # These are its options, whether it calls them option() or keeps them in the cache.
@@ -27,7 +27,7 @@ set(CMAKE_CXX_FLAGS_DEBUG "${CMAKE_CXX_FLAGS_RELEASE}")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "${CMAKE_CXX_FLAGS_RELEASE} -DROCKSDB_USE_RTTI")
 set(CMAKE_CXX_STANDARD 17)
 set_directory_properties(PROPERTIES
-  COMPILE_OPTIONS "-w;-O2;-DNDEBUG;-ffunction-sections;-fdata-sections;-ffile-prefix-map=${PROJECT_SOURCE_DIR}=." LINK_OPTIONS "")
+  COMPILE_OPTIONS "-w;-O2;-DNDEBUG;-fstack-protector-strong;-ffunction-sections;-fdata-sections;-ffile-prefix-map=${PROJECT_SOURCE_DIR}=." LINK_OPTIONS "")
 add_subdirectory(${ROCKSDB_SOURCE} ${PROJECT_BINARY_DIR}/rocksdb EXCLUDE_FROM_ALL)
 # It puts ccache before every compiler, also where ours has it already: then nothing is cached.
 set_property(GLOBAL PROPERTY RULE_LAUNCH_COMPILE)

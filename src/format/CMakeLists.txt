@@ -1,4 +1,4 @@
-strom_module(format DEPS base model APART key/key_encoder.cc OWN corrupt kLengthSize kSlotSize kVersion read_field
+strom_module(format DEPS base model UNITS arrow APART key/key_encoder.cc OWN corrupt kLengthSize kSlotSize kVersion read_field
              LIBS PkgConfig::strom_pc_zstd PkgConfig::strom_pc_lz4)
 
 # Arrow's IPC metadata is flatbuffers; the reader of arrow/message.fbs is generated into the build directory. Of the

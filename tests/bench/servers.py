@@ -14,10 +14,10 @@ import time
 import search_path  # noqa: F401
 
 from cluster import runs
-from server import Server
+from server import BINARY, Server
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-STROM = ROOT / "build/release/strom"
+STROM = pathlib.Path(BINARY)
 RESULTS = ROOT / "build/bench"
 GROWTH = RESULTS / "growth.json"  # by the names of the cases
 ORACLE = ROOT / "tests/compat/oracle/oracle"

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the server's CPU time per byte that TLS adds, against `openssl speed` for the same cipher. Prints a Markdown table.
 
-Needs an optimized build/release/strom (or $STROM_BIN), and measures best when nothing else runs. One server has a plaintext
+Run it through tools/optimized; it measures best when nothing else runs. One server has a plaintext
 and a TLS listener, which get the same requests in turn. Exits with 1 if a median misses the target.
 """
 
