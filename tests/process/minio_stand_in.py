@@ -8,24 +8,25 @@ import sys
 import threading
 import urllib.parse
 
-from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_backend_app
+from moto.moto_server.werkzeug_app import create_backend_app
 from werkzeug.serving import make_server
 from werkzeug.wsgi import get_input_stream
 
 # MinIO's AssumeRole needs no role, but moto's does.
 DEFAULT_ROLE = {"RoleArn": "arn:aws:iam::123456789012:role/strom", "RoleSessionName": "strom"}
 
-moto, one_at_a_time = DomainDispatcherApplication(create_backend_app), threading.Lock()
+s3, sts, one_at_a_time = create_backend_app("s3"), create_backend_app("sts"), threading.Lock()
 
 
 def application(request, start_response):
     """Serializes the requests, because moto's conditional writes are not atomic. A slow sender does not hold the lock."""
-    body = get_input_stream(request).read()
+    service, body = s3, get_input_stream(request).read()
     if (request["REQUEST_METHOD"], request["PATH_INFO"]) == ("POST", "/"):
+        service = sts
         body = urllib.parse.urlencode(DEFAULT_ROLE | dict(urllib.parse.parse_qsl(body.decode()))).encode()
     request |= {"wsgi.input": io.BytesIO(body), "CONTENT_LENGTH": str(len(body))}
     with one_at_a_time:
-        return moto(request, start_response)
+        return service(request, start_response)
 
 
 if __name__ == "__main__":

@@ -9,8 +9,11 @@ import pytest
 from cli import scan, strom, write
 from harness import poll
 from lake import FORMATS, TierWorker, create_lake_table, lake_options
+from minio_server import why_no_minio
 from s3_gate import Gate
 
+# The tests await the pause between two rounds. There is none if a round takes half the freshness, and the stand-in is slow.
+FRESHNESS = "2s" if why_no_minio() else "200ms"
 LAKE_COMMIT = rb"PUT \S*/(snapshot-\d+|v\d+\.metadata\.json)[ ?]"
 # The request at which a round is held, and whether the store has executed it by then.
 STEPS = {
@@ -36,7 +39,7 @@ class Rounds:
             "id",
             "--buckets",
             "2",
-            freshness="200ms",
+            freshness=FRESHNESS,
             properties={"table.datalake.auto-compaction": "false"},
         )
         self.worker = self.start_worker()
