@@ -118,7 +118,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} fails to upload log segments to remote storage."
-          manual: docs/remote-log.md#failures
+          manual: docs/remote-storage.md#failures
 
       - alert: StromRemoteStorageNotShared
         expr: fluss_tabletserver_remoteLogUnsharedServerCount > 0
@@ -126,7 +126,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has paused uploads because other servers do not see its remote.data.dir."
-          manual: docs/remote-log.md#failures
+          manual: docs/remote-storage.md#failures
 
       - alert: StromCertificateExpiring
         expr: fluss_tabletserver_tls_certificateExpiryTime - time() < 14 * 86400

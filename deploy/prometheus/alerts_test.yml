@@ -223,7 +223,7 @@ tests:
           - exp_labels: { job: strom, instance: "a:9249", severity: warning }
             exp_annotations:
               summary: "a:9249 fails to upload log segments to remote storage."
-              manual: docs/remote-log.md#failures
+              manual: docs/remote-storage.md#failures
 
   - name: StromRemoteStorageNotShared
     interval: 1m
@@ -238,7 +238,7 @@ tests:
           - exp_labels: { job: strom, instance: "a:9249", severity: warning }
             exp_annotations:
               summary: "a:9249 has paused uploads because other servers do not see its remote.data.dir."
-              manual: docs/remote-log.md#failures
+              manual: docs/remote-storage.md#failures
 
   - name: StromCertificateExpiring
     interval: 1m

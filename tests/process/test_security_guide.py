@@ -1,4 +1,4 @@
-"""Runs the commands of docs/security.md as they are, except for ports."""
+"""Runs the commands of docs/security.md as they are, except for ports and the path of the installed files."""
 
 import os
 import pathlib
@@ -20,7 +20,7 @@ def run_section(title, directory, ports=None):
     script = "".join(re.findall(r"```sh\n(.*?)```", section, re.S)).replace("authorizer.enabled", DISK)
     ports = {port: free_port() for port in re.findall(r"\b9[12]\d\d\b", script)} | (ports or {})
     script = re.sub(r"\b\d{4}\b", lambda number: str(ports.get(number[0], number[0])), script)
-    (directory / "deploy").symlink_to(ROOT / "deploy")
+    script = script.replace("/usr/share/strom/", f"{ROOT}/deploy/")
     inherited = {name: value for name, value in os.environ.items() if not name.startswith(("STROM_", "XDG_"))}
     variables = {**inherited, "PATH": f"{pathlib.Path(BINARY).parent}:{os.environ['PATH']}", "HOME": str(directory)}
     with (directory / "output").open("w") as output:

@@ -1,5 +1,5 @@
 // The rules of `strom doctor`: pure functions from what the cluster reports to findings.
-// docs/operations/doctor.md lists them.
+// docs/decisions/0042-doctor-and-drill.md lists them.
 #pragma once
 
 #include <map>
