@@ -3,28 +3,28 @@
 
 import html
 import math
-import pathlib
 
-DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
-# By peer: section and workload in the page, and the label in the chart.
+import page
+
+# By peer: group and workload in the page, and the label in the chart.
 HEADLINES = {
     "Apache Fluss": [
-        ("Log tables", "Append, CPU time per GB", "Append, CPU time"),
-        ("Log tables", "Scan, CPU time per GB", "Scan, CPU time"),
-        ("Primary-key tables", "Update", "Update, CPU time"),
-        ("Primary-key tables", "Batched lookup", "Lookup, CPU time"),
-        ("Primary-key tables", "Prefix lookup", "Prefix lookup, CPU time"),
-        ("Primary-key tables", "Full scan", "Primary-key scan, CPU time"),
-        ("Startup, memory and connections", "Single-row appends", "Small appends, CPU time"),
-        ("Startup, memory and connections", "Idle memory", "Idle memory"),
-        ("Clusters", "Failover time", "Failover time"),
-        ("Remote storage", "Upload, CPU time per GB", "Upload to S3, CPU time"),
+        (page.LOG, "Append, CPU time per GB", "Append, CPU time"),
+        (page.LOG, "Scan, CPU time per GB", "Scan, CPU time"),
+        (page.KEYED, "Update", "Update, CPU time"),
+        (page.KEYED, "Batched lookup", "Lookup, CPU time"),
+        (page.KEYED, "Prefix lookup", "Prefix lookup, CPU time"),
+        (page.KEYED, "Full scan", "Primary-key scan, CPU time"),
+        (page.SERVER, "Single-row appends", "Small appends, CPU time"),
+        (page.SERVER, "Idle memory", "Idle memory"),
+        (page.CLUSTER, "Failover time", "Failover time"),
+        (page.REMOTE, "Upload, CPU time per GB", "Upload to S3, CPU time"),
     ],
     "Apache Kafka": [
-        ("Kafka", "Append, CPU time per GB", "Append, CPU time"),
-        ("Kafka", "Scan, CPU time per GB", "Scan, CPU time"),
-        ("Kafka", "End-to-end latency", "End-to-end latency"),
-        ("Kafka", "Memory after the workloads", "Memory under load"),
+        (page.KAFKA, "Append, CPU time per GB", "Append, CPU time"),
+        (page.KAFKA, "Scan, CPU time per GB", "Scan, CPU time"),
+        (page.KAFKA, "End-to-end latency", "End-to-end latency"),
+        (page.KAFKA, "Memory after the workloads", "Memory under load"),
     ],
 }
 WIDTH, ROW, LEFT, RIGHT = 720, 22, 200, 60
@@ -32,10 +32,9 @@ TICKS = (0.1, 0.3, 1, 3, 10, 30, 100)
 BETTER, WORSE = "#1a7f5a", "#c2410c"
 
 
-def ratio(page, section, workload):
-    lines = page.partition(f"\n## {section}\n")[2].partition("\n## ")[0].splitlines()
-    row = next(line for line in lines if line.startswith(f"| {workload}"))
-    return float(row.split("|")[4].replace(",", "").replace("×", ""))
+def ratio(markdown, group, workload):
+    row = next(line for line in page.find_group(markdown, group)[1].splitlines() if line.startswith(f"| {workload}"))
+    return float(row.split("|")[4].split()[0].replace(",", ""))
 
 
 def x_of(value):
@@ -54,14 +53,14 @@ def bar(y, label, value):
     yield text(end + 5, y, f"{value:.3g} ×")
 
 
-def draw(page):
+def draw(markdown):
     y, bars = 30, []
     for peer, figures in HEADLINES.items():
         y += ROW + 6
         bars.append(text(12, y, f"Against {peer}", 'font-weight="bold"'))
-        for section, workload, label in figures:
+        for group, workload, label in figures:
             y += ROW
-            bars += bar(y, label, ratio(page, section, workload))
+            bars += bar(y, label, ratio(markdown, group, workload))
     height = y + 44
     lines = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" font-family="sans-serif" font-size="13">',
@@ -75,7 +74,7 @@ def draw(page):
 
 
 def write():
-    (DOCS / "performance.svg").write_text(draw((DOCS / "performance.md").read_text()))
+    page.PERFORMANCE.with_suffix(".svg").write_text(draw(page.PERFORMANCE.read_text()))
 
 
 if __name__ == "__main__":

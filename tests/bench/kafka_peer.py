@@ -2,7 +2,6 @@
 """Runs equal log workloads on Strom and on one Apache Kafka broker, each with its own performance tools."""
 
 import argparse
-import datetime
 import hashlib
 import os
 import pathlib
@@ -20,11 +19,10 @@ from server import free_port
 POM = servers.ROOT / "tests/bench/kafka/pom.xml"
 RECORD_BYTES, BATCH_BYTES, LATENCY_RECORDS = 200, 1_000_000, 10_000
 FIGURES = [
-    ("in_cpu_s_per_gb", "Append, CPU time per GB", "s", False, "1 ×"),
-    ("out_cpu_s_per_gb", "Scan, CPU time per GB", "s", False, ""),
-    ("latency_ms", "End-to-end latency, Strom's p50 and Kafka's mean", "ms", False, ""),
-    ("idle_mb", "Memory after startup", "MB", False, ""),
-    ("loaded_mb", "Memory after the workloads", "MB", False, ""),
+    ("in_cpu_s_per_gb", "Append, CPU time per GB", "s", False),
+    ("out_cpu_s_per_gb", "Scan, CPU time per GB", "s", False),
+    ("latency_ms", "End-to-end latency, Strom's p50 and Kafka's mean", "ms", False),
+    ("loaded_mb", "Memory after the workloads", "MB", False),
 ]
 
 
@@ -121,7 +119,7 @@ def measure(kind, records):
         server = kind(directory)
         try:
             server.start()
-            figures = {"idle_mb": server.memory_mb()}
+            figures = {}
             server.append("warm", records)
             server.scan("warm", records)
             server.latency("warmer")
@@ -144,13 +142,10 @@ def main():
     records = arguments.mb * 1_000_000 // RECORD_BYTES
     rounds = [[measure(kind, records) for kind in (Strom, Kafka)] for _ in range(arguments.rounds)]
     ours, theirs = zip(*rounds, strict=True)
-    table = page.HEADER.replace("Fluss", "Kafka") + "\n".join(page.row(figure, ours, theirs, {}) for figure in FIGURES)
-    command = f"./dev bench kafka --mb {arguments.mb} --rounds {arguments.rounds}"
-    text = f"{table}\n\nMeasured on {datetime.date.today()} with `{command}`."
-    print(text)
+    rows = [page.row(figure, ours, theirs, {}) for figure in FIGURES]
+    print(page.table(rows))
     if arguments.write:
-        path = servers.ROOT / "docs/performance.md"
-        path.write_text(page.with_kafka(path.read_text(), text))
+        page.write_run("./dev bench kafka", {page.KAFKA: rows}, len(rounds), f"with `--mb {arguments.mb}`, on {page.machine()}")
 
 
 if __name__ == "__main__":

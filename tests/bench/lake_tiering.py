@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Tiers the same tables with `strom tier` and with Fluss's Flink job 0.9.1, and prints Markdown tables.
 
-Needs build/release/strom and strom-lake, and measures best when nothing else runs.
+Needs build/optimized/strom and strom-lake, and measures best when nothing else runs.
 """
 
 import argparse
@@ -14,6 +14,7 @@ import time
 
 import search_path  # noqa: F401
 
+import page
 import servers
 
 import cli
@@ -118,10 +119,9 @@ def compare(server, lake_format, files):
             theirs[keyed] = cost_of(server, f"flink_{keyed}", flink.process.pid)
     for keyed in (False, True):
         ours = strom_cost(server, f"strom_{keyed}", keyed, files["usual"])
-        yield (
-            f"| {lake_format.title()}, {'primary-key' if keyed else 'log'} table | {ours[0]:.1f} | {theirs[keyed][0]:.1f} | "
-            f"{theirs[keyed][0] / ours[0]:.1f} | {ours[1]:.0f} | {theirs[keyed][1]:.0f} | {theirs[keyed][1] / ours[1]:.1f} |"
-        )
+        title = f"{lake_format.title()} {'primary-key' if keyed else 'log'} table"
+        yield page.cost_row(f"{title}, CPU time", "s", ours[0], theirs[keyed][0])
+        yield page.cost_row(f"{title}, peak memory", "MiB", ours[1], theirs[keyed][1])
 
 
 def worst_lag_s(server, path):
@@ -140,7 +140,9 @@ def worst_lag_s(server, path):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=int, default=2_000_000)
-    rows = parser.parse_args().rows
+    parser.add_argument("--write", action="store_true", help="also put the comparison into docs/performance.md")
+    arguments = parser.parse_args()
+    rows = arguments.rows
     comparison, others = [], []
     with tempfile.TemporaryDirectory(prefix="strom-bench.") as name:
         directory = pathlib.Path(name)
@@ -161,16 +163,9 @@ def main():
                         f"{'primary-key' if keyed else 'log'} table | {small:.0f} and {large:.0f} MiB |"
                     )
                 others.append(f"| Largest lag at a freshness of {FRESHNESS_S} s | {worst_lag_s(server, files['tiny']):.1f} s |")
-    print(
-        f"| {rows:,} rows | Strom, CPU s | Flink, CPU s | Ratio | Strom, peak MiB | Flink, peak MiB | Ratio |",
-        "|---" + "|---:" * 6 + "|",
-        *comparison,
-        "",
-        "| Figure | Strom |",
-        "|---|---:|",
-        *others,
-        sep="\n",
-    )
+    print(page.table(comparison), "", "| Figure | Strom |", "|---|---:|", *others, sep="\n")
+    if arguments.write:
+        page.write_run("./dev bench lake", {page.LAKE: comparison}, 1, f"with {rows:,} rows, on {page.machine()}")
 
 
 if __name__ == "__main__":

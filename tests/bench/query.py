@@ -14,6 +14,7 @@ import time
 
 import search_path  # noqa: F401
 
+import page
 import pyarrow.csv
 
 from flink_lake import FlinkLake
@@ -103,7 +104,8 @@ def measure_query(server, lake_format, keyed, options, flink):
              f"{net_union:.2f} s", f"{net_bare:.2f} s", f"{net_union / net_bare:.1f}", f"{union.cpu:.2f} s",
              f"{theirs:.1f} s" if theirs else "not run", f"{theirs / union.cpu:.1f}" if theirs else "",
              f"{small.mib:.0f} MiB", f"{union.mib:.0f} MiB"]
-    return cells, loads
+    title = f"{lake_format.capitalize()} {'primary-key' if keyed else 'log'} table, query time"
+    return cells, page.cost_row(title, "s", net_union, net_bare), loads
 
 
 def measure_load(server, loads):
@@ -111,8 +113,9 @@ def measure_load(server, loads):
     pyarrow.csv.read_csv(server.directory / "rows.csv")
     parse = time.monotonic() - begin
     small, large = loads
-    return [f"{large.seconds:.2f} s", f"{parse:.2f} s", f"{large.seconds / parse:.1f}",
-            f"{small.mib:.0f} MiB", f"{large.mib:.0f} MiB"]
+    cells = [f"{large.seconds:.2f} s", f"{parse:.2f} s", f"{large.seconds / parse:.1f}",
+             f"{small.mib:.0f} MiB", f"{large.mib:.0f} MiB"]
+    return cells, page.cost_row("CSV load against pyarrow's parse, time", "s", large.seconds, parse)
 
 
 def print_table(header, rows):
@@ -127,10 +130,11 @@ def main():
     parser.add_argument("--formats", nargs="+", choices=FORMATS, default=FORMATS)
     parser.add_argument("--no-flink", action="store_true")
     parser.add_argument("--quick", action="store_true", help="only Paimon, three rounds, and no Flink")
+    parser.add_argument("--write", action="store_true", help="also put the times into docs/performance.md")
     options = parser.parse_args()
     if options.quick:
         options.formats, options.rounds, options.no_flink = ["paimon"], 3, True
-    queries, loading = [], None
+    queries, page_rows, loading = [], [], None
     for lake_format in options.formats:
         with tempfile.TemporaryDirectory(prefix="strom-bench.") as directory, contextlib.ExitStack() as stack:
             server = stack.enter_context(Server(directory).with_options(lake_options(lake_format, f"{directory}/warehouse")))
@@ -139,16 +143,20 @@ def main():
             if not options.no_flink:
                 flink = stack.enter_context(FlinkLake(directory, [lake_format], ["-Xmx6g"], os.cpu_count()))
             for keyed in (False, True):
-                cells, loads = measure_query(server, lake_format, keyed, options, flink)
+                cells, page_row, loads = measure_query(server, lake_format, keyed, options, flink)
                 queries.append(cells)
+                page_rows.append(page_row)
                 loading = loading or measure_load(server, loads)
     print(f"`{QUERY.format('t')}` over {options.rows:,} rows, {TAIL_PERCENT}% of them in the log tail, on {os.cpu_count()} CPU "
           f"cores; medians of {options.rounds} runs. Query times exclude startup, CPU times include it.\n")
-    print_table(["Table", "Startup", "Union read", "DuckDB on the files", "Ratio (target ≤ 2)", "CPU time", "Flink's CPU time",
-                 "Ratio (target ≥ 10)", "Peak RSS, a tenth of the rows", "Peak RSS"], queries)
+    print_table(["Table", "Startup", "Union read", "DuckDB on the files", "Ratio", "CPU time", "Flink's CPU time",
+                 "Ratio", "Peak RSS, a tenth of the rows", "Peak RSS"], queries)
     print()
-    print_table(["`strom append` of the CSV file", "pyarrow's parse", "Ratio (target ≤ 2)", "Peak RSS, a tenth of the rows",
-                 "Peak RSS"], [loading])
+    print_table(["`strom append` of the CSV file", "pyarrow's parse", "Ratio", "Peak RSS, a tenth of the rows",
+                 "Peak RSS"], [loading[0]])
+    if options.write:
+        details = f"with {options.rows:,} rows, on {page.machine()}"
+        page.write_run("./dev bench query", {page.QUERY: [*page_rows, loading[1]]}, options.rounds, details)
 
 
 if __name__ == "__main__":

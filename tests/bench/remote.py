@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 """Tiers logs to a MinIO on loopback, with Strom and with Fluss's Java server 0.9.1, and prints a Markdown table.
 
-Needs build/release/strom, and measures best when nothing else runs.
+Needs build/optimized/strom, and measures best when nothing else runs.
 """
 
 import argparse
 import contextlib
-import datetime
 import os
 import pathlib
-import platform
 import statistics
 import subprocess
 import sys
@@ -23,22 +21,19 @@ import page
 import servers
 
 from fluss_s3 import s3_plugin
-from minio_server import Minio
+from minio_server import Minio, why_no_minio
 
-IDLE_S, SETTLE_S, PROBES, MAX_UPLOAD_S = 5, 2, 3, 900
+SETTLE_S, PROBES, MAX_UPLOAD_S = 2, 3, 900
 APPEND = "append bench.{table} --bytes {mb}mb --set table.log.arrow.compression.type=none"
 PROBE = "connections bench.probe --connections 1 --active 1 --seconds 1"
-# Name, title, unit, whether more is better, target.
+# Name, title, unit, whether more is better.
 FIGURES = [
-    ("cpu_s_per_gb", "Upload, CPU time per GB", "s", False, "3 \u00d7"),
-    ("mb_per_s", "Upload, throughput", "MB/s", True, ""),
-    ("idle_p99_ms", "Append latency without uploads, p99", "ms", False, ""),
-    ("busy_p99_ms", "Append latency during uploads, p99", "ms", False, ""),
-    ("p99_factor", "Append p99 during uploads, as a multiple of that without", "", False, "< 1.5"),
-    ("small_mb", "Memory after tiering {tenth:,} MB", "MB", False, ""),
-    ("large_mb", "Memory after tiering {mb:,} MB", "MB", False, ""),
-    ("memory_factor", "Memory at 10 times the data, as a multiple", "", False, "about 1"),
-    ("idle_mb", "Idle memory without S3", "MB", False, "< 15 MB"),
+    ("cpu_s_per_gb", "Upload, CPU time per GB", "s", False),
+    ("mb_per_s", "Upload, throughput", "MB/s", True),
+    ("idle_p99_ms", "Append latency without uploads, p99", "ms", False),
+    ("busy_p99_ms", "Append latency during uploads, p99", "ms", False),
+    ("small_mb", "Memory after tiering {tenth:,} MB", "MB", False),
+    ("large_mb", "Memory after tiering {mb:,} MB", "MB", False),
 ]
 
 
@@ -94,7 +89,7 @@ class Tiering:
         self.tier("grown", mb - mb // 10)
         time.sleep(SETTLE_S)
         large = self.server.memory_mb()
-        return {"small_mb": small, "large_mb": large, "memory_factor": large / small}
+        return {"small_mb": small, "large_mb": large}
 
     def upload_cost(self, mb):
         self.build_backlog("cost", mb)
@@ -116,17 +111,16 @@ class Tiering:
             del probes[-1:]  # it has outlasted the uploads
             mb *= 2
         busy = statistics.median(probes)
-        return {"idle_p99_ms": idle, "busy_p99_ms": busy, "p99_factor": busy / idle}
+        return {"idle_p99_ms": idle, "busy_p99_ms": busy}
 
 
 def measure(kind, mb):
+    if reason := why_no_minio():
+        raise SystemExit(f"this benchmark needs MinIO; {reason}")
     with tempfile.TemporaryDirectory(prefix="strom-bench.", ignore_cleanup_errors=True) as name:
         directory = pathlib.Path(name)
-        for part in ("idle", "server", "plugins/s3"):
+        for part in ("server", "plugins/s3"):
             (directory / part).mkdir(parents=True)
-        with running(kind, directory / "idle", {}) as server:
-            time.sleep(IDLE_S)
-            figures = {"idle_mb": server.memory_mb()}
         with Minio(directory / "minio") as minio:
             for variable in [variable for variable in os.environ if variable.startswith("AWS_")]:
                 del os.environ[variable]
@@ -136,18 +130,10 @@ def measure(kind, mb):
             options |= {"log.segment.file-size": f"{max(2, mb // 32)}mb", "remote.log.task-interval-duration": "200ms"}
             with running(kind, directory / "server", options) as server:
                 tiering = Tiering(server, minio, directory / "server")
-                figures |= tiering.memory(mb) | tiering.upload_cost(mb) | tiering.latency(mb)
+                figures = tiering.memory(mb) | tiering.upload_cost(mb) | tiering.latency(mb)
             del os.environ["FLUSS_PLUGINS_DIR"]
     print(f"{kind.__name__}: {figures}", file=sys.stderr, flush=True)
     return figures
-
-
-def table(rounds, mb):
-    cpu = next(line for line in pathlib.Path("/proc/cpuinfo").read_text().splitlines() if line.startswith("model name"))
-    machine = f"{os.cpu_count()} \u00d7 {cpu.split(': ')[1]}, Linux {platform.release()}"
-    rows = page.rows(FIGURES, {"rounds": rounds, "facts": {"mb": mb, "tenth": mb // 10}})
-    command = f"./dev bench remote --mb {mb} --rounds {len(rounds)}"
-    return f"{page.HEADER}{rows}\n\nMeasured on {datetime.date.today()} with `{command}`: {machine}."
 
 
 def main():
@@ -162,11 +148,10 @@ def main():
     subprocess.run([servers.ORACLE, "fetch"], check=True)
     kinds = (servers.Strom, servers.Fluss)
     rounds = [{kind.__name__: measure(kind, arguments.mb) for kind in kinds} for _ in range(arguments.rounds)]
-    text = table(rounds, arguments.mb)
-    print(text)
+    rows = page.rows(FIGURES, {"rounds": rounds, "facts": {"mb": arguments.mb, "tenth": arguments.mb // 10}})
+    print(page.table(rows))
     if arguments.write:
-        path = servers.ROOT / "docs/performance.md"
-        path.write_text(page.with_remote(path.read_text(), text))
+        page.write_run("./dev bench remote", {page.REMOTE: rows}, len(rounds), f"with `--mb {arguments.mb}`, on {page.machine()}")
 
 
 if __name__ == "__main__":
