@@ -16,8 +16,6 @@ from server import BINARY, ROOT, Server
 
 ENGINES = "lakehouse-engines.md"
 PAGES = ["getting-started.md", "tables.md", "changing-tables.md", "loading-files.md", "sql.md", "lakehouse.md"]
-# These pages are read beside the source, and link to it.
-DEVELOPER_PAGES = ["architecture.md", "code-paths.md", "testing.md"]
 EXAMPLE_LIMIT_S = 120
 
 
@@ -71,7 +69,7 @@ def test_user_pages_link_only_to_packaged_files():
     dead = [
         f"{page.relative_to(ROOT)}: {target}"
         for page in sorted(packaged)
-        if page.suffix == ".md" and page.name not in DEVELOPER_PAGES
+        if page.suffix == ".md"
         for target in re.findall(r"\]\(([^)#\s]+)", page.read_text())
         if "://" not in target and (page.parent / target).resolve() not in packaged
     ]
