@@ -11,6 +11,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "base/options_dynamic.h"
+#include "format/row/value.h"
 #include "http/message.h"
 #include "http/session.h"
 
