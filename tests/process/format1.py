@@ -3,17 +3,15 @@
 That release wrote the fixture with:  STROM_BIN=OLD_BINARY PYTHONPATH=tests/support:tests/cluster python3 tests/process/format1.py
 """
 
-import pathlib
-import tarfile
 import tempfile
 
 from cli import strom, write
 from harness import find, poll
 from server import Server
+from upgrade_archive import FIXTURES, REMOTE, pack, refuse_to_overwrite
 
-FIXTURE = pathlib.Path(__file__).parent / "fixtures/format-1.tar.gz"
-# Snapshots record absolute paths. This one follows the server's working directory, so the fixture can move.
-OPTIONS = {"remote.data.dir": "/proc/self/cwd/remote", "log.segment.file-size": "2kb"}
+FIXTURE = FIXTURES / "format-1.tar.gz"
+OPTIONS = {"remote.data.dir": REMOTE, "log.segment.file-size": "2kb"}
 COLUMNS = ["--column", "id BIGINT", "--column", "name STRING"]
 KEPT = [*COLUMNS, "--set", "table.log.ttl=36500d"]
 
@@ -63,12 +61,11 @@ def write_primary_key_tables(server):
 
 
 if __name__ == "__main__":
+    refuse_to_overwrite(FIXTURE)
     with tempfile.TemporaryDirectory() as directory, Server(directory).with_options(OPTIONS) as writer:
         writer.start()
         strom(writer, "database", "create", "shop")
         write_log_tables(writer)
         write_primary_key_tables(writer)
         writer.stop()
-        with tarfile.open(FIXTURE, "w:gz") as archive:
-            for name in ("data", "remote"):  # without RocksDB's diagnostic log
-                archive.add(f"{directory}/{name}", name, filter=lambda member: None if "/LOG" in member.name else member)
+        pack(directory, FIXTURE)

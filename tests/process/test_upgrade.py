@@ -2,20 +2,19 @@
 
 import json
 import shutil
-import tarfile
 
 import pytest
 
 from cli import scan, strom, write
 from format1 import EXPECTED, FIXTURE, OPTIONS, ORDER_CHANGES, rows
 from harness import find
+from upgrade_archive import unpack
 
 
 @pytest.fixture
 def old(make_server):
     server = make_server(OPTIONS)
-    with tarfile.open(FIXTURE) as archive:
-        archive.extractall(server.directory)
+    unpack(FIXTURE, server.directory)
     return server
 
 
