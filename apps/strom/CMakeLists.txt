@@ -1,9 +1,18 @@
 # The binary: build/<preset>/strom. All but main() is a library, so that tests can link it.
 file(GLOB sources CONFIGURE_DEPENDS *.cc */*.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|/main)\\.cc$")
+
+# A header of the load generator defines `Arguments`, which the other commands each define for themselves.
+set(bench ${sources})
+list(FILTER bench INCLUDE REGEX "/bench/[^/]*$")
+list(REMOVE_ITEM sources ${bench})
+add_library(strom_app_bench STATIC ${bench})
+strom_unity(strom_app_bench CONTROL OWN Run)
+target_link_libraries(strom_app_bench PUBLIC strom_cli)
+
 add_library(strom_app STATIC ${sources})
-strom_unity(strom_app CONTROL UNITS "bench dump migrate" OWN Arguments Kind Run kPause)
-target_link_libraries(strom_app PUBLIC strom_cli strom_server strom_http strom_proxy)
+strom_unity(strom_app CONTROL UNITS "dump migrate" OWN Arguments)
+target_link_libraries(strom_app PUBLIC strom_app_bench strom_cli strom_server strom_http strom_proxy)
 
 add_executable(strom main.cc)
 strom_unity(strom CONTROL)

@@ -30,7 +30,7 @@ namespace strom::app {
 namespace {
 
 namespace fs = std::filesystem;
-using Command = std::vector<std::string>;
+using CommandLine = std::vector<std::string>;
 
 constexpr std::chrono::seconds kStartLimit{60};
 constexpr std::chrono::seconds kStopLimit{30};
@@ -67,7 +67,7 @@ std::optional<pid_t> process_in(const fs::path& home) {
   return std::atoi(number.c_str());
 }
 
-Status start_process(const fs::path& home, Command command) {
+Status start_process(const fs::path& home, CommandLine command) {
   const auto child = process::Child::start({.command = std::move(command),
                                             .output = process::Stream::kLogFile,
                                             .errors = process::Stream::kLogFile,
@@ -154,7 +154,7 @@ Result<std::vector<OptionSetting>> common_settings(const LocalCluster& cluster, 
 
 Status start_server(const Server& server, const std::vector<std::string>& options) {
   const fs::path config = server.home / "server.yaml";
-  Command command{fs::read_symlink("/proc/self/exe"), server.role, "--config", config};
+  CommandLine command{fs::read_symlink("/proc/self/exe"), server.role, "--config", config};
   for (const std::string& option : options) command.insert(command.end(), {"-D", option});
   return start_process(server.home, std::move(command));
 }

@@ -25,7 +25,7 @@ struct ServerLogs {
   std::map<model::TableBucket, LogExtent> logs;
 
   std::string to_json() const;
-  static Result<ServerLogs> text::parse_json(std::string_view text);  // kInvalidConfig
+  static Result<ServerLogs> parse_json(std::string_view text);  // kInvalidConfig
   friend bool operator==(const ServerLogs&, const ServerLogs&) = default;
 };
 
