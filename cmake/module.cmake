@@ -2,9 +2,9 @@
 # target as one translation unit, which parses the headers and instantiates their templates once. The preset `debug`
 # compiles each file alone, for clang-tidy.
 #
-# Each argument of UNITS and DATA_UNITS names subdirectories that form a unit of their own. File-local names must be unique in
-# a unit. OWN lists names that several files define for themselves and that no header uses; APART lists files that are
-# compiled alone.
+# Each argument of UNITS and DATA_UNITS names subdirectories, or test files without `_test.cc`, that form a unit of their own.
+# File-local names must be unique in a unit. OWN lists names that several files define for themselves and that no header
+# uses; APART lists files that are compiled alone.
 #
 # CONTROL marks a target that rows do not pass through. STROM_QUICK_BUILD compiles it at -O1, except for its DATA_UNITS.
 function(strom_unity target)
@@ -22,10 +22,10 @@ function(strom_unity target)
   get_target_property(sources ${target} SOURCES)
   set_source_files_properties(${sources} PROPERTIES UNITY_GROUP rest)
   foreach(unit IN LISTS arg_UNITS arg_DATA_UNITS)
-    string(REPLACE " " "|" directories "${unit}")
+    string(REPLACE " " "|" names "${unit}")
     string(REPLACE " " "_" group "${unit}")
     set(members ${sources})
-    list(FILTER members INCLUDE REGEX "/(${directories})/[^/]*$")
+    list(FILTER members INCLUDE REGEX "/(${names})(/[^/]*|_test\\.cc)$")
     set_source_files_properties(${members} PROPERTIES UNITY_GROUP ${group})
     # An option on a member would take it out of the unit, so it is set on the file that CMake generates.
     if(STROM_QUICK_BUILD AND unit IN_LIST arg_DATA_UNITS)
@@ -41,26 +41,18 @@ endfunction()
 # Executables link these first: of an inline function the linker keeps the first copy, which should be a fully optimized one.
 set(STROM_DATA_PATH_LIBRARIES strom_base strom_async strom_format strom_rpc)
 
-# strom_test_code(TARGET [header...]): test code is compiled without optimization, with GoogleTest and the given headers
-# precompiled. The library under test keeps its flags.
+# strom_test_code(TARGET ...): test code is compiled without optimization. The arguments go to strom_unity. The library under
+# test keeps its flags.
 function(strom_test_code target)
   target_compile_options(${target} PRIVATE -O0)
-  if(CMAKE_BUILD_TYPE STREQUAL "Debug")
-    return()
-  endif()
-  target_precompile_headers(${target} PRIVATE <algorithm> <map> <random> <gmock/gmock.h> <gtest/gtest.h> <base/result.h> ${ARGN})
-  target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
-  if(STROM_CCACHE) # a precompiled header holds absolute paths, so clones must not share it
-    set_target_properties(${target} PROPERTIES
-                          CXX_COMPILER_LAUNCHER "env;CCACHE_SLOPPINESS=pch_defines,time_macros;${STROM_CCACHE}")
-  endif()
+  strom_unity(${target} ${ARGN})
 endfunction()
 
 # strom_module(NAME DEPS module... LIBS target...): library strom_NAME from *.cc, and strom_NAME_test from *_test.cc.
 # Test support shared between modules is in *_testing.{h,cc} and in the files named by SIMULATOR: it goes into
-# strom_NAME_testing, which only tests link. TEST_HEADERS are precompiled for the tests. The other options go to strom_unity.
+# strom_NAME_testing, which only tests link. TEST_UNITS are the UNITS of the tests. The other options go to strom_unity.
 function(strom_module name)
-  cmake_parse_arguments(arg "CONTROL" "" "DEPS;LIBS;UNITS;DATA_UNITS;APART;OWN;SIMULATOR;TEST_HEADERS" ${ARGN})
+  cmake_parse_arguments(arg "CONTROL" "" "DEPS;LIBS;UNITS;DATA_UNITS;APART;OWN;SIMULATOR;TEST_UNITS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cc)
   set(tests ${sources})
   set(testing ${sources})
@@ -98,13 +90,13 @@ function(strom_module name)
   endforeach()
   if(testing)
     add_library(strom_${name}_testing STATIC ${testing})
-    target_compile_options(strom_${name}_testing PRIVATE -O0)
+    strom_test_code(strom_${name}_testing)
     target_link_libraries(strom_${name}_testing PUBLIC strom_${name} ${support} GTest::gtest)
     list(APPEND support strom_${name}_testing)
   endif()
   if(tests)
     add_executable(strom_${name}_test ${tests})
-    strom_test_code(strom_${name}_test ${arg_TEST_HEADERS})
+    strom_test_code(strom_${name}_test UNITS ${arg_TEST_UNITS})
     target_link_libraries(strom_${name}_test PRIVATE strom_${name} ${support} GTest::gmock GTest::gtest GTest::gtest_main)
     add_test(NAME ${name} COMMAND strom_${name}_test)
   endif()

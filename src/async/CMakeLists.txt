@@ -1,2 +1,1 @@
-strom_module(async DEPS base LIBS Boost::headers Threads::Threads SIMULATOR sim.cc sim_disk.cc sim_net.cc
-             TEST_HEADERS <async/runtime_testing.h>)
+strom_module(async DEPS base LIBS Boost::headers Threads::Threads SIMULATOR sim.cc sim_disk.cc sim_net.cc)

@@ -1,1 +1,1 @@
-strom_module(client DEPS base async model format fs rpc OWN Numbers TEST_HEADERS <client/admin.h>)
+strom_module(client DEPS base async model format fs rpc OWN Numbers)

@@ -1,5 +1,6 @@
 strom_module(format DEPS base model UNITS arrow APART key/key_encoder.cc OWN corrupt kLengthSize kSlotSize kVersion read_field
-             LIBS PkgConfig::strom_pc_zstd PkgConfig::strom_pc_lz4)
+             LIBS PkgConfig::strom_pc_zstd PkgConfig::strom_pc_lz4
+             TEST_UNITS "message projection key_encoder" row_layout)
 
 # Arrow's IPC metadata is flatbuffers; the reader of arrow/message.fbs is generated into the build directory. Of the
 # library only headers are used.

@@ -1,2 +1,1 @@
-strom_module(log DEPS base async model format LIBS nlohmann_json::nlohmann_json OWN kChecksum kVersion malformed
-             TEST_HEADERS <log/log_testing.h>)
+strom_module(log DEPS base async model format LIBS nlohmann_json::nlohmann_json OWN kChecksum kVersion malformed)

@@ -1,2 +1,1 @@
-strom_module(metastore CONTROL DEPS base async model LIBS RocksDB::rocksdb ZooKeeper::client SIMULATOR simulated.cc
-             TEST_HEADERS <async/runtime_testing.h>)
+strom_module(metastore CONTROL DEPS base async model LIBS RocksDB::rocksdb ZooKeeper::client SIMULATOR simulated.cc)

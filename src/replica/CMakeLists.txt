@@ -1,1 +1,1 @@
-strom_module(replica DEPS base async model format fs rpc log kv remote TEST_HEADERS <replica/replica_testing.h>)
+strom_module(replica DEPS base async model format fs rpc log kv remote)

@@ -28,4 +28,4 @@ target_link_libraries(strom_rpc_proto PUBLIC protobuf::libprotobuf-lite)
 
 strom_module(rpc DEPS base async tls model auth LIBS strom_rpc_proto protobuf::libprotobuf-lite
              APART tcp_channel.cc OWN read_request read_request_bucket read_response read_response_bucket read_bucket read_table
-             TEST_HEADERS <rpc/connection_testing.h>)
+             TEST_UNITS "dispatcher produce_log")
