@@ -38,7 +38,7 @@ Records json_records(const std::string& text, size_t chunk_bytes) {
   }
 }
 
-TEST(text::CsvReader, FindsRecordsAndTheirLines) {
+TEST(CsvReader, FindsRecordsAndTheirLines) {
   for (const size_t chunk : {size_t{1}, size_t{100}}) {
     EXPECT_EQ(csv_records("a,b\r\n1,\n\n,", chunk), (Records{"1:a|b|", "2:1||", "3:|", "4:||"}));
     EXPECT_EQ(csv_records("a\rb\r", chunk), (Records{"1:a|", "2:b|"}));
@@ -50,7 +50,7 @@ TEST(text::CsvReader, FindsRecordsAndTheirLines) {
   }
 }
 
-TEST(text::CsvReader, ReadsWhatIsWritten) {
+TEST(CsvReader, ReadsWhatIsWritten) {
   for (unsigned seed = 1; seed <= 300; ++seed) {
     std::mt19937 random(seed);
     std::vector<std::string> cells(1 + random() % 4);
