@@ -18,6 +18,7 @@ Command add_metadata_command(CLI::App& app);
 Command add_migrate_command(CLI::App& app);
 Command add_bench_command(CLI::App& app);
 Command add_proxy_command(CLI::App& app);
+Command add_demo_command(CLI::App& app);
 
 // Below `strom cluster`.
 std::pair<CLI::App*, Command> add_rebalance_command(CLI::App& cluster);

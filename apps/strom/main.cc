@@ -27,6 +27,7 @@ int main(int argc, char** argv) {
       {"config", add_config_command(app)},
       {"cluster", add_cluster_command(app)},
       {"doctor", add_doctor_command(app)},
+      {"demo", add_demo_command(app)},
       {"database", add_database_command(app)},
       {"table", add_table_command(app)},
       {"partition", add_partition_command(app)},
