@@ -227,5 +227,6 @@ def test_old_lake_snapshots_expire_without_losing_rows(old, tables, assert_lake,
         change(table, f"round {first}", insert=range(first, first + 10), update=[2, 22], delete=[first // 10 + 2])
         table.sync()
     poll(lambda: not any(snapshot.exists() for snapshot in snapshots), "the old snapshots have not expired", 60)
+    old.stop()  # A running worker could commit a compaction, and expire the snapshot that is being read.
     assert_lake(table)
-    assert_sql(old, [table])
+    assert_sql(secured.start(old), [table])
