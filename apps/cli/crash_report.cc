@@ -59,6 +59,9 @@ void write_frames(void* const* frames, int count) { ::backtrace_symbols_fd(frame
 void on_fatal_signal(int signal, siginfo_t* info, void* /*context*/) {
   static std::atomic_flag reporting;
   while (reporting.test_and_set()) ::pause();  // another thread reports, and ends the process
+  // The default action of a signal does not end process 1, which has to exit by itself.
+  const bool is_process_1 = ::getpid() == 1;
+  if (is_process_1) ::signal(SIGALRM, [](int number) { ::_exit(128 + number); });
   ::alarm(kReportTimeoutSeconds);
   std::array<char, 17> thread{};
   ::prctl(PR_GET_NAME, thread.data());
@@ -67,6 +70,7 @@ void on_fatal_signal(int signal, siginfo_t* info, void* /*context*/) {
                    STROM_VERSION, std::time(nullptr));
   std::array<void*, kMaxFrames> frames{};
   write_frames(frames.data(), ::backtrace(frames.data(), kMaxFrames));
+  if (is_process_1) ::_exit(128 + signal);
   ::signal(signal, SIG_DFL);
   ::raise(signal);  // delivered when the handler returns
 }

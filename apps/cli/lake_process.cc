@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/login/password_cache.h"
+#include "cli/stop_signals.h"
 #include "process/executable.h"
 
 namespace strom::app {
@@ -29,9 +30,12 @@ Error exec_strom_lake(const std::vector<std::string>& arguments) {
   argv.push_back(nullptr);
   hand_over_password();
   std::fflush(nullptr);
+  hold_stop_signals_for_exec();
   execv(path->c_str(), argv.data());
+  const int reason = errno;
+  end_process_1_on_stop_signals();
   return make_error(ErrorCode::kLakeStorageNotConfigured, "cannot run {}: {}", *path,
-                    std::generic_category().message(errno));
+                    std::generic_category().message(reason));
 }
 
 Command add_strom_lake_command(CLI::App& app, const std::string& name, const std::string& description) {

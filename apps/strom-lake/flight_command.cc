@@ -4,7 +4,9 @@
 #include <unistd.h>
 
 #include "async/posix_disk.h"
+#include "async/resource_limits.h"
 #include "base/options_value.h"
+#include "process/memory_shares.h"
 #include "query/flight_server.h"
 #include "query/query_errors.h"
 #include "query_source.h"
@@ -21,12 +23,32 @@ struct FlightArguments {
   std::string listen = "127.0.0.1:32010";
   std::string database = "fluss";
   std::string time_limit = "5 min";
-  std::string memory_limit = "1gb";
+  std::optional<std::string> memory_limit;
   size_t max_queries = 4;
   std::string certificate;
   std::string key;
   bool anonymous = false;
 };
+
+Result<process::QueryMemory> flight_query_memory(const FlightArguments& arguments) {
+  const uint64_t available = async::read_resource_limits().memory_bytes;
+  process::QueryMemory memory = process::divide_query_memory(available / 4 * 3, arguments.max_queries);
+  if (arguments.memory_limit) {
+    memory = {.operator_bytes = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory_limit)),
+              .scan_bytes = query::SandboxRequest().scan_memory_bytes};
+    if (memory.operator_bytes < query::kMinSandboxMemoryBytes) {
+      return make_error(ErrorCode::kInvalidConfig, "--memory-limit: expected at least {}, found '{}'",
+                        format_memory_size(query::kMinSandboxMemoryBytes), *arguments.memory_limit);
+    }
+  }
+  if (memory.operator_bytes > static_cast<int64_t>(available / arguments.max_queries) - memory.scan_bytes) {
+    fmt::print(stderr,
+               "warning: {} queries can exceed the available memory of {} MiB; lower --max-queries or "
+               "--memory-limit\n",
+               arguments.max_queries, available >> 20);
+  }
+  return memory;
+}
 
 Result<query::FlightOptions> flight_options(const FlightArguments& arguments) {
   const auto address = parse_host_port(arguments.listen);
@@ -40,18 +62,15 @@ Result<query::FlightOptions> flight_options(const FlightArguments& arguments) {
                       "--time-limit: expected a duration from 1 ms to {}, found '{}'",
                       format_duration(query::kMaxSandboxTime), arguments.time_limit);
   }
-  const int64_t memory = STROM_TRY(parse_size_option("--memory-limit", arguments.memory_limit));
-  if (memory < query::kMinSandboxMemoryBytes) {
-    return make_error(ErrorCode::kInvalidConfig, "--memory-limit: expected at least {}, found '{}'",
-                      format_memory_size(query::kMinSandboxMemoryBytes), arguments.memory_limit);
-  }
+  const process::QueryMemory memory = STROM_TRY(flight_query_memory(arguments));
   return query::FlightOptions{.host = address->host,
                               .port = address->port,
                               .max_queries = arguments.max_queries,
                               .sandbox = {.server = arguments.server.servers,
                                           .database = arguments.database,
                                           .time_limit = *time,
-                                          .memory_limit_bytes = memory,
+                                          .memory_limit_bytes = memory.operator_bytes,
+                                          .scan_memory_bytes = memory.scan_bytes,
                                           .options = STROM_TRY(load_lake_options(arguments.lake))}};
 }
 
@@ -149,8 +168,9 @@ Command add_flight_command(CLI::App& app) {
       ->capture_default_str();
   command->add_option("--time-limit", arguments->time_limit, "Time limit of a query, including its transfer.")
       ->capture_default_str();
-  command->add_option("--memory-limit", arguments->memory_limit, "Memory limit of a query.")
-      ->capture_default_str();
+  command->add_option(
+      "--memory-limit", arguments->memory_limit,
+      "Memory limit of a query. Default: 1gb, or less if --max-queries such queries would not fit.");
   command
       ->add_option("--max-queries", arguments->max_queries,
                    "Number of queries that run at a time; others wait.")

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/options.h"
+#include "cli/file_access.h"
 
 namespace strom::app {
 
@@ -16,6 +17,9 @@ void add_lake_options(CLI::App& command, LakeArguments& arguments) {
 Result<model::Properties> load_lake_options(const LakeArguments& arguments) {
   std::vector<OptionSetting> settings;
   if (!arguments.config.empty()) settings = STROM_TRY(read_option_file(arguments.config));
+  if (exposes_secrets(arguments.config))
+    fmt::print(stderr, "warning: all local users can read the secrets in {}; run chmod o= on it\n",
+               arguments.config);
   for (const std::string& text : arguments.settings)
     settings.push_back(STROM_TRY(parse_option_override(text)));
   model::Properties options;

@@ -7,11 +7,13 @@
 
 #include "arrow_input.h"
 #include "cli/crash_report.h"
+#include "cli/stop_signals.h"
 #include "columnar/batch.h"
 #include "subcommands.h"
 
 int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reported as a crash
   using namespace strom::app;
+  end_process_1_on_stop_signals();
   report_fatal_signals();
   // One allocator, jemalloc, rather than Arrow's own beside it.
   setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 0);

@@ -28,8 +28,7 @@ namespace {
 using query::SandboxRequest;
 
 constexpr size_t kMaxResponseBytes = size_t{16} << 20;
-constexpr size_t kBytesPerCell = 4;                       // quotes and comma, or null
-constexpr int64_t kScanMemoryBytes = int64_t{256} << 20;  // allowed on top of DuckDB's limit
+constexpr size_t kBytesPerCell = 4;  // quotes and comma, or null
 constexpr Millis kWatchInterval{10};
 
 // Writes the response, or the error, and ends the process. Only the first caller gets to write.
@@ -65,7 +64,7 @@ Error memory_exceeded(const SandboxRequest& request) {
   while (true) {
     std::this_thread::sleep_for(kWatchInterval);
     if (getppid() != parent) _exit(1);
-    if (anonymous_bytes() > request.memory_limit_bytes + kScanMemoryBytes) {
+    if (anonymous_bytes() > request.memory_limit_bytes + request.scan_memory_bytes) {
       end_query(request, memory_exceeded(request));
     }
     if (std::chrono::steady_clock::now() < deadline) continue;
@@ -133,7 +132,7 @@ Result<std::string> answer(const SandboxRequest& request, query::SqlEngine& engi
       .runtime = (*session)->runtime(),
       .connection = (*session)->connection(),
       .options = std::move(options),
-      .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(kScanMemoryBytes) / 2 /
+      .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(request.scan_memory_bytes) / 2 /
                                                     async::read_resource_limits().cpu_cores),
       .delegated = true};
   const auto engine = query::SqlEngine::open(

@@ -40,16 +40,19 @@ Result<model::Properties> tier_options(const TierArguments& arguments) {
 }
 
 Result<tier::TieringLimits> tiering_limits(const model::Properties& given) {
+  const async::ResourceLimits available = async::read_resource_limits();
   std::vector<OptionSetting> settings;
   for (const char* key : {"strom.lake.memory", "strom.lake.threads"}) {
     if (const std::string* value = given.find(key)) settings.push_back({key, *value, "configuration"});
   }
   const Options options = STROM_TRY(Options::from_settings(settings));
   const auto threads = static_cast<size_t>(options.get(option::kLakeThreads));
+  auto memory = static_cast<uint64_t>(options.get(option::kLakeMemory).bytes);
+  // The budget covers only buffered rows, so the default leaves room in a small container.
+  if (!options.is_set(option::kLakeMemory)) memory = std::min(memory, available.memory_bytes / 4);
   return tier::TieringLimits{
-      .threads =
-          threads > 0 ? threads : std::clamp<size_t>(async::read_resource_limits().cpu_cores / 2, 2, 8),
-      .memory_bytes = static_cast<size_t>(options.get(option::kLakeMemory).bytes)};
+      .threads = threads > 0 ? threads : std::clamp<size_t>(available.cpu_cores / 2, 2, 8),
+      .memory_bytes = memory};
 }
 
 std::string worker_name(const TierArguments& arguments, const model::Properties& options) {
@@ -96,6 +99,7 @@ Status run_tier(const TierArguments& arguments) {
   const std::string name = worker_name(arguments, options);
   const sigset_t blocked = block_stop_signals();
   const int signals = signalfd(-1, &blocked, SFD_CLOEXEC);
+  std::optional<StartupGuard> starting(std::in_place, blocked);
   ServerArguments server = arguments.server;
   if (arguments.supervised) server.login.resolved = rpc::take_login(options);
   const auto session = STROM_TRY(Session::open(server));
@@ -105,6 +109,7 @@ Status run_tier(const TierArguments& arguments) {
       {.shards = 1, .pool_threads = 1, .remote_threads = limits.threads + limits.concurrent_tables});
   tier::TieringResources resources(runtime, session->connection(), std::move(options), limits);
   const auto worker = session->run([&](async::Deadline) { return start_worker(resources, name); });
+  starting.reset();
   log_info("lake", "tiering worker started name={} threads={} memory_bytes={}", name, limits.threads,
            limits.memory_bytes);
   await_stop(signals, arguments.supervised);

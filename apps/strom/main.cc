@@ -6,6 +6,7 @@
 
 #include "cli/crash_report.h"
 #include "cli/lake_process.h"
+#include "cli/stop_signals.h"
 #include "strom/commands.h"
 
 // Read by jemalloc when the process starts: one arena for each processor instead of four. Free memory goes
@@ -16,6 +17,7 @@ const char* malloc_conf = "percpu_arena:percpu";
 
 int main(int argc, char** argv) {
   using namespace strom::app;
+  end_process_1_on_stop_signals();
   report_fatal_signals();
   CLI::App app{"Strom: a streaming storage server that speaks the Apache Fluss protocol.", "strom"};
   app.set_version_flag("--version", "strom " STROM_VERSION);

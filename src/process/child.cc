@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <fstream>
 #include <system_error>
 
 #include <fcntl.h>
@@ -96,8 +97,11 @@ void lower_priority(pid_t pid, const ChildOptions& options) {
   if (options.low_priority && ::getpriority(PRIO_PROCESS, 0) < kLowPriorityNice)
     ::setpriority(PRIO_PROCESS, static_cast<id_t>(pid), kLowPriorityNice);
   if (!options.oom_score) return;
+  // Kubernetes gives a container a score of up to 1000, which the child inherits and must not fall below.
+  int inherited = 0;
+  std::ifstream("/proc/self/oom_score_adj") >> inherited;
   const Descriptor file(::open(fmt::format("/proc/{}/oom_score_adj", pid).c_str(), O_WRONLY | O_CLOEXEC));
-  const std::string score = std::to_string(*options.oom_score);
+  const std::string score = std::to_string(std::min(*options.oom_score + std::max(inherited, 0), 1000));
   [[maybe_unused]] const ssize_t written = ::write(file.get(), score.data(), score.size());
 }
 

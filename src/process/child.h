@@ -40,7 +40,7 @@ struct ChildOptions {
   std::string log_file;
   Group group = Group::kParent;
   bool low_priority = false;
-  std::optional<int> oom_score;  // The child's oom_score_adj, up to 1000.
+  std::optional<int> oom_score;  // Raises the child's oom_score_adj by this much, up to 1000.
 };
 
 // How a child ended.

@@ -13,7 +13,8 @@ namespace {
 using ChildClock = std::chrono::steady_clock;
 
 constexpr size_t kMaxChildLine = size_t{16} << 10;
-constexpr int kBackgroundOomScore = 500;
+// The OOM killer takes a query first, then one of these children, and the server last.
+constexpr int kChildOomScore = 500;
 constexpr auto kChildGrace = std::chrono::seconds(2);
 // Without a pidfd, only this interval reveals the exit of a child whose pipes a grandchild holds open.
 constexpr int kChildPollMs = 500;
@@ -43,14 +44,13 @@ class RunningChild {
 };
 
 Status RunningChild::spawn() {
-  auto started =
-      Child::start({.command = spec_.command,
-                    .input = Stream::kPipe,
-                    .output = Stream::kPipe,
-                    .errors = Stream::kPipe,
-                    .group = Group::kOwn,
-                    .low_priority = spec_.background,
-                    .oom_score = spec_.background ? std::optional(kBackgroundOomScore) : std::nullopt});
+  auto started = Child::start({.command = spec_.command,
+                               .input = Stream::kPipe,
+                               .output = Stream::kPipe,
+                               .errors = Stream::kPipe,
+                               .group = Group::kOwn,
+                               .low_priority = spec_.background,
+                               .oom_score = kChildOomScore});
   if (!started.ok()) {
     return make_error(ErrorCode::kLakeStorageNotConfigured, "failed to run {}: {}", spec_.command.front(),
                       started.error().message);

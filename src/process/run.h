@@ -17,7 +17,7 @@ struct ChildSpec {
   std::vector<std::string> command;
   std::string input;
   bool keep_input_open = false;  // the child exits when it closes, so it cannot outlive this process
-  bool background = false;       // low CPU priority, and the first choice of the OOM killer
+  bool background = false;       // low CPU priority
   std::optional<std::chrono::milliseconds> timeout = std::nullopt;
   int stop_fd = -1;  // when it is readable, the child's input is closed, and it is killed two seconds later
   std::function<void(std::string_view)> on_error_line = nullptr;

@@ -1,14 +1,14 @@
 // SqlEngine on DuckDB.
 #include <algorithm>
-#include <filesystem>
+#include <optional>
 
 #include <arrow/c/bridge.h>
 #include <arrow/record_batch.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include "columnar/arrow_status.h"
 #include "query/duckdb_tables.h"
+#include "query/spill_directory.h"
 #include "query/sql_engine.h"
 
 namespace strom::query {
@@ -43,7 +43,7 @@ std::string list_literal(const std::vector<std::string>& texts) {
   return fmt::format("[{}]::VARCHAR[]", fmt::join(literals, ", "));
 }
 
-std::vector<std::string> settings_of(const SqlOptions& options) {
+std::vector<std::string> settings_of(const SqlOptions& options, const std::string& spill_directory) {
   std::vector<std::string> settings{"autoinstall_known_extensions = false", "TimeZone = 'UTC'"};
   if (options.memory_bytes > 0) settings.push_back(fmt::format("memory_limit = '{}B'", options.memory_bytes));
   if (options.sandbox) {
@@ -52,9 +52,7 @@ std::vector<std::string> settings_of(const SqlOptions& options) {
                      "temp_directory = ''", "enable_external_access = false", "lock_configuration = true"});
     return settings;
   }
-  std::error_code ignored;
-  const auto spill = std::filesystem::temp_directory_path(ignored) / fmt::format("strom-sql-{}", getpid());
-  settings.push_back("temp_directory = " + string_literal(spill.native()));
+  settings.push_back("temp_directory = " + string_literal(spill_directory));
   return settings;
 }
 
@@ -96,7 +94,8 @@ class DuckdbEngine final : public SqlEngine {
     STROM_TRY(STROM_DUCKDB_CALL(instance_attach, instance_.get(), nullptr, &memory, nullptr, true));
     STROM_TRY(STROM_DUCKDB_CALL(connection_create, instance_.get(), connection_.out()));
     STROM_TRY(register_tables(connection_.get(), catalog_));
-    for (const std::string& setting : settings_of(options)) {
+    if (!sandbox_) spill_.emplace();
+    for (const std::string& setting : settings_of(options, spill_ ? spill_->path() : "")) {
       const ArrowResult result = STROM_TRY(run(STROM_TRY(parse("SET " + setting))));
       idx_t changed = 0;
       STROM_TRY(STROM_DUCKDB_CALL(arrow_result_drain, result.get(), &changed));
@@ -283,6 +282,7 @@ class DuckdbEngine final : public SqlEngine {
   }
 
   const bool sandbox_;
+  std::optional<SpillDirectory> spill_;  // It must outlive the DuckDB instance.
   SqlCatalog catalog_;
   DuckdbOwner<duckdb_v2_environment_handle> environment_ = STROM_DUCKDB_OWNER(environment);
   DuckdbOwner<duckdb_v2_instance_handle> instance_ = STROM_DUCKDB_OWNER(instance);

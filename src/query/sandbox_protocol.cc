@@ -54,6 +54,7 @@ std::string SandboxRequest::to_json() const {
                     {"row_limit", row_limit},
                     {"time_limit_ms", time_limit.count()},
                     {"memory_limit_bytes", memory_limit_bytes},
+                    {"scan_memory_bytes", scan_memory_bytes},
                     {"format", arrow ? "arrow" : "json"},
                     {"options", std::move(keys)}});
 }
@@ -75,6 +76,8 @@ Result<SandboxRequest> SandboxRequest::parse_json(std::string_view text) {
       integer_member(document, "time_limit_ms", request.time_limit.count(), 1, kMaxSandboxTime.count())));
   request.memory_limit_bytes = STROM_TRY(integer_member(
       document, "memory_limit_bytes", request.memory_limit_bytes, kMinSandboxMemoryBytes, int64_t{1} << 50));
+  request.scan_memory_bytes = STROM_TRY(integer_member(
+      document, "scan_memory_bytes", request.scan_memory_bytes, kMinSandboxMemoryBytes, int64_t{1} << 50));
   const auto options = document.find("options");
   if (options == document.end()) return request;
   if (!options->is_object()) {

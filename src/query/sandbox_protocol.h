@@ -22,7 +22,8 @@ struct SandboxRequest {
   int64_t row_limit = 1000;  // not for Arrow
   Millis time_limit{30'000};
   int64_t memory_limit_bytes = int64_t{1} << 30;
-  bool arrow = false;  // an Arrow stream instead of JSON
+  int64_t scan_memory_bytes = int64_t{256} << 20;  // on top of DuckDB's limit
+  bool arrow = false;                              // an Arrow stream instead of JSON
   model::Properties options = {};
 
   std::string to_json() const;

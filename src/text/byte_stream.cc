@@ -182,8 +182,11 @@ Result<std::unique_ptr<ByteStream>> decode_text(std::unique_ptr<ByteStream> byte
 
 void catch_interrupts() {
   struct sigaction action{};
-  action.sa_handler = [](int) { interrupt_seen = true; };
-  action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
+  // Process 1 keeps the handler, because the default action would not end it.
+  action.sa_handler = [](int number) {
+    if (interrupt_seen.exchange(true) && getpid() == 1) _exit(128 + number);
+  };
+  action.sa_flags = static_cast<int>(getpid() == 1 ? SA_RESTART : SA_RESETHAND | SA_RESTART);
   sigaction(SIGINT, &action, nullptr);
   sigaction(SIGTERM, &action, nullptr);
 }

@@ -47,6 +47,8 @@ def test_a_secured_local_cluster_fails_over_and_the_proxy_follows_a_server_that_
             visible = pathlib.Path(f"/proc/{cluster.pid(name)}/cmdline").read_text() + cluster.log(name)
             assert not [secret for secret in secrets if secret in visible]
             assert stat.S_IMODE((cluster.home / name / "server.yaml").stat().st_mode) == 0o600
+        for name in ["zookeeper", "tablet-0/data"]:
+            assert not (cluster.home / name).stat().st_mode & stat.S_IRWXO
 
         monkeypatch.setenv("STROM_PROFILES_FILE", str(security / "profiles"))
         cli.strom(cluster, *TABLE)

@@ -254,7 +254,11 @@ Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const 
   const auto http = STROM_TRY(take_http_addresses(options, static_cast<size_t>(cluster.tablet_servers) + 1));
   const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
                                             .port = cluster.port + cluster.tablet_servers + 1};
-  STROM_TRY(start_process(zookeeper.directory, STROM_TRY(zookeeper.prepare())));
+  CommandLine zookeeper_command = STROM_TRY(zookeeper.prepare());
+  // ZooKeeper's files hold password verifiers and dynamic options.
+  std::error_code not_owner;
+  fs::permissions(zookeeper.directory, fs::perms::others_all, fs::perm_options::remove, not_owner);
+  STROM_TRY(start_process(zookeeper.directory, std::move(zookeeper_command)));
   std::vector<fs::path> homes{zookeeper.directory};
   const std::vector<Server> servers = servers_of(cluster, directory, zookeeper.address());
   for (const Server& server : servers) STROM_TRY(write_config(server, common));

@@ -42,11 +42,13 @@ Status run_proxy(const ProxyArguments& arguments) {
   set_log_level(LogLevel::kInfo);
   take_all_file_handles();
   const sigset_t signals = block_stop_signals();
+  std::optional<StartupGuard> starting(std::in_place, signals);
 
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
   async::EventLoop& loop = runtime.loop(0);
   proxy::Proxy relay(runtime.network(), loop, std::move(options));
   const Result<async::Address> address = async::run_blocking(loop, [&] { return relay.start(); });
+  starting.reset();
   if (address.ok()) {
     log_info("proxy", "proxy started listen={}", address->to_string());
     int signal = 0;

@@ -19,12 +19,14 @@
 #include "kv/rocks_stores.h"
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
+#include "process/memory_shares.h"
 #include "server/access/own_login.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
 #include "strom/commands.h"
 #include "strom/server/clock_file.h"
 #include "strom/server/lake_children.h"
+#include "strom/server/private_files.h"
 
 namespace strom::app {
 
@@ -71,8 +73,9 @@ bool has_internal_listener(const Options& options) {
 }
 
 Result<Options> load_options(const Arguments& arguments, const async::ResourceLimits& limits) {
-  Options options =
-      STROM_TRY(read_options(arguments.configs, arguments.overrides, memory_defaults(limits.memory_bytes)));
+  std::vector<OptionSetting> defaults = memory_defaults(limits.memory_bytes);
+  std::ranges::move(process::child_memory_defaults(limits.memory_bytes), std::back_inserter(defaults));
+  Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides, std::move(defaults)));
   STROM_TRY(check_cluster_options(arguments, options));
   if (!arguments.roles.both() && !has_internal_listener(options)) {
     return make_error(ErrorCode::kInvalidConfig,
@@ -80,6 +83,11 @@ Result<Options> load_options(const Arguments& arguments, const async::ResourceLi
                       "to the one for traffic between servers");
   }
   return options;
+}
+
+void protect_files(const Arguments& arguments, const Options& options) {
+  warn_of_open_secrets(arguments.configs, options);
+  if (arguments.roles.tablet_server) protect_data_dirs(options);
 }
 
 void say_what_runs(const Arguments& arguments, const Options& options, const server::Server& server) {
@@ -146,6 +154,8 @@ void let_go_of_start_code() {
 int run_server(const Arguments& arguments) {
   take_all_file_handles();
   const sigset_t signals = block_stop_signals();
+  // Log recovery, or the wait for ZooKeeper or for the end of a session, can take minutes.
+  std::optional<StartupGuard> starting(std::in_place, signals);
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow is an error of the write
 
   const async::ResourceLimits limits = async::read_resource_limits();
@@ -154,6 +164,7 @@ int run_server(const Arguments& arguments) {
   set_log_level(options->get(option::kLoggingLevel));
   log_info("server", "detected resource limits cpu_cores={} memory_bytes={}", limits.cpu_cores,
            limits.memory_bytes);
+  protect_files(arguments, *options);
   const size_t wanted = static_cast<size_t>(options->get(option::kShards));
   std::unique_ptr<ClockFile> clock;
   if (const std::string path = options->get(option::kTestClockFile); !path.empty()) {
@@ -177,14 +188,11 @@ int run_server(const Arguments& arguments) {
                     static_cast<size_t>(options->get(option::kLakeLookupProcesses)));
   const server::Backends backends{
       .open_metastore = metastore_of(arguments, *options), .make_stores = make_stores, .lake = &lake};
-  // A process of a cluster may have to wait for ZooKeeper, or for the end of a session, for minutes.
-  // Meanwhile a signal ends it at once, as kill -9 would: nothing gets lost by that.
-  if (!arguments.roles.both()) pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
   auto server = async::run_blocking(
       home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   if (!server.ok()) return fail(arguments, server.error());
   auto http = open_http(arguments.roles, **server, *options, metrics, limits);
+  starting.reset();
   say_what_runs(arguments, *options, **server);
   Status stopped;
   if (http.ok()) {

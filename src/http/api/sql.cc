@@ -6,6 +6,7 @@
 #include "http/api/call.h"
 #include "process/capture.h"
 #include "process/executable.h"
+#include "process/memory_shares.h"
 #include "rpc/login_properties.h"
 
 namespace strom::http {
@@ -31,12 +32,13 @@ std::string query_input(const Host& host, const Request& request, const std::str
   model::Properties login;
   rpc::put_login(login_of(host, request), login);
   for (const auto& [key, value] : login) passed[key] = value;
-  const uint64_t memory = std::clamp<uint64_t>(host.memory_bytes / 8, 128 << 20, 1 << 30);
+  const process::QueryMemory memory = process::http_query_memory(host.memory_bytes, options);
   return json_response({{"sql", sql},
                         {"server", child_bootstrap_address(host).to_string()},
                         {"row_limit", options.get(option::kHttpSqlMaxRows)},
                         {"time_limit_ms", options.get(option::kHttpSqlTimeout).count()},
-                        {"memory_limit_bytes", memory},
+                        {"memory_limit_bytes", memory.operator_bytes},
+                        {"scan_memory_bytes", memory.scan_bytes},
                         {"options", std::move(passed)}})
       .body;
 }

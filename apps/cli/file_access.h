@@ -1,0 +1,15 @@
+// Finds files with keys or rows that every local user can read.
+#pragma once
+
+#include <string>
+
+namespace strom::app {
+
+// Whether a user other than the owner and the group can read the file, or enter the directory. A private
+// directory above it protects it. False if the path does not exist.
+bool is_open_to_all(const std::string& path);
+
+// Whether the path is a regular configuration file that sets a password or key and is open to all.
+bool exposes_secrets(const std::string& path);
+
+}  // namespace strom::app

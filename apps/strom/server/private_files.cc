@@ -1,0 +1,49 @@
+#include "strom/server/private_files.h"
+
+#include <filesystem>
+
+#include <sys/stat.h>
+
+#include "base/data_dirs.h"
+#include "base/logging.h"
+#include "cli/file_access.h"
+
+namespace strom::app {
+namespace {
+
+// Returns nothing unless some listener requires a login or ACLs apply.
+std::vector<std::string> data_dirs_to_protect(const Options& options) {
+  const std::string protocols = to_lower(options.get(option::kSecurityProtocolMap));
+  const bool secured =
+      options.get(option::kAuthorizerEnabled) || protocols.contains("sasl") || protocols.contains("mtls");
+  const auto directories = data_dirs(options);
+  return secured && directories.ok() ? *directories : std::vector<std::string>();
+}
+
+}  // namespace
+
+void protect_data_dirs(const Options& options) {
+  for (const std::string& directory : data_dirs_to_protect(options)) {
+    const std::filesystem::path with_slash = (std::filesystem::path(directory) / "").lexically_normal();
+    std::error_code ignored;
+    std::filesystem::create_directories(with_slash.parent_path().parent_path(), ignored);
+    ::mkdir(directory.c_str(), 0750);
+    if (!is_open_to_all(directory)) continue;
+    log_warn("server", "all local users can read the rows in a data directory; run chmod o= on it path={}",
+             directory);
+  }
+}
+
+void warn_of_open_secrets(std::span<const std::string> configs, const Options& options) {
+  const auto warn = [](const std::string& path) {
+    log_warn("server", "all local users can read the secrets in a file; run chmod o= on it path={}", path);
+  };
+  for (const std::string& path : configs) {
+    if (exposes_secrets(path)) warn(path);
+  }
+  const std::string& key = options.get(option::kSslKeyPath);
+  const std::string& key_file = key.empty() ? options.get(option::kSslCertificatePath) : key;
+  if (is_open_to_all(key_file)) warn(key_file);
+}
+
+}  // namespace strom::app

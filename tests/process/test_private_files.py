@@ -1,0 +1,112 @@
+"""Other local users cannot read keys, a secured server's rows or spilled rows, and the operator hears when they can."""
+
+import contextlib
+import os
+import stat
+import subprocess
+
+import pytest
+
+import cli
+import secured
+from accounts import shared_directory
+from harness import find, poll
+from server import BINARY, Server
+
+OPEN_SECRETS, OPEN_ROWS = "can read the secrets in", "can read the rows in"
+SORT = "SELECT md5(range::VARCHAR) AS m FROM range(1500000) ORDER BY m"
+
+
+def mode_of(path):
+    return stat.S_IMODE(path.stat().st_mode)
+
+
+@pytest.fixture
+def shared():
+    """A directory that all users can enter, with the usual umask in effect."""
+    previous = os.umask(0o022)
+    with shared_directory() as directory:
+        yield directory
+    os.umask(previous)
+
+
+def test_a_secured_server_creates_private_data_directories(shared):
+    options = {**secured.SECURED, "data.dirs": f"{shared}/disks/a,{shared}/disks/b/", "remote.data.dir": shared / "remote"}
+    with Server(shared).with_options(options) as server:
+        secured.start(server)
+        assert [mode_of(shared / name) for name in ("disks", "disks/a", "disks/b", "remote")] == [0o755, 0o750, 0o750, 0o755]
+        assert OPEN_ROWS not in server.text()
+
+
+def test_a_secured_server_warns_of_an_existing_open_data_directory(shared):
+    (shared / "data").mkdir()
+    with Server(shared).with_options(secured.SECURED) as server:
+        assert f"{OPEN_ROWS} a data directory; run chmod o= on it path={shared}/data" in secured.start(server).text()
+        assert mode_of(shared / "data") == 0o755
+
+
+def test_clients_of_other_users_reach_the_remote_storage_of_an_unsecured_server(shared):
+    with Server(shared) as server:
+        assert OPEN_ROWS not in server.start().text()
+        assert mode_of(shared / "data") == mode_of(shared / "data/remote.data") == 0o755
+
+
+@pytest.mark.parametrize(
+    ("line", "mode", "directory_mode", "warns"),
+    [
+        ("strom.zookeeper.digest.password: c4nary", 0o644, 0o755, True),
+        ("datalake.iceberg.credential: id:c4nary", 0o604, 0o711, True),
+        ("strom.zookeeper.digest.password: c4nary", 0o640, 0o755, False),
+        ("strom.zookeeper.digest.password: c4nary", 0o644, 0o700, False),
+        ("default.bucket.number: 2", 0o644, 0o755, False),
+    ],
+)
+def test_a_configuration_with_secrets_that_all_can_read_gets_a_warning(shared, line, mode, directory_mode, warns):
+    config = shared / "etc/server.yaml"
+    config.parent.mkdir(mode=directory_mode)
+    config.write_text(line + "\n")
+    config.chmod(mode)
+    with Server(shared) as server:
+        server.start("--config", config, *server.arguments())
+        for text in (server.text(), cli.run(server, "sql", "SELECT 1", "--config", config).stderr):
+            assert (OPEN_SECRETS in text) == warns
+            assert "c4nary" not in text
+
+
+@pytest.mark.parametrize("directory_mode", [0o700, 0o755])
+def test_a_tls_key_that_all_can_read_gets_a_warning(shared, directory_mode):
+    options, _ = secured.make_secrets(shared / "secrets")
+    (shared / "secrets").chmod(directory_mode)
+    with Server(shared).with_options({**options, "security.ssl.enabled.listeners": "FLUSS"}) as server:
+        assert (f"path={shared}/secrets/tls.key" in secured.start(server).text()) == (directory_mode == 0o755)
+
+
+def sql(server, temporary, query):
+    command = [BINARY, "sql", query, "--output", "csv", "--memory-limit", "48mb", "--server", f"localhost:{server.port}"]
+    return subprocess.Popen(command, stdout=subprocess.PIPE, env={**os.environ, "TMPDIR": str(temporary)})
+
+
+@contextlib.contextmanager
+def spilled_query(server, temporary):
+    """Yields the directory of a query that waits for its output to be read, and kills the query."""
+    with sql(server, temporary, SORT) as query:
+        try:
+            poll(lambda: find(temporary, "*/*"), "the query has not spilled", 60)
+            [directory] = temporary.iterdir()
+            assert str(query.pid) not in directory.name
+            yield directory
+        finally:
+            query.kill()
+
+
+def test_spilled_rows_are_private_and_do_not_outlast_the_next_query(server, shared):
+    with spilled_query(server, shared) as directory:
+        assert mode_of(directory) == 0o700
+        assert sql(server, shared, "SELECT 1 AS n").communicate()[0] == b"n\n1\n"
+        assert list(shared.iterdir()) == [directory]
+    assert sql(server, shared, "SELECT 1 AS n").communicate()[0] == b"n\n1\n"
+    assert not list(shared.iterdir())
+
+
+def test_sql_runs_without_a_temporary_directory(server, tmp_path):
+    assert sql(server, tmp_path / "missing", "SELECT 1 AS n").communicate()[0] == b"n\n1\n"
