@@ -6,6 +6,7 @@ RUN ./dev package
 
 FROM debian:12-slim
 # The user has a fixed ID, which volumes and the Helm chart rely on. Debian's versions are not pinned: its mirrors drop old ones.
+# The volumes get mode 755, so that a client's container can open remote storage as another user.
 # hadolint ignore=DL3008
 RUN --mount=type=bind,from=build,source=/src/build/packages,target=/packages \
     groupadd --system --gid 9123 strom \
@@ -13,7 +14,7 @@ RUN --mount=type=bind,from=build,source=/src/build/packages,target=/packages \
     && apt-get update \
     && apt-get install --yes --no-install-recommends ca-certificates curl /packages/*.deb \
     && rm -rf /var/lib/apt/lists/* \
-    && install --directory --owner strom --group strom /var/lib/strom /var/lib/strom-remote
+    && install --directory --mode 755 --owner strom --group strom /var/lib/strom /var/lib/strom-remote
 COPY deploy/server.yaml /etc/strom/server.yaml
 
 USER 9123:9123

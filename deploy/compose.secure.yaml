@@ -2,7 +2,11 @@
 #   deploy/make_secrets deploy/secrets localhost coordinator tablet-0 tablet-1 tablet-2
 #   docker compose --file deploy/compose.yaml --file deploy/compose.secure.yaml up
 x-secured: &secured
-  entrypoint: [sh, -c, 'exec strom "$$@" --config=/etc/strom/secure.yaml --config=/run/secrets/secrets.yaml', strom]
+  entrypoint:
+    - sh
+    - -c
+    - chmod o= /var/lib/strom && exec strom "$$@" --config=/etc/strom/secure.yaml --config=/run/secrets/secrets.yaml
+    - strom
   configs:
     - { source: secure, target: /etc/strom/secure.yaml }
   secrets: [secrets.yaml, tls.crt, tls.key, ca.crt]

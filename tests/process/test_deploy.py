@@ -65,6 +65,25 @@ def test_the_helm_chart_renders():
 
 
 @pytest.mark.full
+@pytest.mark.parametrize(
+    ("values", "limits", "passes_cores"),
+    [
+        ("", {"memory": "2Gi"}, True),
+        ("tablet.resources.requests.memory=8Gi", {"memory": "8Gi"}, True),
+        ("tablet.resources.limits.memory=3Gi,tablet.resources.limits.cpu=4", {"cpu": "4", "memory": "3Gi"}, False),
+        ("config.strom\\.shards=3", {"memory": "2Gi"}, False),
+        ("tablet.resources=null", {}, False),
+    ],
+)
+def test_a_pod_sizes_itself_by_its_resources_and_not_by_the_node(values, limits, passes_cores):
+    helm, chart = conda_program("helm", "kubernetes-helm"), DEPLOY / "helm/strom"
+    rendered = run_tool(helm, "template", chart, "--set", f"{CHART_VALUES},{values}", "--show-only", "templates/servers.yaml")
+    tablet = rendered[rendered.index("exec strom tablet") :]
+    assert dict(re.findall(r"(\w+): (\w+)", "".join(re.findall(r"limits:\n((?: {14}.*\n)+)", tablet)))) == limits
+    assert ('-D "strom.shards=$REQUESTED_CORES"' in tablet) == ("name: REQUESTED_CORES" in tablet) == passes_cores
+
+
+@pytest.mark.full
 def test_the_secured_compose_file_mounts_every_secret_that_it_uses(tmp_path):
     deploy = shutil.copytree(DEPLOY, tmp_path / "deploy", ignore=shutil.ignore_patterns("secrets"))
     run_tool(deploy / "make_secrets", deploy / "secrets", "localhost", "127.0.0.1")

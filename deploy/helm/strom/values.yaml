@@ -34,14 +34,17 @@ config:
 
 coordinator:
   replicas: 2
+  # As for tablet.resources. The coordinator's memory also holds the tiering worker, if that is built in.
   resources:
-    requests: { cpu: 250m, memory: 512Mi }
+    requests: { cpu: 250m, memory: 1Gi }
   nodeSelector: {}
   tolerations: []
 
 tablet:
   # Before lowering this, move the buckets off the last servers; see docs/operations/scaling.md.
   replicas: 3
+  # The server sizes its memory budgets and queries by the memory limit, which defaults to the request. Without a CPU limit,
+  # it runs one shard per requested core.
   resources:
     requests: { cpu: "1", memory: 2Gi }
   nodeSelector: {}

@@ -4,6 +4,14 @@
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $security.tlsSecret) }}
 {{- range $role := list "coordinator" "tablet" }}
 {{- $values := index $.Values $role }}
+{{- /* Without limits, the server would size itself for the whole node. */}}
+{{- $resources := deepCopy ($values.resources | default dict) }}
+{{- $requests := $resources.requests | default dict }}
+{{- $limits := $resources.limits | default dict }}
+{{- if and $requests.memory (not $limits.memory) }}
+{{- $_ := set $resources "limits" (set $limits "memory" $requests.memory) }}
+{{- end }}
+{{- $shardsFromRequest := and $requests.cpu (not $limits.cpu) (not (hasKey ($.Values.config | default dict) "strom.shards")) }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -67,10 +75,18 @@ spec:
               {{- if eq $role "tablet" }}
                 -D "tablet-server.id=${POD_NAME##*-}" \
               {{- end }}
+              {{- if $shardsFromRequest }}
+                -D "strom.shards=$REQUESTED_CORES" \
+              {{- end }}
                 -D "advertised.listeners=INTERNAL://$host:9122,CLIENT://$host:9123"
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            {{- if $shardsFromRequest }}
+            # Kubernetes rounds this up to whole cores.
+            - name: REQUESTED_CORES
+              valueFrom: { resourceFieldRef: { resource: requests.cpu, divisor: "1" } }
+            {{- end }}
           {{- with $remote.credentialsSecret }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
@@ -92,7 +108,7 @@ spec:
             httpGet: { path: /ready, port: http, scheme: {{ $scheme }} }
             periodSeconds: 5
             timeoutSeconds: 5
-          resources: {{- toYaml $values.resources | nindent 12 }}
+          resources: {{- toYaml $resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
