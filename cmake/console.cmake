@@ -19,5 +19,6 @@ block()
                      VERBATIM)
   add_library(strom_console_assets STATIC EXCLUDE_FROM_ALL ${binary}/console_assets.cc)
   target_include_directories(strom_console_assets PRIVATE ${PROJECT_SOURCE_DIR}/src)
-  install(FILES ${binary}/LICENSE.console DESTINATION share/doc/strom COMPONENT server OPTIONAL)
+  # tools/package leaves this component out: its copyright file includes the text.
+  install(FILES ${binary}/LICENSE.console DESTINATION share/doc/strom COMPONENT console_licenses OPTIONAL)
 endblock()

@@ -1,10 +1,14 @@
-# Install rules. The component `server` is the binary with its manual; `client` is the C++ client, for find_package(strom).
+# Install rules. The component `server` is the binary with its manual and deployment files; `client` is the C++ client, for
+# find_package(strom).
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
 
 install(TARGETS strom COMPONENT server)
 install(FILES README.md LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server)
 install(DIRECTORY docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT server)
+install(PROGRAMS deploy/make_secrets DESTINATION ${CMAKE_INSTALL_DATADIR}/strom COMPONENT server)
+install(DIRECTORY deploy/grafana deploy/prometheus DESTINATION ${CMAKE_INSTALL_DATADIR}/strom COMPONENT server
+        PATTERN "*_test.yml" EXCLUDE)
 
 set(client_modules base async tls model auth format fs rpc client)
 foreach(module IN LISTS client_modules ITEMS rpc_proto)

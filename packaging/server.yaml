@@ -2,10 +2,15 @@
 
 data.dir: /var/lib/strom
 
-# Strom has no authentication yet. Bind another address only on a trusted network.
+# Clients and lake engines open KV snapshots and lake files by path. By default these are in /var/lib/strom/remote.data,
+# which only the group strom can reach. Add their users to that group, or name another directory or an S3 bucket.
+# remote.data.dir: /srv/strom-remote
+
+# Anyone who can connect has full access. Before you bind another address, turn on logins, ACLs and TLS: see
+# docs/security.md in share/doc/strom.
 bind.listeners: FLUSS://localhost:9123
 
-# /metrics and /health
+# The web console, the JSON API, /metrics and /health.
 strom.http.listen: localhost:9249
 
 # Fsync each write before acknowledging it, so that it also survives a power loss.

@@ -1,20 +1,15 @@
 """The packages, the installed C++ client and a fresh clone work outside this checkout."""
 
+import os
 import pathlib
 import re
-import subprocess
 
 import pytest
 
-from accounts import shared_directory, unprivileged_server
+from accounts import UNPRIVILEGED, shared_directory, unprivileged_server
 from cli import scan, strom, write
+from packages import BUILD, output_of, package
 from server import ROOT
-
-
-def output_of(*command, **options):
-    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, check=False, **options)
-    assert done.returncode == 0, f"{command}:\n{done.stdout[-4000:]}{done.stderr[-4000:]}"
-    return done.stdout
 
 
 @pytest.fixture
@@ -26,7 +21,7 @@ def outside():
 @pytest.fixture(scope="module")
 def packages(tmp_path_factory):
     directory = tmp_path_factory.mktemp("packages")
-    output_of(ROOT / "tools/package", directory)
+    package(directory)
     return {path.suffix: path for path in directory.iterdir()}
 
 
@@ -57,15 +52,19 @@ def test_the_archive_needs_only_glibc(packages, outside):
 def test_the_deb_has_a_service_and_a_working_configuration(packages, outside):
     output_of("dpkg-deb", "--extract", packages[".deb"], outside / "root")
     assert "libjemalloc2" in output_of("dpkg-deb", "--field", packages[".deb"], "Depends")
+    listing = output_of("dpkg-deb", "--contents", packages[".deb"])
+    assert re.search(r"^-rw-r----- root/root .* \./etc/strom/server\.yaml$", listing, re.M)
+    assert re.search(r"^-rw-r--r-- .* \./usr/share/doc/strom/copyright$", listing, re.M)
     unit = (outside / "root/lib/systemd/system/strom.service").read_text()
     binary, config = re.search(r"^ExecStart=/(\S+) \S+ --config /(\S+)$", unit, re.M).groups()
+    os.chown(outside / "root" / config, -1, UNPRIVILEGED.get("group", -1))  # The maintainer script does this.
     assert_serves(outside / "root" / binary, outside, "--config", outside / "root" / config, "-D", "strom.http.listen=")
 
 
 @pytest.mark.timeout(600)
 def test_an_outside_project_uses_the_installed_client(server, tmp_path):
     prefix, build = tmp_path / "prefix", tmp_path / "build"
-    output_of("cmake", "--install", ROOT / "build/release", "--prefix", prefix)
+    output_of("cmake", "--install", BUILD, "--prefix", prefix)
     assert output_of(prefix / "bin/strom", "--version").startswith("strom ")
     options = ["-DCMAKE_C_COMPILER=clang-19", "-DCMAKE_CXX_COMPILER=clang++-19", f"-DCMAKE_PREFIX_PATH={prefix}"]
     output_of("cmake", "-S", ROOT / "examples/client", "-B", build, "-G", "Ninja", *options)
@@ -85,10 +84,10 @@ def test_a_clone_builds_and_serves(outside):
 
 
 def test_the_server_does_not_load_the_lake_libraries():
-    assert not re.findall(r"libarrow|libparquet|libduckdb|libcurl", output_of("ldd", ROOT / "build/release/strom"))
+    assert not re.findall(r"libarrow|libparquet|libduckdb|libcurl", output_of("ldd", BUILD / "strom"))
 
 
 def test_the_binary_has_no_simulator():
-    symbols = output_of("nm", "--demangle", ROOT / "build/release/strom")
+    symbols = output_of("nm", "--demangle", BUILD / "strom")
     assert "strom::async::SystemRuntime" in symbols
     assert not re.findall(r"strom::[\w:]*(?:::Sim[A-Z]|MemoryStore)\w*", symbols)
