@@ -109,8 +109,7 @@ void lower_priority(pid_t pid, const ChildOptions& options) {
 std::optional<Exit> exit_of(pid_t pid, int flags) {
   siginfo_t info{};
   while (::waitid(P_PID, static_cast<id_t>(pid), &info, WEXITED | WNOWAIT | flags) != 0) {
-    // If this process inherited an ignored SIGCHLD, the kernel reaps the child and its status is lost.
-    if (errno != EINTR) return Exit{};
+    STROM_CHECK(errno == EINTR, "child process {} was reaped elsewhere", pid);
   }
   if (info.si_pid == 0) return std::nullopt;
   return Exit{.signaled = info.si_code != CLD_EXITED, .number = info.si_status};
@@ -122,6 +121,8 @@ std::string Exit::to_string() const { return fmt::format("{} {}", signaled ? "si
 
 Result<std::unique_ptr<Child>> Child::start(ChildOptions options) {
   STROM_CHECK(!options.command.empty(), "a child process needs a command");
+  // If this process inherited an ignored SIGCHLD, the kernel would reap the child and discard its status.
+  std::signal(SIGCHLD, SIG_DFL);
   std::unique_ptr<Child> child(new Child());
   std::array<Descriptor, kStandardStreams> theirs;
   for (int number = 0; number < kStandardStreams; ++number)

@@ -77,6 +77,11 @@ TEST_F(Process, ChildReportsItsStatusOrSignal) {
   EXPECT_EQ(Child::start({.command = shell("kill -TERM $$")}).value()->wait().to_string(), "signal 15");
 }
 
+TEST_F(Process, StatusSurvivesAnIgnoredSigchld) {
+  std::signal(SIGCHLD, SIG_IGN);
+  EXPECT_EQ(Child::start({.command = shell("exit 3")}).value()->wait().to_string(), "status 3");
+}
+
 TEST_F(Process, MissingProgramOrLogDirectoryIsAnError) {
   const auto missing = Child::start({.command = {"/no/such/program"}, .input = Stream::kPipe});
   EXPECT_THAT(missing.error().message, HasSubstr("No such file"));
