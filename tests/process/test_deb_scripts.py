@@ -80,8 +80,11 @@ def test_a_new_installation_is_private(debs):
         (f"chown strom {CONFIG}; chmod 600 {CONFIG}; chmod 700 {STATE}", "600 strom:root 700 strom:strom 700"),
         ("d=/etc/systemd/system/strom.service.d; mkdir -p $d; echo StateDirectoryMode=0755 >$d/override.conf",
          "640 root:strom 755 strom:strom 0755"),
+        ("d=/etc/systemd/system/strom.service.d; mkdir -p $d; echo Group=data >$d/override.conf",
+         "644 root:root 750 strom:strom"),
     ],
-    ids=["untouched", "edited", "acls", "logins", "open files", "override of file", "override of data", "chmod", "drop-in"],
+    ids=["untouched", "edited", "acls", "logins", "open files", "override of file", "override of data", "chmod", "drop-in",
+         "other group"],
 )
 def test_an_upgrade_fixes_the_modes_that_the_administrator_did_not_choose(debs, change, expected):
     assert modes_after(debs, FIRST_RELEASE + change) == expected
