@@ -7,7 +7,7 @@ import pathlib
 import subprocess
 import time
 
-# And with them the way to tests/cluster.
+# And with them the way to tests/support.
 from servers import JVM, ORACLE, Member, Processes, kill, members_of, read_node, wait_until, zookeeper_port
 
 import wire

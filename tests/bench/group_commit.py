@@ -4,6 +4,7 @@
 import statistics
 import tempfile
 import time
+
 import search_path  # noqa: F401
 
 import wire
