@@ -25,7 +25,7 @@ endif()
 if(NOT RocksDB_FOUND)
   if(NOT EXISTS ${STROM_ROCKSDB_SOURCE}/CMakeLists.txt)
     message(FATAL_ERROR "RocksDB not found, neither installed nor as source in ${STROM_ROCKSDB_SOURCE}: install its "
-                        "development package, set STROM_ROCKSDB_SOURCE, or run tools/fetch_rocksdb")
+                        "development package, set STROM_ROCKSDB_SOURCE to the source of 7.8.3, or on Debian run ./dev setup")
   endif()
   add_subdirectory(${PROJECT_SOURCE_DIR}/cmake/rocksdb)
 endif()

@@ -10,13 +10,8 @@ import subprocess
 
 import pytest
 
+from packages import BUILD, output_of
 from server import ROOT
-
-BUILD = ROOT / "build/release"
-
-
-def output_of(*command):
-    return subprocess.run(list(map(str, command)), stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
 @pytest.fixture(scope="module")
