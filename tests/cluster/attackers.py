@@ -10,6 +10,8 @@ import struct
 import sys
 import time
 
+import search_path  # noqa: F401
+
 import wire
 
 HUGE = 100 << 20
