@@ -140,6 +140,14 @@ def test_the_packages_have_the_deployment_files(prefix, tmp_path):
     output_of("openssl", "verify", "-CAfile", "ca.crt", "-verify_hostname", "localhost", "tls.crt", cwd=tmp_path / "secrets")
 
 
+@pytest.mark.parametrize("host", ["localhost:9123", "a,DNS:b", "", "300.1.1.1"])
+def test_make_secrets_leaves_nothing_after_an_invalid_host(host, tmp_path):
+    command = [ROOT / "deploy/make_secrets", tmp_path / "secrets"]
+    assert subprocess.run([*command, "localhost", host], capture_output=True, check=False).returncode != 0
+    assert not list(tmp_path.iterdir())
+    output_of(*command, "localhost", "*.strom.example", "127.0.0.1", "::1")
+
+
 def test_the_packaged_manual_has_no_dead_links(prefix):
     manual = prefix / "share/doc/strom"
     links = [(page, target) for page in manual.rglob("*.md") for target in re.findall(r"\]\(([^)#\s:]+)[)#]", page.read_text())]
