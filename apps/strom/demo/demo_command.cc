@@ -178,8 +178,10 @@ Status Demo::print_summary(bool with_removal) {
     text += "Run the demo again to continue, or remove its tables:\n";
     text += guide_.removal(owns_database(session_, arguments_.database, kHintTimeout));
     if (with_lake_) {
-      text += fmt::format("That leaves their lake tables. To free the space, then delete them from {}\n",
-                          warehouse_.empty() ? "the warehouse" : warehouse_);
+      text += fmt::format(
+          "That leaves their lake tables. To free the space, then delete only the directories of these four "
+          "tables of database {} from {}\n",
+          arguments_.database, warehouse_.empty() ? "the warehouse" : warehouse_);
     }
   }
   return write_out(stdout, text);

@@ -157,7 +157,14 @@ Result<Tables> prepare_tables(Session& session, const std::string& database) {
   if (!missing.empty()) STROM_TRY(ensure_database(session, database));
   bool with_lake = true;
   for (const Table table : missing) {
-    STROM_TRY(create_table(session, table, tables[table].path, with_lake));
+    const Status created = create_table(session, table, tables[table].path, with_lake);
+    if (created.code() == ErrorCode::kTableAlreadyExist) {
+      return make_error(
+          created.code(),
+          "another process has just created table {}; stop it, or choose another database with --database",
+          tables[table].path);
+    }
+    STROM_TRY(created);
     tables[table] = STROM_TRY(table_of(session, tables[table].path));
   }
   return tables;
