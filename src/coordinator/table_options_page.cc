@@ -141,8 +141,8 @@ constexpr auto kDocumentedLakeOptions = std::to_array<DocumentedOption>({
      "Whether the table is tiered into the [lake](lakehouse.md)."},
     {model::kLakeFormatKey, table_default<&TableOptions::lake_format>,
      "Lake format: `paimon`, `iceberg` or `lance`. It must equal the server option `datalake.format` if that "
-     "is set, and otherwise defaults to `paimon`. A table without a format can get one when its lake is "
-     "enabled."},
+     "is set, and otherwise defaults to `paimon`. A log table without a format and without a bucket key "
+     "gets one when its lake is enabled."},
     {model::kLakeFreshnessKey, table_default<&TableOptions::lake_freshness>,
      "Time within which a write should reach the lake, at least 1 ms."},
     {model::kLakeAutoCompactionKey, table_default<&TableOptions::lake_auto_compaction>,
