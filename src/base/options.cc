@@ -58,7 +58,7 @@ Result<OptionSetting> parse_option_override(std::string_view text) {
   return OptionSetting{std::string(key), std::string(trim(text.substr(equals + 1))), "-D"};
 }
 
-Options::Options() {
+Options::Options() : values_(option::kRowCount), set_(option::kRowCount) {
   for (size_t row = 0; row < option::kRowCount; ++row) {
     auto value = parse_option_value(kRows[row].default_text, kRows[row].kind, kRows[row].constraint);
     STROM_CHECK(value.ok(), "default of {}: {}", kRows[row].key, value.error().message);

@@ -97,8 +97,8 @@ class Options {
   Status apply(const OptionSetting& setting);
   Status finish();
 
-  std::array<OptionValue, option::kRowCount> values_;
-  std::array<bool, option::kRowCount> set_{};
+  std::vector<OptionValue> values_;  // by row
+  std::vector<bool> set_;
   std::map<std::string, OptionSetting> settings_;
   std::vector<std::string> unknown_keys_;
 };
