@@ -390,7 +390,8 @@ def test_remote_log_on_s3(start, minio):
 
 
 def test_kv_store_is_rebuilt_from_the_remote_changelog(start, remote):
-    server = start({"kv.snapshot.interval": "100ms"})
+    # An older retained snapshot could be inside the first segment, which would then stay local.
+    server = start({"kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "1"})
     rows = {}
     with server.client() as client:
         table = Table(client, "fluss.t", {"k": "INTEGER", "v": "STRING"}, key=["k"], properties=ONE_LOCAL)
