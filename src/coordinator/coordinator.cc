@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "base/logging.h"
 #include "coordinator/event_subject.h"
 #include "coordinator/load.h"
@@ -66,7 +67,18 @@ void log_loss(const State& before, const Change& change) {
   const TableState& table = before.tables.at(news->path);
   const Buckets& buckets =
       news->partition_name.empty() ? table.buckets : table.partitions.at(news->partition_name).buckets;
-  if (buckets.at(news->bucket).leadership.loss_epoch == news->leadership.loss_epoch) return;
+  const LeaderAndIsr& was = buckets.at(news->bucket).leadership;
+  if (was.loss_epoch == news->leadership.loss_epoch) return;
+  const ServerId leader = news->leadership.leader;
+  std::optional<model::PartitionId> partition;
+  if (!news->partition_name.empty())
+    partition = table.partitions.at(news->partition_name).registration.partition_id;
+  if (contains(was.isr, leader) && !before.is_incomplete(leader, {table.id(), partition, news->bucket})) {
+    log_warn("coordinator",
+             "loss accepted for an in-sync leader table={} partition={} bucket={} leader={} epoch={}",
+             news->path, news->partition_name, news->bucket, leader, news->leadership.leader_epoch);
+    return;
+  }
   log_error("coordinator",
             "unclean leader election: all ISR members lost data, acknowledged rows may be lost table={} "
             "partition={} bucket={} leader={} epoch={}",

@@ -87,12 +87,17 @@ Plan plan_elect_leaders(const State& state, const Settings& settings, const Elec
     const LeaderAndIsr& before = place->bucket->leadership;
     const bool loses = state.is_incomplete(*leader, bucket) ||
                        !(contains(before.isr, *leader) || contains(before.eligible, *leader));
-    if (*leader == before.leader && !loses) continue;
-    const BucketState from = loses ? after_loss(state, bucket, *place->bucket, plan) : *place->bucket;
+    // The loss may be one that the coordinator cannot see: in the remote log, or against the lake. So the
+    // operator's acceptance always starts a loss epoch, in which the leader checks both.
+    const bool accepted = event.accept_loss && !event.automatic;
+    if (*leader == before.leader && !loses && !accepted) continue;
+    const BucketState from =
+        loses || accepted ? after_loss(state, bucket, *place->bucket, plan) : *place->bucket;
     LeaderAndIsr next = with_standby(*place->table, place->bucket->replicas,
                                      lead(from, *leader, min_in_sync(state, settings), state.epoch));
     news.push_back({place->path(), bucket, place->bucket->replicas, next});
-    news.back().accept_loss = loses && !event.automatic;
+    // An in-sync follower must not distrust the rows above its high watermark.
+    news.back().accept_loss = accepted && (loses || *leader == before.leader);
     put_leadership(*place, bucket, std::move(next), plan);
   }
   plan.in_parts = true;

@@ -96,5 +96,17 @@ TEST_F(SalvageTest, TheOperatorDecides) {
   EXPECT_EQ(run(salvage_->elect(bucket(9), model::kNoServer, true)).code(), ErrorCode::kUnknownTableOrBucket);
 }
 
+// The loss may be in the remote log or against the lake, which only the leader can find out.
+TEST_F(SalvageTest, AcceptedLossStartsALossEpochForAHealthyBucket) {
+  lose_power("1");
+  for (int32_t id : {0, 1, 2}) server_up(id, started(2));
+  world_.run_for(2s);
+  const LeaderAndIsr before = leadership();
+  ASSERT_EQ(before.leader, ServerId(1));
+  EXPECT_EQ(run(salvage_->elect(bucket(0), model::kNoServer, true)).value(), before.leader);
+  EXPECT_EQ(leadership().leader_epoch, before.leader_epoch.next());
+  EXPECT_EQ(leadership().loss_epoch, leadership().leader_epoch);
+}
+
 }  // namespace
 }  // namespace strom::coordinator

@@ -37,8 +37,11 @@ Task<void> ReplicaSet::close_for_repair(const Leadership& order) {
   if (found == replicas_.end() || order.state.leader_epoch <= found->second->leader_epoch()) co_return;
   const bool leads = order.state.leader == server_;
   const log::Log& log = found->second->log();
-  const bool wanted =
-      leads ? order.accept_loss || log.end_offset() < order.snapshot_offset : log.damaged_segments() > 0;
+  // A leader that succeeds itself with an intact log has every row, also those above its high watermark.
+  const bool is_whole = found->second->is_leader() && log.damaged_segments() == 0 &&
+                        order.state.leader_epoch == found->second->leader_epoch().next();
+  const bool wanted = leads ? (order.accept_loss && !is_whole) || log.end_offset() < order.snapshot_offset
+                            : log.damaged_segments() > 0;
   if (wanted) co_await close_replica(found->second);
 }
 

@@ -118,6 +118,17 @@ def test_a_complete_backup_needs_no_operator(server, tmp_path):
     assert health(server) == "green"
 
 
+def test_accepting_a_loss_that_did_not_happen_loses_nothing(server):
+    create(server, "t")
+    create(server, "keyed", *KEYED)
+    for table, command in (("t", "append"), ("keyed", "upsert")):
+        fill(server, table, 0, 10, command=command)
+        strom(server, "cluster", "elect", table, "0", "--accept-loss")
+        server.wait_for(lambda table=table: f"in-sync leader table=fluss.{table} " in server.text(), "no loss epoch")
+        fill(server, table, 10, 20, command=command)
+        assert keys(server, table) == list(range(20))
+
+
 def test_a_corrupt_segment_turns_health_red(make_server):
     server = make_server({**SMALL_SEGMENTS, "strom.scrub.interval": "200 ms"}).start()
     create(server, "t")
