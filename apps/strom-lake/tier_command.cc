@@ -11,6 +11,7 @@
 #include "base/options.h"
 #include "cli/session.h"
 #include "cli/stop_signals.h"
+#include "client/lake.h"
 #include "lake/worker.h"
 #include "lake_options.h"
 #include "rpc/login_properties.h"
@@ -79,16 +80,51 @@ async::Task<std::unique_ptr<lake::Worker>> start_worker(tier::TieringResources& 
       });
 }
 
+// The table, or one stand-in for each format that a dropped table of that name may have had.
+Result<std::vector<model::TableInfo>> tables_to_unpin(Session& session, const model::TablePath& path,
+                                                      const model::Properties& options) {
+  auto existing = session.ask(
+      [&](client::Admin& admin, async::Deadline deadline) { return admin.table(path, deadline); });
+  if (existing.ok() && existing->options.lake_format) return std::vector{*std::move(existing)};
+  if (!existing.ok() && existing.code() != ErrorCode::kTableNotExist &&
+      existing.code() != ErrorCode::kDatabaseNotExist)
+    return existing.error();
+  client::LakeClient lake(session.connection());
+  const model::Properties reported = STROM_TRY(
+      session.run([&](async::Deadline deadline) { return lake.catalog_properties(path, deadline); }));
+  const std::string* only = options.find("datalake.format");
+  if (only == nullptr) only = reported.find(model::kLakeFormatKey);
+  std::vector<model::TableInfo> tables;
+  for (const auto format : {model::LakeFormat::kPaimon, model::LakeFormat::kIceberg}) {
+    if (only != nullptr && to_lower(*only) != to_string(format)) continue;
+    model::TableInfo& table = tables.emplace_back();
+    table.path = path;
+    table.options.lake_format = format;
+  }
+  return tables;
+}
+
 Status unpin_table(const TierArguments& arguments) {
   const model::Properties options = STROM_TRY(load_lake_options(arguments.lake));
+  const model::TablePath path = STROM_TRY(parse_table(arguments.unpin));
   const auto session = STROM_TRY(Session::open(arguments.server));
-  const model::TableInfo table = STROM_TRY(table_of(*session, STROM_TRY(parse_table(arguments.unpin))));
+  const std::vector<model::TableInfo> tables = STROM_TRY(tables_to_unpin(*session, path, options));
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
-  const tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(runtime, table, options));
-  const auto lake = STROM_TRY(warehouse.catalog->open_table(table));
-  STROM_TRY(lake->refresh());
-  STROM_TRY(lake->pin(std::nullopt));
-  fmt::print("unpinned the lake snapshot of {}\n", table.path);
+  bool found = false;
+  for (const model::TableInfo& table : tables) {
+    const auto warehouse = STROM_TRY(tier::open_warehouse(runtime, session->connection(), table, options));
+    const auto lake = warehouse.catalog->open_table(table);
+    if (lake.code() == ErrorCode::kTableNotExist) continue;
+    if (!lake.ok()) return lake.error();
+    STROM_TRY((*lake)->pin(std::nullopt));
+    found = true;
+  }
+  if (!found) {
+    return make_error(ErrorCode::kTableNotExist,
+                      "lake table {} not found; for a dropped table, give the name that it has in the lake",
+                      path);
+  }
+  fmt::print("unpinned the lake snapshot of {}\n", path);
   return {};
 }
 
@@ -133,7 +169,7 @@ Command add_tier_command(CLI::App& app) {
   command
       ->add_option("--unpin", arguments->unpin,
                    "Instead of tiering, let other engines expire this table's snapshots again. Use it after "
-                   "a handover to the Flink job.")
+                   "a handover to the Flink job, or after disabling the lake or dropping the table.")
       ->type_name("TABLE");
   command->add_flag("--supervised", arguments->supervised)->group("");
   return [command, arguments] { return run_command(*command, [&] { return run_tier(*arguments); }); };

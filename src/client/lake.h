@@ -121,6 +121,9 @@ class LakeClient {
   // Starts a round now, or right after the current one, and returns the coordinator's time without waiting.
   // Errors as for status().
   async::Task<Result<model::Timestamp>> request_sync(model::TablePath path, async::Deadline deadline);
+  // The properties `table.datalake.FORMAT.*` that a lake table of this name would have, for each format, and
+  // `table.datalake.format` if the cluster has one. The table need not exist. Empty from older servers.
+  async::Task<Result<model::Properties>> catalog_properties(model::TablePath path, async::Deadline deadline);
   // Of every bucket of the table and its partitions, from their leaders.
   async::Task<Result<std::map<model::TableBucket, BucketLakeLag>>> lag(model::TablePath path,
                                                                        async::Deadline deadline);

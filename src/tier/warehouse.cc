@@ -2,7 +2,9 @@
 
 #include <array>
 
+#include "async/run_blocking.h"
 #include "base/options.h"
+#include "client/lake.h"
 #include "iceberg/catalog.h"
 #include "lake/file_store.h"
 #include "paimon/catalog.h"
@@ -12,6 +14,8 @@
 namespace strom::tier {
 
 namespace {
+
+constexpr std::chrono::seconds kCatalogRequestTimeout{60};
 
 // How Paimon, Iceberg and Hadoop name the keys of a catalog's own object store, and our names for them.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kStoreKeys{{
@@ -67,6 +71,17 @@ Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime,
   return s3::S3FileSystem::open(runtime, "/", std::move(config), std::move(transport));
 }
 
+// The catalog options among a table's properties, overridden by the caller's options.
+model::Properties with_reported(const model::Properties& reported, const model::Properties& options) {
+  model::Properties merged = without_prefix(reported, "table.");
+  for (const auto& [key, value] : options) {
+    // The server knows where the table is, even if the caller's configuration is out of date.
+    if (!key.starts_with("datalake.") || !key.ends_with(".warehouse") || !merged.contains(key))
+      merged.set(key, value);
+  }
+  return merged;
+}
+
 }  // namespace
 
 Result<Warehouse> open_warehouse(async::Runtime& runtime, model::LakeFormat format,
@@ -98,13 +113,24 @@ Result<Warehouse> open_warehouse(async::Runtime& runtime, const model::TableInfo
     return make_error(ErrorCode::kLakeStorageNotConfigured, "table {} does not have table.datalake.enabled",
                       table.path);
   }
-  model::Properties merged = without_prefix(table.properties, "table.");
-  for (const auto& [key, value] : options) {
-    // The server knows where the table is, even if the caller's configuration is out of date.
-    if (!key.starts_with("datalake.") || !key.ends_with(".warehouse") || !merged.contains(key))
-      merged.set(key, value);
-  }
-  return open_warehouse(runtime, *table.options.lake_format, merged);
+  return open_warehouse(runtime, *table.options.lake_format, with_reported(table.properties, options));
+}
+
+Result<Warehouse> open_warehouse(async::Runtime& runtime, client::Connection& connection,
+                                 const model::TableInfo& table, const model::Properties& options) {
+  if (!table.options.lake_format)
+    return make_error(ErrorCode::kLakeStorageNotConfigured, "table {} has never had a lake table",
+                      table.path);
+  const model::LakeFormat format = *table.options.lake_format;
+  const std::string prefix = fmt::format("table.datalake.{}.", to_string(format));
+  if (table.options.lake_enabled && !without_prefix(table.properties, prefix).empty())
+    return open_warehouse(runtime, table, options);
+  client::LakeClient lake(connection);
+  async::EventLoop& loop = connection.loop();
+  const model::Properties reported = STROM_TRY(async::run_blocking(loop, [&] {
+    return lake.catalog_properties(table.path, async::Deadline::after(loop, kCatalogRequestTimeout));
+  }));
+  return open_warehouse(runtime, format, with_reported(reported, options));
 }
 
 }  // namespace strom::tier

@@ -7,6 +7,10 @@
 #include "columnar/lake_table.h"
 #include "lake/store.h"
 
+namespace strom::client {
+class Connection;
+}  // namespace strom::client
+
 namespace strom::tier {
 
 struct Warehouse {
@@ -21,5 +25,10 @@ Result<Warehouse> open_warehouse(async::Runtime& runtime, model::LakeFormat form
 // which supply the secrets.
 Result<Warehouse> open_warehouse(async::Runtime& runtime, const model::TableInfo& table,
                                  const model::Properties& options);
+// The same, whether or not the table's lake is enabled: it asks the server for the catalog options if `table`
+// does not carry them. Only the path, properties and lake format of `table` matter, so it may be a dropped
+// table. kLakeStorageNotConfigured if the table has no lake format.
+Result<Warehouse> open_warehouse(async::Runtime& runtime, client::Connection& connection,
+                                 const model::TableInfo& table, const model::Properties& options);
 
 }  // namespace strom::tier

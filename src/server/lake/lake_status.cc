@@ -1,9 +1,11 @@
 // STROM_LAKE_STATUS and STROM_LAKE_SYNC: the state of each table's tiering, and a round on demand.
+#include "coordinator/lake/config.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
 #include "server/lake/on_lake.h"
+#include "server/metadata/dynamic_options.h"
 
 namespace strom::server {
 
@@ -50,6 +52,25 @@ Task<Result<proto::LakeStatusResponse>> read_lake_status(coordinator::Lake& lake
   co_return response;
 }
 
+Task<Result<proto::LakeStatusResponse>> read_lake_catalogs(Services& services) {
+  const auto config = STROM_CO_TRY(co_await services.home([&facts = services.facts()](Home& home) {
+    return Result(coordinator::LakeConfig(home.options->current(), facts.remote_data_dir, facts.standalone));
+  }));
+  model::Properties properties;
+  if (!config.cluster_format().empty()) properties.set(model::kLakeFormatKey, config.cluster_format());
+  config.add_catalog_properties(model::LakeFormat::kPaimon, properties);
+  config.add_catalog_properties(model::LakeFormat::kIceberg, properties);
+  proto::LakeStatusResponse response;
+  response.set_now(0);
+  response.set_builtin(config.builtin());
+  for (const auto& [key, value] : properties) {
+    auto* entry = response.add_catalog_properties();
+    entry->set_key(key);
+    entry->set_value(value);
+  }
+  co_return response;
+}
+
 Result<proto::LakeSyncResponse> start_lake_sync(coordinator::Lake& lake, const model::TablePath& path) {
   proto::LakeSyncResponse response;
   response.set_now(STROM_TRY(lake.request_sync(path)).value);
@@ -61,6 +82,8 @@ Result<proto::LakeSyncResponse> start_lake_sync(coordinator::Lake& lake, const m
 void serve_lake_status(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kLakeStatus>(
       dispatcher, [&services](const rpc::RequestContext&, const proto::LakeStatusRequest& request) {
+        // The access rule checks the table's name.
+        if (request.catalogs() && request.has_table_path()) return read_lake_catalogs(services);
         std::optional<model::TablePath> path;
         if (request.has_table_path()) path = table_path(request.table_path());
         return on_lake(services, [path](coordinator::Lake& lake) { return read_lake_status(lake, path); });
