@@ -7,17 +7,27 @@ namespace strom::columnar {
 
 Result<ColumnView> ColumnView::make(const model::TableInfo& table, const lake::LakeColumns& lake) {
   ColumnView view;
-  const auto map = STROM_TRY(lake.map_of(lake::table_identity(table.table_id, table.created)));
-  if (!map) return view;
-  view.same_columns_ = map->schema_id == table.schema_id;
+  const lake::ColumnMap map =
+      STROM_TRY(lake.effective_map(lake::table_identity(table.table_id, table.created), table.schema));
+  view.same_columns_ = map.schema_id == table.schema_id || map.schema_id == model::SchemaId();
   for (const auto* keys : {&table.schema.primary_key(), &table.partition_keys, &table.bucket_keys})
     view.keys_.insert(keys->begin(), keys->end());
   for (const model::Column& column : table.schema.columns()) {
-    const lake::LakeColumns::Field* field = lake.field_of(*map, column);
-    const std::string& name = view.names_[column.name] = field != nullptr ? field->name : "";
-    view.same_columns_ = view.same_columns_ && name == column.name;
-    if (column.id <= map->highest_column_id && !map->fields.contains(column.id))
-      view.dropped_.insert(column.name);
+    const lake::LakeField* field = lake.field_of(map, column);
+    view.names_[column.name] = field != nullptr ? field->name : "";
+    if (column.id <= map.highest_column_id && !map.fields.contains(column.id)) {
+      view.unreadable_.emplace(
+          column.name, make_error(ErrorCode::kInvalidColumnProjection, "column {} was dropped", column.name));
+    } else if (const auto difference = lake.column_difference(map, column, false)) {
+      view.unreadable_.emplace(column.name,
+                               lake::changed_column_error(*difference, fmt::format("{}", table.path)));
+    } else if (field == nullptr
+                   ? lake::find_field(lake.fields, column.name) == nullptr
+                   : !lake::field_difference(lake.fields, lake.expected_field(map, column), nullptr)) {
+      continue;
+    }
+    view.same_columns_ = false;
+    view.keys_.erase(column.name);
   }
   return view;
 }
@@ -42,8 +52,8 @@ Result<BatchStream> ColumnView::open(const Split& split, const SchemaPtr& wanted
   arrow::FieldVector found;
   arrow::FieldVector nullable;
   for (const auto& field : wanted->fields()) {
-    if (dropped_.contains(field->name()))
-      return make_error(ErrorCode::kInvalidColumnProjection, "column {} was dropped", field->name());
+    if (const auto found_error = unreadable_.find(field->name()); found_error != unreadable_.end())
+      return found_error->second;
     const auto name = names_.find(field->name());
     if (name == names_.end() || !name->second.empty()) {
       stored.push_back(name == names_.end() ? field : field->WithName(name->second));

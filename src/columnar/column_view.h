@@ -18,16 +18,17 @@ class ColumnView {
   // The ranges that can be applied to the lake table's statistics.
   std::vector<ColumnRange> usable(std::vector<ColumnRange> ranges) const;
   // Makes the splits take the table's column names. A column that the lake table does not have yet is null;
-  // one that it has dropped already is kInvalidColumnProjection.
+  // one that it has dropped already is kInvalidColumnProjection. One whose field another engine dropped or
+  // changed is kInvalidTable.
   std::vector<Split> adapt(std::vector<Split> splits) const;
 
  private:
   Result<BatchStream> open(const Split& split, const SchemaPtr& wanted) const;
 
   bool same_columns_ = true;                  // names and types
-  std::set<std::string> keys_;                // whose names and types never change
+  std::set<std::string> keys_;                // whose names and types are the same in the lake table
   std::map<std::string, std::string> names_;  // in the lake table; empty if it has no such column yet
-  std::set<std::string> dropped_;
+  std::map<std::string, Error> unreadable_;
 };
 
 }  // namespace strom::columnar

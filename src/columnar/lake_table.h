@@ -82,6 +82,10 @@ class LakeTable {
   // Whether the table's columns have evolved since that snapshot. Engines that read a snapshot by its ID see
   // the columns that it was committed with.
   virtual Result<bool> evolved_since_snapshot() = 0;
+  // As of the last refresh(), without I/O. kInvalidTable, naming the column, if another engine has dropped,
+  // renamed or retyped a column of the table or a field nested in one, or if the lake table has a newer
+  // schema of the table than the server. An older schema passes.
+  virtual Status check_columns() = 0;
 
   // Based on the last refresh(). kInvalidTable with reason and remedy if the lake table's columns, layout or
   // options do not allow writing the server's table.

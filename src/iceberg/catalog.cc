@@ -14,7 +14,8 @@ Result<Updates> adoption(const Metadata& metadata, const model::TableDescriptor&
   STROM_TRY(Layout::of(metadata, table));
   // Columns may have been added while the lake was disabled.
   Updates updates = STROM_TRY(alterations(metadata, table, table));
-  STROM_TRY(check_columns(allow_data && updates.schema ? *updates.schema : metadata.schema, table));
+  STROM_TRY(check_columns(allow_data && updates.schema ? *updates.schema : metadata.schema, table,
+                          metadata.properties));
   return updates;
 }
 

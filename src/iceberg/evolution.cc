@@ -3,21 +3,14 @@
 #include <algorithm>
 
 #include "iceberg/layout.h"
+#include "lake/tiering_snapshot.h"
 
 namespace strom::iceberg {
 namespace {
 
-// The type promotions of format version 2.
-bool is_promotion(const Field& from, const Field& to) {
-  if (from.kind == Kind::kDecimal && to.kind == Kind::kDecimal)
-    return from.scale == to.scale && from.precision < to.precision;
-  return (from.kind == Kind::kInt && to.kind == Kind::kLong) ||
-         (from.kind == Kind::kFloat && to.kind == Kind::kDouble);
-}
-
-// Any other difference stays, for check_column() to report.
+// Any other difference stays, for check_mapped_columns() to report.
 void update_lake_field(Field& field, const Field& wanted) {
-  if (is_promotion(field, wanted)) {
+  if (is_promotion(field.type_text(), wanted.type_text())) {
     field.kind = wanted.kind;
     field.precision = wanted.precision;
   }
@@ -62,17 +55,17 @@ Status check_references(const Metadata& metadata, const lake::FieldPlan& plan, c
 }
 
 // Changes the current schema of `metadata`, but not its document.
-Status follow_columns(Metadata& metadata, lake::ColumnMap& map, const model::Schema& table) {
-  const lake::FieldPlan plan = STROM_TRY(lake::plan_fields(map, lake_columns(metadata), table));
+Status follow_columns(Metadata& metadata, lake::ColumnMap& map, const model::Schema& table, bool update) {
+  const lake::FieldPlan plan =
+      STROM_TRY(lake::plan_fields(map, lake_columns(metadata.schema, metadata.properties), table, update));
   Schema schema{.id = metadata.schema.id, .identifier_ids = metadata.schema.identifier_ids};
-  map.fields.clear();
-  map.highest_column_id = table.highest_field_id();
+  lake::retire_columns(map, table);
   for (size_t i = 0; i < plan.columns.size(); ++i) {
+    if (plan.columns[i].lost) continue;
     std::vector<Field> wanted = {to_field(table.columns()[i])};
     if (const lake::FieldPlan::Source& source = plan.columns[i]; source.field) {
       Field& field = schema.columns.emplace_back(*metadata.schema.find(*source.field));
-      if (!source.adopted) update_lake_field(field, wanted[0]);
-      STROM_TRY(check_column(field, wanted[0]));
+      if (update && !source.adopted) update_lake_field(field, wanted[0]);
     } else if (wanted[0].required) {
       return make_error(ErrorCode::kInvalidTable, "the Iceberg table lacks the NOT NULL column '{}'",
                         wanted[0].name);
@@ -90,7 +83,37 @@ Status follow_columns(Metadata& metadata, lake::ColumnMap& map, const model::Sch
   }
   STROM_TRY(check_references(metadata, plan, schema));
   metadata.schema = std::move(schema);
+  lake_columns(metadata.schema, metadata.properties).add_nested_ids(map, table);
   return {};
+}
+
+Status restore_columns(Metadata& metadata, lake::ColumnMap& map, const lake::Evolution& evolution) {
+  const lake::LakeFields fields =
+      STROM_TRY(lake::restored_fields(evolution, lake_columns(metadata), map, metadata.last_column_id));
+  Schema& schema = metadata.schema;
+  schema.columns.clear();
+  for (const lake::LakeField& field : fields) schema.columns.push_back(from_lake_field(field));
+  schema.identifier_ids.clear();
+  for (const std::string& key : evolution.descriptor.schema.primary_key()) {
+    Field& field = *std::ranges::find(schema.columns, key, &Field::name);
+    field.required = true;  // as identifier fields must be
+    schema.identifier_ids.push_back(field.id);
+  }
+  return {};
+}
+
+// The newest one of any branch: after a rollback it still shows which fields tiering wrote.
+const Json* tiered_schema(const Metadata& metadata) {
+  const Snapshot* newest = nullptr;
+  for (const auto& [id, snapshot] : metadata.snapshots) {
+    if (snapshot.is_tiering() && (newest == nullptr || snapshot.sequence > newest->sequence))
+      newest = &snapshot;
+  }
+  if (newest == nullptr) return nullptr;
+  for (const Json& json : Members(metadata.document).array("schemas")) {
+    if (Members(json).int32("schema-id") == newest->schema_id) return &json;
+  }
+  return nullptr;
 }
 
 // Catalogs reuse the ID of an equal schema, and then refuse to make "the added schema" the current one.
@@ -121,33 +144,47 @@ Status check_property_columns(const Metadata& metadata, const std::vector<std::s
 }  // namespace
 
 lake::LakeColumns lake_columns(const Metadata& metadata) {
-  lake::LakeColumns columns;
-  for (const Field& field : metadata.schema.columns) columns.fields.push_back({field.id, field.name});
-  if (const auto found = metadata.properties.find(lake::kColumnMapProperty);
-      found != metadata.properties.end())
-    columns.property = found->second;
+  lake::LakeColumns columns = lake_columns(metadata.schema, metadata.properties);
+  const auto tiered = guarded("Iceberg table metadata", [&] {
+    const Json* json = tiered_schema(metadata);
+    return json == nullptr ? Schema() : schema_from_json(*json);
+  });
+  if (tiered.ok()) columns.tiered = lake_columns(*tiered, {}).fields;
   return columns;
 }
 
 Result<Updates> evolution_updates(const Metadata& metadata, const lake::Evolution& evolution) {
   const lake::LakeColumns before = lake_columns(metadata);
   auto map = STROM_TRY(lake::starting_map(evolution, before, !metadata.snapshots.empty()));
-  if (!map) return Updates();
-  Metadata evolved = metadata;
-  STROM_TRY(follow_columns(evolved, *map, evolution.descriptor.schema));
-  if (evolution.mode == lake::Evolution::Mode::kResume) {
-    STROM_TRY(Layout::of(evolved, evolution.descriptor));
-    STROM_TRY(check_columns(evolved.schema, evolution.descriptor));
+  Updates updates;
+  if (evolution.claims() && !evolution.owner.empty()) {
+    const auto owner = metadata.properties.find(lake::kOwnerProperty);
+    if (owner == metadata.properties.end() || owner->second != evolution.owner)
+      updates.set_properties[lake::kOwnerProperty] = evolution.owner;
   }
-  Updates updates{.last_column_id = evolved.last_column_id};
+  if (!map) return updates;
+  using enum lake::Evolution::Mode;
+  const model::TableDescriptor& table = evolution.descriptor;
+  Metadata evolved = metadata;
+  if (evolution.mode == kRestore) STROM_TRY(restore_columns(evolved, *map, evolution));
+  STROM_TRY(follow_columns(evolved, *map, table.schema, lake::updates_fields(evolution, *map)));
+  map->schema_id = evolution.schema_id;
+  evolved.properties[lake::kColumnMapProperty] = map->to_text();
+  if (evolution.mode == kResume) STROM_TRY(Layout::of(evolved, table));
+  // Enabling the lake must not depend on a repair, which needs the lake.
+  if (evolution.mode == kRestore ||
+      (evolution.mode == kResume &&
+       lake::check_evolved(evolution, lake_columns(evolved), *map, table.schema).ok()))
+    STROM_TRY(check_columns(evolved.schema, table, evolved.properties));
+  updates.last_column_id = evolved.last_column_id;
   evolved.schema.id = STROM_TRY(schema_id_for(metadata, evolved.schema));
   if (evolved.schema.id != metadata.schema.id) updates.schema = evolved.schema;
-  map->schema_id = evolution.schema_id;
   if (before.property != map->to_text()) updates.set_properties[lake::kColumnMapProperty] = map->to_text();
   if (!evolution.proposed) return updates;
   const model::Schema& proposed = evolution.proposed->schema;
   STROM_TRY(check_property_columns(metadata, lake::vacated_names(evolution.descriptor.schema, proposed)));
-  STROM_TRY(follow_columns(evolved, *map, proposed));
+  STROM_TRY(follow_columns(evolved, *map, proposed, true));
+  STROM_TRY(lake::check_evolved(evolution, lake_columns(evolved), *map, proposed));
   return updates;
 }
 

@@ -107,6 +107,12 @@ columnar::SchemaPtr file_schema(const std::vector<Field>& fields) {
   return arrow::schema(arrow_fields(fields));
 }
 
+std::vector<Field> written_fields(const Schema& schema) {
+  std::vector<Field> fields = schema.columns;
+  std::erase_if(fields, [](const Field& field) { return !field.is_supported(); });
+  return fields;
+}
+
 std::vector<Field> position_delete_fields() {
   return {{.id = kDeletePathId, .name = "file_path", .required = true, .kind = Kind::kString},
           {.id = kDeletePositionId, .name = "pos", .required = true, .kind = Kind::kLong}};
@@ -126,13 +132,14 @@ FileWriter::FileWriter(lake::Store& store, StagedFiles& staged, const Layout& la
 
 columnar::ParquetWriter FileWriter::open_data(int64_t target_file_bytes) const {
   return {store_,
-          file_schema(layout_.schema.columns),
+          file_schema(written_fields(layout_.schema)),
           [&staged = staged_, directory = directory_] { return staged.new_path(directory, ".parquet"); },
           {.target_file_bytes = target_file_bytes}};
 }
 
 Result<std::vector<FilePtr>> FileWriter::finish_data(columnar::ParquetWriter& writer,
                                                      int64_t sequence) const {
+  const std::vector<Field> fields = written_fields(layout_.schema);
   std::vector<FilePtr> files;
   for (const columnar::ParquetFile& written : STROM_TRY(writer.finish())) {
     ContentFile file{.path = written.path,
@@ -140,8 +147,8 @@ Result<std::vector<FilePtr>> FileWriter::finish_data(columnar::ParquetWriter& wr
                      .rows = written.rows,
                      .bytes = written.bytes,
                      .sequence = sequence};
-    for (size_t i = 0; i < layout_.schema.columns.size(); ++i) {
-      const Field& field = layout_.schema.columns[i];
+    for (size_t i = 0; i < fields.size(); ++i) {
+      const Field& field = fields[i];
       const MetricsMode mode = metrics_mode(layout_, field);
       if (mode.counts && !field.is_nested())
         file.columns[field.id] = metrics_of(written.columns[i], written.rows, field, mode.bound_length);

@@ -15,6 +15,8 @@ using DeletedRows = std::vector<bool>;
 
 // The Arrow types that Parquet files have, with field IDs. The fields are supported ones.
 columnar::SchemaPtr file_schema(const std::vector<Field>& fields);
+// The columns of Strom's data files: all but those that other engines added with an unsupported type.
+std::vector<Field> written_fields(const Schema& schema);
 std::vector<Field> position_delete_fields();
 
 class FileWriter {

@@ -113,10 +113,11 @@ Result<StringMap> properties_of(const model::TableDescriptor& table) {
 // The Flink connector finds columns by position: the table's come first, the system columns last.
 Result<Schema> evolved_schema(const Metadata& metadata, const model::Schema& table, int32_t& last_id) {
   Schema schema{.id = metadata.last_schema_id + 1, .identifier_ids = metadata.schema.identifier_ids};
+  const lake::LakeColumns lake = lake_columns(metadata.schema, metadata.properties);
   for (const model::Column& column : table.columns()) {
     std::vector<Field> added = {to_field(column)};
     if (const Field* existing = metadata.schema.find(column.name)) {
-      STROM_TRY(check_column(*existing, added[0]));
+      STROM_TRY(lake.check_by_name(column));
       schema.columns.push_back(*existing);
       continue;
     }
@@ -158,15 +159,12 @@ bool is_system_column(std::string_view name) {
   return name == kBucketField || name == kOffsetField || name == kTimestampField;
 }
 
-Status check_column(const Field& found, const Field& expected) {
-  if (found.type_text() == expected.type_text() && (expected.required || !found.required)) return {};
-  const auto describe = [](const Field& field) {
-    return (field.required ? "required " : "optional ") + field.type_text();
-  };
-  return make_error(
-      ErrorCode::kInvalidTable,
-      "column '{}' of the Iceberg table is {}, expected {}; restore its type or rename it there", found.name,
-      describe(found), describe(expected));
+lake::LakeColumns lake_columns(const Schema& schema, const StringMap& properties) {
+  lake::LakeColumns columns{.describe = to_lake_field, .widens = is_promotion};
+  for (const Field& field : schema.columns) columns.fields.push_back(to_lake_field(field));
+  if (const auto found = properties.find(lake::kColumnMapProperty); found != properties.end())
+    columns.property = found->second;
+  return columns;
 }
 
 Result<NewTable> new_table(const model::TableDescriptor& table) {
@@ -204,7 +202,10 @@ Result<Updates> alterations(const Metadata& metadata, const model::TableDescript
                             const model::TableDescriptor& table) {
   Updates updates{.last_column_id = metadata.last_column_id};
   const auto is_missing = [&](const model::Column& column) { return !metadata.schema.find(column.name); };
-  if (previous.schema != table.schema || std::ranges::any_of(table.schema.columns(), is_missing)) {
+  // With a column map, a column is missing only if another engine dropped or renamed it.
+  const bool mapped = metadata.properties.contains(lake::kColumnMapProperty) && previous != table;
+  if (previous.schema != table.schema ||
+      (!mapped && std::ranges::any_of(table.schema.columns(), is_missing))) {
     Schema schema = STROM_TRY(evolved_schema(metadata, table.schema, updates.last_column_id));
     if (!std::ranges::equal(schema.columns, metadata.schema.columns, {}, &Field::id, &Field::id))
       updates.schema = std::move(schema);
@@ -227,28 +228,31 @@ Result<Updates> alterations(const Metadata& metadata, const model::TableDescript
   return updates;
 }
 
-Status check_columns(const Schema& schema, const model::TableDescriptor& table) {
+Status check_columns(const Schema& schema, const model::TableDescriptor& table, const StringMap& properties) {
+  const lake::LakeColumns lake = lake_columns(schema, properties);
   for (const model::Column& column : table.schema.columns()) {
-    const Field* found = schema.find(column.name);
-    if (found == nullptr) {
-      return make_error(ErrorCode::kInvalidTable,
-                        "the Iceberg table lacks column '{}'; restore it there, or disable and enable "
-                        "table.datalake.enabled to add it",
-                        column.name);
+    STROM_TRY(lake.check_by_name(column));
+    if (const Field* found = schema.find(column.name); !found->is_supported()) {
+      return make_error(
+          ErrorCode::kInvalidTable,
+          "column '{}' of the Iceberg table has an additional field of an unsupported type: {}; "
+          "drop that field there",
+          column.name, found->type_text());
     }
-    STROM_TRY(check_column(*found, to_field(column)));
   }
   for (const Field& field : system_fields()) {
-    if (const Field* found = schema.find(field.name)) STROM_TRY(check_column(*found, field));
+    const Field* found = schema.find(field.name);
+    if (found == nullptr || found->kind == field.kind) continue;
+    return make_error(ErrorCode::kInvalidTable,
+                      "system column '{}' of the Iceberg table is {}, expected {}; rename it there",
+                      field.name, found->type_text(), field.type_text());
   }
   for (const Field& field : schema.columns) {
-    if (table.schema.find(field.name) != nullptr || is_system_column(field.name)) continue;
-    if (!field.required && field.is_supported()) continue;  // written as null
+    if (!field.required || table.schema.find(field.name) != nullptr || is_system_column(field.name)) continue;
     return make_error(ErrorCode::kInvalidTable,
-                      "the Iceberg table has the additional column '{}', which {}; drop it there{}",
-                      field.name,
-                      field.required ? "is required" : "has the unsupported type " + field.type_text(),
-                      field.required ? " or make it optional" : "");
+                      "the Iceberg table has the additional column '{}', which is required; drop it there or "
+                      "make it optional",
+                      field.name);
   }
   return {};
 }

@@ -8,6 +8,7 @@
 
 #include "iceberg/options.h"
 #include "iceberg/updates.h"
+#include "lake/column_map.h"
 #include "model/table_descriptor.h"
 
 namespace strom::iceberg {
@@ -34,10 +35,11 @@ Result<NewTable> new_table(const model::TableDescriptor& table);
 Result<Updates> alterations(const Metadata& metadata, const model::TableDescriptor& previous,
                             const model::TableDescriptor& table);
 
-// kInvalidTable, with the remedy, unless `found` can hold the values of `expected`.
-Status check_column(const Field& found, const Field& expected);
-// kInvalidTable, with the remedy, unless rows of the table can be written.
-Status check_columns(const Schema& schema, const model::TableDescriptor& table);
+// Without the fields of a tiering snapshot.
+lake::LakeColumns lake_columns(const Schema& schema, const StringMap& properties);
+// kInvalidTable, with the remedy, unless rows of the table can be written. `properties` has the column map.
+Status check_columns(const Schema& schema, const model::TableDescriptor& table,
+                     const StringMap& properties = {});
 
 struct Layout {
   Schema schema;

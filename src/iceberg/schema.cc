@@ -129,6 +129,9 @@ std::vector<Field> fields_from_json(const Json& array) {
     fields.push_back(
         field_from_json(in.int32("id"), in.text("name"), in.boolean("required"), in.get("type")));
     fields.back().doc = in.optional_text("doc");
+    for (const char* name : {"initial-default", "write-default"}) {
+      if (const Json* value = in.find(name)) fields.back().defaults[name] = *value;
+    }
   }
   return fields;
 }
@@ -158,8 +161,26 @@ Json struct_to_json(const std::vector<Field>& fields) {
                      {"required", field.required},
                      {"type", type_to_json(field)}});
     if (field.doc) array.back()["doc"] = *field.doc;
+    array.back().update(field.defaults);
   }
   return {{"type", "struct"}, {"fields", std::move(array)}};
+}
+
+lake::LakeField lake_field_of(const Field& field, bool with_ids) {
+  lake::LakeField result{.id = with_ids ? field.id : lake::kUnknownField,
+                         .name = field.name,
+                         .type = field.kind == Kind::kStruct ? lake::kStructType
+                                 : field.kind == Kind::kList ? lake::kListType
+                                 : field.kind == Kind::kMap  ? lake::kMapType
+                                                             : field.type_text(),
+                         .required = field.required};
+  if (field.doc || !field.defaults.empty()) {
+    Json stored = field.defaults;
+    if (field.doc) stored["doc"] = *field.doc;
+    result.stored = dump_json(stored);
+  }
+  for (const Field& child : field.children) result.children.push_back(lake_field_of(child, with_ids));
+  return result;
 }
 
 }  // namespace
@@ -197,6 +218,32 @@ Field to_field(const model::Column& column) { return field_of(column.name, colum
 void assign_ids(std::vector<Field>& fields, int32_t& last_id) {
   for (Field& field : fields) field.id = ++last_id;
   for (Field& field : fields) assign_ids(field.children, last_id);
+}
+
+lake::LakeField to_lake_field(const model::Column& column) { return lake_field_of(to_field(column), false); }
+
+lake::LakeField to_lake_field(const Field& field) { return lake_field_of(field, true); }
+
+Field from_lake_field(const lake::LakeField& field) {
+  Field result = field_from_json(field.id, field.name, field.required, field.type);
+  if (field.type == lake::kStructType) result.kind = Kind::kStruct;
+  if (field.type == lake::kListType && field.children.size() == 1) result.kind = Kind::kList;
+  if (field.type == lake::kMapType && field.children.size() == 2) result.kind = Kind::kMap;
+  if (auto stored = parse_json(field.stored); stored.ok()) {
+    result.doc = Members(*stored).optional_text("doc");
+    stored->erase("doc");
+    result.defaults = *std::move(stored);
+  }
+  for (const lake::LakeField& child : field.children) result.children.push_back(from_lake_field(child));
+  return result;
+}
+
+bool is_promotion(std::string_view from, std::string_view to) {
+  Field narrow;
+  Field wide;
+  if (parse_decimal_type(std::string(from), narrow) && parse_decimal_type(std::string(to), wide))
+    return narrow.scale == wide.scale && narrow.precision < wide.precision;
+  return (from == "int" && to == "long") || (from == "float" && to == "double");
 }
 
 Schema schema_from_json(const Json& json) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "iceberg/json.h"
+#include "lake/lake_field.h"
 #include "model/schema.h"
 
 namespace strom::iceberg {
@@ -39,7 +40,8 @@ struct Field {
   int32_t scale = 0;
   std::string unsupported_type;
   std::optional<std::string> doc;
-  std::vector<Field> children;  // kStruct: fields; kList: element; kMap: key, value
+  std::vector<Field> children;     // kStruct: fields; kList: element; kMap: key, value
+  Json defaults = Json::object();  // `initial-default` and `write-default`, which only other engines set
 
   bool is_nested() const { return kind == Kind::kStruct || kind == Kind::kList || kind == Kind::kMap; }
   bool is_floating() const { return kind == Kind::kFloat || kind == Kind::kDouble; }
@@ -62,6 +64,14 @@ struct Schema {
 Field to_field(const model::Column& column);
 // Numbers the fields after `last_id` in the order that catalogs use: siblings first, then their children.
 void assign_ids(std::vector<Field>& fields, int32_t& last_id);
+
+// Without IDs.
+lake::LakeField to_lake_field(const model::Column& column);
+lake::LakeField to_lake_field(const Field& field);
+// `field` is made of the results of to_lake_field().
+Field from_lake_field(const lake::LakeField& field);
+// The type promotions of format version 2.
+bool is_promotion(std::string_view from, std::string_view to);
 
 // Call it inside guarded().
 Schema schema_from_json(const Json& json);

@@ -32,6 +32,8 @@ class IcebergTable final : public columnar::LakeTable {
            newest->schema_id.value_or(metadata.schema.id) != metadata.schema.id;
   }
 
+  Status check_columns() override { return lake::check_mapped_columns(lake_columns(*state_->base), info_); }
+
   Result<std::unique_ptr<columnar::Transaction>> begin() override {
     return std::unique_ptr<columnar::Transaction>(STROM_TRY(new_transaction(table_.has_primary_key())));
   }
@@ -59,8 +61,10 @@ class IcebergTable final : public columnar::LakeTable {
  private:
   Result<Layout> writable_layout() const {
     const Metadata& metadata = *state_->base;
-    STROM_TRY(lake::check_same_schema(lake_columns(metadata), info_));
-    STROM_TRY(check_columns(metadata.schema, table_));
+    const lake::LakeColumns columns = lake_columns(metadata);
+    STROM_TRY(lake::check_mapped_columns(columns, info_));
+    STROM_TRY(lake::check_same_schema(columns, info_));
+    STROM_TRY(iceberg::check_columns(metadata.schema, table_, metadata.properties));
     const auto format = metadata.properties.find("write.format.default");
     if (format != metadata.properties.end() && lower_case(format->second) != "parquet") {
       return make_error(ErrorCode::kInvalidTable,

@@ -37,7 +37,9 @@ class FileCatalog final : public columnar::Catalog {
     if (has_data && !allow_data) return exists("it has snapshots");
     return update_schema(directory, [&](TableSchema& schema) -> Status {
       if (allow_data) add_missing_columns(schema, descriptor);
-      if (const Status fits = check_layout(schema, descriptor, ExtraColumns::kRefuse); !fits)
+      if (const Status fits =
+              check_layout(schema, descriptor, allow_data ? ExtraColumns::kNullable : ExtraColumns::kRefuse);
+          !fits)
         return exists(fits.error().message);
       if (const auto option = changed_immutable_option(schema, wanted))
         return exists(fmt::format("its option {} differs", *option));
@@ -58,7 +60,9 @@ class FileCatalog final : public columnar::Catalog {
                         "Paimon option {} cannot be changed once table {} has snapshots", *option, path);
     }
     return update_schema(directory, [&](TableSchema& schema) -> Status {
-      add_missing_columns(schema, descriptor);
+      // With a column map, a column is missing only if another engine dropped or renamed it.
+      if (previous.schema != descriptor.schema || !schema.options.contains(lake::kColumnMapProperty))
+        add_missing_columns(schema, descriptor);
       // A column of another engine must not block other changes, such as disabling the lake.
       if (previous.schema != descriptor.schema)
         STROM_TRY(check_layout(schema, descriptor, ExtraColumns::kAllow));
@@ -76,8 +80,9 @@ class FileCatalog final : public columnar::Catalog {
   Status evolve_table(const model::TablePath& path, const lake::Evolution& evolution) override {
     TableDirectory directory(store_, root_of(path));
     const bool has_snapshots = !STROM_TRY(directory.snapshot_ids()).empty();
-    return update_schema(
-        directory, [&](TableSchema& schema) { return evolve_schema(schema, evolution, has_snapshots); });
+    return update_schema(directory, [&](TableSchema& schema) {
+      return evolve_schema(directory, schema, evolution, has_snapshots);
+    });
   }
 
   Result<std::unique_ptr<columnar::LakeTable>> open_table(const model::TableInfo& table) override {

@@ -88,6 +88,9 @@ Result<DataFilePtr> DataWriter::describe(const columnar::ParquetFile& written, c
   const std::span columns(written.columns);
   file.value_statistics = STROM_TRY(encode_statistics(
       layout.value_type, columns.last(layout.value_type.fields.size()), file.rows, options.bound_characters));
+  // Columns of types that Strom does not have are left out.
+  if (layout.value_type.fields.size() != layout.schema->fields.size())
+    file.statistics_columns = layout.values->field_names();
   if (layout.keys.empty()) {
     file.min_sequence = target_.first_sequence;
     target_.first_sequence += file.rows;

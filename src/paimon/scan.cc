@@ -187,7 +187,8 @@ Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirect
   const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
   STROM_TRY(check_readable(*schema));
   const auto live = STROM_TRY(directory->live_files(STROM_TRY(directory->manifests(*snapshot))));
-  const auto view = STROM_TRY(columnar::ColumnView::make(table, lake_columns(*schema)));
+  const lake::LakeColumns columns = STROM_TRY(load_lake_columns(*directory, *schema, table));
+  const auto view = STROM_TRY(columnar::ColumnView::make(table, columns));
   const std::vector<ColumnRange> usable = view.usable(ranges);
   ScanPlanner planner(directory, schema, usable);
   for (const auto& [bucket, files] : *live) STROM_TRY(planner.add_bucket(bucket, files));

@@ -14,6 +14,7 @@ Result<std::optional<lake::TieringSnapshot>> Table::refresh() {
   STROM_TRY(head_.refresh(*directory_));
   // Second, so that no file of the snapshot has a later schema.
   schema_ = STROM_TRY(directory_->latest_schema());
+  tiered_fields_ = STROM_TRY(load_lake_columns(*directory_, *schema_, table_)).tiered;
   return head_.tiering;
 }
 
@@ -27,10 +28,17 @@ Result<bool> Table::evolved_since_snapshot() {
   return !std::ranges::equal(committed->fields, schema_->fields, {}, &Field::stored, &Field::stored);
 }
 
+Status Table::check_columns() {
+  lake::LakeColumns columns = lake_columns(*schema_);
+  columns.tiered = tiered_fields_;
+  return lake::check_mapped_columns(columns, table_);
+}
+
 Result<TableVersion> Table::writable_version() {
+  STROM_TRY(check_columns());
   STROM_TRY(lake::check_same_schema(lake_columns(*schema_), table_));
   STROM_TRY(check_writable(*schema_));
-  STROM_TRY(check_layout(*schema_, descriptor_, ExtraColumns::kRefuse));
+  STROM_TRY(check_layout(*schema_, descriptor_, ExtraColumns::kNullable));
   const TableOptions options = STROM_TRY(parse_options(*schema_));
   auto files = STROM_TRY(directory_->live_files(STROM_TRY(head_.manifests(*directory_))));
   return TableVersion{directory_, schema_, options, head_, std::move(files)};

@@ -16,6 +16,7 @@ class Table final : public columnar::LakeTable {
 
   Result<std::optional<lake::TieringSnapshot>> refresh() override;
   Result<bool> evolved_since_snapshot() override;
+  Status check_columns() override;
   Result<std::unique_ptr<columnar::Transaction>> begin() override;
   Result<std::unique_ptr<columnar::Transaction>> compact(const std::function<bool()>& stop) override;
   Status pin(std::optional<int64_t> snapshot) override;
@@ -32,6 +33,7 @@ class Table final : public columnar::LakeTable {
   model::TableInfo table_;
   model::TableDescriptor descriptor_;
   TableHead head_;
+  lake::LakeFields tiered_fields_;  // of the newest tiering snapshot, if the column map needs them
 };
 
 }  // namespace strom::paimon

@@ -4,7 +4,7 @@
 
 #include "columnar/batch.h"
 #include "lake/column_map.h"
-#include "paimon/types.h"
+#include "paimon/lake_fields.h"
 
 namespace strom::paimon {
 namespace {
@@ -15,11 +15,6 @@ std::vector<model::Column> system_columns() {
   return {{columnar::kBucketColumn, DataType::integer()},
           {columnar::kOffsetColumn, DataType::big_int()},
           {columnar::kTimestampColumn, DataType::timestamp_ltz(3)}};
-}
-
-bool is_system_column(std::string_view name) {
-  return name == columnar::kBucketColumn || name == columnar::kOffsetColumn ||
-         name == columnar::kTimestampColumn;
 }
 
 bool is_one_of(std::string_view name, std::initializer_list<std::string_view> names) {
@@ -80,18 +75,14 @@ Result<OptionMap> options_for(const model::TableDescriptor& descriptor) {
 }
 
 Status check_lake_columns(const TableSchema& schema, const model::Schema& wanted, ExtraColumns extra) {
+  const lake::LakeColumns lake = lake_columns(schema);
   for (const model::Column& column : wanted.columns()) {
-    const Field* field = schema.find(column.name);
-    if (field == nullptr) {
-      return make_error(ErrorCode::kInvalidTable,
-                        "the Paimon table has no column {}; add it there with type {}", column.name,
-                        column.type);
-    }
-    if (!field->type || !same_type(*field->type, column.type)) {
-      return make_error(ErrorCode::kInvalidTable, "column {} has {} in the Paimon table; expected {}",
-                        column.name, field->type ? "type " + field->type->to_string() : "an unsupported type",
-                        column.type);
-    }
+    STROM_TRY(lake.check_by_name(column));
+    if (schema.find(column.name)->type) continue;
+    return make_error(ErrorCode::kInvalidTable,
+                      "column '{}' of the Paimon table has an additional field of an unsupported type; drop "
+                      "that field there",
+                      column.name);
   }
   for (const model::Column& column : system_columns()) {
     const Field* field = schema.find(column.name);
@@ -101,9 +92,17 @@ Status check_lake_columns(const TableSchema& schema, const model::Schema& wanted
                         column.type);
     }
   }
-  for (const Field& field : schema.fields) {
-    if (extra == ExtraColumns::kRefuse && !is_system_column(field.name) &&
-        wanted.find(field.name) == nullptr) {
+  for (const lake::LakeField& field : lake.fields) {
+    if (extra == ExtraColumns::kAllow || is_system_column(field.name) || wanted.find(field.name) != nullptr)
+      continue;
+    if (field.required) {
+      return make_error(
+          ErrorCode::kInvalidTable,
+          "the Paimon table has the additional column '{}', which is NOT NULL; drop it there or "
+          "make it nullable",
+          field.name);
+    }
+    if (extra == ExtraColumns::kRefuse) {
       return make_error(
           ErrorCode::kInvalidTable,
           "the Paimon table has a column {} that the server's table lacks; add the same column with "
@@ -122,6 +121,11 @@ Status check_same(std::string_view what, const std::vector<std::string>& found,
 }
 
 }  // namespace
+
+bool is_system_column(std::string_view name) {
+  return name == columnar::kBucketColumn || name == columnar::kOffsetColumn ||
+         name == columnar::kTimestampColumn;
+}
 
 Result<TableSchema> schema_for(const model::TableDescriptor& descriptor) {
   STROM_TRY(check_columns_fit(descriptor));

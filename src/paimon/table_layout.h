@@ -7,13 +7,15 @@
 
 namespace strom::paimon {
 
+bool is_system_column(std::string_view name);
+
 // With the system columns. kInvalidTable or kInvalidConfig if Paimon cannot hold the table.
 Result<TableSchema> schema_for(const model::TableDescriptor& descriptor);
 
 // Appends the nullable columns that `schema` lacks, and moves the system columns to the end.
 void add_missing_columns(TableSchema& schema, const model::TableDescriptor& descriptor);
 
-enum class ExtraColumns : uint8_t { kRefuse, kAllow };
+enum class ExtraColumns : uint8_t { kRefuse, kNullable, kAllow };
 // Compares columns, keys and buckets. System columns are optional. kInvalidTable names the first difference.
 Status check_layout(const TableSchema& schema, const model::TableDescriptor& descriptor, ExtraColumns extra);
 

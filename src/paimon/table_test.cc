@@ -474,20 +474,19 @@ TEST_F(PaimonTable, ACorruptManifestIsAnErrorAndCancelsOrphanCleanup) {
   EXPECT_EQ(store.paths(), paths);
 }
 
-TEST_F(PaimonTable, AColumnOfAnotherEngineStopsWritesUntilTheServerAddsIt) {
+TEST_F(PaimonTable, TheServerAdoptsAColumnOfAnotherEngine) {
   create(Kind::kLog);
   ASSERT_DONE(write({{1, "a"}}));
   TableSchema foreign = TableSchema::parse(as_bytes(get("schema/schema-0"))).value();
   foreign.id = 1;
   foreign.add_field("note", DataType::string(), std::nullopt);
   put("schema/schema-1", as_text(foreign.serialize(0)));
-  EXPECT_THAT(write({{2, "b"}}).error().message, HasSubstr("column note"));
   EXPECT_EQ(read(), (Rows{{1, "a"}}));
 
   const model::TableInfo before = info;
   info.schema = model::SchemaBuilder(before.schema).column("note", DataType::integer()).build().value();
   EXPECT_THAT(catalog->alter_table(info.path, before.descriptor(), info.descriptor()).error().message,
-              HasSubstr("column note"));
+              HasSubstr("column 'note'"));
   info.schema = model::SchemaBuilder(before.schema).column("note", DataType::string()).build().value();
   for (int i = 0; i < 2; ++i)
     ASSERT_DONE(catalog->alter_table(info.path, before.descriptor(), info.descriptor()));
