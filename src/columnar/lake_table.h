@@ -46,9 +46,13 @@ class Transaction {
   virtual ~Transaction() = default;
   // At most once per bucket. Any thread; writers of different buckets run concurrently.
   virtual Result<std::unique_ptr<BucketWriter>> write_bucket(const LakeBucket& bucket, WriteMode mode) = 0;
+  // Makes the commit remove every file that was live at the refresh(), so that all buckets start empty. Call
+  // it before write_bucket(). The commit is then fenced by any other commit.
+  virtual Status remove_all() = 0;
   // Commits one snapshot, even an empty one, with the property `fluss-offsets`, and returns its ID. Retries
-  // after commits of other engines. kFencedTieringEpoch if another tiering snapshot was committed since the
-  // refresh() that this transaction is based on (LAKE-2), or if files that it depends on were removed.
+  // after commits of other engines. kFencedTieringEpoch if, since the refresh() that this transaction is
+  // based on, another tiering snapshot was committed (LAKE-2), the lake table was rolled back, replaced or
+  // given another owner, or another engine changed files or primary-key buckets that it depends on.
   virtual Result<int64_t> commit(const std::string& offsets_path) = 0;
 };
 
@@ -77,8 +81,16 @@ class LakeTable {
  public:
   virtual ~LakeTable() = default;
 
-  // Reloads the metadata; returns the newest snapshot that a tiering service committed with offsets.
+  // Reloads the metadata. Returns the newest snapshot that a tiering service committed with offsets and from
+  // which the current snapshot provably descends. If it is not the current one, another engine may have
+  // expired it; it then cannot be read, but a commit can continue from its offsets. An idle round of
+  // refresh(), pin() and expire() makes two requests.
   virtual Result<std::optional<lake::TieringSnapshot>> refresh() = 0;
+  // As of the last refresh().
+  virtual lake::LakeHead head() const = 0;
+  // Reads that snapshot, whether or not the current one descends from it. Returns nullopt if it is gone or
+  // is not a tiering snapshot.
+  virtual Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) = 0;
   // Whether the table's columns have evolved since that snapshot. Engines that read a snapshot by its ID see
   // the columns that it was committed with.
   virtual Result<bool> evolved_since_snapshot() = 0;
@@ -86,6 +98,12 @@ class LakeTable {
   // renamed or retyped a column of the table or a field nested in one, or if the lake table has a newer
   // schema of the table than the server. An older schema passes.
   virtual Status check_columns() = 0;
+
+  // Sets the stamp of the transactions that begin later.
+  virtual void set_owner(std::string owner) = 0;
+  // Removes the table's only snapshot if lake::is_stale_commit() holds for it, and returns whether it did.
+  // Call refresh() afterwards.
+  virtual Result<bool> discard_stale_commit() = 0;
 
   // Based on the last refresh(). kInvalidTable with reason and remedy if the lake table's columns, layout or
   // options do not allow writing the server's table.
@@ -95,6 +113,7 @@ class LakeTable {
   virtual Result<std::unique_ptr<Transaction>> compact(const std::function<bool()>& stop) = 0;
 
   // Protects the registered snapshot from other engines' expiry (LAKE-7); nullopt removes the protection.
+  // Call it in every round, after refresh(): it renews the protection when that is due.
   virtual Status pin(std::optional<int64_t> snapshot) = 0;
   // Expires snapshots by the table's retention options, never `registered` or a later one, and deletes the
   // files that only they reference. Cheap when nothing is due.
@@ -106,6 +125,9 @@ class LakeTable {
   // primary-key table, a range never hides a row's newer version and reveals an older one. Splits of one
   // bucket of a log table are in offset order. kLakeSnapshotNotExist if the snapshot has expired.
   virtual Result<std::vector<Split>> plan(int64_t snapshot, const std::vector<ColumnRange>& ranges) = 0;
+  // The splits of the tiering snapshot whose offsets file has this name, even if a rollback took it off the
+  // main branch. kLakeSnapshotNotExist if the snapshot or any of its files is gone.
+  virtual Result<std::vector<Split>> plan_detached(const std::string& offsets_file_name) = 0;
 };
 
 // A `path` is the table's name in the catalog: model::lake_path().
@@ -113,8 +135,9 @@ class Catalog {
  public:
   virtual ~Catalog() = default;
   // Creates the database too. An existing table is accepted if it is compatible and, unless `allow_data`,
-  // has no snapshot; else kLakeTableAlreadyExist. kInvalidTable or kInvalidConfig if the format cannot hold
-  // the table.
+  // has no snapshot; else kLakeTableAlreadyExist. Without `allow_data` it loses its owner and its column map,
+  // which fences the previous table's worker. kInvalidTable or kInvalidConfig if the format cannot hold the
+  // table.
   virtual Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
                               bool allow_data) = 0;
   // Applies added columns and changed properties. Idempotent.

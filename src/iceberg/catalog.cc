@@ -1,6 +1,7 @@
 #include "iceberg/catalog.h"
 
 #include "iceberg/evolution.h"
+#include "iceberg/lineage.h"
 #include "iceberg/table.h"
 #include "iceberg/table_handle.h"
 
@@ -11,11 +12,16 @@ namespace {
 Result<Updates> adoption(const Metadata& metadata, const model::TableDescriptor& table, bool allow_data) {
   if (!allow_data && !metadata.snapshots.empty())
     return make_error(ErrorCode::kInvalidTable, "it has snapshots");
+  if (!allow_data && metadata.format_version != 2)
+    return make_error(ErrorCode::kInvalidTable, "it has format version {}", metadata.format_version);
   STROM_TRY(Layout::of(metadata, table));
   // Columns may have been added while the lake was disabled.
   Updates updates = STROM_TRY(alterations(metadata, table, table));
   STROM_TRY(check_columns(allow_data && updates.schema ? *updates.schema : metadata.schema, table,
                           metadata.properties));
+  for (const char* key : {lake::kOwnerProperty, lake::kColumnMapProperty, kLastCommitProperty}) {
+    if (!allow_data && metadata.properties.contains(key)) updates.remove_properties.emplace_back(key);
+  }
   return updates;
 }
 

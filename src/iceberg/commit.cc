@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "iceberg/lineage.h"
 #include "iceberg/snapshot_writer.h"
 #include "lake/tiering_snapshot.h"
 
@@ -35,7 +36,8 @@ Result<std::map<std::string, FilePtr>> files_by_path(TableHandle& table, const M
 }
 
 // The files that we remove or delete from must be live. Deletes that were added to a file that we rewrite
-// would be lost, and so would ours if we replaced a delete file.
+// would be lost, and so would ours if we replaced a delete file. Our deletes do not cover rows that were
+// added to a primary-key bucket meanwhile.
 Status check_dependencies(TableHandle& table, const PendingSnapshot& pending, const Metadata& latest) {
   std::set<std::string> needed;
   std::set<std::string> rewritten_buckets;
@@ -47,7 +49,7 @@ Status check_dependencies(TableHandle& table, const PendingSnapshot& pending, co
     needed.insert(file->path);
     rewritten_buckets.insert(partition_key(file->partition));
   }
-  if (needed.empty()) return {};
+  if (needed.empty() && pending.keyed_buckets.empty()) return {};
   const auto after = STROM_TRY(files_by_path(table, latest));
   for (const std::string& path : needed) {
     if (!after.contains(path)) return fenced(table, fmt::format("another engine removed {}", path));
@@ -57,11 +59,28 @@ Status check_dependencies(TableHandle& table, const PendingSnapshot& pending, co
     return file->content != Content::kData && !file->referenced_file;
   });
   for (const auto& [path, file] : after) {
+    if (before.contains(path)) continue;
     // A data file that a compaction added keeps its sequence number, so old equality deletes may apply to it.
-    if (before.contains(path) || (file->content == Content::kData && !removes_shared_deletes)) continue;
-    const bool is_global = file->partition.size() != pending.layout.spec.size();
-    if (is_global || rewritten_buckets.contains(partition_key(file->partition)))
+    const bool affects_rewrites = file->content != Content::kData || removes_shared_deletes;
+    const auto is_in = [&](const std::set<std::string>& buckets) {
+      const bool is_global = file->partition.size() != pending.layout.spec.size();
+      return is_global ? !buckets.empty() : buckets.contains(partition_key(file->partition));
+    };
+    if (is_in(pending.keyed_buckets) || (affects_rewrites && is_in(rewritten_buckets)))
       return fenced(table, fmt::format("another engine added {}", path));
+  }
+  return {};
+}
+
+// Only other engines' snapshots may stand between the base and the current snapshot.
+Status check_descends(const TableHandle& table, const Metadata& base, const Metadata& latest) {
+  std::optional<int64_t> next = id_of(latest.current());
+  for (size_t left = latest.snapshots.size(); next != id_of(base.current()); --left) {
+    const Snapshot* snapshot = latest.snapshot(next);
+    if (snapshot == nullptr || left == 0) return fenced(table, "it was rolled back, or its history expired");
+    if (snapshot->is_tiering())
+      return fenced(table, "another tiering service committed first, or it was rolled back");
+    next = snapshot->parent;
   }
   return {};
 }
@@ -69,22 +88,51 @@ Status check_dependencies(TableHandle& table, const PendingSnapshot& pending, co
 Status check_still_valid(TableHandle& table, const PendingSnapshot& pending, const Metadata& latest) {
   const Metadata& base = *pending.base;
   if (latest.uuid != base.uuid) return fenced(table, "the table was recreated");
-  if (id_of(latest.newest_tiering_snapshot()) != id_of(base.newest_tiering_snapshot()))
-    return fenced(table, "another tiering service committed first");
+  if (latest.owner() != base.owner()) return fenced(table, "its owner changed");
+  STROM_TRY(check_descends(table, base, latest));
   if (latest.spec_id != base.spec_id) return fenced(table, "its partition spec changed");
+  if (latest.format_version != base.format_version) return fenced(table, "its format version changed");
   if (id_of(latest.current()) == id_of(base.current())) return {};
+  if (pending.changes.removes_all) return fenced(table, "another engine committed first");
   return check_dependencies(table, pending, latest);
 }
 
-Snapshot next_snapshot(int64_t id, const Metadata& metadata, int64_t now_ms,
+Snapshot next_snapshot(int64_t id, const Metadata& metadata, int64_t now_ms, const PendingSnapshot& pending,
                        const std::string& offsets_path) {
-  return {.id = id,
-          .parent = id_of(metadata.current()),
-          .sequence = metadata.last_sequence + 1,
-          .timestamp_ms = std::max(now_ms, metadata.last_updated_ms),
-          .summary = {{kCommitUser, lake::kTieringUser},
-                      {lake::kOffsetsProperty, offsets_path},
-                      {"engine-name", "strom"}}};
+  Snapshot snapshot{.id = id,
+                    .parent = id_of(metadata.current()),
+                    .sequence = metadata.last_sequence + 1,
+                    .timestamp_ms = std::max(now_ms, metadata.last_updated_ms),
+                    .summary = {{kCommitUser, lake::kTieringUser},
+                                {lake::kOffsetsProperty, offsets_path},
+                                {"engine-name", "strom"}}};
+  if (!pending.owner.empty()) snapshot.summary[lake::kOwnerProperty] = pending.owner;
+  return snapshot;
+}
+
+// Takes back the current snapshot. Asks for nothing if a tag or another snapshot depends on it.
+Updates withdrawal(const Metadata& metadata, int64_t id) {
+  const auto depends = [&](const auto& ref) { return ref.first != kMainBranch && ref.second.snapshot == id; };
+  if (id_of(metadata.current()) != id || std::ranges::any_of(metadata.refs, depends)) return {};
+  Updates updates{.remove_snapshots = {id}};
+  if (metadata.properties.contains(kLastCommitProperty)) updates.remove_properties = {kLastCommitProperty};
+  if (const std::optional<int64_t> parent = metadata.current()->parent; !parent) {
+    updates.remove_refs = {kMainBranch};
+  } else if (metadata.snapshot(parent) != nullptr) {
+    updates.reset_main = parent;
+  } else {
+    return {};
+  }
+  return updates;
+}
+
+// A REST catalog cannot be asked to check a property, so it accepts a commit although the owner has changed.
+Error undo_commit(TableHandle& table, int64_t id, StagedFiles& staged) {
+  const auto undone =
+      table.update([&](const MetadataPtr& metadata) -> Result<Updates> { return withdrawal(*metadata, id); });
+  if (!undone.ok()) return undone.error();
+  if ((*undone)->snapshots.empty()) staged.keep_only({});
+  return fenced(table, "its owner changed");
 }
 
 }  // namespace
@@ -104,12 +152,14 @@ Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pen
     STROM_TRY(check_still_valid(table, pending, *latest));
     if (attempt == kMaxCommitAttempts)
       return fenced(table, fmt::format("{} attempts met other commits", attempt));
-    Snapshot snapshot = next_snapshot(id, *latest, table.store().now_ms(), offsets_path);
+    Snapshot snapshot = next_snapshot(id, *latest, table.store().now_ms(), pending, offsets_path);
     auto written = STROM_TRY(write_snapshot(table, pending, latest->current(), staged, snapshot));
     files_by_manifest_list[snapshot.manifest_list] = std::move(written);
 
     staged.keep_all();
-    const auto next = table.commit(*latest, {.snapshot = std::move(snapshot)});
+    const auto next = table.commit(
+        *latest,
+        {.set_properties = {{kLastCommitProperty, last_commit_property(snapshot)}}, .snapshot = snapshot});
     if (!next.ok()) {
       failure = next.error();
       if (!is_rejection(*failure)) ++unknown_outcomes;
@@ -118,6 +168,8 @@ Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pen
     latest = next.ok() && *next ? *next : STROM_TRY(table.reload());
     if (unknown_outcomes == 0 && latest->snapshot(id) == nullptr) staged.keep_only({});
   }
+  if (latest->owner() != pending.base->owner() && !files_by_manifest_list.empty())
+    return undo_commit(table, id, staged);
   const auto winner = files_by_manifest_list.find(latest->snapshot(id)->manifest_list);
   if (winner == files_by_manifest_list.end()) {
     if (files_by_manifest_list.empty()) return fenced(table, "another snapshot has the same ID");
@@ -126,6 +178,19 @@ Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pen
   for (const FilePtr& file : pending.changes.added) winner->second.insert(file->path);
   staged.keep_only(std::move(winner->second));
   return Committed{id, latest};
+}
+
+Result<bool> discard_stale_snapshot(TableHandle& table, const std::string& owner) {
+  std::optional<int64_t> stale;
+  const MetadataPtr after = STROM_TRY(table.update([&](const MetadataPtr& metadata) -> Result<Updates> {
+    const Snapshot* only = metadata->snapshots.size() == 1 ? metadata->current() : nullptr;
+    if (only == nullptr || !only->is_tiering() || only->parent ||
+        !lake::is_stale_commit(only->tiering(), owner, metadata->owner()))
+      return Updates();
+    stale = only->id;
+    return withdrawal(*metadata, only->id);
+  }));
+  return stale && after->snapshot(stale) == nullptr;
 }
 
 }  // namespace strom::iceberg

@@ -14,12 +14,15 @@ struct Changes {
   std::vector<FilePtr> added;
   std::vector<FilePtr> removed;
   bool is_compaction = false;  // the rows stay the same
+  bool removes_all = false;    // no file of the base snapshot stays
 };
 
 struct PendingSnapshot {
   MetadataPtr base;  // that the changes were computed from
   Layout layout;
   Changes changes;
+  std::string owner = {};
+  std::set<std::string> keyed_buckets = {};  // the primary-key buckets that were written, by partition_key()
 };
 
 // As columnar::Transaction::commit; returns the metadata that has the snapshot. Tells `staged` what to keep.
@@ -29,5 +32,8 @@ struct Committed {
 };
 Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pending, StagedFiles& staged,
                                   const std::string& offsets_path);
+
+// As columnar::LakeTable::discard_stale_commit. The snapshot's files are left to orphan cleanup.
+Result<bool> discard_stale_snapshot(TableHandle& table, const std::string& owner);
 
 }  // namespace strom::iceberg

@@ -9,43 +9,99 @@ namespace strom::iceberg {
 namespace {
 
 constexpr size_t kMaxExpiredAtOnce = 200;
+// Iceberg's default retention. Engines that stage a snapshot count on it.
+constexpr int64_t kMinStagedAgeMs = int64_t{5} * 24 * 3'600'000;
 
-// The retention policy of the Iceberg specification, and LAKE-7.
+// When each snapshot was last handed to a new reader: until its child was committed or a rollback left it,
+// and for a tiering snapshot, until the next one was registered.
+std::map<int64_t, int64_t> replacement_times(const Metadata& metadata) {
+  std::map<int64_t, int64_t> times;
+  const auto raise = [&](int64_t id, int64_t time_ms) {
+    int64_t& known = times.try_emplace(id, time_ms).first->second;
+    known = std::max(known, time_ms);
+  };
+  std::map<int64_t, const Snapshot*> tiering;  // by sequence number
+  for (const auto& [id, snapshot] : metadata.snapshots) {
+    raise(id, snapshot.timestamp_ms);
+    if (snapshot.parent) raise(*snapshot.parent, snapshot.timestamp_ms);
+    if (snapshot.is_tiering()) tiering[snapshot.sequence] = &snapshot;
+  }
+  const Snapshot* previous = nullptr;
+  for (const auto& [sequence, snapshot] : tiering) {
+    if (previous != nullptr) raise(previous->id, snapshot->timestamp_ms);
+    previous = snapshot;
+  }
+  (void)guarded("Iceberg snapshot log", [&] {
+    const Json& log = Members(metadata.document).array("snapshot-log");
+    for (size_t i = 1; i < log.size(); ++i)
+      raise(Members(log[i - 1]).int64("snapshot-id"), Members(log[i]).int64("timestamp-ms"));
+    return true;
+  });
+  return times;
+}
+
+// The branch's snapshots, the newest first.
+std::vector<int64_t> history_of(const Metadata& metadata, const Ref& branch) {
+  std::vector<int64_t> ids;
+  for (const Snapshot* snapshot = metadata.snapshot(branch.snapshot);
+       snapshot != nullptr && ids.size() < metadata.snapshots.size();
+       snapshot = metadata.snapshot(snapshot->parent))
+    ids.push_back(snapshot->id);
+  return ids;
+}
+
+// The retention policy of the Iceberg specification, and LAKE-7. Unlike there, a snapshot's age counts from
+// its replacement, since a reader may have started just before.
 Updates plan_expiry(const Metadata& metadata, const Options& options, const Snapshot& registered,
                     int64_t now_ms) {
-  const auto is_older = [&](const Snapshot& snapshot, int64_t age_ms) {
-    return format::Int128{now_ms} - snapshot.timestamp_ms > age_ms;
+  const auto is_older = [&](int64_t time_ms, int64_t age_ms) {
+    return format::Int128{now_ms} - time_ms > age_ms;
   };
+  const std::map<int64_t, int64_t> replaced = replacement_times(metadata);
   Updates updates;
   std::set<int64_t> retained;
   std::set<int64_t> in_a_branch;
   for (const auto& [name, ref] : metadata.refs) {
-    const Snapshot* snapshot = metadata.snapshot(ref.snapshot);
     if (name != kMainBranch && name != kPinTag &&
-        is_older(*snapshot, ref.max_ref_age_ms.value_or(options.max_ref_age_ms))) {
+        is_older(metadata.snapshot(ref.snapshot)->timestamp_ms,
+                 ref.max_ref_age_ms.value_or(options.max_ref_age_ms))) {
       updates.remove_refs.push_back(name);
       continue;
     }
     retained.insert(ref.snapshot);
     if (!ref.is_branch) continue;
-    bool keep = true;
-    for (int64_t count = 0; snapshot != nullptr && count < std::ssize(metadata.snapshots); ++count) {
-      keep = keep && (count < ref.min_snapshots.value_or(options.min_snapshots) ||
-                      !is_older(*snapshot, ref.max_snapshot_age_ms.value_or(options.max_snapshot_age_ms)));
-      (keep ? retained : in_a_branch).insert(snapshot->id);
-      snapshot = metadata.snapshot(snapshot->parent);
-    }
+    std::vector<int64_t> ids = history_of(metadata, ref);
+    const int64_t min_count = std::max<int64_t>(ref.min_snapshots.value_or(options.min_snapshots), 1);
+    const int64_t max_age_ms = ref.max_snapshot_age_ms.value_or(options.max_snapshot_age_ms);
+    for (; std::ssize(ids) > min_count && is_older(replaced.at(ids.back()), max_age_ms); ids.pop_back())
+      in_a_branch.insert(ids.back());
+    retained.insert(ids.begin(), ids.end());
   }
   std::set<std::pair<int64_t, int64_t>> due;  // sequence number, ID
   for (const auto& [id, snapshot] : metadata.snapshots) {
     if (retained.contains(id) || snapshot.sequence >= registered.sequence) continue;
-    if (in_a_branch.contains(id) || is_older(snapshot, options.max_snapshot_age_ms))
-      due.emplace(snapshot.sequence, id);
+    // Another engine's snapshot outside all branches may be staged, and waiting to be published.
+    const int64_t max_age_ms =
+        std::max(options.max_snapshot_age_ms, snapshot.is_tiering() ? 0 : kMinStagedAgeMs);
+    if (in_a_branch.contains(id) || is_older(replaced.at(id), max_age_ms)) due.emplace(snapshot.sequence, id);
   }
   for (const auto& [sequence, id] : due) {
     if (updates.remove_snapshots.size() < kMaxExpiredAtOnce) updates.remove_snapshots.insert(id);
   }
+  // Other engines would assume Iceberg's defaults, and rely on snapshots that we expire.
+  for (const auto& [key, value] : {std::pair(kMaxSnapshotAgeKey, options.max_snapshot_age_ms),
+                                   std::pair(kMinSnapshotsKey, options.min_snapshots)}) {
+    if (!metadata.properties.contains(key)) updates.set_properties[key] = std::to_string(value);
+  }
   return updates;
+}
+
+// An imported file outside the table's location belongs to whoever wrote it. Our own files can be outside
+// too, in `write.data.path`.
+bool belongs_to_table(const Metadata& metadata, const std::string& path) {
+  if (is_staged_name(file_name(path), table_file_prefix(metadata))) return true;
+  return lake::normalize_path(path).starts_with(lake::normalize_path(metadata.location) + "/") &&
+         !path.contains("/../");
 }
 
 // By normalized path.
@@ -95,6 +151,7 @@ Result<std::vector<std::string>> unreferenced_files(TableHandle& table, const Me
   std::vector<std::string> paths(content.begin(), content.end());
   for (const auto& [path, manifest] : candidates) paths.push_back(path);
   for (const Snapshot& snapshot : expired) paths.push_back(snapshot.manifest_list);
+  std::erase_if(paths, [&](const std::string& path) { return !belongs_to_table(metadata, path); });
   return paths;
 }
 
@@ -107,11 +164,18 @@ Status find_old_files(lake::Store& store, const std::string& directory, const st
     const std::string path = directory + "/" + entry.name;
     if (entry.is_directory) {
       if (depth > 0) STROM_TRY(find_old_files(store, path, prefix, older_than_ms, depth - 1, found));
-    } else if (entry.name.starts_with(prefix) && entry.modified_ms < older_than_ms) {
+    } else if (is_staged_name(entry.name, prefix) && entry.modified_ms < older_than_ms) {
       found.emplace(entry.name, path);
     }
   }
   return {};
+}
+
+// Without an age of its own, a tag expires by the table's `history.expire.max-ref-age-ms`.
+bool is_pinned(const Metadata& metadata, int64_t snapshot) {
+  const auto tag = metadata.refs.find(kPinTag);
+  return tag != metadata.refs.end() && tag->second.snapshot == snapshot &&
+         tag->second.max_ref_age_ms == INT64_MAX;
 }
 
 }  // namespace
@@ -121,33 +185,42 @@ Error snapshot_not_found(const TableHandle& table, int64_t snapshot) {
                     "snapshot {} of Iceberg table {} not found; it may have expired", snapshot, table.path());
 }
 
-Status pin_snapshot(TableHandle& table, std::optional<int64_t> snapshot) {
+Status Pin::set(TableHandle& table, std::optional<int64_t> snapshot) {
+  if (snapshot && (snapshot == rejected_ || (table.latest() && is_pinned(*table.latest(), *snapshot))))
+    return {};
   bool requested = false;
   const auto pinned = table.update([&](const MetadataPtr& metadata) -> Result<Updates> {
-    const auto tag = metadata->refs.find(kPinTag);
-    const bool exists = tag != metadata->refs.end();
     if (snapshot && metadata->snapshot(snapshot) == nullptr) return snapshot_not_found(table, *snapshot);
     Updates updates;
-    if (!snapshot && exists) updates.remove_refs = {kPinTag};
-    if (snapshot && (!exists || tag->second.snapshot != *snapshot)) updates.set_tags[kPinTag] = *snapshot;
+    if (!snapshot && metadata->refs.contains(kPinTag)) updates.remove_refs = {kPinTag};
+    if (snapshot && !is_pinned(*metadata, *snapshot)) updates.set_tags[kPinTag] = *snapshot;
     requested = true;
     return updates;
   });
-  if (pinned.ok()) return {};
-  if (!requested || pinned.code() != ErrorCode::kInvalidConfig) return pinned.error();
-  log_debug("iceberg", "catalog rejected the tag table={} reason={}", table.path(), pinned.error().message);
+  if (!pinned.ok() && (!requested || pinned.code() != ErrorCode::kInvalidConfig)) return pinned.error();
+  if (!snapshot || (pinned.ok() && is_pinned(**pinned, *snapshot))) return {};
+  if (!rejected_) {
+    log_warn("iceberg", "catalog rejected the tag that protects the registered snapshot table={} reason={}",
+             table.path(), pinned.ok() ? "the tag or its age was not stored" : pinned.error().message);
+  }
+  rejected_ = snapshot;
   return {};
 }
 
 Status expire_snapshots(TableHandle& table, int64_t registered) {
-  std::map<int64_t, Snapshot>
-      requested;  // in any attempt, since one with an unknown outcome may have succeeded
-  const MetadataPtr after = STROM_TRY(table.update([&](const MetadataPtr& metadata) -> Result<Updates> {
-    const Options options = STROM_TRY(Options::parse(metadata->properties));
+  const auto plan = [&](const Metadata& metadata) -> Result<Updates> {
+    const Options options = STROM_TRY(Options::parse(metadata.properties));
     if (!options.gc_enabled) return Updates();
-    if (metadata->snapshot(registered) == nullptr) return snapshot_not_found(table, registered);
-    Updates updates =
-        plan_expiry(*metadata, options, *metadata->snapshot(registered), table.store().now_ms());
+    if (metadata.snapshot(registered) == nullptr) return snapshot_not_found(table, registered);
+    return plan_expiry(metadata, options, *metadata.snapshot(registered), table.store().now_ms());
+  };
+  if (table.latest()) {
+    if (const auto due = plan(*table.latest()); due.ok() && due->empty()) return {};
+  }
+  // Those of every attempt, since one with an unknown outcome may have succeeded.
+  std::map<int64_t, Snapshot> requested;
+  const MetadataPtr after = STROM_TRY(table.update([&](const MetadataPtr& metadata) -> Result<Updates> {
+    Updates updates = STROM_TRY(plan(*metadata));
     for (const int64_t id : updates.remove_snapshots) requested.emplace(id, *metadata->snapshot(id));
     return updates;
   }));

@@ -10,7 +10,16 @@ namespace strom::iceberg {
 
 inline constexpr const char* kPinTag = "strom-registered";
 
-Status pin_snapshot(TableHandle& table, std::optional<int64_t> snapshot);
+// Keeps the tag on the registered snapshot. Makes no request if the handle's latest metadata has it.
+class Pin {
+ public:
+  Status set(TableHandle& table, std::optional<int64_t> snapshot);
+
+ private:
+  std::optional<int64_t> rejected_;  // the last snapshot that the catalog did not tag
+};
+
+// Makes no request if nothing is due in the handle's latest metadata.
 Status expire_snapshots(TableHandle& table, int64_t registered);
 Status remove_orphan_files(TableHandle& table, const Layout& layout, int64_t older_than_ms);
 

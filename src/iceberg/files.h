@@ -19,6 +19,9 @@ class StagedFiles {
 
   // Names sort in the order of the calls.
   std::string new_path(const std::string& directory, std::string_view suffix);
+  // These follow the patterns of Iceberg's Java library, since some stores accept no other metadata files.
+  std::string new_manifest_path(const std::string& directory);
+  std::string new_manifest_list_path(const std::string& directory, int64_t snapshot);
   // Keeps these files and no others, whatever earlier calls said.
   void keep_only(std::set<std::string> paths);
   // Keeps all files named so far.
@@ -27,10 +30,14 @@ class StagedFiles {
  private:
   lake::Store& store_;
   const std::string prefix_;
+  const std::string marked_uuid_;
   std::mutex mutex_;
   std::vector<std::string> paths_;
   std::set<std::string> kept_;
 };
+
+// Whether StagedFiles gives such names with this prefix, or did so in an earlier release.
+bool is_staged_name(std::string_view name, std::string_view table_prefix);
 
 // Hadoop's local file system keeps a checksum beside each file, and fails to read a file that differs from
 // it.

@@ -26,6 +26,16 @@ int64_t version_of_file(std::string_view name) {
   return version_number(name.substr(1, name.find('.') - 1));
 }
 
+// Whether `next` is the commit of a tiering service to an earlier table in the directory of `previous`.
+bool is_late_commit(ByteView previous, ByteView next) {
+  const auto parse = [](ByteView content) -> Result<Metadata> {
+    return parse_metadata(STROM_TRY(parse_json(as_text(content))));
+  };
+  const auto late = parse(next);
+  if (!late.ok() || as_text(previous).contains(late->uuid)) return false;
+  return late->current() != nullptr && late->current()->is_tiering() && parse(previous).ok();
+}
+
 // The metadata directory of one table.
 class VersionFiles {
  public:
@@ -69,11 +79,35 @@ class VersionFiles {
     auto content = STROM_TRY(store_.read(path(version)));
     while (content) {
       auto next = STROM_TRY(store_.read(path(version + 1)));
-      if (!next) break;
+      if (!next || STROM_TRY(is_stray(version + 1, *content, *next))) break;
       content = std::move(next);
       ++version;
     }
     return content;
+  }
+
+  // A late commit into a recreated directory is removed by its worker, unless that has died. It is no version
+  // of the new table.
+  Result<bool> is_stray(int64_t version, ByteView previous, ByteView content) const {
+    return is_late_commit(previous, content) && !STROM_TRY(store_.read(path(version + 1)));
+  }
+
+  // Returns whether the version after `base` was a stray one.
+  Result<bool> remove_stray(const Metadata& base) const {
+    const auto next = STROM_TRY(store_.read(path(base.version + 1)));
+    if (!next || as_text(*next).contains(base.uuid)) return false;
+    const auto previous = STROM_TRY(store_.read(path(base.version)));
+    if (!previous || hash_of(*previous) != base.content_hash) return false;
+    if (!STROM_TRY(is_stray(base.version + 1, *previous, *next))) return false;
+    STROM_TRY(store_.remove(path(base.version + 1)));
+    return true;
+  }
+
+  // Versions are trimmed oldest first, so if `known` still exists, its missing successor was not trimmed.
+  Result<bool> is_newest(const Metadata& known) const {
+    if (STROM_TRY(store_.read(path(known.version + 1)))) return false;
+    const auto content = STROM_TRY(store_.read(path(known.version)));
+    return content && hash_of(*content) == known.content_hash;
   }
 
   // False if another commit came first.
@@ -148,6 +182,11 @@ class HadoopMetastore final : public Metastore {
     return make_error(ErrorCode::kStorage, "file {} is listed but cannot be read", files.path(version));
   }
 
+  Result<MetadataPtr> poll(const model::TablePath& path, const MetadataPtr& known) override {
+    if (known && STROM_TRY(VersionFiles(store_, location(path)).is_newest(*known))) return known;
+    return load(path, known);
+  }
+
   Result<bool> create(const model::TablePath& path, const NewTable& table) override {
     const VersionFiles files(store_, location(path));
     if (STROM_TRY(files.newest_listed()) != 0) return false;  // version 1 may have been trimmed
@@ -183,14 +222,22 @@ class HadoopMetastore final : public Metastore {
     // An invalid property must not block the commit that corrects it.
     const auto parsed = Options::parse(base.properties);
     const Options options = parsed.ok() ? *parsed : Options{.trim_metadata = false};
-    const int64_t previous_versions = std::max<int64_t>(options.previous_versions, 1);
     const int64_t version = base.version + 1;
-    Json document = STROM_TRY(apply_updates(
-        base, updates, {files.path(base.version), static_cast<size_t>(previous_versions), store_.now_ms()}));
+    // An engine that has the table open needs the version that it read last.
+    const MetadataLogOptions log{
+        .base_file = files.path(base.version),
+        .max_entries = static_cast<size_t>(std::max<int64_t>(options.previous_versions, 1)),
+        .now_ms = store_.now_ms(),
+        .min_age_ms = options.trim_metadata ? options.max_snapshot_age_ms : 0};
+    Json document = STROM_TRY(apply_updates(base, updates, log));
+    const auto previous_versions =
+        static_cast<int64_t>(std::max(log.max_entries, document["metadata-log"].size()));
     const Buffer content = buffer_of(dump_json(document));
     MetadataPtr next =
         STROM_TRY(versioned_metadata(std::move(document), version, content, files.path(version)));
-    if (!STROM_TRY(files.create(version, content))) return MetadataPtr();
+    bool created = STROM_TRY(files.create(version, content));
+    if (!created && STROM_TRY(files.remove_stray(base))) created = STROM_TRY(files.create(version, content));
+    if (!created) return MetadataPtr();
     STROM_TRY(files.check_follows(base));
     files.write_hint(version);
     if (const Status trimmed =

@@ -257,6 +257,11 @@ Status check_columns(const Schema& schema, const model::TableDescriptor& table, 
   return {};
 }
 
+// Tables can share a data directory, and orphan cleanup must tell their files apart.
+std::string table_file_prefix(const Metadata& metadata) {
+  return fmt::format("strom-{}-", metadata.uuid.substr(0, 13));
+}
+
 Result<Layout> Layout::of(const Metadata& metadata, const model::TableDescriptor& table) {
   Layout layout{.schema = metadata.schema,
                 .spec_id = metadata.spec_id,
@@ -287,8 +292,7 @@ Result<Layout> Layout::of(const Metadata& metadata, const model::TableDescriptor
   if (const Field* offset = schema.find(kOffsetField)) layout.offset_id = offset->id;
   layout.data_directory = layout.options.data_path.value_or(metadata.location + "/data");
   layout.metadata_directory = metadata.location + "/metadata";
-  // Tables can share a data directory, and orphan cleanup must tell their files apart.
-  layout.file_prefix = fmt::format("strom-{}-", metadata.uuid.substr(0, 13));
+  layout.file_prefix = table_file_prefix(metadata);
   return layout;
 }
 

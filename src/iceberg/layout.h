@@ -41,6 +41,9 @@ lake::LakeColumns lake_columns(const Schema& schema, const StringMap& properties
 Status check_columns(const Schema& schema, const model::TableDescriptor& table,
                      const StringMap& properties = {});
 
+// The start of the name of every data file that Strom writes for this table.
+std::string table_file_prefix(const Metadata& metadata);
+
 struct Layout {
   Schema schema;
   int32_t spec_id = 0;
@@ -52,7 +55,7 @@ struct Layout {
   Options options;
   std::string data_directory;
   std::string metadata_directory;
-  std::string file_prefix;  // of every file that Strom writes for this table
+  std::string file_prefix;  // table_file_prefix()
 
   // kInvalidTable if the partition spec or the primary key differs from the table's.
   static Result<Layout> of(const Metadata& metadata, const model::TableDescriptor& table);

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "lake/tiering_snapshot.h"
-
 namespace strom::iceberg {
 namespace {
 
@@ -16,6 +14,24 @@ const Json& entry_with_id(const Members& in, const char* array, const char* id_n
     if (Members(entry).int32(id_name) == id) return entry;
   }
   throw_malformed(array, fmt::format("an entry with {} {}", id_name, id));
+}
+
+void read_specs(const Members& in, Metadata& metadata) {
+  for (const Json& spec : in.array("partition-specs")) {
+    std::vector<PartitionField> fields;
+    for (const Json& json : Members(spec).array("fields")) {
+      const Members field(json);
+      // In format version 3, a transform can have several sources.
+      const int32_t source = field.find("source-ids") == nullptr
+                                 ? field.int32("source-id")
+                                 : field.optional_int32("source-id").value_or(-1);
+      fields.push_back({source, field.int32("field-id"), field.text("name"), field.text("transform")});
+    }
+    metadata.specs.try_emplace(Members(spec).int32("spec-id"), std::move(fields));
+  }
+  if (!metadata.specs.contains(metadata.spec_id))
+    throw_malformed("partition-specs", fmt::format("an entry with spec-id {}", metadata.spec_id));
+  metadata.spec = metadata.specs.at(metadata.spec_id);
 }
 
 void read_snapshots(const Members& in, Metadata& metadata) {
@@ -69,12 +85,7 @@ Metadata metadata_from_json(const Members& in) {
   if (metadata.last_sequence > kMaxSequence) throw_malformed("last-sequence-number", "at most 2^62");
   if (std::max(metadata.last_column_id, metadata.last_schema_id) > kMaxAssignedId)
     throw_malformed("schemas", "IDs of at most 2^30");
-  const Members spec(entry_with_id(in, "partition-specs", "spec-id", metadata.spec_id));
-  for (const Json& json : spec.array("fields")) {
-    const Members field(json);
-    metadata.spec.push_back(
-        {field.int32("source-id"), field.int32("field-id"), field.text("name"), field.text("transform")});
-  }
+  read_specs(in, metadata);
   read_snapshots(in, metadata);
   read_refs(in, metadata);
   return metadata;
@@ -88,6 +99,11 @@ bool Snapshot::is_tiering() const {
          summary.contains(lake::kOffsetsProperty);
 }
 
+lake::TieringSnapshot Snapshot::tiering() const {
+  const auto stamp = summary.find(lake::kOwnerProperty);
+  return {id, summary.at(lake::kOffsetsProperty), stamp == summary.end() ? "" : stamp->second};
+}
+
 const Snapshot* Metadata::snapshot(std::optional<int64_t> id) const {
   const auto found = id ? snapshots.find(*id) : snapshots.end();
   return found == snapshots.end() ? nullptr : &found->second;
@@ -99,32 +115,29 @@ const Snapshot* Metadata::current() const {
 }
 
 const Snapshot* Metadata::newest_tiering_snapshot() const {
-  const Snapshot* oldest = nullptr;
   const Snapshot* next = current();
   for (size_t left = snapshots.size(); next != nullptr && left > 0; --left) {  // corrupt parents may loop
     if (next->is_tiering()) return next;
-    oldest = next;
     next = snapshot(next->parent);
   }
-  if (oldest == nullptr || !oldest->parent) return nullptr;
-  // Another engine expired the snapshots between a tagged one and the rest of the branch.
-  const Snapshot* newest = nullptr;
-  for (const auto& [id, candidate] : snapshots) {
-    if (!candidate.is_tiering() || candidate.sequence >= oldest->sequence) continue;
-    if (newest == nullptr || candidate.sequence > newest->sequence) newest = &candidate;
-  }
-  return newest;
+  return nullptr;
+}
+
+std::string Metadata::owner() const {
+  const auto found = properties.find(lake::kOwnerProperty);
+  return found == properties.end() ? "" : found->second;
 }
 
 Result<Metadata> parse_metadata(Json document) {
   constexpr std::string_view kWhat = "Iceberg table metadata";
   const Members in(document);
   const int32_t version = STROM_TRY(guarded(kWhat, [&] { return in.int32("format-version"); }));
-  if (version != 2) {
-    return make_error(ErrorCode::kInvalidTable, "Iceberg format version {} is not supported; expected 2",
+  if (version != 2 && version != 3) {
+    return make_error(ErrorCode::kInvalidTable, "Iceberg format version {} is not supported; expected 2 or 3",
                       version);
   }
   Metadata metadata = STROM_TRY(guarded(kWhat, [&] { return metadata_from_json(in); }));
+  metadata.format_version = version;
   metadata.document = std::move(document);
   return metadata;
 }

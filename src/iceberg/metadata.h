@@ -1,4 +1,4 @@
-// Metadata: one version of a table's metadata file, format version 2. Pure; any thread.
+// Metadata: one version of a table's metadata file, format version 2 or 3. Pure; any thread.
 #pragma once
 
 #include <map>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "iceberg/schema.h"
+#include "lake/tiering_snapshot.h"
 
 namespace strom::iceberg {
 
@@ -25,6 +26,8 @@ struct Snapshot {
 
   // Committed by a tiering service, with offsets.
   bool is_tiering() const;
+  // Requires is_tiering().
+  lake::TieringSnapshot tiering() const;
 };
 
 // A branch or a tag.
@@ -47,6 +50,7 @@ struct PartitionField {
 
 struct Metadata {
   Json document;  // with the members that we do not interpret
+  int32_t format_version = 2;
   std::string uuid;
   std::string location;
   int64_t last_sequence = 0;
@@ -55,7 +59,8 @@ struct Metadata {
   int32_t last_schema_id = 0;
   Schema schema;  // the current one
   int32_t spec_id = 0;
-  std::vector<PartitionField> spec;  // the default one
+  std::vector<PartitionField> spec;                      // the default one
+  std::map<int32_t, std::vector<PartitionField>> specs;  // all, by ID
   StringMap properties;
   std::map<int64_t, Snapshot> snapshots;
   std::map<std::string, Ref> refs;
@@ -67,8 +72,10 @@ struct Metadata {
   // Null if there is none.
   const Snapshot* snapshot(std::optional<int64_t> id) const;
   const Snapshot* current() const;
-  // In the history of the main branch.
+  // Among the current snapshot and its unbroken chain of parents. See lineage.h for the general case.
   const Snapshot* newest_tiering_snapshot() const;
+  // The property `strom.owner`; empty if it is not set.
+  std::string owner() const;
 };
 using MetadataPtr = std::shared_ptr<const Metadata>;
 

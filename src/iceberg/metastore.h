@@ -18,6 +18,10 @@ class Metastore {
 
   // kTableNotExist. `known` is an earlier result or null, and may be returned if it is still current.
   virtual Result<MetadataPtr> load(const model::TablePath& path, const MetadataPtr& known) = 0;
+  // Like load(), but with fewer requests if `known` is still current. A commit must not rely on it.
+  virtual Result<MetadataPtr> poll(const model::TablePath& path, const MetadataPtr& known) {
+    return load(path, known);
+  }
   // Creates the namespace too. False if the table exists, which may be the result of this very call.
   virtual Result<bool> create(const model::TablePath& path, const NewTable& table) = 0;
   // The new metadata, or null if another commit came first. After an error, the updates may have been applied

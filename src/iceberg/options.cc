@@ -16,8 +16,8 @@ constexpr IntegerOption kIntegerOptions[] = {
     {"write.target-file-size-bytes", &Options::target_file_bytes, 1, int64_t{1} << 40},
     {"strom.rewrite-deleted-percent", &Options::rewrite_deleted_percent, 0, 100},
     {"commit.manifest.min-count-to-merge", &Options::merge_manifests_at, 0, INT32_MAX},
-    {"history.expire.max-snapshot-age-ms", &Options::max_snapshot_age_ms, 0, INT64_MAX},
-    {"history.expire.min-snapshots-to-keep", &Options::min_snapshots, 1, INT32_MAX},
+    {kMaxSnapshotAgeKey, &Options::max_snapshot_age_ms, 0, INT64_MAX},
+    {kMinSnapshotsKey, &Options::min_snapshots, 1, INT32_MAX},
     {"history.expire.max-ref-age-ms", &Options::max_ref_age_ms, 1, INT64_MAX},
     {"write.metadata.previous-versions-max", &Options::previous_versions, 0, INT32_MAX},
 };

@@ -12,6 +12,8 @@
 namespace strom::iceberg {
 
 inline constexpr const char* kTrimMetadataKey = "write.metadata.delete-after-commit.enabled";
+inline constexpr const char* kMaxSnapshotAgeKey = "history.expire.max-snapshot-age-ms";
+inline constexpr const char* kMinSnapshotsKey = "history.expire.min-snapshots-to-keep";
 
 // Which statistics of a column go into manifests.
 struct MetricsMode {

@@ -1,5 +1,7 @@
 #include "iceberg/scan.h"
 
+#include <algorithm>
+
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
@@ -8,6 +10,7 @@
 #include "iceberg/expiry.h"
 #include "iceberg/file_reader.h"
 #include "iceberg/pruning.h"
+#include "lake/missing_file.h"
 
 namespace strom::iceberg {
 namespace {
@@ -93,6 +96,30 @@ Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model:
     }
   }
   return view.adapt(std::move(splits));
+}
+
+Result<std::vector<columnar::Split>> plan_detached_scan(TableHandle& handle, const model::TableInfo& table,
+                                                        const std::string& offsets_file_name) {
+  const MetadataPtr metadata = STROM_TRY(handle.reload());
+  const auto found = std::ranges::find_if(metadata->snapshots, [&](const auto& entry) {
+    return entry.second.is_tiering() && entry.second.tiering().has_offsets_file(offsets_file_name);
+  });
+  if (found == metadata->snapshots.end()) {
+    return make_error(ErrorCode::kLakeSnapshotNotExist,
+                      "Iceberg table {} has no snapshot with offsets file {}", handle.path(),
+                      offsets_file_name);
+  }
+  STROM_TRY(lake::check_snapshot_files(handle.store(), {found->second.manifest_list}));
+  const std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(&found->second));
+  std::vector<std::string> paths(manifests.size());
+  std::ranges::transform(manifests, paths.begin(), &ManifestFile::path);
+  STROM_TRY(lake::check_snapshot_files(handle.store(), std::exchange(paths, {})));
+  for (const ManifestFile& manifest : manifests) {
+    const TableHandle::Files files = STROM_TRY(handle.live_files(manifest));
+    for (const FilePtr& file : *files) paths.push_back(file->path);
+  }
+  STROM_TRY(lake::check_snapshot_files(handle.store(), paths));
+  return plan_scan(handle, table, found->first, {});
 }
 
 }  // namespace strom::iceberg

@@ -11,5 +11,8 @@ namespace strom::iceberg {
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& table,
                                                int64_t snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges);
+// As columnar::LakeTable::plan_detached.
+Result<std::vector<columnar::Split>> plan_detached_scan(TableHandle& handle, const model::TableInfo& table,
+                                                        const std::string& offsets_file_name);
 
 }  // namespace strom::iceberg

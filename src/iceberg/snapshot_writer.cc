@@ -34,7 +34,7 @@ void summarize_changes(const Changes& changes, const Snapshot* parent, StringMap
   const Counters removed = count_files(changes.removed);
   if (changes.is_compaction) {
     summary["operation"] = "replace";
-  } else if (changes.removed.empty() && added[1] == 0) {
+  } else if (changes.removed.empty() && added[1] == 0 && !changes.removes_all) {
     summary["operation"] = "append";
   } else {
     summary["operation"] = added[0] == 0 ? "delete" : "overwrite";
@@ -47,6 +47,7 @@ void summarize_changes(const Changes& changes, const Snapshot* parent, StringMap
     std::optional<int64_t> total = 0;
     if (parent != nullptr)
       total = parent->summary.contains(key) ? parse_integer(parent->summary.at(key)) : std::nullopt;
+    if (changes.removes_all) total = removed[i];
     if (total && !__builtin_add_overflow(*total, added[i] - removed[i], &*total) && *total >= 0)
       summary[key] = std::to_string(*total);
   }
@@ -119,12 +120,16 @@ Result<std::set<std::string>> write_snapshot(TableHandle& table, const PendingSn
                                              const Snapshot* parent, StagedFiles& staged,
                                              Snapshot& snapshot) {
   std::set<std::string> written;
-  const auto write = [&](std::string_view suffix, Buffer content) -> Result<std::string> {
-    const std::string path = staged.new_path(pending.layout.metadata_directory, suffix);
+  const std::string& directory = pending.layout.metadata_directory;
+  const auto write = [&](const std::string& path, Buffer content) -> Result<std::string> {
     STROM_TRY(table.store().write(path, std::move(content)));
     return *written.insert(path).first;
   };
-  const std::vector<ManifestFile> inherited = STROM_TRY(table.manifests(parent));
+  std::vector<ManifestFile> inherited = STROM_TRY(table.manifests(parent));
+  // Files of another partition spec cannot be listed as deleted, so they go with their manifests.
+  std::erase_if(inherited, [&](const ManifestFile& manifest) {
+    return pending.changes.removes_all && manifest.spec_id != pending.layout.spec_id;
+  });
   std::vector<ManifestFile> manifests;
   for (const bool deletes : {false, true}) {
     ManifestPlan plan(table, pending, deletes);
@@ -134,13 +139,14 @@ Result<std::set<std::string>> write_snapshot(TableHandle& table, const PendingSn
       const auto part =
           std::span(entries).subspan(first, std::min(kMaxManifestEntries, entries.size() - first));
       NewManifest manifest = STROM_TRY(write_manifest(part, pending.layout, snapshot));
-      manifest.file.path = STROM_TRY(write("-manifest.avro", std::move(manifest.content)));
+      manifest.file.path = STROM_TRY(write(staged.new_manifest_path(directory), std::move(manifest.content)));
       manifests.push_back(std::move(manifest.file));
     }
     manifests.insert(manifests.end(), kept.begin(), kept.end());
   }
   Buffer list = STROM_TRY(write_manifest_list(manifests, snapshot));
-  snapshot.manifest_list = STROM_TRY(write("-list.avro", std::move(list)));
+  snapshot.manifest_list =
+      STROM_TRY(write(staged.new_manifest_list_path(directory, snapshot.id), std::move(list)));
   summarize_changes(pending.changes, parent, snapshot.summary);
   return written;
 }

@@ -2,6 +2,7 @@
 
 #include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
+#include "iceberg/lineage.h"
 #include "iceberg/scan.h"
 #include "iceberg/transaction.h"
 #include "model/lake_path.h"
@@ -18,11 +19,33 @@ class IcebergTable final : public columnar::LakeTable {
         table_(table.descriptor()) {}
 
   Result<std::optional<lake::TieringSnapshot>> refresh() override {
-    state_->base = STROM_TRY(state_->handle.reload());
-    std::optional<lake::TieringSnapshot> result;
-    if (const Snapshot* newest = state_->base->newest_tiering_snapshot())
-      result = {newest->id, newest->summary.at(lake::kOffsetsProperty)};
-    return result;
+    const MetadataPtr metadata = STROM_TRY(state_->handle.poll());
+    const Snapshot* current = metadata->current();
+    // A snapshot's ancestry never changes, but the evidence for it can expire.
+    if (current == nullptr || current->id != head_.current || metadata->uuid != state_->base->uuid) {
+      const Lineage lineage = STROM_TRY(trace_lineage(state_->handle, *metadata));
+      head_.tiering = lineage.tiering;
+      head_.whole_history = lineage.whole_history;
+    }
+    head_.current = current == nullptr ? std::nullopt : std::optional(current->id);
+    head_.has_snapshots = !metadata->snapshots.empty();
+    head_.owner = metadata->owner();
+    state_->base = metadata;
+    return head_.tiering;
+  }
+
+  lake::LakeHead head() const override { return head_; }
+
+  Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) override {
+    const MetadataPtr metadata = STROM_TRY(state_->handle.poll());
+    const Snapshot* snapshot = metadata->snapshot(id);
+    return snapshot != nullptr && snapshot->is_tiering() ? std::optional(snapshot->tiering()) : std::nullopt;
+  }
+
+  void set_owner(std::string owner) override { state_->owner = std::move(owner); }
+
+  Result<bool> discard_stale_commit() override {
+    return discard_stale_snapshot(state_->handle, state_->owner);
   }
 
   Result<bool> evolved_since_snapshot() override {
@@ -44,9 +67,13 @@ class IcebergTable final : public columnar::LakeTable {
     return std::unique_ptr<columnar::Transaction>(std::move(transaction));
   }
 
-  Status pin(std::optional<int64_t> snapshot) override { return pin_snapshot(state_->handle, snapshot); }
+  Status pin(std::optional<int64_t> snapshot) override {
+    return snapshot && is_expired_ancestor(*snapshot) ? Status() : pin_.set(state_->handle, snapshot);
+  }
 
-  Status expire(int64_t registered) override { return expire_snapshots(state_->handle, registered); }
+  Status expire(int64_t registered) override {
+    return is_expired_ancestor(registered) ? Status() : expire_snapshots(state_->handle, registered);
+  }
 
   Status remove_orphans(int64_t older_than_ms) override {
     const MetadataPtr metadata = STROM_TRY(state_->handle.reload());
@@ -58,9 +85,23 @@ class IcebergTable final : public columnar::LakeTable {
     return plan_scan(state_->handle, info_, snapshot, ranges);
   }
 
+  Result<std::vector<columnar::Split>> plan_detached(const std::string& offsets_file_name) override {
+    return plan_detached_scan(state_->handle, info_, offsets_file_name);
+  }
+
  private:
+  bool is_expired_ancestor(int64_t id) const {
+    return head_.tiering && head_.tiering->id == id && state_->base->snapshot(id) == nullptr;
+  }
+
   Result<Layout> writable_layout() const {
     const Metadata& metadata = *state_->base;
+    if (metadata.format_version != 2) {
+      return make_error(ErrorCode::kInvalidTable,
+                        "it has Iceberg format version {}, but built-in tiering writes only version 2; tier "
+                        "with Flink, or move the Iceberg table away and run `strom lake repair {}`",
+                        metadata.format_version, info_.path);
+    }
     const lake::LakeColumns columns = lake_columns(metadata);
     STROM_TRY(lake::check_mapped_columns(columns, info_));
     STROM_TRY(lake::check_same_schema(columns, info_));
@@ -91,6 +132,8 @@ class IcebergTable final : public columnar::LakeTable {
   std::shared_ptr<TableState> state_;
   model::TableInfo info_;
   model::TableDescriptor table_;
+  lake::LakeHead head_;
+  Pin pin_;
 };
 
 }  // namespace

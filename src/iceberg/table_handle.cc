@@ -55,6 +55,8 @@ bool is_transient(const Error& error) {
 
 Result<MetadataPtr> TableHandle::reload() { return latest_ = STROM_TRY(metastore_.load(path_, latest_)); }
 
+Result<MetadataPtr> TableHandle::poll() { return latest_ = STROM_TRY(metastore_.poll(path_, latest_)); }
+
 Result<MetadataPtr> TableHandle::commit(const Metadata& base, const Updates& updates) {
   MetadataPtr next = STROM_TRY(metastore_.commit(path_, base, updates));
   if (next) latest_ = next;

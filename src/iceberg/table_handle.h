@@ -41,6 +41,10 @@ class TableHandle {
   const model::TablePath& path() const { return path_; }
 
   Result<MetadataPtr> reload();
+  // As Metastore::poll.
+  Result<MetadataPtr> poll();
+  // The result of the last successful load or commit; null before the first.
+  const MetadataPtr& latest() const { return latest_; }
   // As Metastore::commit.
   Result<MetadataPtr> commit(const Metadata& base, const Updates& updates);
   // Commits what `plan` asks for the current metadata, and retries until it succeeds or asks for nothing.

@@ -243,7 +243,10 @@ TEST(IcebergTable, OnlyOneOfTwoTieringCommitsSucceeds) {
     auto paused = fixture.stage(*other, inserts(4, 8, "paused")).value();
     if (rounds_during_pause == 0) fixture.round(inserts(4, 8, "winner"));
     before_next_swap(fixture, [&] {
-      for (int i = 0; i < rounds_during_pause; ++i) fixture.round(inserts(4 + i, 5 + i, "winner"));
+      for (int i = 0; i < rounds_during_pause; ++i) {
+        fixture.store.memory.clock_ms += 5000;
+        fixture.round(inserts(4 + i, 5 + i, "winner"));
+      }
     });
     EXPECT_EQ(paused->commit("paused").code(), ErrorCode::kFencedTieringEpoch);
     paused.reset();
@@ -437,7 +440,10 @@ TEST(IcebergCatalog, CreateAndAlterAreIdempotent) {
 
 TEST(IcebergCatalog, FindsTheNewestVersionWithoutAUsableHint) {
   Fixture fixture(table_info(false, kShortHistory));
-  for (int round = 0; round < 6; ++round) fixture.round({});
+  for (int round = 0; round < 6; ++round) {
+    fixture.store.memory.clock_ms += 5000;
+    fixture.round({});
+  }
   for (const std::string_view hint : {"1", "5", "99", "junk", ""}) {
     fixture.store.write("/lake/db/t/metadata/version-hint.text", Buffer(hint.begin(), hint.end())).value();
     EXPECT_EQ(fixture.metadata()->version, 7) << hint;

@@ -6,7 +6,7 @@ namespace strom::iceberg {
 
 SnapshotTransaction::SnapshotTransaction(std::shared_ptr<TableState> table, Layout layout, Buckets buckets)
     : table_(std::move(table)),
-      pending_{.base = table_->base, .layout = std::move(layout)},
+      pending_{.base = table_->base, .layout = std::move(layout), .owner = table_->owner},
       staged_(table_->handle.store(), pending_.layout.file_prefix),
       untouched_(std::move(buckets)) {}
 
@@ -31,19 +31,34 @@ Result<std::unique_ptr<columnar::BucketWriter>> SnapshotTransaction::write_bucke
   BucketFiles files{.partition = STROM_TRY(partition_of(bucket))};
   const std::string key = partition_key(files.partition);
   const std::scoped_lock lock(mutex_);
-  if (!pending_.layout.key.empty() && !opened_.insert(key).second) {
+  if (!pending_.layout.key.empty() && !pending_.keyed_buckets.insert(key).second) {
     return make_error(ErrorCode::kInvalidTable,
                       "two partitions of table {} have the same partition values {}; drop one of them",
                       table_->handle.path(), format::debug_text(format::RowValue{bucket.partition}));
   }
   if (auto existing = untouched_.extract(key)) files = std::move(existing.mapped());
   ++unfinished_;
+  has_writers_ = true;
   auto editor = std::make_unique<BucketEditor>(table_->handle.store(), staged_, pending_.layout, files);
   return make_bucket_writer(pending_.layout, std::move(editor), mode, [this](const BucketEditor& finished) {
     const std::scoped_lock finishing(mutex_);
     finished.report(pending_.changes);
     --unfinished_;
   });
+}
+
+Status SnapshotTransaction::remove_all() {
+  const std::scoped_lock lock(mutex_);
+  STROM_CHECK(!has_writers_ && !pending_.changes.is_compaction, "remove_all() must precede all writes");
+  std::vector<FilePtr> removed;
+  for (const ManifestFile& manifest : STROM_TRY(table_->handle.manifests(pending_.base->current()))) {
+    if (manifest.spec_id != pending_.layout.spec_id || manifest.live_files() == 0) continue;
+    const TableHandle::Files files = STROM_TRY(table_->handle.live_files(manifest));
+    removed.insert(removed.end(), files->begin(), files->end());
+  }
+  pending_.changes = {.removed = std::move(removed), .removes_all = true};
+  untouched_.clear();
+  return {};
 }
 
 Result<bool> SnapshotTransaction::compact(const std::function<bool()>& stop) {

@@ -15,6 +15,7 @@ namespace strom::iceberg {
 struct TableState {
   TableHandle handle;
   MetadataPtr base;  // as of the last refresh, or of our last commit
+  std::string owner = {};
 };
 
 class SnapshotTransaction final : public columnar::Transaction {
@@ -24,6 +25,7 @@ class SnapshotTransaction final : public columnar::Transaction {
 
   Result<std::unique_ptr<columnar::BucketWriter>> write_bucket(const columnar::LakeBucket& bucket,
                                                                columnar::WriteMode mode) override;
+  Status remove_all() override;
   Result<int64_t> commit(const std::string& offsets_path) override;
 
   // Instead of write_bucket(). Returns whether there is anything to commit.
@@ -37,7 +39,7 @@ class SnapshotTransaction final : public columnar::Transaction {
   StagedFiles staged_;
   std::mutex mutex_;  // guards the rest, and the changes of `pending_`
   Buckets untouched_;
-  std::set<std::string> opened_;
+  bool has_writers_ = false;
   size_t unfinished_ = 0;
 };
 

@@ -7,6 +7,8 @@
 namespace strom::iceberg {
 namespace {
 
+constexpr size_t kMaxYoungVersions = 1000;
+
 Json snapshot_to_json(const Snapshot& snapshot, int32_t schema_id) {
   Json json = {{"snapshot-id", snapshot.id},
                {"sequence-number", snapshot.sequence},
@@ -21,9 +23,11 @@ Json snapshot_to_json(const Snapshot& snapshot, int32_t schema_id) {
 // The refs that the updates set. The main branch keeps its retention settings.
 std::map<std::string, Json> changed_refs(const Metadata& base, const Updates& updates) {
   std::map<std::string, Json> refs;
-  for (const auto& [name, id] : updates.set_tags) refs[name] = {{"snapshot-id", id}, {"type", "tag"}};
-  if (!updates.snapshot) return refs;
-  Json& main = refs[kMainBranch] = {{"snapshot-id", updates.snapshot->id}, {"type", "branch"}};
+  for (const auto& [name, id] : updates.set_tags)
+    refs[name] = {{"snapshot-id", id}, {"type", "tag"}, {"max-ref-age-ms", INT64_MAX}};
+  const std::optional<int64_t> head = updates.snapshot ? updates.snapshot->id : updates.reset_main;
+  if (!head) return refs;
+  Json& main = refs[kMainBranch] = {{"snapshot-id", *head}, {"type", "branch"}};
   if (const auto before = base.refs.find(kMainBranch); before != base.refs.end()) {
     const Ref& ref = before->second;
     if (ref.min_snapshots) main["min-snapshots-to-keep"] = *ref.min_snapshots;
@@ -72,6 +76,18 @@ void remove_snapshots(Json& document, const std::set<int64_t>& ids) {
   log.erase(log.begin(), std::find_if(log.rbegin(), log.rend(), is_removed).base());
 }
 
+// `files` is the metadata log, whose last entry is being replaced now.
+void trim_metadata_log(Json::array_t& files, const MetadataLogOptions& log, int64_t now_ms) {
+  size_t first = 0;
+  for (; files.size() - first > log.max_entries; ++first) {
+    const int64_t replaced_ms =
+        first + 1 < files.size() ? Members(files[first + 1]).int64("timestamp-ms") : now_ms;
+    const bool young = log.min_age_ms > 0 && replaced_ms > now_ms - log.min_age_ms;
+    if (young && files.size() - first <= kMaxYoungVersions) break;
+  }
+  files.erase(files.begin(), files.begin() + static_cast<ptrdiff_t>(first));
+}
+
 Json next_document(const Metadata& base, const Updates& updates, const MetadataLogOptions& log) {
   Json document = base.document;
   int64_t now_ms = std::max(log.now_ms, base.last_updated_ms);
@@ -94,14 +110,19 @@ Json next_document(const Metadata& base, const Updates& updates, const MetadataL
     document["last-sequence-number"] = snapshot->sequence;
   }
   for (auto& [name, ref] : changed_refs(base, updates)) document["refs"][name] = std::move(ref);
-  for (const std::string& name : updates.remove_refs) document["refs"].erase(name);
+  for (const std::string& name : updates.remove_refs) {
+    document["refs"].erase(name);
+    if (name == kMainBranch) document["current-snapshot-id"] = -1;
+  }
   if (!updates.remove_snapshots.empty()) remove_snapshots(document, updates.remove_snapshots);
+  if (updates.reset_main) {
+    document["current-snapshot-id"] = *updates.reset_main;
+    document["snapshot-log"].push_back({{"timestamp-ms", now_ms}, {"snapshot-id", *updates.reset_main}});
+  }
 
   document["metadata-log"].push_back(
       {{"timestamp-ms", base.last_updated_ms}, {"metadata-file", log.base_file}});
-  auto& files = document["metadata-log"].get_ref<Json::array_t&>();
-  if (files.size() > log.max_entries)
-    files.erase(files.begin(), files.end() - static_cast<ptrdiff_t>(log.max_entries));
+  trim_metadata_log(document["metadata-log"].get_ref<Json::array_t&>(), log, now_ms);
   document["last-updated-ms"] = now_ms;
   return document;
 }
@@ -109,8 +130,8 @@ Json next_document(const Metadata& base, const Updates& updates, const MetadataL
 }  // namespace
 
 bool Updates::empty() const {
-  return !schema && set_properties.empty() && remove_properties.empty() && !snapshot && set_tags.empty() &&
-         remove_refs.empty() && remove_snapshots.empty();
+  return !schema && set_properties.empty() && remove_properties.empty() && !snapshot && !reset_main &&
+         set_tags.empty() && remove_refs.empty() && remove_snapshots.empty();
 }
 
 Json commit_request(const Metadata& base, const Updates& updates) {

@@ -16,8 +16,9 @@ struct Updates {
   int32_t last_column_id = 0;    // with `schema`
   StringMap set_properties;
   std::vector<std::string> remove_properties;
-  std::optional<Snapshot> snapshot;  // becomes the head of the main branch
-  std::map<std::string, int64_t> set_tags;
+  std::optional<Snapshot> snapshot;         // becomes the head of the main branch
+  std::optional<int64_t> reset_main;        // instead: an existing snapshot that becomes its head
+  std::map<std::string, int64_t> set_tags;  // they never expire
   std::vector<std::string> remove_refs;
   std::set<int64_t> remove_snapshots;
 
@@ -31,6 +32,7 @@ struct MetadataLogOptions {
   std::string base_file;
   size_t max_entries = 0;
   int64_t now_ms = 0;
+  int64_t min_age_ms = 0;  // a version that was replaced more recently stays, even beyond `max_entries`
 };
 // The document that follows `base`.
 Result<Json> apply_updates(const Metadata& base, const Updates& updates, const MetadataLogOptions& log);

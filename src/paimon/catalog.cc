@@ -2,6 +2,7 @@
 
 #include "model/lake_path.h"
 #include "paimon/evolution.h"
+#include "paimon/expiry.h"
 #include "paimon/table.h"
 #include "paimon/table_layout.h"
 
@@ -27,7 +28,8 @@ class FileCatalog final : public columnar::Catalog {
     if (!existing && STROM_TRY(store_.create(directory.schema_path(0), wanted.serialize(store_.now_ms()))))
       return {};
 
-    const bool has_data = !STROM_TRY(directory.snapshot_ids()).empty();
+    const bool has_data =
+        !STROM_TRY(directory.snapshot_ids()).empty() || !STROM_TRY(tag_and_branch_paths(directory)).empty();
     const auto exists = [&](std::string_view reason) {
       return make_error(
           ErrorCode::kLakeTableAlreadyExist,
@@ -45,6 +47,9 @@ class FileCatalog final : public columnar::Catalog {
         return exists(fmt::format("its option {} differs", *option));
       add_missing_columns(schema, descriptor);  // only reorders them by now
       for (const auto& [key, value] : wanted.options) schema.options[key] = value;
+      if (allow_data) return {};
+      schema.options.erase(lake::kOwnerProperty);
+      schema.options.erase(lake::kColumnMapProperty);
       return {};
     });
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "paimon/expiry.h"
 #include "paimon/manifest_writer.h"
 
 namespace strom::paimon {
@@ -44,6 +45,26 @@ Status check_conflicts(const TableVersion& base, const Changes& changes, const L
   return {};
 }
 
+// Our records must be numbered after all others of their primary-key bucket, or older values would win.
+Status check_sequences(const TableVersion& base, const Changes& changes, const LiveFiles& current) {
+  if (changes.compaction || !base.schema->has_primary_key()) return {};
+  std::set<BucketKey> written;
+  for (const ManifestEntry& entry : changes.data) written.insert(entry.file->location);
+  for (const BucketKey& bucket : written) {
+    const auto found = current.find(bucket);
+    if (found == current.end()) continue;
+    int64_t last = -1;
+    for (const DataFilePtr& file : base.files_of(bucket)) last = std::max(last, file->max_sequence);
+    if (std::ranges::none_of(found->second,
+                             [&](const DataFilePtr& file) { return file->max_sequence > last; }))
+      continue;
+    return make_error(ErrorCode::kFencedTieringEpoch,
+                      "another engine wrote to bucket {} of {} during this round", bucket.bucket,
+                      base.directory->root());
+  }
+  return {};
+}
+
 int64_t net_rows(const ManifestEntries& entries) {
   int64_t rows = 0;
   for (const auto& [added, file] : entries) rows += added ? file->rows : -file->rows;
@@ -72,21 +93,20 @@ class Committer {
     const Json delta = STROM_TRY(write_delta(offsets_path));
     for (int attempt = 0; attempt < kMaxCommitAttempts; ++attempt) {
       STROM_TRY(head_.refresh(directory_));
-      if (head_.tiering != base_.head.tiering) {
-        return make_error(ErrorCode::kFencedTieringEpoch,
-                          "another tiering service committed to {} during this round", directory_.root());
-      }
+      STROM_TRY(check_same_table());
+      STROM_TRY(check_descends());
       NewFiles base_files(directory_.store());
       const Result<Json> snapshot = rebase(delta, base_files);
       if (snapshot.code() == ErrorCode::kLakeSnapshotNotExist && attempt + 1 < kMaxCommitAttempts) continue;
       if (!snapshot) return snapshot.error();
       const int64_t id = head_.latest ? head_.latest->id + 1 : 1;
-      const Result<bool> won = create_snapshot(id, json_bytes(*snapshot));
+      const Buffer content = json_bytes(*snapshot);
+      const Result<bool> won = create_snapshot(id, content);
       if (won && !*won) continue;
       base_files.keep();
       files_.keep();
       if (!won) return won.error();
-      STROM_TRY(check_not_expired(id));
+      STROM_TRY(confirm(id, content));
       write_hint(id);
       return id;
     }
@@ -96,6 +116,61 @@ class Committer {
   }
 
  private:
+  Error fenced(std::string_view reason) const {
+    return make_error(ErrorCode::kFencedTieringEpoch, "abandoned the commit to Paimon table {}: {}",
+                      directory_.root(), reason);
+  }
+
+  Status check_same_table() {
+    const Result<TableSchemaPtr> latest = directory_.latest_schema();
+    if (latest.code() == ErrorCode::kTableNotExist) return fenced("it was deleted");
+    if (!latest) return latest.error();
+    if ((*latest)->option(lake::kOwnerProperty) != base_.schema->option(lake::kOwnerProperty))
+      return fenced("its owner changed");
+    if ((*latest)->id < base_.schema->id ||
+        STROM_TRY(directory_.schema(base_.schema->id))->time_ms != base_.schema->time_ms)
+      return fenced("it was recreated");
+    return {};
+  }
+
+  // Only other engines' snapshots may stand between the base and the head.
+  Status check_descends() {
+    const std::optional<Snapshot>& base = base_.head.latest;
+    const std::optional<Snapshot>& latest = head_.latest;
+    if (base ? latest && latest->is_same(*base) : !latest) return {};
+    if (base && (!latest || latest->id <= base->id)) return fenced("it was rolled back");
+    if (head_.tiering != base_.head.tiering)
+      return fenced("another tiering service committed first, or it was rolled back");
+    if (changes_.removes_all) return fenced("another engine committed first");
+    if (!base) return head_.whole_history ? Status() : fenced("its history expired");
+    const std::optional<Snapshot> again = STROM_TRY(directory_.snapshot(base->id));
+    if (again ? again->is_same(*base) : head_.tiering.has_value()) return {};
+    return fenced("it was rolled back, or its history expired");
+  }
+
+  // Creating a file succeeds whatever happened to the table meanwhile, so the checks are repeated afterwards.
+  Status confirm(int64_t id, const Buffer& content) {
+    Status valid = check_same_table();
+    if (valid) valid = check_predecessor(id);
+    if (valid.code() != ErrorCode::kFencedTieringEpoch) return valid ? check_not_expired(id) : valid;
+    const std::string path = directory_.snapshot_path(id);
+    // Once another engine has built on the snapshot, removing it would not remove its rows.
+    if (!STROM_TRY(directory_.snapshot(id + 1)) && STROM_TRY(directory_.store().read(path)) == content)
+      STROM_TRY(directory_.store().remove(path));
+    return valid;
+  }
+
+  // Expiry deletes the oldest snapshot first, and a rollback the newest.
+  Status check_predecessor(int64_t id) {
+    if (!head_.latest) return {};
+    if (const std::optional<Snapshot> previous = STROM_TRY(directory_.snapshot(id - 1))) {
+      follows_predecessor_ = previous->is_same(*head_.latest);
+      return follows_predecessor_ ? Status() : fenced("it was rolled back");
+    }
+    const std::vector<int64_t> ids = STROM_TRY(directory_.snapshot_ids());
+    return !ids.empty() && ids.front() < id ? fenced("it was rolled back") : Status();
+  }
+
   // The part of the snapshot that is the same in every attempt.
   Result<Json> write_delta(const std::string& offsets_path) {
     const bool deletes = !std::ranges::all_of(changes_.data, &ManifestEntry::added);
@@ -110,6 +185,7 @@ class Committer {
                      {"changelogRecordCount", net_rows(changes_.changelog)},
                      {"changelogManifestList", nullptr},
                      {"properties", {{lake::kOffsetsProperty, offsets_path}}}};
+    if (!base_.owner.empty()) snapshot["properties"][lake::kOwnerProperty] = base_.owner;
     ManifestWriter writer(directory_, *base_.schema, files_);
     const Manifests data = STROM_TRY(writer.write(changes_.data));
     set_list(snapshot, "deltaManifestList", STROM_TRY(writer.write_list(data)));
@@ -124,6 +200,7 @@ class Committer {
     Manifests manifests = STROM_TRY(head_.manifests(directory_));
     const auto live = STROM_TRY(directory_.live_files(manifests));
     STROM_TRY(check_conflicts(base_, changes_, *live));
+    STROM_TRY(check_sequences(base_, changes_, *live));
     ManifestWriter writer(directory_, *base_.schema, base_files);
     manifests = STROM_TRY(writer.merge(std::move(manifests), base_.options.manifest_merge_count));
     directory_.replace_live_manifests(manifests);
@@ -160,7 +237,7 @@ class Committer {
   // A worker that was paused before the swap can recreate a snapshot that has expired meanwhile. The
   // predecessor is then gone too, and later snapshots exist.
   Status check_not_expired(int64_t id) {
-    if (id > 1 && STROM_TRY(directory_.snapshot(id - 1))) return {};
+    if (follows_predecessor_) return {};
     const std::vector<int64_t> ids = STROM_TRY(directory_.snapshot_ids());
     const auto next = std::ranges::upper_bound(ids, id);
     if (next == ids.end()) return {};
@@ -195,6 +272,7 @@ class Committer {
   const Changes& changes_;
   NewFiles& files_;
   TableHead head_;
+  bool follows_predecessor_ = false;
 };
 
 }  // namespace
@@ -208,6 +286,20 @@ const DataFiles& TableVersion::files_of(const BucketKey& bucket) const {
 Result<int64_t> commit_changes(const TableVersion& base, const Changes& changes,
                                const std::string& offsets_path, NewFiles& files) {
   return Committer(base, changes, files).commit(offsets_path);
+}
+
+Result<bool> discard_stale_snapshot(TableDirectory& directory, const std::string& owner) {
+  const std::vector<int64_t> ids = STROM_TRY(directory.snapshot_ids());
+  if (ids.size() != 1) return false;
+  const std::optional<Snapshot> only = STROM_TRY(directory.snapshot(ids[0]));
+  const std::optional<lake::TieringSnapshot> tiering = only ? only->tiering() : std::nullopt;
+  const TableSchemaPtr schema = STROM_TRY(directory.latest_schema());
+  if (!tiering || !lake::is_stale_commit(*tiering, owner, schema->option(lake::kOwnerProperty))) return false;
+  if (!STROM_TRY(tag_and_branch_paths(directory)).empty()) return false;
+  for (const char* hint : {"snapshot/LATEST", "snapshot/EARLIEST"})
+    STROM_TRY(directory.store().remove(directory.path(hint)));
+  STROM_TRY(directory.store().remove(directory.snapshot_path(ids[0])));
+  return true;
 }
 
 }  // namespace strom::paimon

@@ -14,6 +14,7 @@ struct TableVersion {
   TableOptions options;
   TableHead head;
   std::shared_ptr<const LiveFiles> files;
+  std::string owner = {};  // the stamp of the commit
 
   const DataFiles& files_of(const BucketKey& bucket) const;
 };
@@ -22,10 +23,14 @@ struct Changes {
   bool compaction = false;
   ManifestEntries data;
   ManifestEntries changelog;
+  bool removes_all = false;  // `data` deletes every file of the base
 };
 
 // See columnar::Transaction::commit(). Keeps `files` if the commit succeeded or may have.
 Result<int64_t> commit_changes(const TableVersion& base, const Changes& changes,
                                const std::string& offsets_path, NewFiles& files);
+
+// See columnar::LakeTable::discard_stale_commit(). The snapshot's files are left to orphan cleanup.
+Result<bool> discard_stale_snapshot(TableDirectory& directory, const std::string& owner);
 
 }  // namespace strom::paimon

@@ -3,16 +3,20 @@
 #include <algorithm>
 #include <set>
 
+#include "paimon/pin.h"
+
 namespace strom::paimon {
 namespace {
 
-constexpr const char* kOwnConsumer = "consumer-strom";
+constexpr int64_t kConsumerCheckIntervalMs = 60'000;
 
 Status add_paths(lake::Store& store, const std::string& root, const std::string& kind,
                  std::vector<std::string>& paths) {
   const std::vector<fs::FileEntry> files = STROM_TRY(store.list(fmt::format("{}/{}", root, kind)));
   for (const fs::FileEntry& file : files) {
-    if (file.name.starts_with(kind + "-")) paths.push_back(fmt::format("{}/{}/{}", root, kind, file.name));
+    // Only branches are directories. Paimon also keeps the directory `tag-success-file` among the tags.
+    if (file.name.starts_with(kind + "-") && file.is_directory == (kind == "branch"))
+      paths.push_back(fmt::format("{}/{}/{}", root, kind, file.name));
   }
   return {};
 }
@@ -24,7 +28,7 @@ Result<int64_t> first_unconsumed(const TableDirectory& directory, const TableOpt
   for (const fs::FileEntry& file : files) {
     const bool abandoned = options.consumer_retention_ms && file.name != kOwnConsumer &&
                            directory.store().now_ms() - file.modified_ms > *options.consumer_retention_ms;
-    if (abandoned || !file.name.starts_with("consumer-")) continue;
+    if (abandoned || file.is_directory || !file.name.starts_with("consumer-")) continue;
     const std::string path = directory.path("consumer/" + file.name);
     const std::optional<Buffer> bytes = STROM_TRY(directory.store().read(path));
     const Result<int64_t> next = bytes ? parse_consumer(*bytes) : kMaxId;
@@ -44,11 +48,16 @@ class Expiry {
     const std::vector<std::string> paths = STROM_TRY(tag_and_branch_paths(directory_));
     for (const std::string& path : paths) {
       const std::optional<Snapshot> tag = STROM_TRY(directory_.snapshot_at(path));
-      if (!tag) continue;
-      tagged_.insert({tag->base_list, tag->delta_list});
-      unread_tags_.push_back(STROM_TRY(directory_.manifests(*tag)));
-      for (const Manifest& manifest : unread_tags_.back()) tagged_.insert(manifest.name);
+      if (tag) STROM_TRY(protect(*tag));
     }
+    return {};
+  }
+
+  // No file of this snapshot is deleted.
+  Status protect(const Snapshot& snapshot) {
+    tagged_.insert({snapshot.base_list, snapshot.delta_list});
+    unread_tags_.push_back(STROM_TRY(directory_.manifests(snapshot)));
+    for (const Manifest& manifest : unread_tags_.back()) tagged_.insert(manifest.name);
     return {};
   }
 
@@ -81,8 +90,10 @@ class Expiry {
   Status remove_data(const DataFile& file) {
     if (file.is_external() || tagged_.contains(file.name)) return {};
     const std::string path = STROM_TRY(directory_.data_path(schema_, file));
-    for (const std::string& extra : file.extra_files)
-      STROM_TRY(directory_.store().remove(path.substr(0, path.rfind('/') + 1) + extra));
+    for (const std::string& extra : file.extra_files) {
+      if (is_file_name(extra))
+        STROM_TRY(directory_.store().remove(path.substr(0, path.rfind('/') + 1) + extra));
+    }
     return directory_.store().remove(path);
   }
 
@@ -134,24 +145,51 @@ class Expiry {
   std::vector<Manifests> unread_tags_;
 };
 
-// The snapshots to expire, followed by the first one to retain.
-Result<std::vector<Snapshot>> select_expired(const TableDirectory& directory, const TableOptions& options,
-                                             int64_t registered) {
+struct ExpirySelection {
+  std::vector<Snapshot> chain;      // the snapshots to expire, followed by the first one to retain
+  int64_t next_due_ms = INT64_MAX;  // of that one
+  int64_t latest_id = 0;
+};
+
+// A snapshot's age counts from the commit that replaced it, since a reader may have started just before. For
+// union reads, only the next tiering snapshot replaces a tiering snapshot.
+Result<int64_t> replacement_time(const TableDirectory& directory, const Snapshot& snapshot,
+                                 const Snapshot& next, int64_t registered) {
+  std::optional<Snapshot> later = next;
+  while (snapshot.offsets_path && later && !later->offsets_path && later->id < registered)
+    later = STROM_TRY(directory.snapshot(later->id + 1));
+  return later ? later->time_ms : next.time_ms;
+}
+
+Result<ExpirySelection> select_expired(const TableDirectory& directory, const TableOptions& options,
+                                       int64_t registered) {
   const std::vector<int64_t> ids = STROM_TRY(directory.snapshot_ids());
-  std::vector<Snapshot> chain;
-  if (std::ssize(ids) <= options.min_snapshots) return chain;
-  const int64_t end = std::min(
-      {registered, ids.back() - options.min_snapshots + 1, STROM_TRY(first_unconsumed(directory, options))});
+  ExpirySelection selection;
+  if (std::ssize(ids) <= options.min_snapshots) return selection;
+  selection.latest_id = ids.back();
+  std::vector<Snapshot>& chain = selection.chain;
+  const int64_t now_ms = directory.store().now_ms();
+  const int64_t end = std::min(registered, ids.back() - options.min_snapshots + 1);
+  const int64_t unconsumed = STROM_TRY(first_unconsumed(directory, options));
   for (const int64_t id : ids) {
     if (id > end || std::ssize(chain) > options.expire_limit) break;
     std::optional<Snapshot> snapshot = STROM_TRY(directory.snapshot(id));
     if (!snapshot) continue;
-    // A snapshot's age counts from the commit that replaced it, since a reader may have started just before.
-    const bool young = directory.store().now_ms() - snapshot->time_ms < options.snapshot_retention_ms;
-    if (!chain.empty() && young && ids.back() - chain.back().id < options.max_snapshots) break;
+    if (!chain.empty() && ids.back() - chain.back().id < options.max_snapshots) {
+      const int64_t due_ms = STROM_TRY(replacement_time(directory, chain.back(), *snapshot, registered)) +
+                             std::min(options.snapshot_retention_ms, kMaxId - 1);
+      if (due_ms > now_ms) {
+        selection.next_due_ms = due_ms;
+        break;
+      }
+    }
+    if (id > unconsumed) {
+      selection.next_due_ms = now_ms + kConsumerCheckIntervalMs;
+      break;
+    }
     chain.push_back(*std::move(snapshot));
   }
-  return chain;
+  return selection;
 }
 
 }  // namespace
@@ -168,27 +206,29 @@ Result<std::vector<std::string>> tag_and_branch_paths(const TableDirectory& dire
   return paths;
 }
 
-Status expire_snapshots(TableDirectory& directory, const TableSchema& schema, const TableOptions& options,
-                        int64_t registered) {
-  const std::vector<Snapshot> chain = STROM_TRY(select_expired(directory, options, registered));
-  if (chain.size() < 2) return {};
+Result<int64_t> expire_snapshots(TableDirectory& directory, const TableSchema& schema,
+                                 const TableOptions& options, int64_t registered) {
+  const auto [chain, next_due_ms, latest_id] = STROM_TRY(select_expired(directory, options, registered));
+  if (chain.size() < 2) return next_due_ms;
   Expiry expiry(directory, schema);
   STROM_TRY(expiry.load_tags());
+  // These can have files that an earlier snapshot deleted: if that one was overwritten, or if another engine
+  // restored the files.
+  for (const int64_t id : std::set{registered, latest_id}) {
+    const std::optional<Snapshot> retained = STROM_TRY(directory.snapshot(id));
+    if (!retained) return int64_t{0};
+    STROM_TRY(expiry.protect(*retained));
+  }
   for (size_t i = 0; i + 1 < chain.size(); ++i) {
     const Status expired = expiry.expire(chain[i], chain[i + 1]);
     // Another engine may be expiring the same snapshots.
     if (expired.code() == ErrorCode::kLakeSnapshotNotExist && !STROM_TRY(directory.snapshot(chain[i + 1].id)))
-      return {};
+      return int64_t{0};
     STROM_TRY(expired);
   }
   const std::string earliest = std::to_string(chain.back().id);
-  return directory.store().write(directory.path("snapshot/EARLIEST"), {earliest.begin(), earliest.end()});
-}
-
-Status pin_snapshot(const TableDirectory& directory, std::optional<int64_t> snapshot) {
-  const std::string path = directory.path(fmt::format("consumer/{}", kOwnConsumer));
-  return snapshot ? directory.store().write(path, serialize_consumer(*snapshot))
-                  : directory.store().remove(path);
+  STROM_TRY(directory.store().write(directory.path("snapshot/EARLIEST"), {earliest.begin(), earliest.end()}));
+  return std::ssize(chain) > options.expire_limit ? 0 : next_due_ms;
 }
 
 }  // namespace strom::paimon

@@ -6,11 +6,11 @@
 
 namespace strom::paimon {
 
-// See columnar::LakeTable.
-Status expire_snapshots(TableDirectory& directory, const TableSchema& schema, const TableOptions& options,
-                        int64_t registered);
+// See columnar::LakeTable. Returns the time before which another call would do nothing, unless the table or
+// the arguments change.
+Result<int64_t> expire_snapshots(TableDirectory& directory, const TableSchema& schema,
+                                 const TableOptions& options, int64_t registered);
 Status remove_orphan_files(TableDirectory& directory, int64_t older_than_ms);
-Status pin_snapshot(const TableDirectory& directory, std::optional<int64_t> snapshot);
 
 // The tags of the table, and the snapshots and tags of its branches. They share its manifests and data files.
 Result<std::vector<std::string>> tag_and_branch_paths(const TableDirectory& directory);

@@ -3,6 +3,7 @@
 
 #include "paimon/expiry.h"
 #include "paimon/new_files.h"
+#include "paimon/pin.h"
 
 namespace strom::paimon {
 namespace {
@@ -42,6 +43,14 @@ class ReferenceScan {
     return tolerate(scan_list(*snapshot->changelog_list), required == Required::kData);
   }
 
+  // After a rollback, the registered snapshot may have the only copy of some rows.
+  Status scan_pinned_copy() {
+    const std::optional<Snapshot> copy = STROM_TRY(read_pinned_copy(directory_));
+    if (!copy) return {};
+    STROM_TRY(tolerate(scan_list(copy->base_list), true));
+    return tolerate(scan_list(copy->delta_list), true);
+  }
+
  private:
   static Status tolerate(const Status& status, bool optional) {
     return optional && status.code() == ErrorCode::kLakeSnapshotNotExist ? Status() : status;
@@ -76,10 +85,10 @@ Status drop_referenced(TableDirectory& directory, Candidates& candidates) {
   const std::vector<fs::FileEntry> changelogs =
       STROM_TRY(directory.store().list(directory.path("changelog")));
   for (const fs::FileEntry& file : changelogs) {
-    if (file.name.starts_with("changelog-"))
+    if (!file.is_directory && file.name.starts_with("changelog-"))
       STROM_TRY(references.scan(directory.path("changelog/" + file.name), kChangelog));
   }
-  return {};
+  return references.scan_pinned_copy();
 }
 
 }  // namespace

@@ -6,8 +6,11 @@
 
 #include "columnar/column_view.h"
 #include "format/bucketing.h"
+#include "lake/missing_file.h"
 #include "paimon/data_reader.h"
 #include "paimon/evolution.h"
+#include "paimon/expiry.h"
+#include "paimon/pin.h"
 #include "paimon/statistics.h"
 #include "paimon/table_options.h"
 
@@ -173,26 +176,53 @@ class ScanPlanner {
   std::vector<columnar::Split> splits_;
 };
 
+Result<Snapshot> find_by_offsets_file(const TableDirectory& directory, const std::string& name) {
+  const auto matches = [&](const std::optional<Snapshot>& snapshot) {
+    const std::optional<lake::TieringSnapshot> tiering = snapshot ? snapshot->tiering() : std::nullopt;
+    return tiering && tiering->has_offsets_file(name);
+  };
+  if (auto copy = STROM_TRY(read_pinned_copy(directory)); matches(copy)) return *std::move(copy);
+  std::vector<std::string> paths = STROM_TRY(tag_and_branch_paths(directory));
+  for (const int64_t id : STROM_TRY(directory.snapshot_ids())) paths.push_back(directory.snapshot_path(id));
+  for (; !paths.empty(); paths.pop_back()) {
+    if (auto found = STROM_TRY(directory.snapshot_at(paths.back())); matches(found)) return *std::move(found);
+  }
+  return make_error(ErrorCode::kLakeSnapshotNotExist, "Paimon table {} has no snapshot with offsets file {}",
+                    directory.root(), name);
+}
+
 }  // namespace
 
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
-                                               const model::TableInfo& table, int64_t snapshot_id,
+                                               const model::TableInfo& table, const Snapshot& snapshot,
                                                const std::vector<ColumnRange>& ranges) {
-  const std::optional<Snapshot> snapshot = STROM_TRY(directory->snapshot(snapshot_id));
-  if (!snapshot) {
-    return make_error(ErrorCode::kLakeSnapshotNotExist,
-                      "snapshot {} of Paimon table {} not found; it may have expired", snapshot_id,
-                      directory->root());
-  }
   const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
   STROM_TRY(check_readable(*schema));
-  const auto live = STROM_TRY(directory->live_files(STROM_TRY(directory->manifests(*snapshot))));
+  const auto live = STROM_TRY(directory->live_files(STROM_TRY(directory->manifests(snapshot))));
   const lake::LakeColumns columns = STROM_TRY(load_lake_columns(*directory, *schema, table));
   const auto view = STROM_TRY(columnar::ColumnView::make(table, columns));
   const std::vector<ColumnRange> usable = view.usable(ranges);
   ScanPlanner planner(directory, schema, usable);
   for (const auto& [bucket, files] : *live) STROM_TRY(planner.add_bucket(bucket, files));
   return view.adapt(planner.take_splits());
+}
+
+Result<std::vector<columnar::Split>> plan_detached_scan(const std::shared_ptr<TableDirectory>& directory,
+                                                        const model::TableInfo& table,
+                                                        const std::string& offsets_file_name) {
+  const Snapshot snapshot = STROM_TRY(find_by_offsets_file(*directory, offsets_file_name));
+  const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
+  const Manifests manifests = STROM_TRY(directory->manifests(snapshot));
+  std::vector<std::string> paths;
+  for (const Manifest& manifest : manifests) paths.push_back(directory->manifest_path(manifest.name));
+  const auto live = STROM_TRY(directory->live_files(manifests));
+  for (const auto& [bucket, files] : *live) {
+    for (const DataFilePtr& file : files) {
+      if (!file->is_external()) paths.push_back(STROM_TRY(directory->data_path(*schema, *file)));
+    }
+  }
+  STROM_TRY(lake::check_snapshot_files(directory->store(), paths));
+  return plan_scan(directory, table, snapshot, {});
 }
 
 }  // namespace strom::paimon

@@ -8,7 +8,11 @@ namespace strom::paimon {
 
 // See columnar::LakeTable::plan().
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
-                                               const model::TableInfo& table, int64_t snapshot_id,
+                                               const model::TableInfo& table, const Snapshot& snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges);
+// See columnar::LakeTable::plan_detached().
+Result<std::vector<columnar::Split>> plan_detached_scan(const std::shared_ptr<TableDirectory>& directory,
+                                                        const model::TableInfo& table,
+                                                        const std::string& offsets_file_name);
 
 }  // namespace strom::paimon

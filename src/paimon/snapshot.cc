@@ -1,7 +1,6 @@
 #include "paimon/snapshot.h"
 
 #include "lake/bounded_json.h"
-#include "lake/tiering_snapshot.h"
 
 namespace strom::paimon {
 
@@ -21,8 +20,14 @@ Result<Snapshot> Snapshot::parse(ByteView bytes) {
   const JsonFields properties = members.object("properties");
   if (members.text("commitUser") == lake::kTieringUser && properties.has(lake::kOffsetsProperty))
     snapshot.offsets_path = properties.text(lake::kOffsetsProperty);
+  if (properties.has(lake::kOwnerProperty)) snapshot.owner = properties.text(lake::kOwnerProperty);
   STROM_TRY(status);
   return snapshot;
+}
+
+std::optional<lake::TieringSnapshot> Snapshot::tiering() const {
+  if (!offsets_path) return std::nullopt;
+  return lake::TieringSnapshot{id, *offsets_path, owner};
 }
 
 Result<int64_t> parse_consumer(ByteView bytes) {

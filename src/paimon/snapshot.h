@@ -2,6 +2,7 @@
 // any thread.
 #pragma once
 
+#include "lake/tiering_snapshot.h"
 #include "paimon/json_fields.h"
 
 namespace strom::paimon {
@@ -14,7 +15,12 @@ struct Snapshot {
   std::optional<std::string> changelog_list;
   int64_t time_ms = 0;
   std::optional<std::string> offsets_path;  // set if a tiering service committed it
+  std::string owner;                        // its stamp, if it has one
   Json stored;
+
+  std::optional<lake::TieringSnapshot> tiering() const;
+  // IDs are reused after a rollback, but the names of manifest lists are not.
+  bool is_same(const Snapshot& other) const { return id == other.id && delta_list == other.delta_list; }
 
   // kCorruptRecord.
   static Result<Snapshot> parse(ByteView bytes);

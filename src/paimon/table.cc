@@ -1,6 +1,7 @@
 #include "paimon/table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "paimon/compaction.h"
 #include "paimon/evolution.h"
@@ -13,10 +14,27 @@ namespace strom::paimon {
 Result<std::optional<lake::TieringSnapshot>> Table::refresh() {
   STROM_TRY(head_.refresh(*directory_));
   // Second, so that no file of the snapshot has a later schema.
-  schema_ = STROM_TRY(directory_->latest_schema());
+  const TableSchemaPtr previous = std::exchange(schema_, STROM_TRY(directory_->latest_schema()));
+  if (head_.latest || schema_ != previous) has_tags_.reset();
+  if (!head_.latest && !has_tags_) has_tags_ = !STROM_TRY(tag_and_branch_paths(*directory_)).empty();
   tiered_fields_ = STROM_TRY(load_lake_columns(*directory_, *schema_, table_)).tiered;
   return head_.tiering;
 }
+
+lake::LakeHead Table::head() const {
+  return {.tiering = head_.tiering,
+          .current = head_.latest ? std::optional(head_.latest->id) : std::nullopt,
+          .has_snapshots = head_.latest || has_tags_.value_or(false),
+          .whole_history = head_.whole_history,
+          .owner = schema_->option(lake::kOwnerProperty)};
+}
+
+Result<std::optional<lake::TieringSnapshot>> Table::tiering_snapshot(int64_t id) {
+  const std::optional<Snapshot> snapshot = STROM_TRY(directory_->snapshot(id));
+  return snapshot ? snapshot->tiering() : std::nullopt;
+}
+
+Result<bool> Table::discard_stale_commit() { return discard_stale_snapshot(*directory_, owner_); }
 
 Result<bool> Table::evolved_since_snapshot() {
   if (!head_.tiering || !schema_->options.contains(lake::kColumnMapProperty)) return false;
@@ -41,7 +59,7 @@ Result<TableVersion> Table::writable_version() {
   STROM_TRY(check_layout(*schema_, descriptor_, ExtraColumns::kNullable));
   const TableOptions options = STROM_TRY(parse_options(*schema_));
   auto files = STROM_TRY(directory_->live_files(STROM_TRY(head_.manifests(*directory_))));
-  return TableVersion{directory_, schema_, options, head_, std::move(files)};
+  return TableVersion{directory_, schema_, options, head_, std::move(files), owner_};
 }
 
 Result<std::unique_ptr<columnar::Transaction>> Table::begin() {
@@ -58,12 +76,21 @@ Result<std::unique_ptr<columnar::Transaction>> Table::compact(const std::functio
   return std::unique_ptr<columnar::Transaction>(std::move(transaction));
 }
 
-Status Table::pin(std::optional<int64_t> snapshot) { return pin_snapshot(*directory_, snapshot); }
+Status Table::pin(std::optional<int64_t> snapshot) {
+  return pin_.set(*directory_, head_, *schema_, snapshot);
+}
 
 Status Table::expire(int64_t registered) {
   STROM_TRY(check_writable(*schema_));
   const TableOptions options = STROM_TRY(parse_options(*schema_));
-  return expire_snapshots(*directory_, *schema_, options, registered);
+  // After a commit, the head is behind until the next refresh, and nothing is known about the new state.
+  const bool is_current = head_.latest && head_.tiering && head_.tiering->id == registered;
+  if (is_current && idle_expiry_.registered == head_.tiering && idle_expiry_.latest_id == head_.latest->id &&
+      idle_expiry_.schema == schema_ && directory_->store().now_ms() < idle_expiry_.due_ms)
+    return {};
+  const int64_t due_ms = STROM_TRY(expire_snapshots(*directory_, *schema_, options, registered));
+  idle_expiry_ = is_current ? IdleExpiry{head_.tiering, head_.latest->id, schema_, due_ms} : IdleExpiry();
+  return {};
 }
 
 Status Table::remove_orphans(int64_t older_than_ms) {
@@ -72,7 +99,18 @@ Status Table::remove_orphans(int64_t older_than_ms) {
 
 Result<std::vector<columnar::Split>> Table::plan(int64_t snapshot,
                                                  const std::vector<columnar::ColumnRange>& ranges) {
-  return plan_scan(directory_, table_, snapshot, ranges);
+  const std::optional<Snapshot> found = STROM_TRY(directory_->snapshot(snapshot));
+  // The caller means the snapshot that refresh() returned, not one that has taken its ID since.
+  if (!found || (head_.tiering && head_.tiering->id == snapshot && found->tiering() != head_.tiering)) {
+    return make_error(ErrorCode::kLakeSnapshotNotExist,
+                      "snapshot {} of Paimon table {} not found; it may have expired", snapshot,
+                      directory_->root());
+  }
+  return plan_scan(directory_, table_, *found, ranges);
+}
+
+Result<std::vector<columnar::Split>> Table::plan_detached(const std::string& offsets_file_name) {
+  return plan_detached_scan(directory_, table_, offsets_file_name);
 }
 
 }  // namespace strom::paimon

@@ -3,6 +3,7 @@
 
 #include "columnar/lake_table.h"
 #include "paimon/commit.h"
+#include "paimon/pin.h"
 
 namespace strom::paimon {
 
@@ -15,6 +16,10 @@ class Table final : public columnar::LakeTable {
         descriptor_(table_.descriptor()) {}
 
   Result<std::optional<lake::TieringSnapshot>> refresh() override;
+  lake::LakeHead head() const override;
+  Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) override;
+  void set_owner(std::string owner) override { owner_ = std::move(owner); }
+  Result<bool> discard_stale_commit() override;
   Result<bool> evolved_since_snapshot() override;
   Status check_columns() override;
   Result<std::unique_ptr<columnar::Transaction>> begin() override;
@@ -24,8 +29,17 @@ class Table final : public columnar::LakeTable {
   Status remove_orphans(int64_t older_than_ms) override;
   Result<std::vector<columnar::Split>> plan(int64_t snapshot,
                                             const std::vector<columnar::ColumnRange>& ranges) override;
+  Result<std::vector<columnar::Split>> plan_detached(const std::string& offsets_file_name) override;
 
  private:
+  // Until `due_ms`, expiry has nothing to do for this state of the table.
+  struct IdleExpiry {
+    std::optional<lake::TieringSnapshot> registered;
+    int64_t latest_id = 0;
+    TableSchemaPtr schema;
+    int64_t due_ms = 0;
+  };
+
   Result<TableVersion> writable_version();
 
   std::shared_ptr<TableDirectory> directory_;
@@ -34,6 +48,10 @@ class Table final : public columnar::LakeTable {
   model::TableDescriptor descriptor_;
   TableHead head_;
   lake::LakeFields tiered_fields_;  // of the newest tiering snapshot, if the column map needs them
+  std::optional<bool> has_tags_;  // or branches; looked up only while the main branch is empty
+  std::string owner_;
+  Pin pin_;
+  IdleExpiry idle_expiry_;
 };
 
 }  // namespace strom::paimon

@@ -38,26 +38,35 @@ Result<std::string> TableDirectory::data_path(const TableSchema& schema, const D
   return fmt::format("{}/{}/{}", root_, bucket, file.name);
 }
 
-Result<std::vector<int64_t>> TableDirectory::list_ids(const std::string& kind) const {
+Result<std::map<int64_t, fs::FileEntry>> TableDirectory::list_numbered(const std::string& kind) const {
   const std::vector<fs::FileEntry> files = STROM_TRY(store_.list(path(kind)));
   const std::string prefix = kind + "-";
-  std::vector<int64_t> ids;
+  std::map<int64_t, fs::FileEntry> by_id;
   for (const fs::FileEntry& file : files) {
-    if (!file.name.starts_with(prefix)) continue;
+    if (file.is_directory || !file.name.starts_with(prefix)) continue;
     const char* end = file.name.data() + file.name.size();
     int64_t id = 0;
     const auto parsed = std::from_chars(file.name.data() + prefix.size(), end, id);
-    if (parsed.ec == std::errc() && parsed.ptr == end && id >= 0 && id < kMaxId) ids.push_back(id);
+    if (parsed.ec == std::errc() && parsed.ptr == end && id >= 0 && id < kMaxId) by_id[id] = file;
   }
-  std::ranges::sort(ids);
+  return by_id;
+}
+
+Result<std::vector<int64_t>> TableDirectory::snapshot_ids() const {
+  std::vector<int64_t> ids;
+  for (const auto& [id, file] : STROM_TRY(snapshot_files())) ids.push_back(id);
   return ids;
 }
 
 Result<TableSchemaPtr> TableDirectory::latest_schema() {
-  const std::vector<int64_t> ids = STROM_TRY(list_ids("schema"));
-  if (ids.empty()) return make_error(ErrorCode::kTableNotExist, "Paimon table {} not found", root_);
-  schemas_.erase(ids.back());  // the table may have been recreated
-  return schema(ids.back());
+  const auto files = STROM_TRY(list_numbered("schema"));
+  if (files.empty()) return make_error(ErrorCode::kTableNotExist, "Paimon table {} not found", root_);
+  const auto& [id, file] = *files.rbegin();
+  if (!latest_schema_file_.is_unchanged(file)) {
+    schemas_.clear();  // the table may have been recreated
+    latest_schema_file_.record_read(file, store_.now_ms());
+  }
+  return schema(id);
 }
 
 Result<TableSchemaPtr> TableDirectory::schema(int64_t id) {

@@ -5,6 +5,7 @@
 #include <deque>
 
 #include "lake/store.h"
+#include "paimon/file_version.h"
 #include "paimon/manifest.h"
 #include "paimon/snapshot.h"
 #include "paimon/table_schema.h"
@@ -31,7 +32,8 @@ class TableDirectory {
   Result<TableSchemaPtr> schema(int64_t id);
 
   // In ascending order. The hint files may be stale, so they are never read.
-  Result<std::vector<int64_t>> snapshot_ids() const { return list_ids("snapshot"); }
+  Result<std::vector<int64_t>> snapshot_ids() const;
+  Result<std::map<int64_t, fs::FileEntry>> snapshot_files() const { return list_numbered("snapshot"); }
   Result<std::optional<Snapshot>> snapshot(int64_t id) const;
   Result<std::optional<Snapshot>> snapshot_at(const std::string& file) const;
 
@@ -52,12 +54,13 @@ class TableDirectory {
   void replace_live_manifests(const Manifests& merged);
 
  private:
-  Result<std::vector<int64_t>> list_ids(const std::string& kind) const;
+  Result<std::map<int64_t, fs::FileEntry>> list_numbered(const std::string& kind) const;
   Status apply(const Manifest& manifest, LiveFiles& files);
 
   lake::Store& store_;
   const std::string root_;
   std::map<int64_t, TableSchemaPtr> schemas_;
+  FileVersion latest_schema_file_;
   std::deque<std::pair<std::string, Manifests>> lists_;
   std::map<std::string, std::shared_ptr<const ManifestEntries>> manifests_;
   std::deque<std::string> manifest_order_;  // oldest first

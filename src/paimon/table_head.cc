@@ -1,44 +1,86 @@
 #include "paimon/table_head.h"
 
+#include "paimon/pin.h"
+
 namespace strom::paimon {
 namespace {
 
-// False if the head is no longer part of the table's history.
-Result<bool> follow_snapshots(const TableDirectory& directory, TableHead& head) {
-  const Snapshot known = *head.latest;
-  while (std::optional<Snapshot> next = STROM_TRY(directory.snapshot(head.latest->id + 1))) {
-    if (next->offsets_path) head.tiering = {next->id, *next->offsets_path};
-    head.latest = std::move(next);
-  }
-  // Expiry deletes the oldest snapshot first, so if this one still exists, the missing one has not expired.
-  const std::optional<Snapshot> again = STROM_TRY(directory.snapshot(known.id));
-  return again && again->delta_list == known.delta_list;
-}
-
-Result<TableHead> load_head(const TableDirectory& directory) {
-  constexpr int kAttempts = 5;
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    const std::vector<int64_t> ids = STROM_TRY(directory.snapshot_ids());
-    TableHead head;
-    if (ids.empty()) return head;
-    head.latest = STROM_TRY(directory.snapshot(ids.back()));
-    if (!head.latest) continue;
-    std::optional<Snapshot> older = head.latest;
-    while (older && !older->offsets_path) older = STROM_TRY(directory.snapshot(older->id - 1));
-    if (older) head.tiering = {older->id, *older->offsets_path};
-    return head;
-  }
-  return make_error(ErrorCode::kRequestTimeOut, "the latest snapshot of {} expired while it was being read",
-                    directory.root());
-}
+// A longer listing takes several requests on S3.
+constexpr size_t kMaxListedSnapshots = 900;
 
 }  // namespace
 
-Status TableHead::refresh(const TableDirectory& directory) {
-  TableHead next = *this;
-  if (!latest || !STROM_TRY(follow_snapshots(directory, next))) next = STROM_TRY(load_head(directory));
-  *this = std::move(next);
-  return {};
+// Returns nullopt if the known latest snapshot is no longer part of the table's history.
+Result<std::optional<int64_t>> TableHead::probe_latest(const TableDirectory& directory) const {
+  int64_t id = latest->id;
+  while (STROM_TRY(directory.snapshot(id + 1))) ++id;
+  if (id == latest->id) return std::optional(id);  // trace() reads it
+  // Expiry deletes the oldest snapshot first, so if this one still exists, the missing one has not expired.
+  const std::optional<Snapshot> again = STROM_TRY(directory.snapshot(latest->id));
+  return again && again->is_same(*latest) ? std::optional(id) : std::nullopt;
+}
+
+// The link has no snapshot if the file does not exist.
+Result<TableHead::Link> TableHead::read_link(const TableDirectory& directory, int64_t id,
+                                             const Listing& listing) const {
+  Link link = chain_.contains(id) ? chain_.at(id) : Link();
+  if (const auto listed = listing.find(id); listed != listing.end()) {
+    if (link.file.is_unchanged(listed->second)) return link;
+    link.file.record_read(listed->second, directory.store().now_ms());
+  } else if (!listing.empty()) {
+    return Link();
+  }
+  std::optional<Snapshot> snapshot = STROM_TRY(directory.snapshot(id));
+  link.snapshot = snapshot ? std::make_shared<const Snapshot>(*std::move(snapshot)) : nullptr;
+  return link;
+}
+
+// The result has no latest snapshot if that one is gone. An empty `listing` means that none was made.
+Result<TableHead> TableHead::trace(TableDirectory& directory, int64_t latest_id,
+                                   const Listing& listing) const {
+  TableHead next;
+  next.snapshot_count_ = listing.empty() ? snapshot_count_ : listing.size();
+  for (int64_t id = latest_id; id > 0 && !next.tiering; --id) {
+    Link link = STROM_TRY(read_link(directory, id, listing));
+    if (link.snapshot == nullptr) break;
+    next.tiering = link.snapshot->tiering();
+    next.chain_[id] = std::move(link);
+  }
+  if (next.chain_.empty()) return next;
+  next.latest = *next.chain_.rbegin()->second.snapshot;
+  const Snapshot& oldest = *next.chain_.begin()->second.snapshot;
+  next.whole_history = !next.tiering && oldest.id == 1;
+  if (next.tiering || next.whole_history) return next;
+  if (const auto known = chain_.find(oldest.id);
+      known != chain_.end() && known->second.snapshot->is_same(oldest)) {
+    next.tiering = tiering;
+    next.whole_history = whole_history;
+  } else {
+    next.tiering = STROM_TRY(pinned_ancestor(directory, oldest));
+  }
+  return next;
+}
+
+Status TableHead::refresh(TableDirectory& directory) {
+  constexpr int kAttempts = 5;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    std::optional<int64_t> id;
+    if (attempt == 0 && latest && snapshot_count_ > kMaxListedSnapshots)
+      id = STROM_TRY(probe_latest(directory));
+    const Listing listing = id ? Listing() : STROM_TRY(directory.snapshot_files());
+    if (!id && listing.empty()) {
+      *this = TableHead();
+      return {};
+    }
+    Result<TableHead> next = trace(directory, id ? *id : listing.rbegin()->first, listing);
+    if (next.code() == ErrorCode::kLakeSnapshotNotExist && attempt + 1 < kAttempts) continue;
+    if (!next) return next.error();
+    if (!next->latest) continue;
+    *this = *std::move(next);
+    return {};
+  }
+  return make_error(ErrorCode::kRequestTimeOut, "the latest snapshot of {} expired while it was being read",
+                    directory.root());
 }
 
 Result<Manifests> TableHead::manifests(TableDirectory& directory) const {

@@ -1,19 +1,41 @@
-// TableHead: a table's latest snapshot and its latest tiering snapshot. One thread at a time.
+// TableHead: a table's latest snapshot, and the tiering snapshot from which it descends. One thread at a
+// time.
 #pragma once
+
+#include <map>
+#include <memory>
 
 #include "lake/tiering_snapshot.h"
 #include "paimon/table_directory.h"
 
 namespace strom::paimon {
 
-struct TableHead {
+class TableHead {
+ public:
   std::optional<Snapshot> latest;
+  // As in lake::LakeHead.
   std::optional<lake::TieringSnapshot> tiering;
+  bool whole_history = true;
 
-  // Reads only the snapshots after `latest`, unless that has expired or was rolled back.
-  Status refresh(const TableDirectory& directory);
+  // Checks every snapshot from the latest back to the tiering snapshot, since any of them can have been
+  // replaced. If nothing changed, that takes one listing. An error leaves the head as it was.
+  Status refresh(TableDirectory& directory);
   // Of the latest snapshot.
   Result<Manifests> manifests(TableDirectory& directory) const;
+
+ private:
+  struct Link {
+    FileVersion file;
+    std::shared_ptr<const Snapshot> snapshot;
+  };
+  using Listing = std::map<int64_t, fs::FileEntry>;
+
+  Result<std::optional<int64_t>> probe_latest(const TableDirectory& directory) const;
+  Result<Link> read_link(const TableDirectory& directory, int64_t id, const Listing& listing) const;
+  Result<TableHead> trace(TableDirectory& directory, int64_t latest_id, const Listing& listing) const;
+
+  std::map<int64_t, Link> chain_;  // from the tiering snapshot, or the oldest one, to the latest
+  size_t snapshot_count_ = 0;      // at the last listing
 };
 
 }  // namespace strom::paimon

@@ -36,6 +36,7 @@ Result<TableSchema> TableSchema::parse(ByteView bytes) {
       .primary_keys = members.texts("primaryKeys"),
       .options = members.text_map("options")};
   if (members.has("comment")) schema.comment = members.text("comment");
+  schema.time_ms = members.optional_integer("timeMillis").value_or(0);
   // Earlier versions had other defaults.
   const int64_t version = members.has("version") ? members.integer("version", 1, kSchemaVersion) : 1;
   if (version < 2) schema.options.emplace("bucket", "1");

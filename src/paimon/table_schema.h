@@ -25,6 +25,7 @@ struct TableSchema {
   std::vector<std::string> primary_keys;  // including the partition keys
   OptionMap options;
   std::optional<std::string> comment;
+  int64_t time_ms = 0;  // as read; tells the schemas of a recreated table from the earlier ones
 
   // kCorruptRecord.
   static Result<TableSchema> parse(ByteView bytes);

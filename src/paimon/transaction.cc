@@ -160,7 +160,7 @@ Result<std::unique_ptr<columnar::BucketWriter>> Transaction::write_bucket(const 
   DataTarget target = STROM_TRY(data_target(context_, key));
   if (context_.base.options.buckets > 0 && bucket.bucket_count > 0) {
     target.total_buckets = bucket.bucket_count;
-    STROM_TRY(check_partition_bucket_count(*context_.base.files, target));
+    if (!changes_.removes_all) STROM_TRY(check_partition_bucket_count(*context_.base.files, target));
   }
   const DataFiles& existing = context_.base.files_of(key);
   for (const DataFilePtr& file : existing)
@@ -169,8 +169,18 @@ Result<std::unique_ptr<columnar::BucketWriter>> Transaction::write_bucket(const 
     return std::unique_ptr<columnar::BucketWriter>(
         std::make_unique<LogBucketWriter>(*this, std::move(target)));
   auto writer = std::make_unique<KeyBucketWriter>(*this, target);
-  if (mode == columnar::WriteMode::kReplace) STROM_TRY(writer->delete_files(existing));
+  if (mode == columnar::WriteMode::kReplace && !changes_.removes_all)
+    STROM_TRY(writer->delete_files(existing));
   return std::unique_ptr<columnar::BucketWriter>(std::move(writer));
+}
+
+// The files are not read for a changelog, since they may be what is broken.
+Status Transaction::remove_all() {
+  if (changes_.removes_all) return {};
+  STROM_CHECK(empty() && !changes_.compaction, "remove_all() must precede all writes");
+  changes_.removes_all = true;
+  for (const auto& [bucket, files] : *context_.base.files) record(files, {});
+  return {};
 }
 
 void Transaction::record(const DataFiles& deleted, const DataFiles& added, const DataFiles& changelog) {

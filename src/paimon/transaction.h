@@ -13,6 +13,7 @@ class Transaction final : public columnar::Transaction {
 
   Result<std::unique_ptr<columnar::BucketWriter>> write_bucket(const columnar::LakeBucket& bucket,
                                                                columnar::WriteMode mode) override;
+  Status remove_all() override;
   Result<int64_t> commit(const std::string& offsets_path) override;
 
   WriteContext& context() { return context_; }

@@ -1,0 +1,113 @@
+#include "paimon/pin.h"
+
+#include <algorithm>
+
+#include "paimon/new_files.h"
+#include "paimon/table_options.h"
+
+namespace strom::paimon {
+namespace {
+
+// Expiry deletes a snapshot's manifest lists, so the copy has their content in this member.
+constexpr const char* kPinnedManifests = "stromManifests";
+// A consumer that was deleted by hand shows in no listing that a round makes.
+constexpr int kCallsPerRenewal = 20;
+
+Status write_pinned_copy(TableDirectory& directory, const Snapshot& snapshot) {
+  Json copy = snapshot.stored;
+  Json& names = copy[kPinnedManifests] = Json::array();
+  for (const Manifest& manifest : STROM_TRY(directory.manifests(snapshot))) names.push_back(manifest.name);
+  return directory.store().write(pinned_copy_path(directory), json_bytes(copy));
+}
+
+// Other engines delete a consumer by the age of its file.
+bool consumer_is_aging(const TableSchema& schema, int64_t age_ms) {
+  const Result<TableOptions> options = parse_options(schema);
+  return options && options->consumer_retention_ms && age_ms >= *options->consumer_retention_ms / 4;
+}
+
+template <class Predicate>
+Result<bool> any_manifest_entry(TableDirectory& directory, std::span<const Manifest> manifests,
+                                const Predicate& predicate) {
+  for (const Manifest& manifest : manifests) {
+    const auto entries = STROM_TRY(directory.entries(manifest));
+    if (std::ranges::any_of(*entries, predicate)) return true;
+  }
+  return false;
+}
+
+// Whether `later` has the manifests of the copy, followed only by those of other engines.
+Result<bool> extends_manifests(TableDirectory& directory, const Snapshot& copy, const Manifests& later) {
+  Status status;
+  const JsonFields members(copy.stored, status);
+  const std::vector<std::string> names = members.texts(kPinnedManifests);
+  const auto common = std::ranges::mismatch(names, later, {}, {}, &Manifest::name);
+  if (!status || !members.has(kPinnedManifests) || common.in1 != names.end()) return false;
+  const auto is_tiered = [](const ManifestEntry& entry) {
+    return entry.added && entry.file->level == 0 && is_strom_file(entry.file->name);
+  };
+  return !STROM_TRY(any_manifest_entry(directory, {common.in2, later.end()}, is_tiered));
+}
+
+// Whether `later` adds or deletes a file of the copy's own transaction, whose names share one UUID.
+Result<bool> names_own_file(TableDirectory& directory, const Snapshot& copy, const Manifests& later) {
+  constexpr std::string_view kList = "manifest-list";
+  if (!copy.delta_list.starts_with("manifest-list-strom-")) return false;
+  const std::string prefix =
+      "data" + copy.delta_list.substr(kList.size(), copy.delta_list.rfind('-') + 1 - kList.size());
+  return any_manifest_entry(directory, later,
+                            [&](const ManifestEntry& entry) { return entry.file->name.starts_with(prefix); });
+}
+
+}  // namespace
+
+std::string pinned_copy_path(const TableDirectory& directory) {
+  return directory.path("strom/registered.json");
+}
+
+Status Pin::set(TableDirectory& directory, const TableHead& head, const TableSchema& schema,
+                std::optional<int64_t> snapshot) {
+  lake::Store& store = directory.store();
+  const std::string consumer = directory.path(fmt::format("consumer/{}", kOwnConsumer));
+  if (!snapshot) {
+    copied_.reset();
+    STROM_TRY(store.remove(pinned_copy_path(directory)));
+    return store.remove(consumer);
+  }
+  const int64_t now_ms = store.now_ms();
+  const int64_t latest_id = std::max(*snapshot, head.latest ? head.latest->id : 0);
+  const bool has_copy = copied_ && copied_->id == *snapshot && copied_ == head.tiering;
+  if (has_copy && latest_id == latest_id_ && ++calls_since_written_ < kCallsPerRenewal &&
+      !consumer_is_aging(schema, now_ms - written_ms_))
+    return {};
+  STROM_TRY(store.write(consumer, serialize_consumer(*snapshot)));
+  latest_id_ = latest_id;
+  written_ms_ = now_ms;
+  calls_since_written_ = 0;
+  if (has_copy) return {};
+  // If a rollback took the snapshot meanwhile, the earlier copy is all that is left.
+  const std::optional<Snapshot> found = STROM_TRY(directory.snapshot(*snapshot));
+  if (!found || !found->offsets_path) return {};
+  STROM_TRY(write_pinned_copy(directory, *found));
+  copied_ = found->tiering();
+  return {};
+}
+
+Result<std::optional<Snapshot>> read_pinned_copy(const TableDirectory& directory) {
+  const std::optional<Buffer> bytes = STROM_TRY(directory.store().read(pinned_copy_path(directory)));
+  if (!bytes) return std::optional<Snapshot>();
+  Result<Snapshot> copy = Snapshot::parse(*bytes);
+  return copy && copy->offsets_path ? std::optional(*std::move(copy)) : std::nullopt;
+}
+
+Result<std::optional<lake::TieringSnapshot>> pinned_ancestor(TableDirectory& directory,
+                                                             const Snapshot& oldest) {
+  const std::optional<Snapshot> copy = STROM_TRY(read_pinned_copy(directory));
+  if (!copy || copy->id >= oldest.id) return std::optional<lake::TieringSnapshot>();
+  const Manifests manifests = STROM_TRY(directory.manifests(oldest));
+  const bool descends = STROM_TRY(extends_manifests(directory, *copy, manifests)) ||
+                        (oldest.id == copy->id + 1 && STROM_TRY(names_own_file(directory, *copy, manifests)));
+  return descends ? copy->tiering() : std::nullopt;
+}
+
+}  // namespace strom::paimon
