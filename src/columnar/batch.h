@@ -42,8 +42,8 @@ std::shared_ptr<arrow::Field> with_field_id(const std::shared_ptr<arrow::Field>&
 // -1 if it has none.
 int32_t field_id(const arrow::Field& field);
 
-// Converts an array. Fields of structs are matched by position. Times and timestamps are rounded down to a
-// coarser unit; any other loss or overflow is kCorruptRecord.
+// Converts an array. Fields of structs are matched by name, and a missing one is null. Times and timestamps
+// are rounded down to a coarser unit; any other loss or overflow is kCorruptRecord.
 Result<std::shared_ptr<arrow::Array>> convert(const std::shared_ptr<arrow::Array>& array,
                                               const std::shared_ptr<arrow::DataType>& type);
 // The columns of `schema`, taken from the batch by name and converted; a missing one is null. Errors name the

@@ -1,4 +1,7 @@
 // convert() and conform() of batch.h.
+#include <cfloat>
+#include <cmath>
+
 #include <arrow/api.h>
 #include <arrow/compute/cast.h>
 
@@ -22,18 +25,50 @@ ArrayPtr with_type(const arrow::Array& array, const TypePtr& type) {
   return arrow::MakeArray(data);
 }
 
-// Lists, maps and structs keep their own buffers and offset.
-Result<ArrayPtr> convert_children(const arrow::Array& array, const TypePtr& type) {
-  const auto is_list = [](arrow::Type::type id) { return id == arrow::Type::LIST || id == arrow::Type::MAP; };
-  const bool same_layout = array.type_id() == type->id() || (is_list(array.type_id()) && is_list(type->id()));
-  if (!same_layout || array.num_fields() != type->num_fields()) return not_convertible(*array.type(), *type);
+// Nested arrays keep their own buffers and offset.
+Result<ArrayPtr> convert_struct(const arrow::Array& array, const TypePtr& type, bool by_position) {
+  if (array.type_id() != arrow::Type::STRUCT || (by_position && array.num_fields() != type->num_fields()))
+    return not_convertible(*array.type(), *type);
+  const auto& stored = static_cast<const arrow::StructType&>(*array.type());
   auto data = array.data()->Copy();
   data->type = type;
+  data->child_data.clear();
   for (int i = 0; i < type->num_fields(); ++i) {
-    auto& child = data->child_data[static_cast<size_t>(i)];
-    child = STROM_TRY(convert(arrow::MakeArray(child), type->field(i)->type()))->data();
+    const arrow::Field& field = *type->field(i);
+    const int index = by_position ? i : stored.GetFieldIndex(field.name());
+    if (index < 0 && !field.nullable())
+      return make_error(ErrorCode::kCorruptRecord, "its NOT NULL field {} is missing", field.name());
+    const ArrayPtr child = index < 0 ? std::make_shared<arrow::NullArray>(array.offset() + array.length())
+                                     : arrow::MakeArray(array.data()->child_data[static_cast<size_t>(index)]);
+    data->child_data.push_back(STROM_TRY(convert(child, field.type()))->data());
   }
   return arrow::MakeArray(data);
+}
+
+Result<ArrayPtr> convert_list(ArrayPtr array, const TypePtr& type) {
+  if (array->type_id() == arrow::Type::LARGE_LIST || array->type_id() == arrow::Type::FIXED_SIZE_LIST)
+    array = STROM_TRY(from_arrow(arrow::compute::Cast(*array, arrow::list(array->type()->field(0)))));
+  if (array->type_id() != arrow::Type::LIST && array->type_id() != arrow::Type::MAP)
+    return not_convertible(*array->type(), *type);
+  auto data = array->data()->Copy();
+  data->type = type;
+  const ArrayPtr items = arrow::MakeArray(data->child_data[0]);
+  const TypePtr& item_type = type->field(0)->type();
+  data->child_data[0] = STROM_TRY(type->id() == arrow::Type::MAP ? convert_struct(*items, item_type, true)
+                                                                 : convert(items, item_type))
+                            ->data();
+  return arrow::MakeArray(data);
+}
+
+// Arrow's cast would round silently.
+bool fits_float(const arrow::Array& doubles) {
+  const auto* values = doubles.data()->GetValues<double>(1);
+  for (int64_t i = 0; i < doubles.length(); ++i) {
+    if (doubles.IsValid(i) && std::isfinite(values[i]) &&
+        (std::abs(values[i]) > FLT_MAX || static_cast<double>(static_cast<float>(values[i])) != values[i]))
+      return false;
+  }
+  return true;
 }
 
 // Arrow's cast rounds towards zero, which would move instants before 1970 forward.
@@ -64,13 +99,13 @@ Result<ArrayPtr> convert_timestamps(const ArrayPtr& array, const TypePtr& type) 
 
 Result<ArrayPtr> convert(const ArrayPtr& array, const TypePtr& type) {
   if (array->type_id() == arrow::Type::NA) return from_arrow(arrow::MakeArrayOfNull(type, array->length()));
-  if (arrow::is_nested(type->id())) return convert_children(*array, type);
+  if (type->id() == arrow::Type::STRUCT) return convert_struct(*array, type, false);
+  if (arrow::is_nested(type->id())) return convert_list(array, type);
   if (array->type()->Equals(*type)) return array;
   if (array->type_id() == arrow::Type::TIMESTAMP && type->id() == arrow::Type::TIMESTAMP) {
     return convert_timestamps(array, type);
   }
-  // Arrow's cast would round silently.
-  if (array->type_id() == arrow::Type::DOUBLE && type->id() == arrow::Type::FLOAT)
+  if (array->type_id() == arrow::Type::DOUBLE && type->id() == arrow::Type::FLOAT && !fits_float(*array))
     return not_convertible(*array->type(), *type);
   auto options = arrow::compute::CastOptions::Safe();
   options.allow_time_truncate = true;

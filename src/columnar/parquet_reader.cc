@@ -6,6 +6,7 @@
 #include <parquet/arrow/reader.h>
 #include <parquet/arrow/schema.h>
 #include <parquet/file_reader.h>
+#include <parquet/statistics.h>
 
 #include "columnar/arrow_status.h"
 #include "columnar/store_file.h"
@@ -31,14 +32,15 @@ void add_leaves(const parquet::arrow::SchemaField& field, std::vector<int>& leav
   for (const auto& child : field.children) add_leaves(child, leaves);
 }
 
-const parquet::arrow::SchemaField* find_field(const parquet::arrow::SchemaManifest& manifest,
-                                              const arrow::Field& wanted) {
-  const int32_t id = field_id(wanted);
-  for (const auto& stored : manifest.schema_fields) {
-    const int32_t stored_id = field_id(*stored.field);
-    if (id >= 0 && stored_id >= 0 ? id == stored_id : wanted.name() == stored.field->name()) return &stored;
+bool has_only_nulls(const parquet::FileMetaData& footer, const parquet::arrow::SchemaField& field) {
+  if (!field.is_leaf()) return false;
+  for (int group = 0; group < footer.num_row_groups(); ++group) {
+    const auto rows = footer.RowGroup(group);
+    const auto statistics = rows->ColumnChunk(field.column_index)->statistics();
+    if (statistics == nullptr || !statistics->HasNullCount() || statistics->null_count() != rows->num_rows())
+      return false;
   }
-  return nullptr;
+  return true;
 }
 
 // Fewer rows per batch if they are wide.
@@ -54,11 +56,12 @@ int64_t batch_rows_of(const parquet::FileMetaData& footer) {
 // columns that need nanoseconds get a reader of their own.
 class ParquetCursor {
  public:
-  Status open(const std::shared_ptr<arrow::io::RandomAccessFile>& file, const SchemaPtr& schema) {
+  Status open(const std::shared_ptr<arrow::io::RandomAccessFile>& file, const SchemaPtr& schema,
+              const ColumnRules& rules) {
     schema_ = schema;
-    STROM_TRY(add_part(file, false));
+    STROM_TRY(add_part(file, rules, false));
     const auto nanos = [](const auto& field) { return has_nanoseconds(*field->type()); };
-    if (std::ranges::any_of(schema->fields(), nanos)) STROM_TRY(add_part(file, true));
+    if (std::ranges::any_of(schema->fields(), nanos)) STROM_TRY(add_part(file, rules, true));
     return {};
   }
 
@@ -73,27 +76,40 @@ class ParquetCursor {
         return make_error(ErrorCode::kCorruptRecord, "a column has fewer rows than the footer says");
       }
       rows = batch->num_rows();
-      for (const auto& [stored, wanted] : part.names) {
-        columns.push_back(batch->GetColumnByName(stored));
-        if (columns.back() == nullptr)
-          return make_error(ErrorCode::kCorruptRecord, "column {} is ambiguous", stored);
-        fields.push_back(arrow::field(wanted, columns.back()->type()));
+      for (const StoredColumn& column : part.columns) {
+        const auto values = batch->GetColumnByName(column.stored_name);
+        if (values == nullptr)
+          return make_error(ErrorCode::kInvalidTable, "column {} is ambiguous", column.stored_name);
+        columns.push_back(with_resolved_type(*values, column.type));
+        fields.push_back(arrow::field(column.name, columns.back()->type()));
       }
     }
     const int64_t count = rows.value_or(std::min(rows_left_, kReadBatchRows));
     rows_left_ -= count;
-    return conform(arrow::RecordBatch::Make(arrow::schema(std::move(fields)), count, std::move(columns)),
-                   schema_);
+    for (const auto& [name, value] : constants_) {
+      columns.push_back(STROM_TRY(from_arrow(arrow::MakeArrayFromScalar(*value, count))));
+      fields.push_back(arrow::field(name, value->type));
+    }
+    Result<Batch> batch = conform(
+        arrow::RecordBatch::Make(arrow::schema(std::move(fields)), count, std::move(columns)), schema_);
+    if (!batch.ok()) return Error{ErrorCode::kInvalidTable, batch.error().message};
+    return batch;
   }
 
  private:
+  struct StoredColumn {
+    std::string stored_name;
+    std::string name;
+    std::shared_ptr<arrow::DataType> type;  // of ResolvedColumn
+  };
   struct Part {
     std::unique_ptr<parquet::arrow::FileReader> reader;
     std::unique_ptr<arrow::RecordBatchReader> batches;
-    std::vector<std::pair<std::string, std::string>> names;  // in the file, and wanted
+    std::vector<StoredColumn> columns;
   };
 
-  Status add_part(const std::shared_ptr<arrow::io::RandomAccessFile>& file, bool nanoseconds) {
+  Status add_part(const std::shared_ptr<arrow::io::RandomAccessFile>& file, const ColumnRules& rules,
+                  bool nanoseconds) {
     parquet::ReaderProperties properties;
     properties.enable_buffered_stream();
     properties.set_buffer_size(kColumnBufferBytes);
@@ -107,13 +123,7 @@ class ParquetCursor {
     arrow_properties.set_coerce_int96_timestamp_unit(nanoseconds ? arrow::TimeUnit::NANO
                                                                  : arrow::TimeUnit::MICRO);
     Part part{.reader = STROM_TRY(from_arrow(builder.properties(arrow_properties)->Build()))};
-    std::vector<int> leaves;
-    for (const auto& wanted : schema_->fields()) {
-      const auto* stored = find_field(part.reader->manifest(), *wanted);
-      if (stored == nullptr || has_nanoseconds(*wanted->type()) != nanoseconds) continue;
-      add_leaves(*stored, leaves);
-      part.names.emplace_back(stored->field->name(), wanted->name());
-    }
+    const std::vector<int> leaves = STROM_TRY(choose_columns(part, rules, nanoseconds));
     if (leaves.empty()) return {};
     std::vector<int> groups(static_cast<size_t>(footer_->num_row_groups()));
     std::iota(groups.begin(), groups.end(), 0);
@@ -122,7 +132,30 @@ class ParquetCursor {
     return {};
   }
 
+  // Returns the leaves of the columns that the part reads.
+  Result<std::vector<int>> choose_columns(Part& part, const ColumnRules& rules, bool nanoseconds) {
+    const auto& stored = part.reader->manifest().schema_fields;
+    arrow::FieldVector fields;
+    for (const auto& field : stored) fields.push_back(field.field);
+    const std::vector<ResolvedColumn> resolved = STROM_TRY(resolve_columns(
+        fields, schema_->fields(), rules, [&](size_t i) { return has_only_nulls(*footer_, stored[i]); }));
+    std::vector<int> leaves;
+    for (size_t i = 0; i < resolved.size(); ++i) {
+      const arrow::Field& wanted = *schema_->fields()[i];
+      if (has_nanoseconds(*wanted.type()) != nanoseconds) continue;
+      if (const auto position = resolved[i].stored) {
+        add_leaves(stored[*position], leaves);
+        part.columns.push_back({fields[*position]->name(), wanted.name(), resolved[i].type});
+      } else if (const auto value = rules.defaults.find(field_id(wanted));
+                 value != rules.defaults.end() && value->second != nullptr) {
+        constants_.emplace_back(wanted.name(), value->second);
+      }
+    }
+    return leaves;
+  }
+
   SchemaPtr schema_;
+  std::vector<std::pair<std::string, std::shared_ptr<arrow::Scalar>>> constants_;  // by column name
   std::shared_ptr<parquet::FileMetaData> footer_;
   std::vector<Part> parts_;
   int64_t rows_left_ = 0;
@@ -143,9 +176,9 @@ R reading(const std::string& path, F work) {
 }  // namespace
 
 Result<BatchStream> read_parquet(lake::Store& store, const std::string& path, int64_t bytes,
-                                 const SchemaPtr& schema) {
+                                 const SchemaPtr& schema, const ColumnRules& rules) {
   auto cursor = std::make_unique<ParquetCursor>();
-  STROM_TRY(reading(path, [&] { return cursor->open(open_store_file(store, path, bytes), schema); }));
+  STROM_TRY(reading(path, [&] { return cursor->open(open_store_file(store, path, bytes), schema, rules); }));
   return BatchStream(
       [cursor = std::move(cursor), path] { return reading(path, [&] { return cursor->next(); }); });
 }

@@ -25,7 +25,7 @@ std::vector<FilePtr> all_files(const BucketFiles& bucket) {
 BucketEditor::BucketEditor(lake::Store& store, StagedFiles& staged, const Layout& layout,
                            const BucketFiles& files)
     : layout_(layout),
-      reader_(store, layout.schema),
+      reader_(store, layout),
       writer_(store, staged, layout, files.partition),
       initial_(files),
       files_(files) {}
@@ -75,13 +75,16 @@ Status BucketEditor::set_deleted(const FilePtr& file, DeletedRows deleted) {
   if (count == 0) return {};
   if (count == file->rows) {
     replace({&file, 1}, {});
-  } else if (layout_.options.rewrite_deleted_percent == 0) {
-    columnar::ParquetWriter output = writer_.open_data(INT64_MAX);
-    STROM_TRY(copy_rows(*file, std::move(deleted), output));
-    replace({&file, 1}, STROM_TRY(writer_.finish_data(output)));
-  } else {
-    files_.position_deletes.emplace(file->path, STROM_TRY(writer_.write_deletes(*file, deleted)));
+    return {};
   }
+  if (layout_.options.rewrite_deleted_percent == 0) {
+    columnar::ParquetWriter output = writer_.open_data(INT64_MAX);
+    if (STROM_TRY(copy_rows(*file, deleted, output))) {
+      replace({&file, 1}, STROM_TRY(writer_.finish_data(output)));
+      return {};
+    }
+  }
+  files_.position_deletes.emplace(file->path, STROM_TRY(writer_.write_deletes(*file, deleted)));
   return {};
 }
 
@@ -91,32 +94,49 @@ Status BucketEditor::compact(const std::function<bool()>& stop) {
   sizes.reserve(data.size());
   for (const FilePtr& file : data)
     sizes.push_back({file->bytes, file->rows, files_.deleted_rows(*file), is_parquet(*file)});
-  for (const Rewrite& rewrite : plan_rewrites(sizes, layout_.options)) {
-    if (stop()) break;
-    STROM_TRY(merge(std::span(data).subspan(rewrite.first, rewrite.count)));
+  std::vector<Rewrite> rewrites = plan_rewrites(sizes, layout_.options);
+  for (size_t next = 0; next < rewrites.size() && !stop();) {
+    const Rewrite rewrite = rewrites[next++];
+    const FilePtr skipped = STROM_TRY(merge(std::span(data).subspan(rewrite.first, rewrite.count)));
+    if (skipped == nullptr) continue;
+    // The files from this rewrite on are planned again, around that one.
+    for (size_t i = 0; i < data.size(); ++i) {
+      if (i < rewrite.first || data[i] == skipped) sizes[i].readable = false;
+    }
+    rewrites = plan_rewrites(sizes, layout_.options);
+    next = 0;
   }
   return {};
 }
 
-Status BucketEditor::copy_rows(const ContentFile& file, DeletedRows deleted,
-                               columnar::ParquetWriter& output) const {
-  auto stream = STROM_TRY(reader_.read(file, std::move(deleted), file_schema(layout_.schema.columns)));
-  while (const columnar::Batch batch = STROM_TRY(stream())) {
-    if (batch->num_rows() > 0) STROM_TRY(output.write(batch));
+Result<bool> BucketEditor::copy_rows(const ContentFile& file, DeletedRows deleted,
+                                     columnar::ParquetWriter& output) const {
+  const auto skip = [](const Error& error) -> Result<bool> {
+    if (error.code != ErrorCode::kInvalidTable) return error;
+    columnar::warn_not_rewritten(error);
+    return false;
+  };
+  auto stream = reader_.read_to_rewrite(file, std::move(deleted));
+  if (!stream.ok()) return skip(stream.error());
+  while (true) {
+    const Result<columnar::Batch> batch = (*stream)();
+    if (!batch.ok()) return skip(batch.error());
+    if (*batch == nullptr) return true;
+    STROM_TRY(output.write(*batch));
   }
-  return {};
 }
 
-Status BucketEditor::merge(std::span<const FilePtr> inputs) {
+Result<FilePtr> BucketEditor::merge(std::span<const FilePtr> inputs) {
   columnar::ParquetWriter output = writer_.open_data(INT64_MAX);  // the policy bounds the size
   int64_t sequence = 0;
   for (const FilePtr& file : inputs) {
-    STROM_TRY(copy_rows(*file, STROM_TRY(reader_.deleted_rows(*file, files_)), output));
+    DeletedRows deleted = STROM_TRY(reader_.deleted_rows(*file, files_));
+    if (!STROM_TRY(copy_rows(*file, std::move(deleted), output))) return file;
     sequence = std::max(sequence, file->sequence);
   }
   // With the age of its rows, the file keeps its place in the order, and later equality deletes apply to it.
   replace(inputs, STROM_TRY(writer_.finish_data(output, sequence)));
-  return {};
+  return FilePtr();
 }
 
 // The inputs are neighbours.

@@ -33,8 +33,10 @@ class BucketEditor {
 
  private:
   Status set_deleted(const FilePtr& file, DeletedRows deleted);
-  Status copy_rows(const ContentFile& file, DeletedRows deleted, columnar::ParquetWriter& output) const;
-  Status merge(std::span<const FilePtr> inputs);
+  // False if the file cannot be rewritten.
+  Result<bool> copy_rows(const ContentFile& file, DeletedRows deleted, columnar::ParquetWriter& output) const;
+  // Returns the input that cannot be rewritten, if there is one; nothing has changed then.
+  Result<FilePtr> merge(std::span<const FilePtr> inputs);
   void replace(std::span<const FilePtr> inputs, const std::vector<FilePtr>& outputs);
 
   const Layout& layout_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "iceberg/layout.h"
+#include "iceberg/name_mapping.h"
 #include "lake/tiering_snapshot.h"
 
 namespace strom::iceberg {
@@ -180,6 +181,8 @@ Result<Updates> evolution_updates(const Metadata& metadata, const lake::Evolutio
   evolved.schema.id = STROM_TRY(schema_id_for(metadata, evolved.schema));
   if (evolved.schema.id != metadata.schema.id) updates.schema = evolved.schema;
   if (before.property != map->to_text()) updates.set_properties[lake::kColumnMapProperty] = map->to_text();
+  if (auto mapping = updated_name_mapping(metadata.properties, evolved.schema))
+    updates.set_properties[kNameMappingProperty] = *std::move(mapping);
   if (!evolution.proposed) return updates;
   const model::Schema& proposed = evolution.proposed->schema;
   STROM_TRY(check_property_columns(metadata, lake::vacated_names(evolution.descriptor.schema, proposed)));

@@ -23,7 +23,8 @@ Error wrong_row_count(const std::string& path, int64_t expected) {
 
 // Fails unless the file has the rows that its manifest entry lists, since positions depend on them.
 Result<columnar::BatchStream> open_file(lake::Store& store, const ContentFile& file,
-                                        const columnar::SchemaPtr& schema) {
+                                        const columnar::SchemaPtr& schema,
+                                        const columnar::ColumnRules& rules) {
   if (!is_parquet(file)) {
     return make_error(
         ErrorCode::kInvalidTable,
@@ -32,7 +33,7 @@ Result<columnar::BatchStream> open_file(lake::Store& store, const ContentFile& f
   }
   if (file.rows > kMaxFileRows)
     return make_error(ErrorCode::kInvalidTable, "{} has {} rows; the limit is 2^32", file.path, file.rows);
-  auto stream = STROM_TRY(columnar::read_parquet(store, file.path, file.bytes, schema));
+  auto stream = STROM_TRY(columnar::read_parquet(store, file.path, file.bytes, schema, rules));
   return columnar::BatchStream([stream = std::move(stream), path = file.path, expected = file.rows,
                                 rows = int64_t{0}]() mutable -> Result<columnar::Batch> {
     columnar::Batch batch = STROM_TRY(stream());
@@ -62,6 +63,21 @@ std::vector<std::vector<FilePtr>> equality_chunks(const BucketFiles& bucket) {
     rows += file->rows;
   }
   return chunks;
+}
+
+columnar::BatchStream without_deleted(columnar::BatchStream stream, DeletedRows deleted) {
+  return columnar::BatchStream([stream = std::move(stream), deleted = std::move(deleted),
+                                position = size_t{0}]() mutable -> Result<columnar::Batch> {
+    columnar::Batch batch = STROM_TRY(stream());
+    if (!batch || position >= deleted.size()) return batch;
+    std::vector<int32_t> live;
+    for (int32_t row = 0; row < batch->num_rows(); ++row, ++position) {
+      if (position >= deleted.size() || !deleted[position]) live.push_back(row);
+    }
+    if (std::ssize(live) == batch->num_rows()) return batch;
+    if (batch->num_columns() == 0 || live.empty()) return batch->Slice(0, std::ssize(live));
+    return columnar::take(batch, live);
+  });
 }
 
 }  // namespace
@@ -98,7 +114,7 @@ Status FileReader::mark_positions(const ContentFile& file, const ContentFile& de
   std::vector<Field> columns = position_delete_fields();
   if (!shared) columns.erase(columns.begin());
   std::set<size_t> referenced;
-  auto stream = STROM_TRY(open_file(store_, deletes, file_schema(columns)));
+  auto stream = STROM_TRY(open_file(store_, deletes, file_schema(columns), rules_.of(deletes)));
   while (const columnar::Batch batch = STROM_TRY(stream())) {
     const auto& positions = static_cast<const arrow::Int64Array&>(*batch->columns().back());
     const auto* paths = shared ? static_cast<const arrow::StringArray*>(batch->columns()[0].get()) : nullptr;
@@ -145,7 +161,7 @@ Result<FileReader::KeysPtr> FileReader::load(const Chunk& chunk, const std::vect
   if (chunks_.size() == kCachedChunks) chunks_.pop_back();
   auto keys = std::make_shared<KeyMap>();
   for (const FilePtr& file : chunk) {
-    auto stream = STROM_TRY(open_file(store_, *file, file_schema(key)));
+    auto stream = STROM_TRY(open_file(store_, *file, file_schema(key), rules_.of(*file)));
     while (const columnar::Batch batch = STROM_TRY(stream()))
       keys->add(STROM_TRY(keys_of(*batch, key)), file->sequence);
   }
@@ -154,7 +170,7 @@ Result<FileReader::KeysPtr> FileReader::load(const Chunk& chunk, const std::vect
 
 Result<bool> FileReader::mark_keys(const ContentFile& file, const std::vector<Field>& key, const KeyMap& keys,
                                    int64_t after, DeletedRows& deleted) const {
-  auto stream = STROM_TRY(open_file(store_, file, file_schema(key)));
+  auto stream = STROM_TRY(open_file(store_, file, file_schema(key), rules_.of(file)));
   bool found = false;
   int64_t position = 0;
   while (const columnar::Batch batch = STROM_TRY(stream())) {
@@ -170,19 +186,15 @@ Result<bool> FileReader::mark_keys(const ContentFile& file, const std::vector<Fi
 
 Result<columnar::BatchStream> FileReader::read(const ContentFile& file, DeletedRows deleted,
                                                const columnar::SchemaPtr& schema) const {
-  auto stream = STROM_TRY(open_file(store_, file, schema));
-  return columnar::BatchStream([stream = std::move(stream), deleted = std::move(deleted),
-                                position = size_t{0}]() mutable -> Result<columnar::Batch> {
-    columnar::Batch batch = STROM_TRY(stream());
-    if (!batch || position >= deleted.size()) return batch;
-    std::vector<int32_t> live;
-    for (int32_t row = 0; row < batch->num_rows(); ++row, ++position) {
-      if (position >= deleted.size() || !deleted[position]) live.push_back(row);
-    }
-    if (std::ssize(live) == batch->num_rows()) return batch;
-    if (batch->num_columns() == 0 || live.empty()) return batch->Slice(0, std::ssize(live));
-    return columnar::take(batch, live);
-  });
+  return without_deleted(STROM_TRY(open_file(store_, file, schema, rules_.of(file))), std::move(deleted));
+}
+
+Result<columnar::BatchStream> FileReader::read_to_rewrite(const ContentFile& file,
+                                                          DeletedRows deleted) const {
+  columnar::ColumnRules rules = rules_.of(file);
+  rules.rewriting = true;
+  auto stream = STROM_TRY(open_file(store_, file, file_schema(written_fields(schema_)), rules));
+  return without_deleted(std::move(stream), std::move(deleted));
 }
 
 }  // namespace strom::iceberg

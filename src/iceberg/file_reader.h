@@ -8,6 +8,7 @@
 #include <mutex>
 #include <set>
 
+#include "iceberg/column_rules.h"
 #include "iceberg/file_writer.h"
 #include "iceberg/key_map.h"
 #include "iceberg/table_handle.h"
@@ -18,7 +19,8 @@ bool is_parquet(const ContentFile& file);
 
 class FileReader {
  public:
-  FileReader(lake::Store& store, Schema schema) : store_(store), schema_(std::move(schema)) {}
+  FileReader(lake::Store& store, const Layout& layout)
+      : store_(store), schema_(layout.schema), rules_(layout) {}
 
   // The rows of `file` that the deletes of its bucket remove.
   Result<DeletedRows> deleted_rows(const ContentFile& file, const BucketFiles& bucket);
@@ -26,9 +28,12 @@ class FileReader {
   // any.
   Result<bool> mark_keys(const ContentFile& file, const std::vector<Field>& key, const KeyMap& keys,
                          int64_t after, DeletedRows& deleted) const;
-  // The other rows, in file order. Columns are found by field ID. The stream needs only the store.
+  // The other rows, in file order. `schema` has field IDs at every depth. The stream needs only the store.
   Result<columnar::BatchStream> read(const ContentFile& file, DeletedRows deleted,
                                      const columnar::SchemaPtr& schema) const;
+  // The same with the columns of Strom's data files. kInvalidTable, now or from the stream, if they would not
+  // have all of the file's values.
+  Result<columnar::BatchStream> read_to_rewrite(const ContentFile& file, DeletedRows deleted) const;
 
  private:
   // Equality delete files with the same columns.
@@ -41,6 +46,7 @@ class FileReader {
 
   lake::Store& store_;
   const Schema schema_;
+  const ProjectionRules rules_;
   std::mutex mutex_;                                          // guards the caches
   std::list<std::pair<Chunk, KeysPtr>> chunks_;               // the most recently loaded first
   std::map<std::string, std::set<size_t>> referenced_files_;  // by delete file: hashes of the paths in it

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/contains.h"
+#include "iceberg/name_mapping.h"
 #include "lake/column_map.h"
 
 namespace strom::iceberg {
@@ -210,6 +211,9 @@ Result<Updates> alterations(const Metadata& metadata, const model::TableDescript
     if (!std::ranges::equal(schema.columns, metadata.schema.columns, {}, &Field::id, &Field::id))
       updates.schema = std::move(schema);
   }
+  if (auto mapping =
+          updates.schema ? updated_name_mapping(metadata.properties, *updates.schema) : std::nullopt)
+    updates.set_properties[kNameMappingProperty] = *std::move(mapping);
   const StringMap properties = STROM_TRY(properties_of(table));
   const auto before = properties_of(previous);
   for (const auto& [key, value] : properties) {
@@ -267,6 +271,8 @@ Result<Layout> Layout::of(const Metadata& metadata, const model::TableDescriptor
                 .spec_id = metadata.spec_id,
                 .spec = metadata.spec,
                 .options = STROM_TRY(Options::parse(metadata.properties))};
+  if (const auto found = metadata.properties.find(kNameMappingProperty); found != metadata.properties.end())
+    layout.name_mapping = found->second;
   const Schema& schema = layout.schema;
   const Transforms expected = STROM_TRY(expected_transforms(table, schema.find(kBucketField) != nullptr));
   Transforms found;

@@ -53,6 +53,7 @@ struct Layout {
   std::vector<Field> key;             // the primary key without the partition keys
   std::optional<int32_t> offset_id;
   Options options;
+  std::string name_mapping;  // the table property; empty if it is not set
   std::string data_directory;
   std::string metadata_directory;
   std::string file_prefix;  // table_file_prefix()

@@ -17,8 +17,8 @@ namespace {
 
 // What the splits of a plan share.
 struct ScanSource {
-  ScanSource(lake::Store& store, const Schema& lake_schema, Buckets files)
-      : schema(lake_schema), reader(store, lake_schema), buckets(std::move(files)) {}
+  ScanSource(lake::Store& store, const Layout& layout, Buckets files)
+      : schema(layout.schema), reader(store, layout), buckets(std::move(files)) {}
 
   const Schema schema;
   FileReader reader;
@@ -28,23 +28,32 @@ struct ScanSource {
 Result<columnar::BatchStream> open_split(ScanSource& source, const BucketFiles& bucket,
                                          const ContentFile& file, const columnar::SchemaPtr& schema) {
   arrow::FieldVector fields = schema->fields();
+  arrow::FieldVector lenient;
   for (auto& field : fields) {
-    if (const Field* stored = source.schema.find(field->name()))
-      field = columnar::with_field_id(field, stored->id);
+    // Other engines leave the system columns empty.
+    lenient.push_back(field->WithNullable(field->nullable() || is_system_column(field->name())));
+    const Field* stored = source.schema.find(field->name());
+    field = stored == nullptr     ? lenient.back()
+            : stored->is_nested() ? file_schema({*stored})->field(0)
+                                  : columnar::with_field_id(lenient.back(), stored->id);
   }
   DeletedRows deleted = STROM_TRY(source.reader.deleted_rows(file, bucket));
   auto stream = STROM_TRY(source.reader.read(file, std::move(deleted), arrow::schema(fields)));
-  return columnar::BatchStream([stream = std::move(stream), schema]() mutable -> Result<columnar::Batch> {
-    const columnar::Batch batch = STROM_TRY(stream());
-    return batch ? arrow::RecordBatch::Make(schema, batch->num_rows(), batch->columns()) : nullptr;
+  return columnar::BatchStream([stream = std::move(stream), schema,
+                                converted = arrow::schema(lenient)]() mutable -> Result<columnar::Batch> {
+    columnar::Batch batch = STROM_TRY(stream());
+    if (batch == nullptr) return batch;
+    batch = STROM_TRY(columnar::conform(batch, converted));
+    return arrow::RecordBatch::Make(schema, batch->num_rows(), batch->columns());
   });
 }
 
-std::vector<Range> to_ranges(const Schema& schema, const std::vector<columnar::ColumnRange>& ranges) {
+std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::ColumnRange>& ranges) {
+  const ProjectionRules rules(layout);
   std::vector<Range> result;
   for (const columnar::ColumnRange& range : ranges) {
-    const Field* field = schema.find(range.column);
-    if (field != nullptr && !field->is_nested())
+    const Field* field = layout.schema.find(range.column);
+    if (field != nullptr && !field->is_nested() && rules.has_reliable_metrics(field->id))
       result.push_back({*field, to_datum(range.min, *field), to_upper_datum(range.max, *field)});
   }
   return result;
@@ -70,7 +79,7 @@ Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model:
   const model::TableDescriptor table = info.descriptor();
   const Layout layout = STROM_TRY(Layout::of(*metadata, table));
   const auto view = STROM_TRY(columnar::ColumnView::make(info, lake_columns(*metadata)));
-  const Pruner pruner(layout, to_ranges(layout.schema, view.usable(ranges)));
+  const Pruner pruner(layout, to_ranges(layout, view.usable(ranges)));
   auto buckets = [&]() -> Result<Buckets> {
     std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(metadata->snapshot(snapshot)));
     std::erase_if(manifests, [&](const ManifestFile& manifest) { return !pruner.may_match(manifest); });
@@ -81,7 +90,7 @@ Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model:
     return latest.ok() && (*latest)->snapshot(snapshot) == nullptr ? snapshot_not_found(handle, snapshot)
                                                                    : buckets.error();
   }
-  const auto source = std::make_shared<ScanSource>(handle.store(), layout.schema, std::move(*buckets));
+  const auto source = std::make_shared<ScanSource>(handle.store(), layout, std::move(*buckets));
   std::vector<columnar::Split> splits;
   for (const auto& [key, bucket] : source->buckets) {
     for (const FilePtr& file : bucket.data) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "columnar/column_resolution.h"
 #include "paimon/compaction_policy.h"
 #include "paimon/data_reader.h"
 
@@ -25,7 +26,8 @@ class BucketCompaction {
   Status concatenate(const DataFiles& files) {
     target_.single_file = true;
     DataWriter writer(context_, target_);
-    STROM_TRY(writer.write_all(STROM_TRY(read_files(directory_, schema_, files, context_.layout.records))));
+    STROM_TRY(writer.write_all(
+        STROM_TRY(read_files(directory_, schema_, files, context_.layout.records, ReadPurpose::kRewrite))));
     DataFiles outputs = STROM_TRY(writer.finish());
     for (DataFilePtr& output : outputs) {
       // The sequence numbers keep the file's place among its neighbours.
@@ -40,11 +42,12 @@ class BucketCompaction {
 
   Status merge(const LevelCompaction& picked) {
     target_.level = picked.level;
+    target_.single_file = picked.level == 0;  // where each file is a run
     DataWriter writer(context_, target_);
     std::vector<Section> sections = STROM_TRY(key_sections(schema_, picked.inputs));
     for (Section& section : sections) {
       const DataFilePtr first = section[0][0];
-      if (section.size() == 1 && is_large(*first, context_.base.options) &&
+      if (picked.level > 0 && section.size() == 1 && is_large(*first, context_.base.options) &&
           (!picked.is_full || first->deleted_rows == 0)) {
         // No output file may span this one's keys.
         transaction_.record({}, STROM_TRY(writer.finish()));
@@ -86,8 +89,8 @@ class BucketCompaction {
 
   // Deletes the temporary runs among the inputs.
   Status merge_into(DataWriter& writer, const Section& runs, Tombstones tombstones) {
-    STROM_TRY(writer.write_all(
-        STROM_TRY(read_merged(directory_, schema_, runs, context_.layout.records, tombstones))));
+    STROM_TRY(writer.write_all(STROM_TRY(
+        read_merged(directory_, schema_, runs, context_.layout.records, tombstones, ReadPurpose::kRewrite))));
     for (const SortedRun& run : runs) {
       for (const DataFilePtr& file : run)
         context_.files.discard(fmt::format("{}/{}", target_.directory, file->name));
@@ -102,23 +105,67 @@ class BucketCompaction {
   DataTarget target_;
 };
 
+// Strom's own files fit their schema, so only their first batch is read.
+Status try_rewrite(const WriteContext& context, const DataFilePtr& file) {
+  auto rows = STROM_TRY(read_files(*context.base.directory, *context.base.schema, {file},
+                                   context.layout.records, ReadPurpose::kRewrite));
+  columnar::Batch batch = STROM_TRY(rows());
+  while (batch != nullptr && !is_strom_file(file->name)) batch = STROM_TRY(rows());
+  return {};
+}
+
+// The first of the files that cannot be rewritten with all of its values; null if there is none.
+Result<DataFilePtr> first_to_keep(const WriteContext& context, const DataFiles& files) {
+  for (const DataFilePtr& file : files) {
+    const Status tried = try_rewrite(context, file);
+    if (tried.ok()) continue;
+    if (tried.code() != ErrorCode::kInvalidTable) return tried.error();
+    columnar::warn_not_rewritten(tried.error());
+    return file;
+  }
+  return DataFilePtr();
+}
+
+Status compact_runs(Transaction& transaction, const BucketKey& bucket, const DataFiles& files,
+                    const std::function<bool()>& stop) {
+  const WriteContext& context = transaction.context();
+  std::optional<LevelCompaction> picked = pick_sorted_runs(files, context.base.options);
+  if (!picked || stop()) return {};
+  // The inputs are listed newest first, so all runs above the first such file can be rewritten.
+  if (const DataFilePtr kept = STROM_TRY(first_to_keep(context, picked->inputs)))
+    picked = pick_runs_above(files, *kept, context.base.options);
+  if (!picked) return {};
+  return BucketCompaction(transaction, STROM_TRY(data_target(context, bucket))).merge(*picked);
+}
+
+// `files` are in offset order.
+Status compact_neighbours(Transaction& transaction, const BucketKey& bucket, DataFiles files,
+                          const std::function<bool()>& stop) {
+  const WriteContext& context = transaction.context();
+  std::vector<DataFiles> groups = pick_neighbours(files, context.base.options);
+  for (size_t next = 0; next < groups.size() && !stop();) {
+    const DataFiles group = groups[next++];
+    const DataFilePtr kept = STROM_TRY(first_to_keep(context, group));
+    if (kept == nullptr) {
+      STROM_TRY(BucketCompaction(transaction, STROM_TRY(data_target(context, bucket))).concatenate(group));
+      continue;
+    }
+    groups = pick_neighbours({group.begin(), std::ranges::find(group, kept)}, context.base.options);
+    files.erase(files.begin(), std::ranges::find(files, kept) + 1);
+    std::ranges::move(pick_neighbours(files, context.base.options), std::back_inserter(groups));
+    next = 0;
+  }
+  return {};
+}
+
 Status compact_bucket(Transaction& transaction, const BucketKey& bucket, const DataFiles& files,
                       const std::function<bool()>& stop) {
-  const WriteContext& context = transaction.context();
-  const TableVersion& base = context.base;
-  if (base.schema->has_primary_key()) {
-    const std::optional<LevelCompaction> picked = pick_sorted_runs(files, base.options);
-    if (!picked || stop()) return {};
-    return BucketCompaction(transaction, STROM_TRY(data_target(context, bucket))).merge(*picked);
-  }
+  const TableVersion& base = transaction.context().base;
+  if (base.schema->has_primary_key()) return compact_runs(transaction, bucket, files, stop);
   if (files.size() < 2) return {};
   const auto ordered = STROM_TRY(log_order(*base.directory, *base.schema, files));
-  for (const auto& [server_bucket, in_order] : ordered) {
-    for (const DataFiles& group : pick_neighbours(in_order, base.options)) {
-      if (stop()) return {};
-      STROM_TRY(BucketCompaction(transaction, STROM_TRY(data_target(context, bucket))).concatenate(group));
-    }
-  }
+  for (const auto& [server_bucket, in_order] : ordered)
+    STROM_TRY(compact_neighbours(transaction, bucket, in_order, stop));
   return {};
 }
 

@@ -82,6 +82,21 @@ std::optional<LevelCompaction> pick_sorted_runs(const DataFiles& files, const Ta
   return picked;
 }
 
+std::optional<LevelCompaction> pick_runs_above(const DataFiles& files, const DataFile& kept,
+                                               const TableOptions& options) {
+  DataFiles newer = files;
+  std::erase_if(newer, [&](const DataFilePtr& file) {
+    return kept.level > 0 ? file->level >= kept.level
+                          : file->level > 0 || file->max_sequence <= kept.max_sequence;
+  });
+  std::optional<LevelCompaction> picked = pick_sorted_runs(newer, options);
+  if (picked && picked->is_full) {
+    picked->is_full = false;
+    picked->level = std::max(kept.level - 1, 0);
+  }
+  return picked;
+}
+
 std::vector<DataFiles> pick_neighbours(const DataFiles& files, const TableOptions& options) {
   std::vector<DataFiles> groups;
   for (size_t first = 0; first < files.size();) {

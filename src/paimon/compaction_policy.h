@@ -21,6 +21,10 @@ struct LevelCompaction {
 // and a bucket n times as large as a new run, each byte is rewritten about k * n^(1/k) / 2 times.
 std::optional<LevelCompaction> pick_sorted_runs(const DataFiles& files, const TableOptions& options);
 
+// The same among the runs that are newer than that of `kept`, a file of the bucket that must stay as it is.
+std::optional<LevelCompaction> pick_runs_above(const DataFiles& files, const DataFile& kept,
+                                               const TableOptions& options);
+
 // For files of a log table in offset order: groups of small neighbours, each to become one file. A rewrite at
 // least triples a file or makes it large, so each byte is rewritten a logarithmic number of times.
 std::vector<DataFiles> pick_neighbours(const DataFiles& files, const TableOptions& options);

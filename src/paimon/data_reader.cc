@@ -7,6 +7,7 @@
 
 #include "columnar/keys.h"
 #include "columnar/parquet_reader.h"
+#include "paimon/column_rules.h"
 
 namespace strom::paimon {
 namespace {
@@ -15,16 +16,23 @@ using columnar::Batch;
 using columnar::BatchStream;
 
 struct FileSequence {
+  struct File {
+    std::string path;
+    int64_t bytes = 0;
+    int64_t schema_id = 0;
+  };
   lake::Store& store;
   columnar::SchemaPtr columns;
-  std::deque<std::pair<std::string, int64_t>> unread;  // paths and sizes
+  std::deque<File> unread;
+  std::map<int64_t, columnar::ColumnRules> rules;  // by schema ID
   BatchStream current;
 
   Result<Batch> operator()() {
     while (current || !unread.empty()) {
       if (!current) {
-        current =
-            STROM_TRY(columnar::read_parquet(store, unread.front().first, unread.front().second, columns));
+        const File& file = unread.front();
+        current = STROM_TRY(
+            columnar::read_parquet(store, file.path, file.bytes, columns, rules.at(file.schema_id)));
         unread.pop_front();
       }
       Batch batch = STROM_TRY(current());
@@ -129,7 +137,8 @@ struct RunMerge {
 }  // namespace
 
 Result<BatchStream> read_files(const TableDirectory& directory, const TableSchema& schema,
-                               const DataFiles& files, const columnar::SchemaPtr& columns) {
+                               const DataFiles& files, const columnar::SchemaPtr& columns,
+                               ReadPurpose purpose) {
   FileSequence sequence{.store = directory.store(), .columns = columns};
   for (const DataFilePtr& file : files) {
     if (file->is_external() || !file->name.ends_with(".parquet")) {
@@ -138,17 +147,26 @@ Result<BatchStream> read_files(const TableDirectory& directory, const TableSchem
           "data file {} is not a Parquet file below {}; rewrite it with a full compaction in Flink or Spark",
           file->name, directory.root());
     }
-    sequence.unread.emplace_back(STROM_TRY(directory.data_path(schema, *file)), file->bytes);
+    std::string path = STROM_TRY(directory.data_path(schema, *file));
+    sequence.unread.push_back({std::move(path), file->bytes, file->schema_id});
+    if (sequence.rules.contains(file->schema_id)) continue;
+    const Result<TableSchemaPtr> written = directory.schema(file->schema_id);
+    if (!written) {
+      return make_error(written.code(), "cannot resolve the columns of {}: {}", sequence.unread.back().path,
+                        written.error().message);
+    }
+    sequence.rules[file->schema_id] =
+        purpose == ReadPurpose::kScan ? column_rules(**written) : rewrite_rules(**written, schema);
   }
   return BatchStream(std::move(sequence));
 }
 
 Result<BatchStream> read_merged(const TableDirectory& directory, const TableSchema& schema,
                                 const Section& runs, const columnar::SchemaPtr& columns,
-                                Tombstones tombstones) {
+                                Tombstones tombstones, ReadPurpose purpose) {
   RunMerge merge{.key_names = schema.sort_keys(), .tombstones = tombstones};
   for (const SortedRun& run : runs) {
-    BatchStream stream = STROM_TRY(read_files(directory, schema, run, columns));
+    BatchStream stream = STROM_TRY(read_files(directory, schema, run, columns, purpose));
     merge.cursors.push_back({.first_file = run.front()->name, .stream = std::move(stream)});
   }
   return BatchStream(std::move(merge));

@@ -6,9 +6,13 @@
 
 namespace strom::paimon {
 
-// The files one after the other, with one open at a time.
+// What the rows are read for. With kRewrite, kInvalidTable also means that they would not have all values.
+enum class ReadPurpose : uint8_t { kScan, kRewrite };
+
+// The files one after the other, with one open at a time. `columns` has the field IDs of `schema`.
 Result<columnar::BatchStream> read_files(const TableDirectory& directory, const TableSchema& schema,
-                                         const DataFiles& files, const columnar::SchemaPtr& columns);
+                                         const DataFiles& files, const columnar::SchemaPtr& columns,
+                                         ReadPurpose purpose = ReadPurpose::kScan);
 
 enum class Tombstones : uint8_t { kKeep, kDrop };
 
@@ -16,6 +20,6 @@ enum class Tombstones : uint8_t { kKeep, kDrop };
 // subset with the sequence number, the kind and the keys.
 Result<columnar::BatchStream> read_merged(const TableDirectory& directory, const TableSchema& schema,
                                           const Section& runs, const columnar::SchemaPtr& columns,
-                                          Tombstones tombstones);
+                                          Tombstones tombstones, ReadPurpose purpose = ReadPurpose::kScan);
 
 }  // namespace strom::paimon

@@ -9,7 +9,6 @@ namespace strom::paimon {
 namespace {
 
 constexpr int32_t kMaxInt32 = std::numeric_limits<int32_t>::max();
-constexpr int32_t kKeyIdBase = kMaxInt32 / 2;
 
 // Elements, map keys and map values have no ID in the schema. Theirs follows from the nearest field that has
 // one.
@@ -81,8 +80,8 @@ FileLayout::FileLayout(TableSchemaPtr table)
   values = arrow::schema(fields);
   if (schema->has_primary_key()) {
     fields.insert(fields.begin(),
-                  {stored_field(kSequenceColumn, model::DataType::big_int().not_null(), kMaxInt32 - 1, {}),
-                   stored_field(kKindColumn, model::DataType::tiny_int().not_null(), kMaxInt32 - 2, {})});
+                  {stored_field(kSequenceColumn, model::DataType::big_int().not_null(), kSequenceFieldId, {}),
+                   stored_field(kKindColumn, model::DataType::tiny_int().not_null(), kKindFieldId, {})});
   }
   records = arrow::schema(fields);
   for (auto key = keys.rbegin(); key != keys.rend(); ++key) {

@@ -9,6 +9,9 @@ namespace strom::paimon {
 inline constexpr const char* kKeyPrefix = "_KEY_";
 inline constexpr const char* kSequenceColumn = "_SEQUENCE_NUMBER";
 inline constexpr const char* kKindColumn = "_VALUE_KIND";
+inline constexpr int32_t kSequenceFieldId = INT32_MAX - 1;
+inline constexpr int32_t kKindFieldId = INT32_MAX - 2;
+inline constexpr int32_t kKeyIdBase = INT32_MAX / 2;  // plus the field ID of the key column
 
 enum class RowKind : int8_t { kInsert, kUpdateBefore, kUpdateAfter, kDelete };
 

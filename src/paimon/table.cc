@@ -17,7 +17,10 @@ Result<std::optional<lake::TieringSnapshot>> Table::refresh() {
   const TableSchemaPtr previous = std::exchange(schema_, STROM_TRY(directory_->latest_schema()));
   if (head_.latest || schema_ != previous) has_tags_.reset();
   if (!head_.latest && !has_tags_) has_tags_ = !STROM_TRY(tag_and_branch_paths(*directory_)).empty();
-  tiered_fields_ = STROM_TRY(load_lake_columns(*directory_, *schema_, table_)).tiered;
+  if (auto state = std::pair(schema_, head_.tiering); state != tiered_fields_as_of_) {
+    tiered_fields_ = STROM_TRY(load_lake_columns(*directory_, *schema_, table_)).tiered;
+    tiered_fields_as_of_ = std::move(state);
+  }
   return head_.tiering;
 }
 

@@ -47,8 +47,9 @@ class Table final : public columnar::LakeTable {
   model::TableInfo table_;
   model::TableDescriptor descriptor_;
   TableHead head_;
+  std::pair<TableSchemaPtr, std::optional<lake::TieringSnapshot>> tiered_fields_as_of_;
   lake::LakeFields tiered_fields_;  // of the newest tiering snapshot, if the column map needs them
-  std::optional<bool> has_tags_;  // or branches; looked up only while the main branch is empty
+  std::optional<bool> has_tags_;    // or branches; looked up only while the main branch is empty
   std::string owner_;
   Pin pin_;
   IdleExpiry idle_expiry_;

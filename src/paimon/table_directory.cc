@@ -63,13 +63,15 @@ Result<TableSchemaPtr> TableDirectory::latest_schema() {
   if (files.empty()) return make_error(ErrorCode::kTableNotExist, "Paimon table {} not found", root_);
   const auto& [id, file] = *files.rbegin();
   if (!latest_schema_file_.is_unchanged(file)) {
+    const std::scoped_lock lock(schemas_mutex_);
     schemas_.clear();  // the table may have been recreated
     latest_schema_file_.record_read(file, store_.now_ms());
   }
   return schema(id);
 }
 
-Result<TableSchemaPtr> TableDirectory::schema(int64_t id) {
+Result<TableSchemaPtr> TableDirectory::schema(int64_t id) const {
+  const std::scoped_lock lock(schemas_mutex_);
   if (const auto found = schemas_.find(id); found != schemas_.end()) return found->second;
   TableSchema schema =
       STROM_TRY(read_required(store_, schema_path(id), TableSchema::parse, ErrorCode::kStorage));

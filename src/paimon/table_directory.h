@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <mutex>
 
 #include "lake/store.h"
 #include "paimon/file_version.h"
@@ -29,7 +30,7 @@ class TableDirectory {
 
   // kTableNotExist.
   Result<TableSchemaPtr> latest_schema();
-  Result<TableSchemaPtr> schema(int64_t id);
+  Result<TableSchemaPtr> schema(int64_t id) const;
 
   // In ascending order. The hint files may be stale, so they are never read.
   Result<std::vector<int64_t>> snapshot_ids() const;
@@ -59,7 +60,8 @@ class TableDirectory {
 
   lake::Store& store_;
   const std::string root_;
-  std::map<int64_t, TableSchemaPtr> schemas_;
+  mutable std::mutex schemas_mutex_;
+  mutable std::map<int64_t, TableSchemaPtr> schemas_;
   FileVersion latest_schema_file_;
   std::deque<std::pair<std::string, Manifests>> lists_;
   std::map<std::string, std::shared_ptr<const ManifestEntries>> manifests_;

@@ -33,6 +33,9 @@ constexpr std::pair<std::string_view, TypeRoot> kTypePatterns[] = {
     {"ARRAY", TypeRoot::kArray},
     {"MAP", TypeRoot::kMap},
     {"ROW", TypeRoot::kRow},
+    // Only other engines declare these.
+    {"VARCHAR(#)", TypeRoot::kString},
+    {"VARBINARY(#)", TypeRoot::kBytes},
 };
 
 bool has_length(TypeRoot root) { return root == TypeRoot::kChar || root == TypeRoot::kBinary; }
@@ -66,6 +69,7 @@ std::optional<DataType> parse_type_name(std::string_view name) {
       std::ranges::find(kTypePatterns, pattern, [](const auto& entry) { return entry.first; });
   if (found == std::end(kTypePatterns)) return std::nullopt;
   type.root = found->second;
+  if (pattern.starts_with("VAR")) parameters.clear();
   parameters.resize(2);
   (has_length(type.root) ? type.length : type.precision) = parameters[0];
   type.scale = parameters[1];

@@ -21,6 +21,7 @@ fuzz_sources(http http_requests.cc src/client/basic_credentials.cc src/http/api/
 fuzz_sources(logins logins.cc src/rpc/messages/target_table.cc src/rpc/messages/lookup.cc)
 fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.cc src/iceberg/layout.cc
              src/iceberg/manifest_reader.cc src/iceberg/manifest_schema.cc src/iceberg/manifest_writer.cc
+             src/iceberg/name_mapping.cc
              src/iceberg/metadata.cc src/iceberg/options.cc src/iceberg/pruning.cc src/iceberg/schema.cc src/iceberg/updates.cc)
 fuzz_sources(input input_files.cc apps/cli/load/csv_header.cc apps/cli/load/csv_source.cc apps/cli/load/infer_schema.cc
              apps/cli/load/json_reader.cc apps/cli/load/json_source.cc apps/cli/load/row_source.cc apps/cli/load/type_guess.cc

@@ -1,5 +1,6 @@
 #include "tests/fuzz/iceberg_metadata.h"
 
+#include "iceberg/name_mapping.h"
 #include "iceberg/pruning.h"
 #include "lake/avro.h"
 
@@ -60,6 +61,9 @@ Buffer uncompressed_avro(ByteView file) {
 void iceberg_metadata(ByteView input) {
   use_table_metadata(as_text(input));
   const iceberg::Layout& layout = iceberg_layout();
+  const iceberg::StringMap properties = {{iceberg::kNameMappingProperty, std::string(as_text(input))}};
+  if (const auto mapping = iceberg::updated_name_mapping(properties, layout.schema))
+    STROM_CHECK(iceberg::parse_name_mapping(*mapping).ok(), "a name mapping does not read back");
   const iceberg::Pruner pruner(layout, {{layout.key[0], std::string("k"), std::string("k")}});
   if (const auto manifests = iceberg::read_manifest_list(input); manifests.ok()) {
     for (const iceberg::ManifestFile& manifest : *manifests) (void)pruner.may_match(manifest);
@@ -78,7 +82,8 @@ void iceberg_metadata(ByteView input) {
 }
 
 std::vector<Buffer> iceberg_metadata_seeds() {
-  std::vector<Buffer> seeds = {seed({}, kIcebergTable)};
+  std::vector<Buffer> seeds = {seed({}, kIcebergTable),
+                               seed({}, R"([{"field-id":2,"names":["k"],"fields":[{"names":[]}]}])")};
   for (const auto content : {iceberg::Content::kData, iceberg::Content::kEqualityDeletes}) {
     iceberg::ContentFile file{
         .content = content, .path = "f", .partition = {int64_t{1}}, .equality_ids = {1}};
