@@ -20,6 +20,13 @@ bool consists_of(std::string_view text, std::string_view punctuation) {
          std::ranges::all_of(text, [&](char c) { return is_alphanumeric(c) || punctuation.contains(c); });
 }
 
+// Such as eu-west-1 or us-gov-east-1.
+bool is_aws_region(std::string_view label) {
+  const size_t number = label.find_first_of("0123456789");
+  return number != std::string_view::npos && std::ranges::count(label.substr(0, number), '-') >= 2 &&
+         label.find_first_not_of("0123456789", number) == std::string_view::npos;
+}
+
 std::string encode_except(std::string_view text, std::string_view kept) {
   std::string encoded;
   for (const char c : text) {
@@ -41,9 +48,23 @@ std::string Endpoint::authority() const {
 
 std::string Endpoint::url() const { return (tls ? "https://" : "http://") + authority(); }
 
+// [PREFIX.]SERVICE[.dualstack][.REGION][.vpce].DOMAIN. Customers choose only the prefix, so the name is read
+// from its end: a load balancer may be called s3-1.eu-west-1.elb.amazonaws.com.
 bool Endpoint::is_aws() const {
-  return host.ends_with(".amazonaws.com") || host.ends_with(".amazonaws.com.cn") ||
-         host.ends_with(".api.aws");
+  std::string_view rest = host;
+  if (rest.ends_with('.')) rest.remove_suffix(1);
+  const auto take = [&rest](std::string_view suffix) {
+    const bool found = rest.ends_with(suffix);
+    if (found) rest.remove_suffix(suffix.size());
+    return found;
+  };
+  const auto last_label = [&rest] { return rest.substr(rest.rfind('.') + 1); };
+  if (!take(".amazonaws.com") && !take(".amazonaws.com.cn") && !take(".api.aws")) return false;
+  take(".vpce");
+  if (is_aws_region(last_label())) take(fmt::format(".{}", last_label()));
+  take(".dualstack");
+  const std::string_view service = last_label();
+  return service == "s3" || service.starts_with("s3-") || service == "sts" || service == "sts-fips";
 }
 
 bool Endpoint::has_subdomains() const {

@@ -18,6 +18,7 @@ struct Endpoint {
   // The value of the Host header.
   std::string authority() const;
   std::string url() const;
+  // Whether the host is Amazon's own S3 or STS, and not just any machine on AWS.
   bool is_aws() const;
   // Whether BUCKET.HOST can be a host name.
   bool has_subdomains() const;

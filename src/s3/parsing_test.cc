@@ -28,6 +28,29 @@ TEST(Address, Endpoints) {
     EXPECT_EQ(parse_endpoint(text).code(), ErrorCode::kInvalidConfig) << text;
 }
 
+// These are only names: nothing is resolved or contacted.
+TEST(Address, OnlyTheNamesOfS3AndStsAreAws) {
+  for (const char* host :
+       {"s3.amazonaws.com", "s3.eu-west-1.amazonaws.com.", "s3-us-west-2.amazonaws.com",
+        "s3-external-1.amazonaws.com", "s3.dualstack.ap-southeast-2.amazonaws.com",
+        "s3-fips.dualstack.us-gov-west-1.amazonaws.com", "s3-accelerate.dualstack.amazonaws.com",
+        "s3.cn-north-1.amazonaws.com.cn", "bucket.vpce-1a2b-3c.s3.us-east-1.vpce.amazonaws.com",
+        "sts.amazonaws.com", "sts-fips.us-east-2.amazonaws.com", "sts.eu-west-1.api.aws",
+        "vpce-1a2b-3c.sts.us-east-1.vpce.amazonaws.com"})
+    EXPECT_TRUE(parse_endpoint(host).value().is_aws()) << host;
+  for (const char* host :
+       {"minio-123.eu-west-1.elb.amazonaws.com", "s3-123.elb.eu-west-1.amazonaws.com",
+        "s3.eu-west-1.elb.amazonaws.com", "s3-1.elb.cn-north-1.amazonaws.com.cn",
+        "ec2-192-0-2-1.compute-1.amazonaws.com", "ec2-192-0-2-1.eu-west-1.compute.amazonaws.com",
+        "s3.execute-api.us-east-1.amazonaws.com", "vpce-1a.vpce-svc-2b.us-east-1.vpce.amazonaws.com",
+        "s3.execute-api.us-east-1.api.aws", "eu-west-1.amazonaws.com", "s3.amazonaws.com.example.com",
+        "s3.notamazonaws.com"}) {
+    const Config config = config_of({{"s3.endpoint", host, "test"}}).value();
+    EXPECT_FALSE(config.endpoint.is_aws()) << host;
+    EXPECT_EQ(config.sts_endpoint, config.endpoint) << host;
+  }
+}
+
 TEST(Address, Locations) {
   EXPECT_EQ(parse_location("s3a://bucket//a//b/").value().uri(), "s3a://bucket/a/b");
   EXPECT_EQ(parse_location("s3://bucket/").value().uri(), "s3://bucket");
