@@ -199,9 +199,28 @@ class DuckdbEngine final : public SqlEngine {
     return fmt::format("SELECT {} unnest({}) AS name ORDER BY ALL", first, list_literal(names));
   }
 
+  // The number of tokens in `EXPLAIN [ANALYZE] [VERBOSE] [(OPTIONS)]`. A parenthesis may also open the query
+  // itself, in which case what follows it is no statement.
+  size_t explain_prefix(const std::string& text, const std::vector<Token>& tokens) {
+    size_t next = 1;
+    const auto is_next = [&](std::string_view word) {
+      return next < tokens.size() && tokens[next].word == word;
+    };
+    if (is_next("ANALYZE") || is_next("ANALYSE")) ++next;
+    if (is_next("VERBOSE")) ++next;
+    if (!is_next("(")) return next;
+    const size_t opening = next;
+    for (int depth = 0; next < tokens.size() && (depth > 0 || next == opening); ++next)
+      depth += (is_next("(") ? 1 : 0) - (is_next(")") ? 1 : 0);
+    const bool has_options =
+        next < tokens.size() && parse({tokens[next].text.begin(), std::string_view(text).end()}).ok();
+    return has_options ? next : opening;
+  }
+
   Status require_query(const std::string& text, std::vector<Token> tokens) {
     if (starts_with(tokens, {"EXPLAIN"})) {
-      tokens.erase(tokens.begin(), tokens.begin() + (starts_with(tokens, {"EXPLAIN", "ANALYZE"}) ? 2 : 1));
+      STROM_TRY(parse(text));  // a syntax error quotes the user's whole text
+      tokens.erase(tokens.begin(), tokens.begin() + static_cast<ptrdiff_t>(explain_prefix(text, tokens)));
     }
     if (tokens.empty()) return make_error(kQueryInvalid, "expected a query, found none");
     const std::string query(tokens.front().text.begin(), std::string_view(text).end());

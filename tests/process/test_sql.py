@@ -230,6 +230,21 @@ def test_the_sandbox_allows_only_queries_without_files_or_network(shop, tmp_path
     assert list(tmp_path.iterdir()) == [secret]
 
 
+def test_the_sandbox_explains_queries_with_options_and_nothing_else(shop):
+    for text in [
+        "EXPLAIN (ANALYZE) FROM Users",
+        "explain /* ( */ (format json, analyze) (SELECT (1));",
+        "EXPLAIN ANALYSE SELECT 1",
+        "EXPLAIN ((SELECT 1)) UNION (SELECT ')')",
+        "EXPLAIN ANALYZE (SELECT 1)",
+    ]:
+        response = sql.sandboxed(shop, text)
+        assert response.get("rows"), (text, response)
+    for text in ["EXPLAIN (ANALYZE) CREATE TABLE t AS SELECT 1", "EXPLAIN (FORMAT JSON, ANALYZE) SET threads = 1"]:
+        assert "only queries are allowed" in sql.sandboxed(shop, text)["error"]["message"]
+    assert "EXPLAIN (ANALYZE) SELECT FROM WHERE" in sql.sandboxed(shop, "EXPLAIN (ANALYZE) SELECT FROM WHERE")["error"]["message"]
+
+
 def test_the_sandbox_enforces_its_limits(shop):
     assert sql.sandboxed(shop, sql.ENDLESS, time_limit_ms=300)["error"]["kind"] == "timeout"
     counted = "SELECT count(DISTINCT range::VARCHAR) FROM range(1_000_000_000)"
