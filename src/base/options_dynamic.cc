@@ -23,6 +23,35 @@ constexpr auto kDynamic = std::to_array<std::string_view>(
 constexpr std::array<std::string_view, 8> kSecretParts = {"password", "passwd", "secret",     "credential",
                                                           "jaas",     "token",  "access-key", "access.key"};
 
+// Catalog options are passed on to many libraries, so their secrets go by many more names. Any header may be
+// one, and Fluss hides every catalog option whose name contains "key".
+constexpr auto kCatalogSecretParts = std::to_array<std::string_view>(
+    {"header.", "headers", "key", "cookie", "passphrase", "pwd", "connection-string", "connection_string"});
+
+// What follows `datalake.FORMAT.` in a key in lower case; empty if it is no catalog option.
+std::string_view catalog_option_name(std::string_view key) {
+  for (const std::string_view prefix :
+       {"datalake.paimon.", "datalake.iceberg.", "datalake.lance.", "datalake.hudi."}) {
+    if (const size_t at = key.find(prefix); at != std::string_view::npos)
+      return key.substr(at + prefix.size());
+  }
+  return {};
+}
+
+bool has_catalog_secret_part(std::string_view text) {
+  return std::ranges::any_of(kCatalogSecretParts, [&](std::string_view part) { return text.contains(part); });
+}
+
+// A token may stand in place of the user name, and a signature among the parameters.
+bool is_secret_catalog_url(std::string_view url) {
+  const size_t scheme = url.find("://");
+  if (scheme == std::string_view::npos) return false;
+  const std::string_view rest = url.substr(scheme + 3);
+  const std::string_view parameters = rest.substr(std::min(rest.find_first_of("?;"), rest.size()));
+  return (url.starts_with("http") && rest.substr(0, rest.find('/')).contains('@')) ||
+         parameters.contains("sig") || has_catalog_secret_part(parameters);
+}
+
 }  // namespace
 
 bool is_dynamic_option(std::string_view key) {
@@ -41,7 +70,8 @@ Status check_alterable(std::string_view key) {
 
 bool is_secret_option(std::string_view key) {
   const std::string lower = to_lower(key);
-  return std::ranges::any_of(kSecretParts,
+  return has_catalog_secret_part(catalog_option_name(lower)) ||
+         std::ranges::any_of(kSecretParts,
                              [&](std::string_view part) { return lower.find(part) != std::string::npos; });
 }
 
@@ -52,11 +82,20 @@ bool is_secret_setting(std::string_view key, std::string_view value) {
   const std::string lower = to_lower(key);
   if (std::ranges::any_of(kForeignSecrets, [&](std::string_view part) { return lower.contains(part); }))
     return true;
+  if (!catalog_option_name(lower).empty() && is_secret_catalog_url(to_lower(value))) return true;
   const size_t scheme = value.find("://");
   if (is_secret_option(key) || scheme == std::string_view::npos) return is_secret_option(key);
   const std::string_view rest = value.substr(scheme + 3);
   const std::string_view parameters = rest.substr(std::min(rest.find_first_of("?;"), rest.size()));
   return (rest.contains('@') && rest.find(':') < rest.find('@')) || is_secret_option(parameters);
+}
+
+// Some keys contain column names, and the other keys of `table.` are the server's own.
+bool is_secret_property(std::string_view key, std::string_view value) {
+  if (key.contains("fields.") || (key.starts_with("iceberg.write.") && key.contains(".column.")) ||
+      (key.starts_with("table.") && !key.starts_with("table.datalake.")))
+    return false;
+  return is_secret_setting(key, value);
 }
 
 std::string redacted_value(std::string_view key, const std::string& value) {

@@ -18,6 +18,8 @@ Status check_alterable(std::string_view key);
 bool is_secret_option(std::string_view key);
 // The same, or the value is a URL with a password or a secret parameter.
 bool is_secret_setting(std::string_view key, std::string_view value);
+// Whether a property of a table or database is shown only to administrators, and left out of lake tables.
+bool is_secret_property(std::string_view key, std::string_view value);
 // Whether the option decides who can log in, what they may do, or what is audited.
 bool is_security_option(std::string_view key);
 

@@ -4,6 +4,7 @@
 #include "iceberg/lineage.h"
 #include "iceberg/table.h"
 #include "iceberg/table_handle.h"
+#include "lake/hidden_properties.h"
 
 namespace strom::iceberg {
 namespace {
@@ -58,8 +59,13 @@ class IcebergCatalog final : public columnar::Catalog {
 
   Status evolve_table(const model::TablePath& path, const lake::Evolution& evolution) override {
     TableHandle table(*metastore_, store_, path);
-    STROM_TRY(
-        table.update([&](const MetadataPtr& metadata) { return evolution_updates(*metadata, evolution); }));
+    STROM_TRY(table.update([&](const MetadataPtr& metadata) -> Result<Updates> {
+      Updates updates = STROM_TRY(evolution_updates(*metadata, evolution));
+      for (std::string& key :
+           lake::copied_secrets(metadata->properties, "iceberg.", evolution.descriptor.custom_properties))
+        updates.remove_properties.push_back(std::move(key));
+      return updates;
+    }));
     return {};
   }
 

@@ -4,6 +4,7 @@
 
 #include "iceberg/lineage.h"
 #include "iceberg/snapshot_writer.h"
+#include "lake/hidden_properties.h"
 #include "lake/tiering_snapshot.h"
 
 namespace strom::iceberg {
@@ -157,9 +158,10 @@ Result<Committed> commit_snapshot(TableHandle& table, const PendingSnapshot& pen
     files_by_manifest_list[snapshot.manifest_list] = std::move(written);
 
     staged.keep_all();
-    const auto next = table.commit(
-        *latest,
-        {.set_properties = {{kLastCommitProperty, last_commit_property(snapshot)}}, .snapshot = snapshot});
+    const auto next =
+        table.commit(*latest, {.set_properties = {{kLastCommitProperty, last_commit_property(snapshot)}},
+                               .remove_properties = lake::copied_secrets(latest->properties),
+                               .snapshot = snapshot});
     if (!next.ok()) {
       failure = next.error();
       if (!is_rejection(*failure)) ++unknown_outcomes;

@@ -197,7 +197,8 @@ Status Pin::set(TableHandle& table, std::optional<int64_t> snapshot) {
     requested = true;
     return updates;
   });
-  if (!pinned.ok() && (!requested || pinned.code() != ErrorCode::kInvalidConfig)) return pinned.error();
+  if (!pinned.ok() && (!requested || !snapshot || pinned.code() != ErrorCode::kInvalidConfig))
+    return pinned.error();
   if (!snapshot || (pinned.ok() && is_pinned(**pinned, *snapshot))) return {};
   if (!rejected_) {
     log_warn("iceberg", "catalog rejected the tag that protects the registered snapshot table={} reason={}",

@@ -6,6 +6,7 @@
 #include "base/contains.h"
 #include "iceberg/name_mapping.h"
 #include "lake/column_map.h"
+#include "lake/hidden_properties.h"
 
 namespace strom::iceberg {
 namespace {
@@ -93,6 +94,7 @@ Result<StringMap> properties_of(const model::TableDescriptor& table) {
   for (const auto* source : {&table.properties, &table.custom_properties}) {
     for (const auto& [key, value] : *source) {
       if (key.starts_with("table.datalake.iceberg.")) continue;  // the catalog's options
+      if (is_secret_property(key, value)) continue;
       properties[key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key] = value;
     }
   }
@@ -223,6 +225,12 @@ Result<Updates> alterations(const Metadata& metadata, const model::TableDescript
     if (stored == metadata.properties.end() ||
         (stored->second != value && (altered || key.starts_with("fluss."))))
       updates.set_properties[key] = value;
+  }
+  model::Properties own = previous.custom_properties;
+  for (const auto& [key, value] : table.custom_properties) own.set(key, value);
+  for (std::string& key : lake::copied_secrets(metadata.properties, "iceberg.", own)) {
+    if (!updates.set_properties.contains(key) && !(before.ok() && before->contains(key)))
+      updates.remove_properties.push_back(std::move(key));
   }
   if (!before.ok()) return updates;
   for (const auto& [key, value] : *before) {

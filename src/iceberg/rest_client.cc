@@ -40,6 +40,17 @@ std::string message_of(const HttpResponse& response) {
   return message.ok() ? *message : "";
 }
 
+// A server may quote only the token of "Bearer TOKEN", or one cookie.
+void add_with_words(std::string_view header, std::vector<std::string>& secrets) {
+  constexpr size_t kShortestSecretWord = 8;
+  secrets.emplace_back(header);
+  while (!header.empty()) {
+    const std::string_view word = header.substr(0, header.find_first_of(" ;,=\""));
+    if (word.size() >= kShortestSecretWord) secrets.emplace_back(word);
+    header.remove_prefix(std::min(word.size() + 1, header.size()));
+  }
+}
+
 Status check_rest_options(const model::Properties& options) {
   for (const auto& [key, value] : options) {
     const bool sent_as_header = key == "token" || key.starts_with(kHeaderPrefix);
@@ -203,9 +214,11 @@ std::string RestClient::redact(std::string text) const {
   const std::string client_secret = credential.substr(credential.find(':') + 1);
   std::vector<std::string> secrets = {option("token"), client_secret, url_encode(client_secret)};
   for (const auto& [key, value] : options_) {
-    if (key.starts_with(kHeaderPrefix)) secrets.push_back(value);
+    if (key.starts_with(kHeaderPrefix)) add_with_words(value, secrets);
   }
   if (const std::scoped_lock lock(mutex_); !token_.empty()) secrets.push_back(token_);
+  // Masking a part first would leave the rest of a longer secret readable.
+  std::ranges::sort(secrets, std::greater(), &std::string::size);
   constexpr std::string_view kMask = "***";
   for (const std::string& secret : secrets) {
     if (secret.empty()) continue;

@@ -1,5 +1,6 @@
 #include "paimon/catalog.h"
 
+#include "lake/hidden_properties.h"
 #include "model/lake_path.h"
 #include "paimon/evolution.h"
 #include "paimon/expiry.h"
@@ -11,6 +12,10 @@ namespace {
 
 constexpr int kMaxSchemaAttempts = 10;
 
+bool is_secret_default(const std::string& key, const std::string& value) {
+  return is_secret_property("paimon." + key, value);
+}
+
 // Paimon's `filesystem` catalog: a table is the directory WAREHOUSE/DATABASE.db/TABLE.
 class FileCatalog final : public columnar::Catalog {
  public:
@@ -20,7 +25,9 @@ class FileCatalog final : public columnar::Catalog {
   Status create_table(const model::TablePath& path, const model::TableDescriptor& descriptor,
                       bool allow_data) override {
     TableSchema wanted = STROM_TRY(schema_for(descriptor));
-    wanted.options.insert(table_defaults_.begin(), table_defaults_.end());
+    for (const auto& [key, value] : table_defaults_) {
+      if (!is_secret_default(key, value)) wanted.options.emplace(key, value);
+    }
     STROM_TRY(parse_options(wanted));
     TableDirectory directory(store_, root_of(path));
     const Result<TableSchemaPtr> existing = directory.latest_schema();
@@ -38,6 +45,7 @@ class FileCatalog final : public columnar::Catalog {
     };
     if (has_data && !allow_data) return exists("it has snapshots");
     return update_schema(directory, [&](TableSchema& schema) -> Status {
+      remove_secrets(schema, descriptor);
       if (allow_data) add_missing_columns(schema, descriptor);
       if (const Status fits =
               check_layout(schema, descriptor, allow_data ? ExtraColumns::kNullable : ExtraColumns::kRefuse);
@@ -65,6 +73,8 @@ class FileCatalog final : public columnar::Catalog {
                         "Paimon option {} cannot be changed once table {} has snapshots", *option, path);
     }
     return update_schema(directory, [&](TableSchema& schema) -> Status {
+      remove_secrets(schema, previous);
+      remove_secrets(schema, descriptor);
       // With a column map, a column is missing only if another engine dropped or renamed it.
       if (previous.schema != descriptor.schema || !schema.options.contains(lake::kColumnMapProperty))
         add_missing_columns(schema, descriptor);
@@ -86,6 +96,7 @@ class FileCatalog final : public columnar::Catalog {
     TableDirectory directory(store_, root_of(path));
     const bool has_snapshots = !STROM_TRY(directory.snapshot_ids()).empty();
     return update_schema(directory, [&](TableSchema& schema) {
+      remove_secrets(schema, evolution.descriptor);
       return evolve_schema(directory, schema, evolution, has_snapshots);
     });
   }
@@ -101,6 +112,15 @@ class FileCatalog final : public columnar::Catalog {
  private:
   std::string root_of(const model::TablePath& path) const {
     return fmt::format("{}/{}.db/{}", warehouse_, path.database, path.table);
+  }
+
+  void remove_secrets(TableSchema& schema, const model::TableDescriptor& descriptor) const {
+    for (const std::string& key :
+         lake::copied_secrets(schema.options, "paimon.", descriptor.custom_properties))
+      schema.options.erase(key);
+    for (const auto& [key, value] : table_defaults_) {
+      if (is_secret_default(key, value)) schema.options.erase(key);
+    }
   }
 
   // Writes the next schema unless `change` changes nothing, which makes a retry harmless.

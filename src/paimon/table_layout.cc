@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/options_dynamic.h"
 #include "columnar/batch.h"
 #include "lake/column_map.h"
 #include "paimon/lake_fields.h"
@@ -57,7 +58,7 @@ Result<OptionMap> options_for(const model::TableDescriptor& descriptor) {
   if (descriptor.has_primary_key()) options["changelog-producer"] = "input";
   for (const model::Properties* properties : {&descriptor.properties, &descriptor.custom_properties}) {
     for (const auto& [key, value] : *properties) {
-      if (key.starts_with("table.datalake.paimon.")) continue;
+      if (key.starts_with("table.datalake.paimon.") || is_secret_property(key, value)) continue;
       const std::string name = key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key;
       if (is_one_of(name, {"bucket", "bucket-key", "path", "partition.legacy-name", "primary-key",
                            "partition", lake::kColumnMapProperty})) {

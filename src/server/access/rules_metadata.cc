@@ -78,13 +78,6 @@ Task<rpc::Response> guard_list_tables(GuardedCall call) {
   co_return rpc::reply(response);
 }
 
-// Keys with "fields." contain column names, and the other keys of `table.` are the server's own.
-bool is_secret_property(const std::string& key, const std::string& value) {
-  if (key.contains("fields.") || (key.starts_with("table.") && !key.starts_with("table.datalake.")))
-    return false;
-  return is_secret_setting(key, value);
-}
-
 // Removed rather than masked: connectors would take the mask for the password.
 bool remove_secrets(model::Properties& properties) {
   std::vector<std::string> keys;
