@@ -303,7 +303,7 @@ STROM_OPTION(kRemoteLogMaxUploadSegments, "remote.log.task-max-upload-segments",
 STROM_OPTION(
     kRemoteReadThrough, "strom.remote.read-through", std::string, "auto", kTablet, one_of("auto|true|false"),
     "Whether the server reads remote log segments for clients, which otherwise download them. `auto` "
-    "is true if remote.data.dir is a file path.")
+    "is true if remote.data.dir is a file path, and while clients get no S3 token.")
 STROM_OPTION(kRemoteCacheSize, "strom.remote.cache-size", MemorySize, "64mb", kTablet, at_least(0),
              "Memory for cached blocks and indexes of remote log segments, divided among the shards.")
 STROM_OPTION(kHighWatermarkCheckpointInterval, "log.replica.high-watermark.checkpoint-interval", Duration,
@@ -456,3 +456,5 @@ STROM_OPTION(kTestClockFile, "strom.test.clock-file", std::string, "", kServer, 
              "For tests: file from which the server reads the current time.")
 STROM_OPTION(kTestControlPort, "strom.test.control-port", int32_t, "0", kServer, between(0, 65535),
              "For tests: loopback port for inspecting replicas; 0 disables it.")
+STROM_OPTION(kS3ClientTokens, "strom.s3.client-tokens", bool, "true", kServer, {},
+             "Whether clients get S3 tokens. Set it to false for a store without a security token service.")

@@ -54,19 +54,22 @@ Result<bool> FileStore::create_unchecked(const std::string& path, Buffer content
   });
 }
 
-// LAKE-3: some S3-compatible stores ignore If-None-Match.
+// LAKE-3: some S3-compatible stores ignore or reject If-None-Match.
 Status FileStore::check_conditional_writes(const std::string& path) {
   if (probed_ || !normalize_path(path).starts_with("s3:")) return {};
   const std::string probe = fmt::format("{}/.strom-probe-{}", path.substr(0, path.rfind('/')), uuid());
   STROM_TRY(write(probe, {1}));
   const Result<bool> overwritten = create_unchecked(probe, {2});
   (void)remove(probe);
-  if (STROM_TRY(Result<bool>(overwritten))) {
-    return make_error(
-        ErrorCode::kLakeStorageNotConfigured,
-        "the store of {} ignores conditional writes (If-None-Match), so concurrent commits could "
-        "overwrite each other; upgrade the store or use an Iceberg REST catalog",
-        path);
+  // The plain write has just succeeded, so a rejection is about the header, unless it is about permissions.
+  const bool rejected =
+      overwritten.code() == ErrorCode::kStorage && !overwritten.error().message.contains("HTTP 403");
+  if (rejected || STROM_TRY(Result<bool>(overwritten))) {
+    return make_error(ErrorCode::kLakeStorageNotConfigured,
+                      "the store of {} {} conditional writes (If-None-Match), so concurrent commits could "
+                      "overwrite each other; upgrade the store or use an Iceberg REST catalog{}",
+                      path, rejected ? "rejects" : "ignores",
+                      rejected ? fmt::format(" ({})", overwritten.error().message) : "");
   }
   probed_ = true;
   return {};

@@ -2,6 +2,7 @@
 // to a Transport. Any loop.
 #pragma once
 
+#include <atomic>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -29,6 +30,9 @@ class Client {
   void fail_fast(Error outage, async::Instant until);
   // Cancels the running and all later calls. Any thread.
   void shutdown();
+  // False while the store fails the startup check.
+  bool verified() const { return verified_; }
+  void set_verified(bool verified) { verified_ = verified; }
 
  private:
   template <class T>
@@ -53,6 +57,7 @@ class Client {
   // one by one.
   async::Instant fail_fast_until_;
   Error outage_;
+  std::atomic<bool> verified_ = true;
 };
 
 }  // namespace strom::s3

@@ -90,6 +90,7 @@ Result<Config> Config::from(const Options& options, const Environment& environme
   STROM_TRY(set_endpoints(config, options, environment));
   STROM_TRY(set_identity(config, options, environment));
   config.role_arn = options.get(option::kS3RoleArn);
+  config.client_tokens = options.get(option::kS3ClientTokens);
   config.session_policies = options.get(option::kS3SessionPolicies);
   config.scoped_tokens = options.get(option::kAuthorizerEnabled);
   config.ca_file = first_set({options.get(option::kS3CaFile), environment("AWS_CA_BUNDLE")});

@@ -38,6 +38,7 @@ struct Config {
   std::optional<Credentials> credentials;
   std::optional<WebIdentity> web_identity;
   std::string role_arn;  // for client tokens
+  bool client_tokens = true;
   bool session_policies = true;
   bool scoped_tokens = false;  // access control is on
   std::string ca_file;

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/logging.h"
 #include "s3/responses.h"
 #include "s3/session_policy.h"
 
@@ -15,6 +16,8 @@ namespace {
 
 constexpr size_t kMaxTokenFileBytes = 64 << 10;
 constexpr size_t kMaxCachedTokens = 256;
+// The limit depends on the tags of the server's own session, which may change.
+constexpr int64_t kTooLargeMemoryMs = 3'600'000;
 
 std::string dump(const nlohmann::json& json) {
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -46,8 +49,11 @@ Task<Result<Credentials>> Identity::call_sts(EventLoop& loop, std::string form,
                   .credentials = std::move(signer)};
   const Response response = STROM_CO_TRY(co_await client_.send(loop, std::move(request), deadline));
   if (response.succeeded()) co_return parse_credentials(as_text(response.body));
-  co_return make_error(ErrorCode::kStorage, "{} returned HTTP {} {}", config_.sts_endpoint.url(),
-                       response.status, error_code_of(response));
+  const std::string code = error_code_of(response);
+  // AWS limits the compressed size of policy and session tags, which no client can compute.
+  co_return make_error(code.contains("PolicyTooLarge") ? ErrorCode::kRecordTooLarge : ErrorCode::kStorage,
+                       "{} returned HTTP {}{}{}", config_.sts_endpoint.url(), response.status,
+                       code.empty() ? "" : " ", code);
 }
 
 // The file is read each time, because it is rotated. A failure never falls back to another identity.
@@ -82,27 +88,101 @@ Task<Result<Credentials>> Identity::server_credentials(EventLoop& loop, Deadline
 }
 
 // AWS needs a role for AssumeRole. MinIO has no GetSessionToken, and needs no role.
-Task<Result<fs::AccessToken>> Identity::client_token(EventLoop& loop, std::vector<Location> roots,
-                                                     Deadline deadline) {
-  std::string form = "Action=GetSessionToken";
-  if (can_assume_role()) {
-    form = "Action=AssumeRole&RoleSessionName=strom-client" + form_field("RoleArn", config_.role_arn) +
-           form_field("Policy", read_only_policy(roots, config_));
-  }
-  return issue(loop, std::move(form), roots.front().scheme, deadline);
+std::string Identity::root_token_form(const std::vector<Location>& roots) const {
+  if (!can_assume_role()) return "Action=GetSessionToken";
+  return "Action=AssumeRole&RoleSessionName=strom-client" + form_field("RoleArn", config_.role_arn) +
+         form_field("Policy", read_only_policy(roots, config_));
 }
 
 // GetSessionToken takes no policy, and its tokens can write.
+std::string Identity::scoped_token_form(std::string_view principal, const std::string& policy) const {
+  const std::string name = session_name(principal);
+  const std::string form = can_assume_role() ? "Action=AssumeRole" + form_field("RoleSessionName", name) +
+                                                   form_field("RoleArn", config_.role_arn)
+                                             : "Action=GetFederationToken" + form_field("Name", name);
+  return form + form_field("Policy", policy);
+}
+
+Task<Result<fs::AccessToken>> Identity::client_token(EventLoop& loop, std::vector<Location> roots,
+                                                     Deadline deadline) {
+  return issue(loop, {root_token_form(roots)}, roots.front().scheme, deadline);
+}
+
 Task<Result<fs::AccessToken>> Identity::scoped_token(EventLoop& loop, fs::TokenScope scope,
                                                      Deadline deadline) {
-  const std::string name = session_name(scope.principal);
-  std::string form = can_assume_role() ? "Action=AssumeRole" + form_field("RoleSessionName", name) +
-                                             form_field("RoleArn", config_.role_arn)
-                                       : "Action=GetFederationToken" + form_field("Name", name);
   const std::string policy = scoped_policy(scope, config_);
   if (policy.empty()) co_return fs::AccessToken();
-  co_return co_await issue(loop, form + form_field("Policy", policy),
+  if (is_too_large(policy)) {
+    co_return make_error(ErrorCode::kRecordTooLarge, "{} rejects a session policy of {} bytes as too large",
+                         config_.sts_endpoint.url(), policy.size());
+  }
+  TokenRequest request{scoped_token_form(scope.principal, policy), policy};
+  co_return co_await issue(loop, std::move(request),
                            config_.roots.empty() ? "s3" : config_.roots.front().scheme, deadline);
+}
+
+bool Identity::is_too_large(const std::string& policy) const {
+  const std::scoped_lock lock(clients_mutex_);
+  const auto found = too_large_.find(policy);
+  return found != too_large_.end() && now_ms() - found->second < kTooLargeMemoryMs;
+}
+
+Status Identity::token_status() const {
+  const std::scoped_lock lock(clients_mutex_);
+  return token_status_;
+}
+
+Task<Status> Identity::probe_token(EventLoop& loop, Deadline deadline) {
+  const fs::TokenScope scope{"probe", {}, {config_.roots.front().uri()}};
+  TokenRequest request{config_.scoped_tokens
+                           ? scoped_token_form(scope.principal, scoped_policy(scope, config_))
+                           : root_token_form(config_.roots)};
+  STROM_CO_TRY(co_await request_token(loop, std::move(request), deadline));
+  co_return Status();
+}
+
+Task<void> Identity::retry_token(EventLoop& loop, Deadline deadline) {
+  TokenRequest request;
+  {
+    const std::scoped_lock lock(clients_mutex_);
+    request = failed_request_;
+  }
+  if (!request.form.empty()) (void)co_await request_token(loop, std::move(request), deadline);
+}
+
+Task<Result<Credentials>> Identity::request_token(EventLoop& loop, TokenRequest request, Deadline deadline) {
+  auto fetched = co_await server_credentials(loop, deadline);
+  if (fetched.ok()) fetched = co_await call_sts(loop, request.form, *std::move(fetched), deadline);
+  if (!fetched.ok()) {
+    fetched = make_error(fetched.code(),
+                         "failed to get an S3 token for clients: {}; check s3.assumed.role.arn and "
+                         "s3.assumed.role.sts.endpoint",
+                         fetched.error().message);
+  }
+  if (!deadline.stopped()) record_outcome(std::move(request), fetched.ok() ? Status() : fetched.error());
+  co_return fetched;
+}
+
+void Identity::record_outcome(TokenRequest request, Status outcome) {
+  const std::scoped_lock lock(clients_mutex_);
+  if (outcome.code() == ErrorCode::kRecordTooLarge && !request.narrowable_policy.empty()) {
+    log_warn("s3", "session policy is too large, narrowing the token policy_bytes={} reason={}",
+             request.narrowable_policy.size(), outcome.error().message);
+    if (too_large_.size() >= kMaxCachedTokens)
+      too_large_.erase(std::ranges::min_element(too_large_, {}, [](const auto& one) { return one.second; }));
+    too_large_[request.narrowable_policy] = now_ms();
+    if (request.form != failed_request_.form) return;
+    outcome = Status();  // STS responds again
+  }
+  if (outcome.ok() && !token_status_.ok()) log_info("s3", "clients can download from S3 again");
+  if (!outcome.ok() && (token_status_.ok() || token_status_.error().message != outcome.error().message)) {
+    log_warn("s3",
+             "clients cannot download from S3; the server reads remote logs for them unless "
+             "strom.remote.read-through is false reason={}",
+             outcome.error().message);
+  }
+  failed_request_ = outcome.ok() ? TokenRequest() : std::move(request);
+  token_status_ = std::move(outcome);
 }
 
 // The request holds the principal and the policy, so a changed rule never meets a cached token.
@@ -117,21 +197,15 @@ std::shared_ptr<CredentialCache> Identity::client_cache(const std::string& form)
   return entry.cache;
 }
 
-Task<Result<fs::AccessToken>> Identity::issue(EventLoop& loop, std::string form, std::string scheme,
+Task<Result<fs::AccessToken>> Identity::issue(EventLoop& loop, TokenRequest request, std::string scheme,
                                               Deadline deadline) {
-  const std::shared_ptr<CredentialCache> cache = client_cache(form);
+  if (!config_.client_tokens)
+    co_return make_error(ErrorCode::kStorage, "clients get no S3 token: strom.s3.client-tokens is false");
+  const std::shared_ptr<CredentialCache> cache = client_cache(request.form);
   std::optional<Credentials> credentials = cache->get("", now_ms());
   if (!credentials) {
-    auto fetched = co_await server_credentials(loop, deadline);
-    if (fetched.ok()) fetched = co_await call_sts(loop, std::move(form), *std::move(fetched), deadline);
-    fetched = cache->update("", std::move(fetched), now_ms());
-    if (!fetched.ok()) {
-      co_return make_error(fetched.code(),
-                           "failed to get an S3 token for clients: {}; check s3.assumed.role.arn and "
-                           "s3.assumed.role.sts.endpoint",
-                           fetched.error().message);
-    }
-    credentials = *std::move(fetched);
+    auto fetched = co_await request_token(loop, std::move(request), deadline);
+    credentials = STROM_CO_TRY(cache->update("", std::move(fetched), now_ms()));
   }
   // Java clients read the first spelling of the region; Hadoop, Rust and Python the second.
   fs::AccessToken token{.scheme = std::move(scheme),

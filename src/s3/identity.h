@@ -21,10 +21,24 @@ class Identity {
   // For reading below `roots`, of which there is at least one.
   async::Task<Result<fs::AccessToken>> client_token(async::EventLoop& loop, std::vector<Location> roots,
                                                     async::Deadline deadline);
+  // kRecordTooLarge: STS rejects the scope's policy for its size.
   async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope,
                                                     async::Deadline deadline);
+  // Whether STS has rejected this session policy for its size within the last hour.
+  bool is_too_large(const std::string& policy) const;
+
+  // The outcome of the last request for a client's token, unless its scope was too large.
+  Status token_status() const;
+  // Requests a token for the configured roots, of which there is at least one.
+  async::Task<Status> probe_token(async::EventLoop& loop, async::Deadline deadline);
+  // Repeats the request that token_status() reports as failed, if any.
+  async::Task<void> retry_token(async::EventLoop& loop, async::Deadline deadline);
 
  private:
+  struct TokenRequest {
+    std::string form;
+    std::string narrowable_policy = {};  // the policy in the form, if the caller can do with a smaller one
+  };
   struct CachedToken {
     std::shared_ptr<CredentialCache> cache = std::make_shared<CredentialCache>(60'000);
     int64_t used_ms = 0;
@@ -34,8 +48,13 @@ class Identity {
   std::shared_ptr<CredentialCache> client_cache(const std::string& form);
   async::Task<Result<Credentials>> assume_web_identity(async::EventLoop& loop, WebIdentity identity,
                                                        async::Deadline deadline);
-  async::Task<Result<fs::AccessToken>> issue(async::EventLoop& loop, std::string form, std::string scheme,
+  async::Task<Result<fs::AccessToken>> issue(async::EventLoop& loop, TokenRequest request, std::string scheme,
                                              async::Deadline deadline);
+  std::string root_token_form(const std::vector<Location>& roots) const;
+  std::string scoped_token_form(std::string_view principal, const std::string& policy) const;
+  async::Task<Result<Credentials>> request_token(async::EventLoop& loop, TokenRequest request,
+                                                 async::Deadline deadline);
+  void record_outcome(TokenRequest request, Status outcome);
   async::Task<Result<Credentials>> call_sts(async::EventLoop& loop, std::string form,
                                             std::optional<Credentials> signer, async::Deadline deadline);
   int64_t now_ms() const { return runtime_.clock().wall_ms(); }
@@ -44,8 +63,11 @@ class Identity {
   const Config& config_;
   Client& client_;
   CredentialCache own_{300'000};
-  std::mutex clients_mutex_;
+  mutable std::mutex clients_mutex_;                // guards the members below
   std::map<std::string, CachedToken> for_clients_;  // by STS request
+  std::map<std::string, int64_t> too_large_;        // when each policy was rejected
+  Status token_status_;
+  TokenRequest failed_request_;
 };
 
 }  // namespace strom::s3

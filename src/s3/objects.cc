@@ -119,7 +119,12 @@ Task<Result<std::optional<ObjectPart>>> Objects::get(Location object, uint64_t o
   if (response.status == 416) co_return std::optional(ObjectPart());
   if (response.status == 412)
     co_return failed("read", object, {ErrorCode::kStorage, "it was replaced meanwhile"});
-  if (!response.succeeded()) co_return rejected("read", object, response);
+  if (!response.succeeded()) {
+    Error error = rejected("read", object, response);
+    // A wrong clock or key must not make a snapshot look lost.
+    if (!context_.client.verified()) error.code = ErrorCode::kRequestTimeOut;
+    co_return error;
+  }
   auto part = part_of(std::move(response), offset, length);
   if (!part.ok()) co_return failed("read", object, part.error());
   co_return std::optional(*std::move(part));

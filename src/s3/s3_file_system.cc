@@ -2,7 +2,6 @@
 
 #include "async/join.h"
 #include "base/crc32c.h"
-#include "base/logging.h"
 #include "s3/session_policy.h"
 
 namespace strom::s3 {
@@ -15,7 +14,6 @@ namespace {
 
 constexpr uint64_t kMaxWholeReadBytes = uint64_t{64} << 20;
 constexpr size_t kConcurrentDeletes = 4;
-constexpr async::Duration kVerifyTime = std::chrono::seconds(10);
 constexpr async::Duration kTokenTime = std::chrono::seconds(20);
 
 Result<std::string> normalize_root(const fs::FileSystem& local, const std::string& uri) {
@@ -52,7 +50,8 @@ S3FileSystem::S3FileSystem(async::Runtime& runtime, std::string root, Config con
       local_(runtime, root_),
       client_(runtime, config_, std::move(transport)),
       identity_(runtime, config_, client_),
-      transfers_(config_.max_connections / 2) {}
+      transfers_(config_.max_connections / 2),
+      probe_id_(runtime.random()) {}
 
 Result<std::unique_ptr<fs::FileSystem>> S3FileSystem::open(async::Runtime& runtime, const std::string& root,
                                                            Config config,
@@ -162,33 +161,6 @@ Task<Result<uint64_t>> S3FileSystem::free_bytes(EventLoop& loop, std::string dir
   co_return uint64_t{UINT64_MAX};
 }
 
-Task<Status> S3FileSystem::verify(EventLoop& loop) {
-  if (config_.roots.empty()) co_return Status();
-  for (const Location& root : config_.roots) {
-    Objects store = objects(loop, Deadline::after(loop, kVerifyTime));
-    const Location probe =
-        root.with_key(fmt::format("{}.strom-probe-{:016x}", root.prefix(), runtime_.random()));
-    const auto listed = co_await store.list(probe, false, "");
-    // The rest of the startup would wait for the same store again.
-    if (!listed.ok() && fs::is_transient(listed.error()))
-      client_.fail_fast(listed.error(), loop.now() + kVerifyTime / 2);
-    if (!listed.ok()) co_return listed.error();
-    STROM_CO_TRY(co_await store.put(probe, Slice(), crc32c(ByteView())));
-    STROM_CO_TRY(co_await store.get(probe, 0, 1, ""));
-    STROM_CO_TRY(co_await store.remove(probe));
-  }
-  const Deadline deadline = Deadline::after(loop, kVerifyTime);
-  auto request = config_.scoped_tokens
-                     ? identity_.scoped_token(loop, {"probe", {}, {config_.roots.front().uri()}}, deadline)
-                     : identity_.client_token(loop, config_.roots, deadline);
-  const auto token = co_await std::move(request);
-  if (token.ok()) co_return Status();
-  // A store without STS is still of use to the server itself.
-  if (!config_.role_arn.empty()) co_return token.error();
-  log_warn("s3", "clients cannot download from S3 reason={}", token.error().message);
-  co_return Status();
-}
-
 Task<Result<fs::AccessToken>> S3FileSystem::access_token(EventLoop& loop,
                                                          std::vector<std::string> more_roots) {
   std::vector<Location> roots = config_.roots;
@@ -202,7 +174,8 @@ Task<Result<fs::AccessToken>> S3FileSystem::access_token(EventLoop& loop,
 
 bool S3FileSystem::can_scope(const fs::TokenScope& scope) const {
   const std::string policy = scoped_policy(scope, config_);
-  return policy.empty() || (config_.session_policies && policy.size() <= kMaxPolicyBytes);
+  return policy.empty() ||
+         (config_.session_policies && policy.size() <= kMaxPolicyBytes && !identity_.is_too_large(policy));
 }
 
 Task<Result<fs::AccessToken>> S3FileSystem::scoped_token(EventLoop& loop, fs::TokenScope scope) {

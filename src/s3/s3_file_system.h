@@ -30,7 +30,6 @@ class S3FileSystem final : public fs::FileSystem {
   async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
                                  async::Deadline deadline) override;
   async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override;
-  async::Task<Status> verify(async::EventLoop& loop) override;
   async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
                                                     std::vector<std::string> more_roots) override;
   bool can_scope(const fs::TokenScope& scope) const override;
@@ -42,7 +41,26 @@ class S3FileSystem final : public fs::FileSystem {
   async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
                                             async::Deadline deadline) override;
 
+  // checks.cc
+  async::Task<Status> verify(async::EventLoop& loop) override;
+  const Config& config() const { return config_; }
+  // Lists, writes, reads and deletes a probe object. After a failure, and until recheck() succeeds, rejected
+  // reads are transient errors, because they say nothing about the file.
+  async::Task<Status> verify_root(async::EventLoop& loop, Location root);
+  // Fails only if s3.assumed.role.arn is set: a store without STS is still of use to the server itself.
+  async::Task<Status> verify_tokens(async::EventLoop& loop);
+  // Repeats the checks and the token request that have failed.
+  async::Task<void> recheck(async::EventLoop& loop, async::StopSource& stop);
+  // Of a root that has not passed its check yet.
+  Status root_status() const;
+  // Of the last request for a client's token.
+  Status token_status() const { return identity_.token_status(); }
+  bool issues_tokens() const { return config_.client_tokens && token_status().ok(); }
+
  private:
+  async::Task<Status> probe_root(async::EventLoop& loop, Location root, async::Deadline deadline,
+                                 bool at_startup);
+  void record_probe(const Location& root, const Status& outcome);
   S3FileSystem(async::Runtime& runtime, std::string root, Config config,
                std::shared_ptr<Transport> transport);
   Objects objects(async::EventLoop& loop, async::Deadline deadline) {
@@ -55,7 +73,10 @@ class S3FileSystem final : public fs::FileSystem {
   fs::LocalFileSystem local_;
   Client client_;
   Identity identity_;
-  Semaphore transfers_;  // each holds one part in memory
+  Semaphore transfers_;      // each holds one part in memory
+  const uint64_t probe_id_;  // the same for all attempts, so that a failed delete leaves one object
+  mutable std::mutex roots_mutex_;
+  std::vector<std::pair<Location, Error>> failed_roots_;
 };
 
 }  // namespace strom::s3

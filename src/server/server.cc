@@ -115,6 +115,7 @@ Task<Status> Server::start(Backends backends) {
   STROM_CO_TRY(listen());
   make_shards();
   shards_[0]->scope.spawn(tls_->watch(runtime_, shards_[0]->scope));
+  if (uses_s3(options_)) shards_[0]->scope.spawn(watch_s3(*remote_, shards_[0]->scope));
   co_return co_await start_roles();
 }
 
@@ -130,7 +131,7 @@ Task<Status> Server::open_storage(Backends backends) {
   ClusterStorage storage{.runtime = runtime_, .remote = *remote_};
   if (roles_.tablet_server) storage.data_dirs = STROM_CO_TRY(data_dirs(options_));
   STROM_CO_TRY(co_await open_metastore(std::move(backends.open_metastore)));
-  if (uses_s3(options_)) STROM_CO_TRY(co_await verify_s3(*remote_, options_, *metastore_, runtime_.loop(0)));
+  STROM_CO_TRY(co_await verify_s3(*remote_, options_, *metastore_, runtime_.loop(0)));
   const std::string cluster = STROM_CO_TRY(co_await check_cluster_id(storage, *metastore_));
   if (!roles_.tablet_server) co_return Status();
   tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);

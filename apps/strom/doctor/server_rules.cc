@@ -20,7 +20,7 @@ struct IssueRemedy {
   std::string_view remedy;
 };
 // Full disks and remote storage have rules of their own.
-constexpr std::array<IssueRemedy, 8> kIssueRemedies = {{
+constexpr std::array<IssueRemedy, 9> kIssueRemedies = {{
     {"no_coordinator", "Start a coordinator, and check that it reaches ZooKeeper."},
     {"leaderless_buckets",
      "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
@@ -31,6 +31,8 @@ constexpr std::array<IssueRemedy, 8> kIssueRemedies = {{
     {"under_replicated_buckets",
      "Start the missing servers. If all are running, look for `replica fetch failed` in the followers' "
      "logs."},
+    {"client_tokens_unavailable",
+     "Correct the role or the STS endpoint, or set strom.s3.client-tokens to false."},
     {"server_missing",
      "Start the server. If it is gone permanently, tag it with `strom cluster tag` and run `strom cluster "
      "rebalance`."},

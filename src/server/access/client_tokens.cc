@@ -2,6 +2,7 @@
 
 #include "auth/access_control.h"
 #include "s3/address.h"
+#include "s3/s3_file_system.h"
 #include "server/access/token_scope.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
@@ -15,6 +16,8 @@ namespace {
 
 // Far more than a session policy holds. It bounds the metadata reads of one request.
 constexpr size_t kMaxScopedGrants = 256;
+// With remote logs, without them, and none.
+constexpr int kScopeChoices = 3;
 
 Task<Result<StorageLayout>> storage_layout(const Services& services) {
   const ServerFacts& facts = services.facts();
@@ -66,17 +69,28 @@ Task<Result<fs::TokenScope>> scope_of(const Services& services, rpc::Session ses
   co_return cannot_scope(session);
 }
 
+Task<bool> reads_through_without_tokens(const Services& services) {
+  const auto automatic = co_await services.home([](Home& home) -> Result<bool> {
+    return home.options == nullptr || home.options->current().get(option::kRemoteReadThrough) == "auto";
+  });
+  co_return !automatic.ok() || *automatic;
+}
+
 }  // namespace
 
 Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Session session) {
   fs::FileSystem& files = *services.facts().remote;
   Result<fs::AccessToken> token = fs::AccessToken();
   if (services.facts().access->authorizes()) {
-    StorageLayout layout = STROM_CO_TRY(co_await storage_layout(services));
+    const StorageLayout layout = STROM_CO_TRY(co_await storage_layout(services));
     if (std::ranges::none_of(layout.roots, s3::is_s3_uri)) co_return token;
-    fs::TokenScope scope = STROM_CO_TRY(co_await scope_of(services, session, std::move(layout)));
-    scope.principal = session.principal_name;
-    token = co_await files.scoped_token(services.loop(), std::move(scope));
+    // can_scope() learns each policy that STS rejects as too large, so scope_of() goes on to the next choice.
+    for (int attempt = 0; attempt < kScopeChoices; ++attempt) {
+      fs::TokenScope scope = STROM_CO_TRY(co_await scope_of(services, session, layout));
+      scope.principal = session.principal_name;
+      token = co_await files.scoped_token(services.loop(), std::move(scope));
+      if (token.code() != ErrorCode::kRecordTooLarge) break;
+    }
   } else {
     auto roots = STROM_CO_TRY(co_await listed_remote_roots(services));
     token = co_await files.access_token(services.loop(), std::move(roots));
@@ -87,16 +101,27 @@ Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Sessio
 
 Task<bool> token_covers_remote_logs(const Services& services, rpc::Session session) {
   auth::Grants grants = services.facts().access->grants(session, auth::Operation::kRead);
-  if (grants.all) co_return true;
   if (has_too_many(grants)) co_return false;
+  s3::S3FileSystem* store = s3_store(services);
+  if (store == nullptr) co_return true;
+  const bool needs_token = co_await reads_through_without_tokens(services);
+  if (needs_token && !store->issues_tokens()) co_return false;
+  if (grants.all) co_return !needs_token || (co_await client_token(services, session)).ok();
   ReadableData data{.databases = std::move(grants.databases)};
   for (const model::TablePath& path : grants.tables) {
     if (const MetadataCache::Table* table = services.metadata().find(path))
       data.tables.push_back(table->info);
   }
   const auto layout = co_await storage_layout(services);
-  co_return layout.ok() &&
-      services.facts().remote->can_scope(token_scope(data, *layout, RemoteLogs::kIncluded));
+  if (!layout.ok()) co_return false;
+  fs::TokenScope scope = token_scope(data, *layout, RemoteLogs::kIncluded);
+  scope.principal = session.principal_name;
+  // The client may have asked another server for its token, and only STS knows whether the policy fits.
+  if (store->can_scope(scope) && store->issues_tokens()) {
+    const auto token = co_await store->scoped_token(services.loop(), scope);
+    if (needs_token) co_return token.ok();
+  }
+  co_return store->can_scope(scope);
 }
 
 }  // namespace strom::server

@@ -9,7 +9,8 @@ namespace strom::server {
 // kAuthorization if the session may read nothing, or if no token can be restricted to what it may read.
 async::Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Session session);
 
-// Whether a token issued now would let the session download the remote logs of its tables. On a tablet
+// Whether the session can get a token that lets it download the remote logs of its tables. With
+// strom.remote.read-through: false, only the token's scope counts, and not whether STS works. On a tablet
 // server.
 async::Task<bool> token_covers_remote_logs(const Services& services, rpc::Session session);
 

@@ -103,6 +103,10 @@ Task<Status> write_remote_marker(fs::FileSystem& remote, async::EventLoop& loop,
   co_return written;
 }
 
+std::string remote_root_node(const std::string& root) {
+  return fmt::format("{}/{:08x}", ClusterMarker::kRemoteRootsNode, crc32c(as_bytes(root)));
+}
+
 enum class LostMarker { kFail, kRewrite };
 
 Task<Status> check_or_mark_remote(fs::FileSystem& remote, Metastore& store, async::EventLoop& loop,
@@ -110,7 +114,7 @@ Task<Status> check_or_mark_remote(fs::FileSystem& remote, Metastore& store, asyn
   const auto id = STROM_CO_TRY(co_await stored_cluster_id(store));
   if (!id) co_return make_error(ErrorCode::kStorage, "the metadata store has lost its cluster ID");
   // The node is written after the file, so it must be read before the file.
-  const std::string node = fmt::format("{}/{:08x}", ClusterMarker::kRemoteRootsNode, crc32c(as_bytes(root)));
+  const std::string node = remote_root_node(root);
   const bool was_marked = STROM_CO_TRY(co_await store.get(node)).has_value();
   const auto content = STROM_CO_TRY(co_await remote.read(loop, marker_path(root)));
   if (!content && was_marked && lost == LostMarker::kFail) {
@@ -157,6 +161,10 @@ Task<void> record_cluster_id(const ClusterStorage& storage, Metastore& store, st
                                                        is_local ? LostMarker::kRewrite : LostMarker::kFail,
                                                        storage.remote.root());
   if (!checked.ok()) log_warn("server", "remote directory is not usable reason={}", checked.error().message);
+}
+
+Task<Result<bool>> was_remote_root_marked(Metastore& store, std::string root) {
+  co_return STROM_CO_TRY(co_await store.get(remote_root_node(root))).has_value();
 }
 
 Task<Status> check_remote_root(fs::FileSystem& remote, Metastore& store, async::EventLoop& loop,

@@ -26,6 +26,9 @@ async::Task<Result<std::string>> check_cluster_id(const ClusterStorage& storage,
 async::Task<void> record_cluster_id(const ClusterStorage& storage, metastore::Metastore& store,
                                     std::string id);
 
+// Whether this cluster has ever found or written its marker in `root`. Reads only the metadata store.
+async::Task<Result<bool>> was_remote_root_marked(metastore::Metastore& store, std::string root);
+
 // Succeeds if the remote directory has this cluster's marker, and marks one that never had it. A marker that
 // has disappeared means that the directory is not mounted or was wiped. `root` selects a directory other than
 // remote.root().

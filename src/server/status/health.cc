@@ -38,6 +38,24 @@ void add_remote_issue(const proto::PbClusterServer& server, proto::GetClusterSta
   issue.set_count(remote.backlog_bytes());
 }
 
+void add_token_issue(const proto::PbClusterServer& server, proto::GetClusterStatusResponse& response) {
+  const proto::PbRemoteStorageStatus& remote = server.status().remote();
+  if (!remote.has_token_error()) return;
+  add_issue(response, Severity::kYellow, "client_tokens_unavailable",
+            fmt::format("clients of tablet server {} cannot download KV snapshots, and read remote logs only "
+                        "through the server (strom.remote.read-through): {}. If the store has no STS, set "
+                        "strom.s3.client-tokens to false",
+                        server.id(), remote.token_error()))
+      .set_server_id(server.id());
+}
+
+void add_coordinator_remote_issue(proto::GetClusterStatusResponse& response) {
+  const proto::PbRemoteStorageStatus& remote = response.coordinator().status().remote();
+  if (!remote.has_error()) return;
+  add_issue(response, Severity::kYellow, "remote_storage_" + remote.state(),
+            "the coordinator cannot use remote storage: " + remote.error());
+}
+
 }  // namespace
 
 proto::PbHealthIssue& add_issue(proto::GetClusterStatusResponse& response, Severity severity,
@@ -65,7 +83,9 @@ void add_server_issues(proto::GetClusterStatusResponse& response) {
     }
     add_directory_issues(server, response);
     add_remote_issue(server, response);
+    add_token_issue(server, response);
   }
+  add_coordinator_remote_issue(response);
 }
 
 void add_lake_issues(const proto::LakeStatusResponse& lake, proto::GetClusterStatusResponse& response) {

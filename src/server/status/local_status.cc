@@ -4,8 +4,10 @@
 #include "async/resource_limits.h"
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
+#include "s3/s3_file_system.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/status/sample.h"
+#include "server/storage/remote_storage.h"
 #include "server/tablet_role.h"
 
 namespace strom::server {
@@ -101,6 +103,25 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
   }
 }
 
+// A failed startup check explains the failures of uploads, so it replaces their error.
+void write_s3_checks(const s3::S3FileSystem& store, proto::PbServerStatus& status) {
+  const Status root = store.root_status();
+  const Status tokens = store.token_status();
+  if (root.ok() && tokens.ok()) return;
+  proto::PbRemoteStorageStatus& remote = *status.mutable_remote();
+  if (!remote.has_state()) {  // a coordinator
+    remote.set_root(store.root());
+    remote.set_state("disabled");
+  }
+  if (!tokens.ok()) remote.set_token_error(tokens.error().message);
+  if (root.ok()) return;
+  const auto key = fs::is_transient(root.error()) ? std::nullopt : option_to_check(root.error().message);
+  remote.set_error(root.error().message);
+  remote.set_state(key ? "misconfigured" : "failing");
+  remote.clear_config_key();
+  if (key) remote.set_config_key(*key);
+}
+
 // Blocks briefly.
 proto::PbServerStatus process_status() {
   const async::ProcessUsage usage = async::read_process_usage();
@@ -122,6 +143,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
   proto::PbServerStatus status =
       co_await async::run_on(services_.runtime().pool(), services_.loop(), [] { return process_status(); });
   if (tablet_ != nullptr) STROM_CO_TRY(co_await add_storage(status));
+  if (const s3::S3FileSystem* store = s3_store(services_)) write_s3_checks(*store, status);
   const Options& options = home_.options->current();
   std::vector<model::Endpoint> bound;
   for (const Listener& listener : options.get(option::kBindListeners))

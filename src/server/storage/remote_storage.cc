@@ -1,5 +1,7 @@
 #include "server/storage/remote_storage.h"
 
+#include <algorithm>
+
 #include "base/contains.h"
 #include "base/logging.h"
 #include "base/remote_dirs.h"
@@ -7,6 +9,7 @@
 #include "model/registration.h"
 #include "s3/aws_transport.h"
 #include "s3/s3_file_system.h"
+#include "server/cluster/cluster_id.h"
 #include "server/metadata/dynamic_options.h"
 
 namespace strom::server {
@@ -15,8 +18,41 @@ using async::Task;
 
 namespace {
 
-// Has a child for each endpoint that was reached.
+// Has a child for each endpoint, and for each root on it, that has passed the startup check.
 constexpr std::string_view kS3EndpointsNode = "/strom/s3_endpoints";
+constexpr async::Duration kShortestS3Recheck = std::chrono::milliseconds(500);
+constexpr async::Duration kLongestS3Recheck = std::chrono::seconds(15);
+
+std::string s3_usage_node(const std::string& url) {
+  return fmt::format("{}/{}", kS3EndpointsNode, s3::percent_encode(url));
+}
+
+std::string s3_root_url(const s3::Config& config, const s3::Location& root) {
+  return fmt::format("{}/{}/{}", config.endpoint.url(), root.bucket, root.key);
+}
+
+Task<Status> record_s3_usage(metastore::Metastore& store, std::string url) {
+  if (STROM_CO_TRY(co_await store.get(s3_usage_node(url)))) co_return Status();
+  std::vector<metastore::Operation> record = {metastore::Operation::put(s3_usage_node(url), {})};
+  STROM_CO_TRY(co_await store.commit(std::move(record)));  // refused only if another server was faster
+  co_return Status();
+}
+
+// Succeeds if the cluster's history shows that `failure` is the store's fault, not the configuration's.
+Task<Status> excuse_s3_failure(metastore::Metastore& store, const s3::Config& config, s3::Location root,
+                               Error failure) {
+  const bool reached = STROM_CO_TRY(co_await store.get(s3_usage_node(config.endpoint.url()))).has_value();
+  if (fs::is_transient(failure)) {
+    if (reached) co_return Status();
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "{}; this cluster has never used {}, so check s3.endpoint", failure.message,
+                         config.endpoint.url());
+  }
+  if (STROM_CO_TRY(co_await store.get(s3_usage_node(s3_root_url(config, root))))) co_return Status();
+  // The first release recorded only the endpoint, and roots that were added at run time were never checked.
+  if (reached && STROM_CO_TRY(co_await was_remote_root_marked(store, root.uri()))) co_return Status();
+  co_return Error{ErrorCode::kInvalidConfig, failure.message};
+}
 
 Task<Result<std::optional<std::string>>> recorded_remote_root(metastore::Metastore& store,
                                                               model::PhysicalTablePath path) {
@@ -41,28 +77,46 @@ Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const O
                                 *std::move(transport));
 }
 
+s3::S3FileSystem* s3_store(const Services& services) {
+  return dynamic_cast<s3::S3FileSystem*>(services.facts().remote);
+}
+
 Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,
                        async::EventLoop& loop) {
-  const s3::Config config = STROM_CO_TRY(s3::Config::from(options, s3::process_environment));
-  if (config.roots.empty()) co_return Status();
-  const Status verified = co_await files.verify(loop);
-  if (!verified.ok() && !fs::is_transient(verified.error()))
-    co_return Error{ErrorCode::kInvalidConfig, verified.error().message};
-  const std::string node = fmt::format("{}/{}", kS3EndpointsNode, s3::percent_encode(config.endpoint.url()));
-  const bool reached_before = STROM_CO_TRY(co_await store.get(node)).has_value();
-  if (verified.ok() && !reached_before) {
-    std::vector<metastore::Operation> record = {metastore::Operation::put(node, {})};
-    STROM_CO_TRY(co_await store.commit(std::move(record)));  // refused only if another server was faster
+  if (!uses_s3(options)) co_return Status();
+  auto& remote = dynamic_cast<s3::S3FileSystem&>(files);
+  const s3::Config& config = remote.config();
+  std::vector<std::string> passed;
+  bool reachable = true;
+  for (const s3::Location& root : config.roots) {
+    const Status verified = co_await remote.verify_root(loop, root);
+    if (verified.ok()) {
+      passed.insert(passed.end(), {config.endpoint.url(), s3_root_url(config, root)});
+      continue;
+    }
+    STROM_CO_TRY(co_await excuse_s3_failure(store, config, root, verified.error()));
+    reachable = reachable && !fs::is_transient(verified.error());
+    log_warn("server", "remote storage is unavailable, starting without it reason={}",
+             verified.error().message);
   }
-  if (verified.ok()) co_return Status();
-  if (!reached_before) {
-    co_return make_error(ErrorCode::kInvalidConfig,
-                         "{}; this cluster has never used {}, so check s3.endpoint", verified.error().message,
-                         config.endpoint.url());
+  if (reachable) {
+    const Status issued = co_await remote.verify_tokens(loop);
+    if (!issued.ok())
+      STROM_CO_TRY(co_await excuse_s3_failure(store, config, config.roots[0], issued.error()));
   }
-  log_warn("server", "remote storage is unavailable, starting without it reason={}",
-           verified.error().message);
+  for (std::string& url : passed) STROM_CO_TRY(co_await record_s3_usage(store, std::move(url)));
   co_return Status();
+}
+
+Task<void> watch_s3(fs::FileSystem& files, async::TaskScope& scope) {
+  auto& remote = dynamic_cast<s3::S3FileSystem&>(files);
+  async::Duration pause = kShortestS3Recheck;
+  while (co_await async::sleep_for(scope.loop(), pause, &scope.stop_source()) ==
+         async::WaitResult::kTimeout) {
+    co_await remote.recheck(scope.loop(), scope.stop_source());
+    const bool healthy = remote.root_status().ok() && remote.token_status().ok();
+    pause = healthy ? kShortestS3Recheck : std::min(2 * pause, kLongestS3Recheck);
+  }
 }
 
 Task<Result<std::vector<std::string>>> listed_remote_roots(const Services& services) {

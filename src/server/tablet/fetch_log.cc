@@ -52,7 +52,7 @@ class FetchLogHandler {
       // The last look asks every shard, so a response that is short of min_bytes is never out of date.
       last_look = last_look || min_bytes == 0 || services_.loop().now() >= until;
       auto answers = STROM_CO_TRY(co_await reader_.read(context, request, filters, first, !last_look));
-      if (!request.read_through && has_downloads(answers) &&
+      if (!request.read_through && request.follower == model::kNoServer && has_downloads(answers) &&
           !co_await token_covers_remote_logs(services_, context.connection->session)) {
         request.read_through = true;
         context.memory->release();
