@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/options.h"
+#include "base/options_known.h"
 #include "cli/file_access.h"
 
 namespace strom::app {
@@ -23,7 +24,7 @@ Result<model::Properties> load_lake_options(const LakeArguments& arguments) {
   for (const std::string& text : arguments.settings)
     settings.push_back(STROM_TRY(parse_option_override(text)));
   model::Properties options;
-  for (const OptionSetting& setting : settings) options.set(setting.key, setting.value);
+  for (const OptionSetting& setting : settings) options.set(current_option_key(setting.key), setting.value);
   return options;
 }
 

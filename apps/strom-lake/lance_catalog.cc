@@ -7,6 +7,7 @@
 
 #include "columnar/arrow_status.h"
 #include "columnar/batch.h"
+#include "model/store_settings.h"
 #include "process/child.h"
 
 namespace strom::app {
@@ -43,6 +44,25 @@ Result<std::string> lance_schema(const model::Schema& schema) {
   return to_hex({bytes->data(), static_cast<size_t>(bytes->size())});
 }
 
+// Fills in the server's store under the names that pylance knows, unless datalake.lance.* names another.
+void add_lance_store(const model::Properties& options, nlohmann::json& storage) {
+  const auto has = [&](const std::string& name) {
+    return storage.contains(name) || storage.contains("aws_" + name);
+  };
+  if (has("endpoint") || has("endpoint_url")) return;
+  const model::Properties store = model::store_settings(options, model::LakeFormat::kLance);
+  for (const auto& [ours, theirs] : model::Properties{{"s3.endpoint", "endpoint"},
+                                                      {"s3.region", "region"},
+                                                      {"s3.access-key", "access_key_id"},
+                                                      {"s3.secret-key", "secret_access_key"}}) {
+    const std::string* value = store.find(ours);
+    if (value == nullptr || value->empty() || has(theirs)) continue;
+    storage[theirs] = theirs == "endpoint" && !value->contains("://") ? "https://" + *value : *value;
+  }
+  if (storage.value("endpoint", "").starts_with("http://") && !has("allow_http"))
+    storage["allow_http"] = "true";
+}
+
 // The exit status. The input is not an argument, because it holds secrets.
 int run_lance_program(const std::string& python, std::string input) {
   const auto child = process::Child::start({.command = {python, "-c", kLanceProgram},
@@ -76,6 +96,7 @@ Status create_lance_table(const model::TablePath& path, const model::TableDescri
     if (key.starts_with(kPrefix) && !key.ends_with(".warehouse"))
       request["storage"][key.substr(kPrefix.size())] = value;
   }
+  if (warehouse->starts_with("s3")) add_lance_store(options, request["storage"]);
   const char* named = std::getenv("STROM_LANCE_PYTHON");
   const std::string python = named != nullptr ? named : "python3";
   switch (run_lance_program(python, request.dump())) {

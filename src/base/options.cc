@@ -86,11 +86,14 @@ Result<Options> Options::altered(const Alterations& alterations) const {
 }
 
 Status Options::apply(const OptionSetting& setting) {
+  // Of several spellings only the last one counts, also for those who read settings().
+  const std::string_view key = current_option_key(setting.key);
+  std::erase_if(settings_, [&](const auto& given) { return current_option_key(given.first) == key; });
   settings_.insert_or_assign(setting.key, setting);
   if (auto supported = check_supported(setting.key, setting.value); !supported) {
     return refuse(setting, supported.error().message);
   }
-  const OptionRow* row = find_row(current_option_key(setting.key));
+  const OptionRow* row = find_row(key);
   if (row == nullptr) {
     const bool seen = std::ranges::find(unknown_keys_, setting.key) != unknown_keys_.end();
     if (!seen && !is_unused_option(setting.key)) unknown_keys_.push_back(setting.key);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "async/runtime.h"
+#include "async/task.h"
 #include "base/metrics.h"
 #include "base/options.h"
 #include "model/endpoint.h"
@@ -33,6 +34,8 @@ struct Host {
   std::vector<model::Endpoint> endpoints;  // as advertised, in the order of bind.listeners
   uint64_t memory_bytes = 0;               // available to the process
   std::function<Status()> health;
+  // `options` with the cluster's dynamic configuration. The argument is the caller's loop.
+  std::function<async::Task<Result<Options>>(async::EventLoop&)> current_options;
 
   bool standalone() const { return coordinator && tablet_server; }
 };

@@ -21,6 +21,7 @@
 #include "metastore/zookeeper.h"
 #include "process/memory_shares.h"
 #include "server/access/own_login.h"
+#include "server/metadata/dynamic_options.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
 #include "strom/commands.h"
@@ -126,7 +127,13 @@ Result<std::unique_ptr<http::Service>> open_http(server::Roles roles, const serv
                               .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
                               .endpoints = server.endpoints(),
                               .memory_bytes = limits.memory_bytes,
-                              .health = [&server] { return server.health(); }});
+                              .health = [&server] { return server.health(); },
+                              .current_options =
+                                  [&server](async::EventLoop& loop) {
+                                    return server.services().home_from(loop, [](server::Home& home) {
+                                      return Result<Options>(home.options->current());
+                                    });
+                                  }});
 }
 
 int fail(const Arguments& arguments, const Error& error) {

@@ -1,12 +1,10 @@
 #include "coordinator/lake/config.h"
 
-#include <algorithm>
-#include <array>
 #include <filesystem>
 
 #include "base/options_dynamic.h"
-#include "base/options_known.h"
 #include "fs/uri.h"
+#include "model/store_settings.h"
 
 namespace strom::coordinator {
 
@@ -14,14 +12,6 @@ using model::LakeFormat;
 using model::Properties;
 
 namespace {
-
-constexpr auto kChildOptionPrefixes =
-    std::to_array<std::string_view>({"datalake.", "s3.", "strom.s3.", "strom.lake."});
-
-// Fluss hides every key that contains "key", so readers expect to supply those themselves.
-bool is_catalog_secret(std::string_view key, const std::string& value) {
-  return is_secret_setting(key, value) || to_lower(key).contains("key");
-}
 
 // Whether the warehouse is a directory. For other catalogs it may be a name.
 bool fill_catalog_type(LakeFormat format, Properties& catalog) {
@@ -38,18 +28,13 @@ bool fill_catalog_type(LakeFormat format, Properties& catalog) {
 }  // namespace
 
 LakeConfig::LakeConfig(const Options& options, std::string remote_root, bool standalone)
-    : remote_root_(std::move(remote_root)),
+    : settings_(model::lake_settings(options)),
+      remote_root_(std::move(remote_root)),
       cluster_format_(options.get(option::kDatalakeFormat)),
       enabled_(options.get(option::kDatalakeEnabled)),
       standalone_(standalone),
       builtin_(options.get(option::kLakeTiering).empty() ? standalone
-                                                         : options.get(option::kLakeTiering) == "builtin") {
-  for (const auto& [given, setting] : options.settings()) {
-    const std::string_view key = current_option_key(given);
-    if (std::ranges::any_of(kChildOptionPrefixes, [&](auto prefix) { return key.starts_with(prefix); }))
-      settings_.set(key, setting.value);
-  }
-}
+                                                         : options.get(option::kLakeTiering) == "builtin") {}
 
 std::string LakeConfig::unavailable() const {
   if (!enabled_) return "the server option datalake.enabled is false";
@@ -59,11 +44,7 @@ std::string LakeConfig::unavailable() const {
 }
 
 Properties LakeConfig::catalog(LakeFormat format) const {
-  const std::string prefix = fmt::format("datalake.{}.", to_string(format));
-  Properties catalog;
-  for (const auto& [key, value] : settings_) {
-    if (key.starts_with(prefix)) catalog.set(std::string_view(key).substr(prefix.size()), value);
-  }
+  Properties catalog = model::catalog_settings(settings_, format);
   if (!fill_catalog_type(format, catalog)) return catalog;
   const std::string* warehouse = catalog.find("warehouse");
   if (warehouse == nullptr || warehouse->empty()) {
@@ -78,13 +59,13 @@ Properties LakeConfig::catalog(LakeFormat format) const {
 std::string LakeConfig::location(LakeFormat format) const {
   const Properties options = catalog(format);
   const std::string* found = options.contains("warehouse") ? options.find("warehouse") : options.find("uri");
-  return found != nullptr ? redacted_value("", *found) : "";
+  return found != nullptr ? redacted_value(fmt::format("datalake.{}.uri", to_string(format)), *found) : "";
 }
 
 void LakeConfig::add_catalog_properties(LakeFormat format, Properties& properties) const {
   for (const auto& [key, value] : catalog(format)) {
-    if (!is_catalog_secret(key, value))
-      properties.set(fmt::format("table.datalake.{}.{}", to_string(format), key), value);
+    const std::string property = fmt::format("table.datalake.{}.{}", to_string(format), key);
+    if (!is_secret_setting(property, value)) properties.set(property, value);
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "http/api/call.h"
+#include "model/store_settings.h"
 #include "process/capture.h"
 #include "process/executable.h"
 #include "process/memory_shares.h"
@@ -23,12 +24,10 @@ const Json& member(const Json& object, const char* name) {
   return found == object.end() ? kNull : *found;
 }
 
-std::string query_input(const Host& host, const Request& request, const std::string& sql) {
-  const Options& options = host.options;
+std::string query_input(const Host& host, const Options& options, const Request& request,
+                        const std::string& sql) {
   Json passed = {{"remote.data.dir", options.get(option::kRemoteDataDir)}};
-  for (const auto& [key, setting] : options.settings()) {
-    if (key.starts_with("datalake.") || key.starts_with("s3.")) passed[key] = setting.value;
-  }
+  for (const auto& [key, value] : model::lake_settings(options)) passed[key] = value;
   model::Properties login;
   rpc::put_login(login_of(host, request), login);
   for (const auto& [key, value] : login) passed[key] = value;
@@ -91,6 +90,8 @@ async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& 
   const Json body = Json::parse(request.body, nullptr, false);
   if (!member(body, "sql").is_string() || body.size() != 1)
     co_return error_response(400, R"(invalid request body; expected {"sql": "SELECT ..."})");
+  const auto options = co_await host_.current_options(loop_);
+  if (!options.ok()) co_return error_response(503, options.error().message);
   if (running_ >= host_.options.get(option::kHttpSqlMaxConcurrent)) {
     co_return error_response(429,
                              fmt::format("the limit of {} running queries is reached; retry later or raise "
@@ -101,9 +102,10 @@ async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& 
   const Millis timeout = host_.options.get(option::kHttpSqlTimeout);
   const async::Instant start = loop_.now();
   ++running_;
-  const auto child = co_await process::capture(
-      loop_, {*executable, "query"}, query_input(host_, request, member(body, "sql").get<std::string>()),
-      kMaxQueryOutputBytes, async::Deadline::after(loop_, timeout, &stop));
+  const auto child =
+      co_await process::capture(loop_, {*executable, "query"},
+                                query_input(host_, *options, request, member(body, "sql").get<std::string>()),
+                                kMaxQueryOutputBytes, async::Deadline::after(loop_, timeout, &stop));
   --running_;
   if (child.ok()) co_return query_response(*child, std::chrono::duration_cast<Millis>(loop_.now() - start));
   if (stop.stop_requested()) co_return error_response(503, "the query was cancelled");

@@ -5,6 +5,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/handlers.h"
+#include "server/lake/reported_catalog.h"
 #include "server/metadata/cached_reads.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
@@ -21,7 +22,7 @@ async::Task<Result<model::TableDescriptor>> with_lake_catalog(Services& services
   const auto config = STROM_CO_TRY(co_await services.home([&facts = services.facts()](Home& home) {
     return Result(coordinator::LakeConfig(home.options->current(), facts.remote_data_dir, facts.standalone));
   }));
-  config.add_catalog_properties(*table.options.lake_format, descriptor.properties);
+  report_lake_catalog(config, *table.options.lake_format, descriptor.properties);
   co_return descriptor;
 }
 

@@ -5,6 +5,7 @@
 #include "server/convert/names.h"
 #include "server/handlers.h"
 #include "server/lake/on_lake.h"
+#include "server/lake/reported_catalog.h"
 #include "server/metadata/dynamic_options.h"
 
 namespace strom::server {
@@ -58,8 +59,8 @@ Task<Result<proto::LakeStatusResponse>> read_lake_catalogs(Services& services) {
   }));
   model::Properties properties;
   if (!config.cluster_format().empty()) properties.set(model::kLakeFormatKey, config.cluster_format());
-  config.add_catalog_properties(model::LakeFormat::kPaimon, properties);
-  config.add_catalog_properties(model::LakeFormat::kIceberg, properties);
+  report_lake_catalog(config, model::LakeFormat::kPaimon, properties);
+  report_lake_catalog(config, model::LakeFormat::kIceberg, properties);
   proto::LakeStatusResponse response;
   response.set_now(0);
   response.set_builtin(config.builtin());
