@@ -6,6 +6,7 @@
 
 namespace strom::app {
 
+Command add_bucket_rows_command(CLI::App& app);
 Command add_catalog_command(CLI::App& app);
 Command add_flight_command(CLI::App& app);
 Command add_lake_lookup_command(CLI::App& app);

@@ -154,6 +154,9 @@ class Admin {
   // acknowledged record will be. kOffset positions are returned as they are.
   async::Task<Result<std::vector<model::Offset>>> offsets(model::PhysicalTablePath path, Position position,
                                                           async::Deadline deadline);
+  // Asks the leader of one bucket for its end, and returns its error without a retry.
+  async::Task<Status> probe_bucket(model::PhysicalTablePath path, model::BucketId bucket,
+                                   async::Deadline deadline);
   // The current leader, replicas and ISR of each bucket of a table or partition.
   async::Task<Result<std::shared_ptr<const Placement>>> placement(model::PhysicalTablePath path,
                                                                   model::TableId table,

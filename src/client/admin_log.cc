@@ -96,6 +96,21 @@ Task<Result<std::vector<model::Offset>>> Admin::offsets(model::PhysicalTablePath
   co_return offsets;
 }
 
+Task<Status> Admin::probe_bucket(model::PhysicalTablePath path, model::BucketId bucket, Deadline deadline) {
+  connection_.metadata().forget(path);
+  const auto placement = STROM_CO_TRY(co_await connection_.metadata().placement(path, deadline));
+  const auto leader = placement->leader(bucket);
+  if (!leader)
+    co_return make_error(ErrorCode::kLeaderNotAvailable, "bucket {} of {} has no leader", bucket, path);
+  Channel channel = STROM_CO_TRY(co_await connection_.metadata().server(*leader, deadline));
+  std::vector<model::BucketId> buckets(1, bucket);
+  for (const BucketNumber& end : STROM_CO_TRY(co_await ask_offsets(
+           std::move(channel), placement, std::move(buckets), Position::latest(), deadline))) {
+    if (end.error) co_return *end.error;
+  }
+  co_return Status();
+}
+
 Task<Result<std::shared_ptr<const Placement>>> Admin::placement(model::PhysicalTablePath path,
                                                                 model::TableId table, Deadline deadline) {
   connection_.metadata().forget(path);

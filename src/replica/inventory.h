@@ -33,7 +33,7 @@ class Inventory {
   bool confirm(const model::TableBucket& bucket);
   // Nothing is expected of the log any more, except that it exists.
   void reset(const model::TableBucket& bucket);
-  // Takes offsets, sizes and `sealed` from `now`. Never lowers `committed` or `durable`.
+  // Takes offsets, sizes, `sealed` and `served_in` from `now`. Never lowers `committed` or `durable`.
   void advance(const model::TableBucket& bucket, LogRecord now);
   void erase(const model::TableBucket& bucket);
 

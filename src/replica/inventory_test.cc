@@ -30,6 +30,7 @@ TEST(LogRecord, DetectsEachMissingSegment) {
     const auto segments = random_segments(random);
     const model::Offset end = segments.back().end_offset;
     LogRecord record = describe_log(segments, end, end);
+    record.served_in = model::LeaderEpoch(static_cast<int32_t>(random() % 9) - 1);
     const InventoryPage page{{{kRecordedBucket, record}}};
     EXPECT_EQ(InventoryPage::parse_json(page.to_json()).value(), page);
 
@@ -46,6 +47,12 @@ TEST(LogRecord, DetectsEachMissingSegment) {
     record.sealed = true;
     EXPECT_TRUE(find_shortfall(record, expired, model::Timestamp(1001)));
   }
+}
+
+// An upgrade must not make every leader read the lake's offsets.
+TEST(LogRecord, ARecordWithoutALeaderEpochHasServed) {
+  const auto page = InventoryPage::parse_json(R"({"logs":[[7,3,70,9,9,0,-1,0,0,5,0,0]]})").value();
+  EXPECT_EQ(page.records.at(kRecordedBucket).served_in, model::LeaderEpoch(0));
 }
 
 TEST(LogRecord, RejectsMalformedPages) {

@@ -187,6 +187,8 @@ Task<Status> LogOpener::accept_loss() {
   if (log::LogDirectory* directory = directories_.find(order_.bucket)) {
     // A gap after the remote log or the newest snapshot would make that unusable.
     Offset max_start = STROM_CO_TRY(co_await remote_end()).value_or(Offset(INT64_MAX));
+    // That gap exists already in a log that has continued at the lake's end.
+    if (request_.record && request_.record->start > max_start) max_start = Offset(INT64_MAX);
     if (request_.table->has_primary_key()) max_start = std::min(max_start, order_.snapshot_offset);
     const log::SalvageRequest salvage{.path = directory->bucket_path(order_.path, order_.bucket),
                                       .aside = directory->aside_path(order_.path, order_.bucket, now()),
@@ -204,15 +206,19 @@ Task<Status> LogOpener::accept_loss() {
   co_return Status();
 }
 
+std::string LogOpener::staging_directory(const std::string& root) const {
+  return async::join_path(
+      async::join_path(root, kRestoreDirectory),
+      fmt::format("{}-{}-{}", order_.bucket.table, order_.bucket.partition.value_or(model::PartitionId(-1)),
+                  order_.bucket.bucket));
+}
+
 // The snapshot is downloaded and verified before the log is touched.
 Task<Result<bool>> LogOpener::continue_at_snapshot(Offset least) {
   async::Disk& disk = states_.runtime.disk();
   const log::LogDirectory* found = directories_.find(order_.bucket);
   const std::string root = (found != nullptr ? found : directories_.all().front().get())->path();
-  const std::string download = async::join_path(
-      async::join_path(root, kRestoreDirectory),
-      fmt::format("{}-{}-{}", order_.bucket.table, order_.bucket.partition.value_or(model::PartitionId(-1)),
-                  order_.bucket.bucket));
+  const std::string download = staging_directory(root);
   const auto mark =
       co_await states_.snapshots.restore(order_.path, order_.bucket, download, Offset(INT64_MAX), nullptr);
   const bool usable = mark.ok() && *mark && (*mark)->applied >= least;

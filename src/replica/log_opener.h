@@ -15,6 +15,7 @@
 #include "log/log.h"
 #include "model/table_info.h"
 #include "remote/log_store.h"
+#include "replica/lake_source.h"
 #include "replica/leadership.h"
 #include "replica/log_record.h"
 
@@ -33,12 +34,19 @@ class LogOpener {
     std::optional<LogRecord> record;    // nothing: a new log, or one that predates the inventory
     std::optional<std::string> damage;  // found while the log was last open
     remote::LogStore* remote_logs = nullptr;
+    LakeSource* lake = nullptr;  // for continue_at_lake()
   };
   // Both outlive it.
   LogOpener(log::DataDirectories& directories, const kv::TabletSurroundings& states, Request request);
 
   // Errors: incomplete_log(), and those of the disk.
   async::Task<Result<std::unique_ptr<log::Log>>> open();
+  // In place of open(), for a leader whose log has passed it: if the log ends before the lake, sets it aside
+  // and starts one at the lake's end, or at the remote log's if that is further. The log is closed
+  // afterwards. `table` is null for a log table; a primary-key bucket gets a KV snapshot at that offset
+  // first.
+  async::Task<Status> continue_at_lake(LakeEnd lake, std::shared_ptr<kv::Table> table,
+                                       async::StopSource& stop);
   // The log was incomplete: its record no longer applies if open() succeeded.
   bool was_incomplete() const { return loss_.has_value(); }
   // Where an incomplete log ended.
@@ -56,6 +64,15 @@ class LogOpener {
   // False if no intact snapshot reaches `least`; the log is then unchanged.
   async::Task<Result<bool>> continue_at_snapshot(model::Offset least);
   async::Task<Status> replace_with_empty_log();
+  std::string staging_directory(const std::string& root) const;
+  // log_opener_lake.cc
+  async::Task<Status> skip_to(LakeEnd lake, std::shared_ptr<kv::Table> table, async::StopSource& stop);
+  async::Task<Status> continue_at_remote_end();
+  async::Task<Status> snapshot_at(LakeEnd lake, std::shared_ptr<kv::Table> table, async::StopSource& stop);
+  async::Task<Result<kv::StateMark>> checkpoint_remaining_rows(std::shared_ptr<kv::Table> table,
+                                                               std::string directory,
+                                                               async::StopSource& stop);
+
   async::Task<Status> open_log();
   async::Task<void> close_log();
   Result<log::LogDirectory*> place();

@@ -15,7 +15,9 @@ using model::Offset;
 
 namespace {
 
-using RecordRow = std::array<int64_t, 12>;
+using RecordRow = std::array<int64_t, 13>;
+// Earlier versions did not write the leader epoch, which is then 0.
+constexpr size_t kRequiredRecordFields = 12;
 
 RecordRow row_of(const model::TableBucket& bucket, const LogRecord& record) {
   return {bucket.table.value,
@@ -29,18 +31,19 @@ RecordRow row_of(const model::TableBucket& bucket, const LogRecord& record) {
           record.closed_bytes,
           record.stamp.value,
           record.sealed ? 1 : 0,
-          record.stale ? 1 : 0};
+          record.stale ? 1 : 0,
+          record.served_in.value};
 }
 
 std::optional<std::pair<model::TableBucket, LogRecord>> parse_record_row(const model::Json& json) {
   RecordRow row{};
-  if (!json.is_array() || json.size() < row.size()) return std::nullopt;
-  for (size_t i = 0; i < row.size(); ++i) {
+  if (!json.is_array() || json.size() < kRequiredRecordFields) return std::nullopt;
+  for (size_t i = 0; i < std::min(row.size(), json.size()); ++i) {
     if (!json[i].is_number_integer()) return std::nullopt;
     row[i] = json[i].get<int64_t>();
     if (row[i] < -1 || row[i] == INT64_MAX) return std::nullopt;
   }
-  if (row[0] < 0 || row[2] < 0 || row[2] > INT32_MAX) return std::nullopt;
+  if (row[0] < 0 || row[2] < 0 || row[2] > INT32_MAX || row[12] > INT32_MAX) return std::nullopt;
   model::TableBucket bucket{model::TableId(row[0]), std::nullopt,
                             model::BucketId(static_cast<int32_t>(row[2]))};
   if (row[1] >= 0) bucket.partition = model::PartitionId(row[1]);
@@ -52,7 +55,8 @@ std::optional<std::pair<model::TableBucket, LogRecord>> parse_record_row(const m
                                      .closed_bytes = row[8],
                                      .stamp = model::Incarnation(row[9]),
                                      .sealed = row[10] != 0,
-                                     .stale = row[11] != 0});
+                                     .stale = row[11] != 0,
+                                     .served_in = model::LeaderEpoch(static_cast<int32_t>(row[12]))});
 }
 
 }  // namespace
@@ -113,7 +117,7 @@ Result<InventoryPage> InventoryPage::parse_json(std::string_view json) {
     const auto entry = parse_record_row(row);
     if (!entry) {
       return make_error(kCode, "inventory node: entry {} is invalid; expected {} integers",
-                        page.records.size(), RecordRow().size());
+                        page.records.size(), kRequiredRecordFields);
     }
     page.records.insert(*entry);
   }

@@ -33,6 +33,8 @@ struct LogRecord {
   model::Incarnation stamp = model::kNoIncarnation;
   bool sealed = false;  // written at a graceful shutdown: no row was acknowledged after `committed`
   bool stale = false;   // the log was found in a data directory with an older stamp
+  // The last leader epoch in which the replica led, or followed with a confirmed log; -1: none yet.
+  model::LeaderEpoch served_in{-1};
 
   friend bool operator==(const LogRecord&, const LogRecord&) = default;
 };

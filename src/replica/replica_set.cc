@@ -80,6 +80,7 @@ ReplicaSet::ReplicaSet(async::EventLoop& loop, Surroundings around, Config confi
       isr_(around.isr),
       knows_(std::move(around.knows)),
       remote_logs_(around.remote_logs),
+      lake_(around.lake),
       config_(std::move(config)),
       server_(config_.fetch.server),
       idle_(loop),
@@ -142,6 +143,10 @@ Task<Status> ReplicaSet::carry_out(Leadership order) {
   }
   auto replica = found->second;
   Status done = co_await prepare_role(*replica, order);
+  if (done.ok() && may_end_before_lake(*replica, order)) {
+    replica = STROM_CO_TRY(co_await reach_lake_end(replica, order));
+    done = co_await prepare_role(*replica, order);
+  }
   if (done.ok()) done = co_await replica->lead_or_follow(order, stop_);
   if (done.ok()) {
     fetcher_.add(replica);

@@ -16,6 +16,9 @@
 
 namespace strom::replica {
 
+class LakeSource;
+struct LakeEnd;
+
 struct ReplicaStop {
   model::TableBucket bucket;
   bool delete_data = false;
@@ -82,6 +85,7 @@ class ReplicaSet {
     // Whether the metadata has a bucket: it decides between two errors.
     std::function<bool(const model::TableBucket&)> knows;
     remote::LogStore* remote_logs = nullptr;
+    LakeSource* lake = nullptr;
   };
   ReplicaSet(async::EventLoop& loop, Surroundings around, Config config);
 
@@ -120,6 +124,8 @@ class ReplicaSet {
   // Puts the watermarks of all replicas into the checkpoints of their data directories, and into the
   // inventory (in memory).
   void checkpoint_high_watermarks();
+  // The same for the inventory records of these buckets. Returns when they are durable.
+  async::Task<Status> persist_records(std::vector<model::TableBucket> buckets);
   // Syncs all logs, which moves their recovery points.
   async::Task<void> flush();
   void expire_writers(model::Timestamp now);
@@ -182,6 +188,13 @@ class ReplicaSet {
   async::Task<Status> prepare_role(Replica& replica, const Leadership& order);
   async::Task<void> report_damage(model::TableBucket bucket);
   void record(const Replica& replica, bool closed_cleanly);
+  // replica_set_lake.cc
+  bool may_end_before_lake(const Replica& replica, const Leadership& order) const;
+  // Returns the replica, or its successor with a log that continues at the lake's end. After an error the
+  // bucket is offline.
+  async::Task<Result<std::shared_ptr<Replica>>> reach_lake_end(std::shared_ptr<Replica> replica,
+                                                               Leadership order);
+  async::Task<Status> continue_at_lake(const Leadership& order, const LakeEnd& lake);
 
   async::EventLoop& loop_;
   log::DataDirectories& directories_;
@@ -190,6 +203,7 @@ class ReplicaSet {
   IsrKeeper& isr_;
   std::function<bool(const model::TableBucket&)> knows_;
   remote::LogStore* remote_logs_;
+  LakeSource* lake_;
   Config config_;
   const model::ServerId server_;
   std::unordered_map<model::TableBucket, std::shared_ptr<Replica>> replicas_;

@@ -96,6 +96,7 @@ void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {
   const model::Offset committed = std::min(replica.high_watermark(), log.end_offset());
   const bool synced = closed_cleanly || log.directory().sync_before_ack();
   LogRecord now = describe_log(log.segments(), committed, synced ? committed : log.durable_offset());
+  now.served_in = replica.leader_epoch();
   now.sealed = closed_cleanly && committed == log.end_offset();
   config_.inventory->advance(replica.bucket(), now);
 }

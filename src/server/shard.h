@@ -8,6 +8,7 @@
 #include "server/cluster/isr_requests.h"
 #include "server/cluster/peers.h"
 #include "server/context.h"
+#include "server/lake/stored_lake.h"
 #include "server/metadata/table_source.h"
 #include "server/storage/stored_logs.h"
 #include "server/storage/stored_snapshots.h"
@@ -34,6 +35,7 @@ struct TabletParts {
   ColumnIds ids;
   StoredSnapshots snapshots;
   StoredLogs remote_logs;
+  StoredLake lake;
   kv::BufferBudget buffers;
   kv::RowCache rows;
   kv::TabletSurroundings states;

@@ -3,6 +3,8 @@
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
+#include "model/lake_recovery_phrases.h"
+#include "model/partition.h"
 #include "strom/commands.h"
 
 namespace strom::app {
@@ -22,37 +24,75 @@ struct Arguments {
   bool accept_loss = false;
 };
 
-Result<model::TableBucket> find_bucket(const Arguments& arguments, Session& session) {
+struct ElectedBucket {
+  model::TableBucket id;
+  model::PhysicalTablePath path;
+  bool has_lake = false;  // now or earlier
+};
+
+Result<ElectedBucket> find_bucket(const Arguments& arguments, Session& session) {
   const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
-  model::TableBucket bucket{table.table_id, std::nullopt, model::BucketId(arguments.bucket)};
+  ElectedBucket bucket{{table.table_id, std::nullopt, model::BucketId(arguments.bucket)},
+                       {table.path, std::nullopt},
+                       table.options.lake_format.has_value()};
   // The coordinator's error would be retried until the timeout.
-  const auto among = [&](int32_t count) -> Result<model::TableBucket> {
+  const auto among = [&](int32_t count) -> Result<ElectedBucket> {
     if (arguments.bucket >= 0 && arguments.bucket < count) return bucket;
     return make_error(ErrorCode::kInvalidConfig, "{} has no bucket {}; expected 0 to {}", table.path,
                       arguments.bucket, count - 1);
   };
   if (!table.is_partitioned() && arguments.partition.empty()) return among(table.bucket_count);
   const auto spec = STROM_TRY(parse_partition(arguments.partition));
-  const auto found = STROM_TRY(session.ask(
-      [&](Admin& admin, Deadline until) { return admin.list_partitions(table.path, spec, until); }));
+  // The historical partition is listed only on request.
+  const bool historical = arguments.partition.size() == 1 &&
+                          arguments.partition[0].ends_with(fmt::format("={}", model::kHistoricalPartition));
+  auto found = STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
+    return historical ? admin.list_all_partitions(table.path, until)
+                      : admin.list_partitions(table.path, spec, until);
+  }));
+  if (historical)
+    std::erase_if(found, [](const auto& one) { return one.partition.name() != model::kHistoricalPartition; });
   if (found.size() != 1) {
     return make_error(
         ErrorCode::kPartitionNotExists,
         "{} partitions of {} match; select one with --partition key=value for each partition key",
         found.size(), table.path);
   }
-  bucket.partition = found[0].id;
+  bucket.id.partition = found[0].id;
+  bucket.path.partition = found[0].partition.name();
   return among(found[0].bucket_count.value_or(table.bucket_count));
 }
 
+// Waits while the leader recovers up to the lake's end, and fails if it cannot. A new election would start
+// the recovery again, so a slow one is no failure.
+async::Task<Status> await_lake_recovery(client::Connection& connection, ElectedBucket bucket,
+                                        Deadline until) {
+  constexpr async::Duration kProbeInterval = std::chrono::milliseconds(100);
+  Admin admin(connection);
+  while (true) {
+    const Status probed = co_await admin.probe_bucket(bucket.path, bucket.id.bucket, until);
+    const std::string reason = probed.ok() ? "" : probed.error().message;
+    if (reason.contains(model::kLakeRecoveryFailed)) co_return probed;
+    if (!reason.contains(model::kLakeRecoveryRuns)) co_return Status();
+    if (co_await connection.pause(kProbeInterval, until)) continue;
+    fmt::print(stderr, "warning: the bucket {}; follow it with `strom cluster health`\n",
+               model::kLakeRecoveryRuns);
+    co_return Status();
+  }
+}
+
 Status elect(const Arguments& arguments, Session& session) {
-  const model::TableBucket bucket = STROM_TRY(find_bucket(arguments, session));
+  const ElectedBucket bucket = STROM_TRY(find_bucket(arguments, session));
   client::ElectLeader options{.accept_loss = arguments.accept_loss};
   if (arguments.leader) options.leader = model::ServerId(*arguments.leader);
-  const auto leader = STROM_TRY(
-      session.ask([&](Admin& admin, Deadline until) { return admin.elect_leader(bucket, options, until); }));
+  const auto leader = session.ask(
+      [&](Admin& admin, Deadline until) { return admin.elect_leader(bucket.id, options, until); });
+  if (bucket.has_lake && (leader.ok() || leader.code() == ErrorCode::kIneligibleReplica))
+    STROM_TRY(session.run(
+        [&](Deadline until) { return await_lake_recovery(session.connection(), bucket, until); }));
+  if (!leader.ok()) return leader.error();
   Report report(arguments.output, stdout);
-  report.fact("leader", leader.value);
+  report.fact("leader", leader->value);
   report.finish();
   return {};
 }

@@ -6,6 +6,7 @@
 #include "async/runtime.h"
 #include "coordinator/lake/ports.h"
 #include "process/run.h"
+#include "strom/server/lake_bucket_reads.h"
 #include "strom/server/lake_lookups.h"
 
 namespace strom::app {
@@ -16,7 +17,8 @@ class LakeChildren final : public coordinator::LakePort {
   LakeChildren(async::Runtime& runtime, std::string executable, size_t lookup_processes)
       : runtime_(runtime),
         executable_(std::move(executable)),
-        lookups_(runtime, executable_, lookup_processes) {}
+        lookups_(runtime, executable_, lookup_processes),
+        reads_(runtime, executable_) {}
 
   async::Task<Status> apply(coordinator::LakeOperation operation, model::Properties options,
                             async::Deadline deadline) override;
@@ -28,7 +30,14 @@ class LakeChildren final : public coordinator::LakePort {
                                                      async::Instant deadline) override {
     return lookups_.look_up(std::move(lookup), std::move(options), deadline);
   }
-  void stop_lookups() override { lookups_.stop(); }
+  async::Task<Status> read_bucket(coordinator::LakeBucketRead read, model::Properties options,
+                                  coordinator::LakePageSink sink) override {
+    return reads_.read(std::move(read), std::move(options), std::move(sink));
+  }
+  void stop_lookups() override {
+    lookups_.stop();
+    reads_.stop();
+  }
 
  private:
   // `spec.command` has only the arguments.
@@ -37,6 +46,7 @@ class LakeChildren final : public coordinator::LakePort {
   async::Runtime& runtime_;
   const std::string executable_;
   LakeLookups lookups_;
+  LakeBucketReads reads_;
   rpc::ClientSecurity login_;
 };
 

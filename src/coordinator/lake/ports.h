@@ -3,6 +3,7 @@
 // counterpart: lake/lakestorage/LakeCatalog.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -46,6 +47,23 @@ struct LakeLookup {
 // One for each key, as format::KvValue in the schema of the lookup's table.
 using LakeRows = std::vector<std::optional<Slice>>;
 
+// One bucket of a primary-key table in its registered lake snapshot.
+struct LakeBucketRead {
+  std::shared_ptr<const model::TableInfo> table;
+  std::optional<std::string> partition;
+  model::BucketId bucket;
+  int32_t bucket_count = 0;  // of its partition
+  int64_t snapshot = 0;
+  std::string offsets_file;  // the name that identifies the snapshot; empty: only its ID does
+};
+struct LakeRow {
+  Buffer key;
+  Buffer value;       // a format::KvValue in the schema of the table
+  Timestamp written;  // negative if the lake does not know it
+};
+using LakePage = std::vector<LakeRow>;
+using LakePageSink = std::function<async::Task<Status>(LakePage)>;
+
 class LakePort {
  public:
   virtual ~LakePort() = default;
@@ -64,7 +82,13 @@ class LakePort {
     co_return make_error(ErrorCode::kLakeStorageNotConfigured, "this server cannot read lake table {}",
                          lookup.table->path);
   }
-  // Fails running and later lookups, so that a shutdown does not wait for them.
+  // Gives all rows of the bucket to the sink, and returns the sink's first error. kLakeSnapshotNotExist if
+  // the lake cannot be read, for whatever reason.
+  virtual async::Task<Status> read_bucket(LakeBucketRead read, model::Properties, LakePageSink) {
+    co_return make_error(ErrorCode::kLakeSnapshotNotExist, "this server cannot read lake table {}",
+                         read.table->path);
+  }
+  // Fails running and later lookups and reads, so that a shutdown does not wait for them.
   virtual void stop_lookups() {}
 };
 

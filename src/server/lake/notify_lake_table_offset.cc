@@ -32,6 +32,22 @@ Task<Status> flush_for_lake(TabletShard& shard, TableBucket bucket) {
   co_return replica.ok() ? co_await (*replica)->log().flush() : Status();
 }
 
+// The inventory then reveals any log that loses offsets which the lake is about to cover.
+Task<Status> record_for_lake(Services& services, std::vector<TableBucket> buckets) {
+  std::map<size_t, std::vector<TableBucket>> by_shard;
+  for (const TableBucket& bucket : buckets) by_shard[services.owner(bucket)].push_back(bucket);
+  std::vector<size_t> shards;
+  for (const auto& [shard, own] : by_shard) shards.push_back(shard);
+  const auto persist = [&](size_t shard) {
+    return services.tablet(
+        shard, [own = by_shard[shard]](TabletShard& tablet) { return tablet.replicas.persist_records(own); },
+        Services::stopping);
+  };
+  for (Status& persisted : co_await async::for_each(services.loop(), shards, kLakeBucketsAtOnce, persist))
+    STROM_CO_TRY(std::move(persisted));
+  co_return Status();
+}
+
 Task<bool> seal_for_expiry(Services& services, TableBucket bucket, Millis duration) {
   if (duration > Millis(0)) (void)co_await lake_lag_of(services, bucket);  // without the offset, no seal
   co_return co_await services.tablet(
@@ -69,6 +85,7 @@ Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
     };
     for (Status& flushed : co_await async::for_each(services.loop(), buckets, kLakeBucketsAtOnce, flush))
       STROM_CO_TRY(std::move(flushed));
+    STROM_CO_TRY(co_await record_for_lake(services, buckets));
   }
   proto::NotifyLakeTableOffsetResponse response;
   if (!request.has_seal_ms()) co_return response;

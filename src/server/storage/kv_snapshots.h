@@ -47,6 +47,19 @@ class KvSnapshots {
   // when the bucket is not ready. kNotLeaderOrFollower, and why it failed.
   async::Task<Result<std::optional<int64_t>>> take_now(model::TableBucket id);
 
+  // A checkpoint that is not of the bucket's open store. The server is elected in `epoch`, and does not lead
+  // yet.
+  struct Imported {
+    model::TableBucket bucket;
+    model::PhysicalTablePath path;
+    model::LeaderEpoch epoch;
+    std::string checkpoint;  // a local directory
+    kv::StateMark mark;
+    bool tagged_values = false;
+  };
+  // Uploads it, and commits it as the bucket's newest snapshot.
+  async::Task<Status> import_checkpoint(Imported imported);
+
  private:
   // What is remembered of a bucket.
   struct Bucket {

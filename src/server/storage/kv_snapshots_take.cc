@@ -182,6 +182,31 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   co_return Status();
 }
 
+Task<Status> KvSnapshots::import_checkpoint(Imported imported) {
+  Bucket bucket{.id = imported.bucket, .path = imported.path, .last = scope_.loop().now()};
+  bucket.root = STROM_CO_TRY(co_await remote_root_of(services_, bucket.path));
+  STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
+    return check_remote_root(*remote, home.metastore, home.loop, root);
+  }));
+  // It removes what failed attempts have uploaded.
+  STROM_CO_TRY(co_await tidy(bucket, imported.epoch));
+  const int64_t id = STROM_CO_TRY(co_await services_.home([id = bucket.id](Home& home) {
+    return reserve_range(home.metastore, node_paths::snapshot_id_counter(id), 1);
+  }));
+  const KvSnapshot snapshot = STROM_CO_TRY(
+      co_await remote::upload_snapshot(services_.runtime(), *services_.facts().remote, scope_.loop(),
+                                       {.bucket = bucket.id,
+                                        .id = id,
+                                        .bucket_dir = remote_dir(bucket),
+                                        .checkpoint = imported.checkpoint,
+                                        .mark = imported.mark,
+                                        .tagged_values = imported.tagged_values,
+                                        .stop = &scope_.stop_source()}));
+  STROM_CO_TRY(
+      co_await coordinator::check_snapshot_files(*services_.facts().remote, scope_.loop(), snapshot));
+  co_return co_await commit(snapshot, imported.epoch, bucket);
+}
+
 Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
   if (bucket.tidy_in == epoch) co_return Status();
   bucket.root = STROM_CO_TRY(co_await remote_root_of(services_, bucket.path));
