@@ -9,6 +9,7 @@
 #include "lance_catalog.h"
 #include "model/lake_path.h"
 #include "subcommands.h"
+#include "tier/sighting.h"
 #include "tier/warehouse.h"
 
 namespace strom::app {
@@ -72,6 +73,37 @@ Status change_lake_table(columnar::Catalog& catalog, const model::TablePath& pat
   return catalog.alter_table(path, previous, descriptor);
 }
 
+// Returns whether the operation may touch the lake table. The options of a table whose lake table is missing
+// or another's can still be altered, which may be the way out.
+Result<bool> check_standing(columnar::Catalog& catalog, const model::TablePath& path,
+                            const model::TableDescriptor& descriptor, const nlohmann::json& request) {
+  using enum model::LakeLineage;
+  const nlohmann::json& committed = request.at("committed");
+  const model::TableId id(committed.at("table_id").get<int64_t>());
+  const auto registration = STROM_TRY(model::TableRegistration::make(
+      id, descriptor, std::nullopt, model::Timestamp(committed.at("created").get<int64_t>())));
+  const model::TableInfo table = STROM_TRY(model::make_table_info(
+      path, registration, {model::SchemaId(committed.at("schema_id").get<int32_t>()), descriptor.schema}));
+  const model::LakeRecord record{
+      path, id, committed.at("owner"),
+      STROM_TRY(model::LakeTableNode::parse_json(committed.at("node").get<std::string>()))};
+  tier::SightedTable sighted = STROM_TRY(tier::sight_table(catalog, table, false));
+  sighted.seen.damage.clear();  // the operation itself judges the columns
+  const model::LakeLineage lineage = model::judge_lineage(record, record, sighted.seen);
+  const std::string op = request.at("op");
+  // While the lake is enabled, rounds go on, and look like a lake that is ahead.
+  const bool is_own = op == "create" ? lineage <= kUnproven : lineage != kForeign;
+  const bool keeps_columns =
+      op == "evolve" ||
+      (op == "alter" && STROM_TRY(descriptor_of(request.at("previous"))).schema == descriptor.schema);
+  if (keeps_columns) return is_own && sighted.lake != nullptr;
+  if (is_own) return true;
+  return make_error(lineage == kForeign && op == "create" ? ErrorCode::kLakeTableAlreadyExist
+                                                          : ErrorCode::kInvalidAlterTable,
+                    "cannot {} table {}: {}", op == "create" ? "enable the lake of" : "alter", path,
+                    model::check_lineage(lineage, record, sighted.seen).error().message);
+}
+
 Status run_catalog_request(const std::string& line) {
   const model::Properties options = STROM_TRY(parse_piped_options(line));
   const auto request = nlohmann::json::parse(line);
@@ -89,6 +121,9 @@ Status run_catalog_request(const std::string& line) {
   }
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1, .remote_threads = 1});
   const tier::Warehouse warehouse = STROM_TRY(tier::open_warehouse(runtime, *format, options));
+  if (request.contains("committed") &&
+      !STROM_TRY(check_standing(*warehouse.catalog, path, descriptor, request)))
+    return {};
   return change_lake_table(*warehouse.catalog, model::lake_path(path, descriptor.properties), descriptor,
                            request);
 }

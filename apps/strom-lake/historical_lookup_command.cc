@@ -25,16 +25,17 @@ class LookupServer {
  public:
   Result<std::vector<std::optional<Buffer>>> answer(const std::string& line) {
     const auto request = nlohmann::json::parse(line);
-    tier::KeyLookup lookup{.partition = request.at("partition"),
-                           .bucket = request.at("bucket"),
-                           .registered_snapshot = request.at("snapshot")};
+    tier::KeyLookup lookup{
+        .partition = request.at("partition"),
+        .bucket = request.at("bucket"),
+        .registered = STROM_TRY(model::LakeTableNode::parse_json(request.at("node").get<std::string>()))};
     for (const auto& key : request.at("keys"))
       lookup.keys.push_back(from_hex(key.get_ref<const std::string&>()));
     const std::string identity = fmt::format("{} {} {}", request.at("registration").dump(),
                                              request.at("schema_id").dump(), request.at("options").dump());
     if (!tables_.contains(identity)) {
       if (tables_.size() >= kMaxOpenLookupTables) tables_.clear();
-      tables_.emplace(identity, STROM_TRY(open(request, STROM_TRY(parse_piped_options(line)))));
+      tables_.emplace(identity, STROM_TRY(open(line)));
     }
     const OpenTable& table = tables_.at(identity);
     auto rows = tier::look_up_in_lake(*table.lake, table.info, lookup);
@@ -49,14 +50,9 @@ class LookupServer {
     std::unique_ptr<columnar::LakeTable> lake;
   };
 
-  Result<OpenTable> open(const nlohmann::json& request, const model::Properties& options) {
-    const auto registration =
-        STROM_TRY(model::TableRegistration::parse_json(request.at("registration").get<std::string>()));
-    model::SchemaInfo schema{model::SchemaId(request.at("schema_id").get<int32_t>()),
-                             STROM_TRY(model::Schema::parse_json(request.at("schema").get<std::string>()))};
-    OpenTable table;
-    table.info = STROM_TRY(model::make_table_info({request.at("database"), request.at("table")}, registration,
-                                                  std::move(schema)));
+  Result<OpenTable> open(const std::string& line) {
+    OpenTable table{STROM_TRY(piped_table(line))};
+    const model::Properties options = STROM_TRY(parse_piped_options(line));
     table.warehouse = STROM_TRY(tier::open_warehouse(runtime_, table.info, options));
     table.lake = STROM_TRY(table.warehouse.catalog->open_table(table.info));
     return table;

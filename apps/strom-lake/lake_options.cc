@@ -41,4 +41,14 @@ Result<model::Properties> parse_piped_options(const std::string& json) {
   return options;
 }
 
+Result<model::TableInfo> piped_table(const std::string& json) {
+  const auto request = nlohmann::json::parse(json);
+  const auto registration =
+      STROM_TRY(model::TableRegistration::parse_json(request.at("registration").get<std::string>()));
+  model::SchemaInfo schema{model::SchemaId(request.at("schema_id").get<int32_t>()),
+                           STROM_TRY(model::Schema::parse_json(request.at("schema").get<std::string>()))};
+  return model::make_table_info({request.at("database"), request.at("table")}, registration,
+                                std::move(schema));
+}
+
 }  // namespace strom::app

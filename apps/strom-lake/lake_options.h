@@ -9,6 +9,7 @@
 
 #include "base/result.h"
 #include "model/properties.h"
+#include "model/table_info.h"
 
 namespace strom::app {
 
@@ -22,5 +23,7 @@ void add_lake_options(CLI::App& command, LakeArguments& arguments);
 Result<model::Properties> load_lake_options(const LakeArguments& arguments);
 // The member "options" of a JSON document that the server wrote to this process's standard input.
 Result<model::Properties> parse_piped_options(const std::string& json);
+// The table that such a document describes. Throws nlohmann::json::exception if a member is missing.
+Result<model::TableInfo> piped_table(const std::string& json);
 
 }  // namespace strom::app

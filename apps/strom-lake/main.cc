@@ -22,12 +22,20 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   app.set_version_flag("--version", "strom-lake " STROM_VERSION);
   app.require_subcommand(0, 1);
   const std::vector<std::pair<std::string, Command>> commands{
-      {"catalog", add_catalog_command(app)},         {"tier", add_tier_command(app)},
-      {"append", add_append_command(app)},           {"upsert", add_upsert_command(app)},
-      {"delete", add_delete_command(app)},           {"table", add_table_command(app)},
-      {"flight", add_flight_command(app)},           {"query", add_query_command(app)},
-      {"scan", add_union_scan_command(app)},         {"sql", add_sql_command(app)},
-      {"bucket-rows", add_bucket_rows_command(app)}, {"historical-lookup", add_lake_lookup_command(app)},
+      {"bucket-rows", add_bucket_rows_command(app)},
+      {"catalog", add_catalog_command(app)},
+      {"inspect", add_inspect_command(app)},
+      {"lake", add_repair_command(app)},
+      {"tier", add_tier_command(app)},
+      {"append", add_append_command(app)},
+      {"upsert", add_upsert_command(app)},
+      {"delete", add_delete_command(app)},
+      {"table", add_table_command(app)},
+      {"flight", add_flight_command(app)},
+      {"query", add_query_command(app)},
+      {"scan", add_union_scan_command(app)},
+      {"sql", add_sql_command(app)},
+      {"historical-lookup", add_lake_lookup_command(app)},
   };
   CLI11_PARSE(app, argc, argv);
   if (const strom::Status ready = strom::columnar::initialize_arrow(); !ready.ok()) {

@@ -9,8 +9,10 @@ namespace strom::app {
 Command add_bucket_rows_command(CLI::App& app);
 Command add_catalog_command(CLI::App& app);
 Command add_flight_command(CLI::App& app);
+Command add_inspect_command(CLI::App& app);
 Command add_lake_lookup_command(CLI::App& app);
 Command add_query_command(CLI::App& app);
+Command add_repair_command(CLI::App& app);
 Command add_sql_command(CLI::App& app);
 Command add_union_scan_command(CLI::App& app);
 Command add_tier_command(CLI::App& app);

@@ -175,6 +175,8 @@ STROM_OPTION(kS3CaFile, "strom.s3.ca-file", std::string, "", kServer, {},
 STROM_OPTION(kS3MaxConnections, "strom.s3.max-connections", int32_t, "16", kServer, between(2, 1024),
              "Maximum number of concurrent S3 requests. File transfers use at most half of them, with an 8 "
              "MiB buffer each.")
+STROM_OPTION(kS3ClientTokens, "strom.s3.client-tokens", bool, "true", kServer, {},
+             "Whether clients get S3 tokens. Set it to false for a store without a security token service.")
 STROM_OPTION(kS3RequestTimeout, "strom.s3.request-timeout", Duration, "30 s", kServer, between(1, 3600000),
              "Timeout for one attempt of an S3 or STS request.")
 
@@ -262,6 +264,9 @@ STROM_OPTION(kLakeThreads, "strom.lake.threads", int32_t, "0", kCoordinator, bet
              "Number of buckets that a tiering worker writes in parallel; 0 selects it from the CPU cores.")
 STROM_OPTION(kLakeCatalogTimeout, "strom.lake.catalog-timeout", Duration, "25 s", kCoordinator,
              between(1, 3600000), "Timeout for creating or altering a table in the lake catalog.")
+STROM_OPTION(kLakeVerify, "strom.lake.verify", bool, "true", kCoordinator, {},
+             "Whether rows leave a lake table's log only after the coordinator has verified that the lake has "
+             "them. Turn it off only for a catalog that Strom cannot read.")
 STROM_OPTION(kLakeWorkerTimeout, "strom.lake.worker-timeout", Duration, "15 s", kCoordinator,
              between(100, 3600000),
              "Time without a heartbeat after which a Strom tiering worker loses its table. The Flink tiering "
@@ -456,5 +461,3 @@ STROM_OPTION(kTestClockFile, "strom.test.clock-file", std::string, "", kServer, 
              "For tests: file from which the server reads the current time.")
 STROM_OPTION(kTestControlPort, "strom.test.control-port", int32_t, "0", kServer, between(0, 65535),
              "For tests: loopback port for inspecting replicas; 0 disables it.")
-STROM_OPTION(kS3ClientTokens, "strom.s3.client-tokens", bool, "true", kServer, {},
-             "Whether clients get S3 tokens. Set it to false for a store without a security token service.")

@@ -93,6 +93,9 @@ LakeTableStatus lake_table_status(const proto::PbLakeTableStatus& from) {
   to.error = from.error();
   if (from.has_error_time()) to.error_time = model::Timestamp(from.error_time());
   to.failures = from.failures();
+  to.unverified = from.unverified();
+  to.holds_writes = from.holds_writes();
+  to.lacks_worker = from.lacks_worker();
   if (from.has_stats()) to.size = model::LakeTableSize{from.stats().file_size(), from.stats().record_count()};
   return to;
 }
@@ -123,7 +126,16 @@ Task<Result<TieringHeartbeatResponse>> LakeClient::heartbeat(TieringHeartbeat re
 
 Task<Result<std::string>> LakeClient::prepare(model::TablePath path, model::TableId table,
                                               model::LakeOffsets offsets, Deadline deadline) {
+  return prepare(std::move(path), table, std::move(offsets), {}, deadline);
+}
+
+Task<Result<std::string>> LakeClient::prepare(model::TablePath path, model::TableId table,
+                                              model::LakeOffsets offsets, LakePrepareOptions options,
+                                              Deadline deadline) {
   proto::PrepareLakeTableSnapshotRequest request;
+  if (options.losses) request.set_strom_losses(*options.losses);
+  if (options.is_repair) request.set_strom_repair(true);
+  if (options.has_lake_only_rows) request.set_strom_lake_only_rows(true);
   auto* entry = request.add_bucket_offsets();
   entry->set_table_id(table.value);
   set_path(entry->mutable_table_path(), path);

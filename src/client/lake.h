@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/connection.h"
+#include "model/lake_lineage.h"
 #include "model/lake_snapshot.h"
 #include "model/table_info.h"
 
@@ -56,6 +57,13 @@ struct LakeCommit {
   model::LakeOffsets offsets = {};
 };
 
+struct LakePrepareOptions {
+  // From the record that was read before the logs: fails the commit if a bucket has accepted a loss since.
+  std::optional<int64_t> losses = std::nullopt;
+  bool is_repair = false;           // replaces the registered offsets, even with lower ones
+  bool has_lake_only_rows = false;  // the snapshot has rows that the servers do not
+};
+
 struct LakeTableStatus {
   model::TablePath path;
   model::TableId table;
@@ -73,6 +81,9 @@ struct LakeTableStatus {
   std::optional<model::Timestamp> error_time;
   int32_t failures = 0;  // consecutive; 0 if the last round succeeded
   std::optional<model::LakeTableSize> size;
+  std::string unverified = {};  // why the lake is not verified, which suspends retention
+  bool holds_writes = false;    // the table refuses writes until it is repaired
+  bool lacks_worker = false;
 };
 
 struct LakeStatus {
@@ -103,6 +114,9 @@ class LakeClient {
   // kInvalidUpdateVersion: an offset is lower than the registered one. kTableNotExist.
   async::Task<Result<std::string>> prepare(model::TablePath path, model::TableId table,
                                            model::LakeOffsets offsets, async::Deadline deadline);
+  async::Task<Result<std::string>> prepare(model::TablePath path, model::TableId table,
+                                           model::LakeOffsets offsets, LakePrepareOptions options,
+                                           async::Deadline deadline);
   // Registers a lake snapshot as tiered and readable, and unregisters older ones. Idempotent. Errors as for
   // prepare().
   async::Task<Status> commit(LakeCommit commit, async::Deadline deadline);
@@ -114,6 +128,10 @@ class LakeClient {
                                                                             async::Deadline deadline);
   async::Task<Result<std::optional<model::LakeSnapshot>>> snapshot(model::TablePath path, int64_t id,
                                                                    async::Deadline deadline);
+  // What model::judge_lineage() needs: for a worker from the coordinator, and for a reader, with the readable
+  // snapshot, from any server. kTableNotExist if the table was dropped or recreated.
+  async::Task<Result<model::LakeRecord>> tiered_record(model::TableInfo table, async::Deadline deadline);
+  async::Task<Result<model::LakeRecord>> readable_record(model::TableInfo table, async::Deadline deadline);
 
   // The calls below fail with kUnsupportedVersion on Fluss servers.
   // Of all lake tables, or of one: kTableNotExist, kLakeStorageNotConfigured if its lake is not enabled.
@@ -124,6 +142,12 @@ class LakeClient {
   // The properties `table.datalake.FORMAT.*` that a lake table of this name would have, for each format, and
   // `table.datalake.format` if the cluster has one. The table need not exist. Empty from older servers.
   async::Task<Result<model::Properties>> catalog_properties(model::TablePath path, async::Deadline deadline);
+  // Fails unless the coordinator finds, now, that the lake has the registered snapshot's rows.
+  async::Task<Status> verify(model::TablePath path, model::TableId table, async::Deadline deadline);
+  // No worker gets the table for this long, at most five minutes. With `hold_writes`, the table also refuses
+  // writes until a repair commits.
+  async::Task<Status> pause(model::TablePath path, model::TableId table, Millis duration, bool hold_writes,
+                            async::Deadline deadline);
   // Of every bucket of the table and its partitions, from their leaders.
   async::Task<Result<std::map<model::TableBucket, BucketLakeLag>>> lag(model::TablePath path,
                                                                        async::Deadline deadline);

@@ -139,6 +139,7 @@ struct CommitLakeSnapshot {
   TableId table;
   model::LakeTableNode previous;
   model::LakeTableNode next;
+  std::optional<int64_t> losses = std::nullopt;  // it fails unless lake_losses() is still this
 };
 // Some buckets have snapshots that nobody needs any more: surplus_snapshots() says which buckets.
 struct EndKvSnapshots {

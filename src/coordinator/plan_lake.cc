@@ -13,7 +13,12 @@ Plan plan_commit_lake_snapshot(const State& state, const CommitLakeSnapshot& eve
     return plan;
   }
   const model::LakeTableNode current = table->lake.value_or(model::LakeTableNode());
-  if (current.snapshots == event.next.snapshots) return plan;  // a retry has overtaken this request
+  if (current == event.next) return plan;
+  if (event.losses && *event.losses != lake_losses(*table)) {
+    plan.reply = make_error(ErrorCode::kInvalidUpdateVersion,
+                            "a bucket of table {} accepted a loss during the round", table->path);
+    return plan;
+  }
   if (current != event.previous) {
     plan.reply = make_error(ErrorCode::kInvalidUpdateVersion,
                             "another lake snapshot of table {} was registered concurrently", table->path);

@@ -67,6 +67,7 @@ struct LakeNotice {
   bool flush = false;  // fsync the logs
   // A leader whose whole log is in the lake rejects writes for this long; 0 lifts the seal.
   std::optional<Millis> seal = std::nullopt;
+  bool reload = false;  // read the table's lake node again
 };
 
 class ControlClient {

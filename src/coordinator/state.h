@@ -59,7 +59,7 @@ struct TableState {
   model::Schema schema;  // the newest
   Buckets buckets;       // of a table without partitions
   std::map<std::string, PartitionState> partitions;
-  std::optional<model::LakeTableNode> lake = std::nullopt;  // once a lake snapshot was registered
+  std::optional<model::LakeTableNode> lake = std::nullopt;  // from the first PREPARE on
 
   TableId id() const { return registration.table_id; }
   bool is_partitioned() const { return registration.is_partitioned(); }

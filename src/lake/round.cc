@@ -7,6 +7,7 @@
 namespace strom::lake {
 
 using async::Task;
+using model::LakeLineage;
 
 namespace {
 
@@ -24,18 +25,21 @@ class Round {
 
   Task<Result<bool>> run() {
     STROM_CO_TRY(co_await reconcile());
-    const Written written = STROM_CO_TRY(co_await lake_.write(offsets_));
-    if (!written.offsets.empty()) {
+    // Readers see the commits of other engines once a tiering snapshot follows them.
+    const bool follows_others = seen_.current != seen_.snapshot;
+    const Written written = STROM_CO_TRY(co_await lake_.write(record_, follows_others));
+    if (written.commits) {
       if (!STROM_CO_TRY(co_await schema_is_current())) co_return true;
-      for (const auto& [bucket, offset] : written.offsets) offsets_[bucket] = offset;
-      STROM_CO_TRY(co_await commit());
-      log_info("lake", "committed snapshot table={} snapshot={} records={}", table_.path, *registered_,
+      for (const auto& [bucket, offset] : written.offsets) record_.offsets[bucket] = offset;
+      // The first commit adopts the rows that the lake table had.
+      STROM_CO_TRY(co_await commit(!registered_ && seen_.current));
+      log_info("lake", "committed snapshot table={} snapshot={} records={}", table_.path, registered_->id,
                written.records);
     }
     if (!registered_) co_return written.more;
     // Expiry goes on while compaction fails.
-    const Status compacted = co_await compact();
-    const Status cleaned = co_await lake_.clean_up(*registered_);
+    const Status compacted = co_await compact(written.commits);
+    const Status cleaned = co_await lake_.clean_up(registered_->id);
     if (!compacted.ok()) co_return in_step("compaction failed", compacted.error());
     if (!cleaned.ok()) co_return in_step("snapshot expiry failed", cleaned.error());
     co_return written.more;
@@ -53,67 +57,72 @@ class Round {
     return async::Deadline::after(connection_.loop(), kCoordinatorTimeout, &stop_);
   }
 
-  Task<Status> load_registered() {
-    const auto snapshot = STROM_CO_TRY(co_await coordinator_.tiered_snapshot(table_.path, deadline()));
-    if (!snapshot) co_return Status();
-    if (snapshot->table != table_.table_id) {
-      co_return make_error(ErrorCode::kTableNotExist, "table {} was dropped and recreated", table_.path);
-    }
-    registered_ = snapshot->id;
-    offsets_ = snapshot->offsets;
+  Task<Status> load_record() {
+    record_ = STROM_CO_TRY(co_await coordinator_.tiered_record(table_, deadline()));
+    if (!record_.offsets_error.empty())
+      co_return Error{ErrorCode::kUnknownServerError, record_.offsets_error};
+    if (record_.node.latest() != nullptr) registered_ = *record_.node.latest();
     co_return Status();
   }
 
-  // LAKE-5. The coordinator is asked first, so that what the lake then shows is at least as new.
+  bool shows_registered() const {
+    return registered_ && seen_.snapshot &&
+           model::is_registered_snapshot(*registered_, *seen_.snapshot, seen_.offsets_path);
+  }
+
+  // LAKE-5, LAKE-11. The coordinator is asked first, so that what the lake then shows is at least as new.
   Task<Status> reconcile() {
-    STROM_CO_TRY(co_await load_registered());
-    const std::optional<TieringSnapshot> newest = STROM_CO_TRY(co_await lake_.refresh());
-    if (!newest && registered_) {
-      co_return make_error(
-          ErrorCode::kLakeSnapshotNotExist,
-          "the lake table has no tiering snapshot, but snapshot {} is registered; restore the "
-          "lake table's files, or check the warehouse option",
-          *registered_);
+    STROM_CO_TRY(co_await load_record());
+    seen_ = STROM_CO_TRY(co_await lake_.refresh(record_.owner));
+    LakeLineage lineage = model::judge_lineage(record_, record_, seen_);
+    if (!model::is_sound(lineage)) {
+      const model::LakeRecord after = STROM_CO_TRY(co_await coordinator_.tiered_record(table_, deadline()));
+      lineage = model::judge_lineage(record_, after, seen_);
     }
-    if (!newest || newest->id == registered_) co_return Status();
-    const Status registered = co_await register_snapshot(*newest);
+    const bool can_compare = lineage == LakeLineage::kUnproven && registered_ && seen_.damage.empty();
+    if (can_compare && STROM_CO_TRY(co_await lake_.has_rows_of(record_))) {
+      log_info("lake", "the lake table has every registered row, although its history has expired table={}",
+               table_.path);
+      lineage = LakeLineage::kRegistered;
+    }
+    STROM_CO_TRY(model::check_lineage(lineage, record_, seen_));
+    if (lineage == LakeLineage::kInterrupted) STROM_CO_TRY(co_await register_interrupted_round());
+    co_return Status();
+  }
+
+  Task<Status> register_interrupted_round() {
+    const Status registered = co_await coordinator_.commit(
+        {table_.path, table_.table_id, *seen_.snapshot, seen_.offsets_path, {}}, deadline());
     if (!registered.ok()) {
-      co_return in_step(
-          fmt::format("cannot register the lake table's newest snapshot {}, which may belong to a "
-                      "dropped table of this name or to a rollback",
-                      newest->id),
-          registered.error());
+      co_return make_error(
+          registered.code(), "cannot register the lake table's newest snapshot {}: {}; if this persists, {}",
+          *seen_.snapshot, registered.error().message, model::lake_repair_advice(table_.path));
     }
     log_info("lake", "registered an interrupted round's snapshot table={} snapshot={}", table_.path,
-             newest->id);
-    STROM_CO_TRY(co_await load_registered());
-    if (registered_ == newest->id) co_return Status();
+             *seen_.snapshot);
+    STROM_CO_TRY(co_await load_record());
+    if (shows_registered()) co_return Status();
     co_return make_error(ErrorCode::kFencedTieringEpoch, "another worker is tiering the table");
   }
 
-  Task<Status> register_snapshot(TieringSnapshot snapshot) {
-    co_return co_await coordinator_.commit(
-        {table_.path, table_.table_id, snapshot.id, std::move(snapshot.offsets_path), {}}, deadline());
-  }
-
-  Task<Status> commit() {
-    std::string path =
-        STROM_CO_TRY(co_await coordinator_.prepare(table_.path, table_.table_id, offsets_, deadline()));
+  Task<Status> commit(bool has_lake_only_rows) {
+    const std::string path = STROM_CO_TRY(co_await coordinator_.prepare(
+        table_.path, table_.table_id, record_.offsets,
+        {.losses = record_.losses, .has_lake_only_rows = has_lake_only_rows}, deadline()));
     const int64_t id = STROM_CO_TRY(co_await lake_.commit(path));
-    STROM_CO_TRY(co_await coordinator_.commit({table_.path, table_.table_id, id, std::move(path), offsets_},
-                                              deadline()));
-    registered_ = id;
+    STROM_CO_TRY(
+        co_await coordinator_.commit({table_.path, table_.table_id, id, path, record_.offsets}, deadline()));
+    registered_ = model::LakeSnapshotEntry{id, path};
     co_return Status();
   }
 
   // LAKE-1: a compaction is committed with the offsets of the snapshot that it rewrites.
-  Task<Status> compact() {
+  Task<Status> compact(bool has_committed) {
     if (!table_.options.lake_auto_compaction) co_return Status();
-    const std::optional<TieringSnapshot> newest = STROM_CO_TRY(co_await lake_.refresh());
-    if (!newest || newest->id != registered_) co_return Status();
-    if (!STROM_CO_TRY(co_await lake_.compact())) co_return Status();
-    STROM_CO_TRY(co_await commit());
-    log_info("lake", "committed compaction table={} snapshot={}", table_.path, *registered_);
+    if (has_committed) seen_ = STROM_CO_TRY(co_await lake_.refresh(record_.owner));
+    if (!shows_registered() || !STROM_CO_TRY(co_await lake_.compact())) co_return Status();
+    STROM_CO_TRY(co_await commit(false));
+    log_info("lake", "committed compaction table={} snapshot={}", table_.path, registered_->id);
     co_return Status();
   }
 
@@ -122,8 +131,9 @@ class Round {
   const model::TableInfo& table_;
   TableTiering& lake_;
   async::StopSource& stop_;
-  std::optional<int64_t> registered_;
-  model::LakeOffsets offsets_;
+  model::LakeRecord record_;  // its offsets advance with the round
+  model::LakeSighting seen_;
+  std::optional<model::LakeSnapshotEntry> registered_;
 };
 
 }  // namespace

@@ -6,14 +6,14 @@
 #include <string>
 
 #include "client/connection.h"
-#include "lake/tiering_snapshot.h"
-#include "model/lake_snapshot.h"
+#include "model/lake_lineage.h"
 #include "model/table_info.h"
 
 namespace strom::lake {
 
 struct Written {
-  model::LakeOffsets offsets;  // at least of the buckets that advanced; empty if there is nothing to commit
+  bool commits = false;        // a transaction is open
+  model::LakeOffsets offsets;  // at least of the buckets that advanced
   int64_t records = 0;
   bool more = false;  // it stopped before the high watermarks
 };
@@ -23,11 +23,13 @@ struct Written {
 class TableTiering {
  public:
   virtual ~TableTiering() = default;
-  // Reloads the lake table and returns its newest tiering snapshot.
-  virtual async::Task<Result<std::optional<TieringSnapshot>>> refresh() = 0;
-  // Both open a transaction on the last refresh(). write() adds the records that follow `tiered`; compact()
-  // returns false if there is nothing to do.
-  virtual async::Task<Result<Written>> write(model::LakeOffsets tiered) = 0;
+  // Reloads the lake table. Later commits carry `owner`.
+  virtual async::Task<Result<model::LakeSighting>> refresh(std::string owner) = 0;
+  // Whether the lake table, whose history has expired, has the rows that were registered. May read them all.
+  virtual async::Task<Result<bool>> has_rows_of(model::LakeRecord record) = 0;
+  // Both open a transaction on the last refresh(), unless there is nothing to do. write() adds the records
+  // that follow the record's offsets, and with `always` opens one even without records.
+  virtual async::Task<Result<Written>> write(model::LakeRecord record, bool always) = 0;
   virtual async::Task<Result<bool>> compact() = 0;
   // Commits the open transaction, unless another tiering snapshot came first; returns the snapshot's ID.
   virtual async::Task<Result<int64_t>> commit(std::string offsets_path) = 0;

@@ -32,6 +32,34 @@ Result<LakeTableNode> parse_inline_lake_node(const JsonObject& object) {
   return node;
 }
 
+Json inline_lake_node(const LakeTableNode& node) {
+  Json json{{"version", 1},
+            {"snapshot_id", node.snapshots.front().id},
+            {"table_id", -1},
+            {"buckets", Json::array()}};
+  for (const auto& [bucket, offset] : node.inline_offsets) {
+    Json entry{{"bucket_id", bucket.bucket.value}, {"log_end_offset", offset.value}};
+    if (bucket.partition) entry["partition_id"] = bucket.partition->value;
+    json["table_id"] = bucket.table.value;
+    json["buckets"].push_back(std::move(entry));
+  }
+  return json;
+}
+
+Result<LakeTableNode> parse_listing_lake_node(const JsonObject& object) {
+  LakeTableNode node;
+  for (const Json& one : *STROM_TRY(lake_node_array(object, "lake_snapshots"))) {
+    const JsonObject entry(one, kLakeNodeError, kLakeNodeName);
+    LakeSnapshotEntry snapshot{STROM_TRY(entry.int64("snapshot_id")), ""};
+    snapshot.tiered_file = STROM_TRY(entry.text("tiered_offsets"));
+    snapshot.readable_file = STROM_TRY(entry.optional_text("readable_offsets"));
+    if (snapshot.tiered_file.empty() || snapshot.readable_file == "")
+      return make_error(kLakeNodeError, "{}: snapshot {} has an empty path", kLakeNodeName, snapshot.id);
+    node.snapshots.push_back(std::move(snapshot));
+  }
+  return node;
+}
+
 std::set<std::string> lake_node_files(const LakeTableNode& node) {
   std::set<std::string> files;
   for (const LakeSnapshotEntry& entry : node.snapshots) {
@@ -42,7 +70,49 @@ std::set<std::string> lake_node_files(const LakeTableNode& node) {
   return files;
 }
 
+Status parse_own_lake_members(const JsonObject& own, LakeTableNode& node) {
+  if (const auto time = STROM_TRY(own.optional_int64("commit_time"))) node.commit_time = Timestamp(*time);
+  node.prepared_count = STROM_TRY(own.optional_int64("prepared_count")).value_or(0);
+  node.lake_only_since = STROM_TRY(own.optional_int64("lake_only_since")).value_or(0);
+  node.holds_writes = own.find("holds_writes") != nullptr;
+  if (own.find("prepared") == nullptr) return {};
+  for (const Json& one : *STROM_TRY(lake_node_array(own, "prepared"))) {
+    const JsonObject entry(one, kLakeNodeError, kLakeNodeName);
+    PreparedOffsets file{STROM_TRY(entry.text("name"))};
+    file.losses = STROM_TRY(entry.optional_int64("losses")).value_or(0);
+    file.is_repair = entry.find("repair") != nullptr;
+    node.prepared.push_back(std::move(file));
+  }
+  return {};
+}
+
+Json own_lake_members(const LakeTableNode& node) {
+  Json own = Json::object();
+  if (node.commit_time) own["commit_time"] = node.commit_time->value;
+  if (node.prepared_count != 0) own["prepared_count"] = node.prepared_count;
+  if (node.lake_only_since != 0) own["lake_only_since"] = node.lake_only_since;
+  if (node.holds_writes) own["holds_writes"] = true;
+  for (const PreparedOffsets& file : node.prepared) {
+    Json entry{{"name", file.name}};
+    if (file.losses != 0) entry["losses"] = file.losses;
+    if (file.is_repair) entry["repair"] = true;
+    own["prepared"].push_back(std::move(entry));
+  }
+  return own;
+}
+
 }  // namespace
+
+const PreparedOffsets* LakeTableNode::find_prepared(std::string_view name) const {
+  const auto found = std::ranges::find(prepared, name, &PreparedOffsets::name);
+  return found == prepared.end() ? nullptr : &*found;
+}
+
+void LakeTableNode::add_prepared(PreparedOffsets file) {
+  ++prepared_count;
+  prepared.push_back(std::move(file));
+  if (prepared.size() > kMaxPrepared) prepared.erase(prepared.begin());
+}
 
 const LakeSnapshotEntry* LakeTableNode::latest_readable() const {
   const auto found = std::find_if(snapshots.rbegin(), snapshots.rend(),
@@ -67,7 +137,10 @@ LakeTableNode LakeTableNode::with(LakeSnapshotEntry entry, std::optional<int64_t
     first = found == all.snapshots.end() ? 0 : static_cast<size_t>(found - all.snapshots.begin());
   }
   const LakeSnapshotEntry* readable = all.latest_readable();
-  LakeTableNode next{.commit_time = now};
+  LakeTableNode next = *this;
+  next.snapshots.clear();
+  next.inline_offsets.clear();
+  next.commit_time = now;
   size_t bytes = 0;
   for (size_t i = all.snapshots.size(); i-- > 0;) {
     const LakeSnapshotEntry& one = all.snapshots[i];
@@ -91,30 +164,20 @@ std::string LakeTableNode::to_json() const {
     list.push_back(Json{{"snapshot_id", entry.id}, {"tiered_offsets", entry.tiered_file}});
     if (entry.readable_file) list.back()["readable_offsets"] = *entry.readable_file;
   }
-  Json json{{"version", 2}, {"lake_snapshots", std::move(list)}};
-  if (commit_time) json[kOwnMember]["commit_time"] = commit_time->value;
+  const bool is_inline = snapshots.size() == 1 && snapshots.front().tiered_file.empty();
+  Json json = is_inline ? inline_lake_node(*this) : Json{{"version", 2}, {"lake_snapshots", std::move(list)}};
+  if (Json own = own_lake_members(*this); !own.empty()) json[kOwnMember] = std::move(own);
   return dump_json(json);
 }
 
 Result<LakeTableNode> LakeTableNode::parse_json(std::string_view text) {
   const Json json = STROM_TRY(parse_json_object(text, kLakeNodeError));
   const JsonObject object(json, kLakeNodeError, kLakeNodeName);
-  if (STROM_TRY(object.int32("version")) == 1) return parse_inline_lake_node(object);
-  LakeTableNode node;
-  for (const Json& one : *STROM_TRY(lake_node_array(object, "lake_snapshots"))) {
-    const JsonObject entry(one, kLakeNodeError, kLakeNodeName);
-    LakeSnapshotEntry snapshot{STROM_TRY(entry.int64("snapshot_id")), ""};
-    snapshot.tiered_file = STROM_TRY(entry.text("tiered_offsets"));
-    snapshot.readable_file = STROM_TRY(entry.optional_text("readable_offsets"));
-    if (snapshot.tiered_file.empty() || snapshot.readable_file == "")
-      return make_error(kLakeNodeError, "{}: snapshot {} has an empty path", kLakeNodeName, snapshot.id);
-    node.snapshots.push_back(std::move(snapshot));
-  }
-  if (const Json* own = object.find(kOwnMember)) {
-    const auto time =
-        STROM_TRY(JsonObject(*own, kLakeNodeError, kLakeNodeName).optional_int64("commit_time"));
-    if (time) node.commit_time = Timestamp(*time);
-  }
+  const bool is_inline = STROM_TRY(object.int32("version")) == 1;
+  LakeTableNode node =
+      STROM_TRY(is_inline ? parse_inline_lake_node(object) : parse_listing_lake_node(object));
+  if (const Json* own = object.find(kOwnMember))
+    STROM_TRY(parse_own_lake_members(JsonObject(*own, kLakeNodeError, kLakeNodeName), node));
   return node;
 }
 

@@ -20,19 +20,37 @@ struct LakeSnapshotEntry {
   friend bool operator==(const LakeSnapshotEntry&, const LakeSnapshotEntry&) = default;
 };
 
+// An offsets file that a lake snapshot may name although it is not registered.
+struct PreparedOffsets {
+  std::string name;
+  // Grows whenever a bucket of the table accepts a loss. The offsets are of the logs as they were then.
+  int64_t losses = 0;
+  bool is_repair = false;  // it replaces the registration, whatever that says
+  friend bool operator==(const PreparedOffsets&, const PreparedOffsets&) = default;
+};
+
 struct LakeTableNode {
   // Keep the node far below ZooKeeper's 1 MB.
   static constexpr size_t kMaxSnapshots = 256;
   static constexpr size_t kMaxPathBytes = 128 * 1024;
+  static constexpr size_t kMaxPrepared = 16;
 
   std::vector<LakeSnapshotEntry> snapshots;  // oldest first; IDs are not ordered
   LakeOffsets inline_offsets = {};           // of a version 1 node's only snapshot
   std::optional<Timestamp> commit_time = std::nullopt;
+  int64_t prepared_count = 0;                  // PREPARE numbers the offsets files from 1
+  std::vector<PreparedOffsets> prepared = {};  // the latest ones, oldest first
+  // Snapshots from this number on have all rows that only the lake holds; 0 if there are none.
+  int64_t lake_only_since = 0;
+  bool holds_writes = false;  // the lake may cover offsets that the logs would use next
 
   // Null if there is none.
   const LakeSnapshotEntry* latest() const { return snapshots.empty() ? nullptr : &snapshots.back(); }
   const LakeSnapshotEntry* latest_readable() const;
   const LakeSnapshotEntry* find(int64_t id) const;
+  const PreparedOffsets* find_prepared(std::string_view name) const;
+
+  void add_prepared(PreparedOffsets file);
 
   // This node after a commit. Snapshots before `earliest_to_keep` are dropped: all if it is absent, none if
   // it is unknown. The limits drop the oldest. The latest readable snapshot always stays.
@@ -40,7 +58,7 @@ struct LakeTableNode {
   // The offsets files of this node that `next` does not refer to.
   std::vector<std::string> files_dropped_by(const LakeTableNode& next) const;
 
-  std::string to_json() const;                                     // version 2
+  std::string to_json() const;                                     // version 1 until the next commit
   static Result<LakeTableNode> parse_json(std::string_view json);  // kUnknownServerError
   friend bool operator==(const LakeTableNode&, const LakeTableNode&) = default;
 };

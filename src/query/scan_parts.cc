@@ -270,9 +270,9 @@ Part ScanParts::state(const tier::SourceBucket& bucket, Offset* end) const {
 }
 
 Part ScanParts::merge(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, Offset from,
-                      Offset* end) const {
-  return [this, bucket, splits = std::move(splits), from, end] {
-    return open_merge(bucket, splits, from, end, {});
+                      Offset* end, bool state_has_rows) const {
+  return [this, bucket, splits = std::move(splits), from, end, state_has_rows] {
+    return open_merge(bucket, splits, from, end, {}, state_has_rows);
   };
 }
 
@@ -303,7 +303,7 @@ Result<BatchStream> ScanParts::open_halves(const tier::SourceBucket& bucket,
   std::vector<Part> halves;
   for (const size_t index : {share.index, share.index + share.count}) {
     halves.emplace_back([this, bucket, splits, from, end, half = KeyShare{index, 2 * share.count}] {
-      return open_merge(bucket, splits, from, end, half);
+      return open_merge(bucket, splits, from, end, half, false);
     });
   }
   return chain(std::move(halves))();
@@ -311,8 +311,7 @@ Result<BatchStream> ScanParts::open_halves(const tier::SourceBucket& bucket,
 
 Result<BatchStream> ScanParts::open_merge(const tier::SourceBucket& bucket,
                                           const std::vector<columnar::Split>& splits, Offset from,
-                                          Offset* end, KeyShare share) const {
-  const bool state_has_rows = !bucket.is_historical() && !keeps_expired_rows();
+                                          Offset* end, KeyShare share, bool state_has_rows) const {
   const std::vector<std::string> key =
       bucket.is_historical() ? request_.table.schema.primary_key() : bucket_local_key(request_.table);
   const auto tail = std::make_shared<ChangelogTail>(key);

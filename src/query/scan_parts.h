@@ -54,11 +54,11 @@ class ScanParts {
   Part split(columnar::Split split, LakeRowFilter filter = {}) const;
   // Sets `end` to the changelog offset that follows the rows.
   Part state(const tier::SourceBucket& bucket, model::Offset* end) const;
-  // The splits with the changes in [from, bucket.end) applied. Falls back to state() if those changes are
-  // gone or exceed Source::merge_bytes; with keeps_expired_rows(), or in the historical partition, it merges
-  // a share of the keys at a time.
+  // The splits with the changes in [from, bucket.end) applied. If those changes are gone or exceed
+  // Source::merge_bytes, it falls back to state() if that has the splits' rows too, and otherwise merges a
+  // share of the keys at a time.
   Part merge(const tier::SourceBucket& bucket, std::vector<columnar::Split> splits, model::Offset from,
-             model::Offset* end) const;
+             model::Offset* end, bool state_has_rows) const;
   // `keys` are rows of the primary key's columns.
   Part lookup(std::vector<format::RowValue> keys) const;
 
@@ -78,7 +78,7 @@ class ScanParts {
   Result<columnar::BatchStream> read_changes(const tier::SourceBucket& bucket, model::Offset from) const;
   Result<columnar::BatchStream> open_merge(const tier::SourceBucket& bucket,
                                            const std::vector<columnar::Split>& splits, model::Offset from,
-                                           model::Offset* end, KeyShare share) const;
+                                           model::Offset* end, KeyShare share, bool state_has_rows) const;
   Result<columnar::BatchStream> open_halves(const tier::SourceBucket& bucket,
                                             const std::vector<columnar::Split>& splits, model::Offset from,
                                             model::Offset* end, KeyShare share) const;

@@ -6,11 +6,14 @@
 #include "client/table_keys.h"
 #include "query/lake_access.h"
 #include "query/pruning.h"
+#include "tier/bucket_plan.h"
+#include "tier/sighting.h"
 
 namespace strom::query {
 
 using client::Position;
 using columnar::Split;
+using model::LakeLineage;
 using model::Offset;
 using tier::SourceBucket;
 
@@ -47,7 +50,7 @@ class Planner {
         STROM_TRY(plan_log(name, partition));
       } else if (!partition.looked_up) {
         STROM_TRY(check_bucket_counts(name, partition));
-        plan_current_rows(partition);
+        STROM_TRY(plan_current_rows(partition));
       }
     }
     if (!merges()) STROM_TRY(plan_historical_log());
@@ -141,37 +144,108 @@ class Planner {
     return left == 0;
   }
 
-  bool servers_hold_everything() const {
-    if (table_.is_partitioned() || parts_.keeps_expired_rows()) return false;
-    return table_.has_primary_key() ||
-           std::ranges::all_of(partitions_.at("").buckets,
-                               [](const SourceBucket& bucket) { return bucket.start.value == 0; });
+  bool has_lake_only_rows() const {
+    if (!snapshot_) return false;
+    return model::has_lake_only_rows(snapshot_->node, table_.is_partitioned());
   }
 
-  Result<std::vector<Split>> read_splits() {
+  Result<bool> servers_hold_everything() const {
+    if (has_lake_only_rows() || parts_.keeps_expired_rows()) return false;
+    if (table_.is_partitioned() && (!snapshot_->has_names || !snapshot_->offsets_error.empty())) return false;
+    // The scan's own listing leaves out the partitions that it does not need.
+    std::map<model::TableBucket, SourceBucket> buckets;
+    for (SourceBucket& bucket : STROM_TRY(parts_.reader().buckets())) {
+      if (bucket.is_historical() ? bucket.end.value > 0 : !table_.has_primary_key() && bucket.start.value > 0)
+        return false;
+      buckets.emplace(bucket.id, std::move(bucket));
+    }
+    return std::ranges::all_of(snapshot_->offsets, [&](const auto& entry) {
+      const auto found = buckets.find(entry.first);
+      return found != buckets.end() && found->second.end >= entry.second;
+    });
+  }
+
+  // Sets `doubt` if the lake no longer descends from the registered snapshot, whose rows it returns.
+  Result<std::vector<Split>> read_splits(Status& doubt) {
+    if (!snapshot_->offsets_error.empty())
+      return Error{ErrorCode::kUnknownServerError, snapshot_->offsets_error};
     const Source& source = parts_.source();
     plan_->warehouse = STROM_TRY(tier::open_warehouse(source.runtime, table_, source.options));
-    plan_->lake = STROM_TRY(plan_->warehouse.catalog->open_table(table_));
-    STROM_TRY(plan_->lake->refresh());
-    return plan_->lake->plan(snapshot_->id, column_ranges(table_, request_.filter));
+    tier::SightedTable sighted = STROM_TRY(tier::sight_table(*plan_->warehouse.catalog, table_, false));
+    plan_->lake = std::move(sighted.lake);
+    lineage_ = model::judge_lineage(*snapshot_, *snapshot_, sighted.seen);
+    if (!model::is_sound(lineage_)) {
+      const auto after = STROM_TRY(usable_snapshot(parts_));
+      lineage_ = model::judge_lineage(*snapshot_, after.value_or(*snapshot_), sighted.seen);
+    }
+    // The table may have been altered since the scan began. Splits fail for a column that they cannot
+    // resolve.
+    if (plan_->lake != nullptr && !sighted.seen.damage.empty() && !is_current_schema())
+      sighted.seen.damage.clear();
+    doubt = model::check_lineage(lineage_, *snapshot_, sighted.seen);
+    const bool may_be_intact = lineage_ <= LakeLineage::kBehind && sighted.seen.damage.empty();
+    if (!may_be_intact) return doubt.error();
+    auto splits = tier::plan_registered(*plan_->lake, *snapshot_, column_ranges(table_, request_.filter));
+    return splits.ok() || doubt.ok() ? std::move(splits) : doubt.error();
+  }
+
+  bool is_current_schema() const {
+    const auto now = parts_.source().ask(
+        [this](client::Admin& admin, async::Deadline until) { return admin.table(table_.path, until); });
+    return !now.ok() || now->schema_id == table_.schema_id;
+  }
+
+  void warn(const std::string& text) const {
+    if (parts_.source().warn) parts_.source().warn(text);
+  }
+
+  // Succeeds if the scan can do without the lake.
+  Status fall_back(const Error& error) {
+    const model::LakeSnapshotEntry& entry = *snapshot_->node.latest();
+    const std::string reason =
+        fmt::format("cannot read snapshot {} of lake table {}: {}", entry.id, table_.path, error.message);
+    const auto latest = usable_snapshot(parts_);
+    if (latest.ok() && *latest && *(*latest)->node.latest() != entry)
+      return Error{ErrorCode::kLakeSnapshotNotExist, reason};
+    const bool may_be_ahead = lineage_ == LakeLineage::kAhead || lineage_ == LakeLineage::kDiverged;
+    if (may_be_ahead || !STROM_TRY(servers_hold_everything())) {
+      // kLakeSnapshotNotExist would make the scan try again.
+      return make_error(
+          error.code == ErrorCode::kLakeSnapshotNotExist ? ErrorCode::kInvalidTable : error.code,
+          "{}. Use --no-lake to read only what the servers hold", reason);
+    }
+    warn(reason + ". Reading all rows from the servers instead");
+    return {};
+  }
+
+  // A log that ends before the lake does may have reused offsets. The listing is older than the snapshot.
+  Status check_logs_reach_lake() const {
+    const auto is_short = [this](const SourceBucket& bucket) { return lake_end(bucket) > bucket.end; };
+    const auto has_short = [&](const auto& entry) {
+      return std::ranges::any_of(entry.second.buckets, is_short);
+    };
+    if (std::ranges::none_of(partitions_, has_short)) return {};
+    const auto wanted = [this](const std::string& name) { return partitions_.contains(name); };
+    for (const SourceBucket& bucket : STROM_TRY(parts_.reader().buckets(wanted))) {
+      if (!is_short(bucket)) continue;
+      return make_error(
+          ErrorCode::kLogOffsetOutOfRange,
+          "the lake has {} of {} up to offset {}, but its log ends at {}; {}, or use --no-lake to "
+          "read only what the servers hold",
+          tier::describe(bucket), table_.path, *lake_end(bucket), bucket.end,
+          model::lake_repair_advice(table_.path));
+    }
+    return {};
   }
 
   Status add_lake() {
     STROM_TRY(check_lake_access(parts_.source(), table_.path));
-    auto splits = read_splits();
-    if (!splits.ok()) {
-      const auto latest = usable_snapshot(parts_);
-      const bool replaced = latest.ok() && *latest && (*latest)->id != snapshot_->id;
-      const std::string reason = fmt::format("cannot read snapshot {} of lake table {}: {}", snapshot_->id,
-                                             table_.path, splits.error().message);
-      if (replaced) return Error{ErrorCode::kLakeSnapshotNotExist, reason};
-      if (!servers_hold_everything()) {
-        return make_error(splits.code(), "{}. Use --no-lake to read only what the servers hold", reason);
-      }
-      if (parts_.source().warn) parts_.source().warn(reason + ". Reading all rows from the servers instead");
-      return {};
-    }
-    plan_->snapshot = snapshot_->id;
+    Status doubt;
+    auto splits = read_splits(doubt);
+    if (!splits.ok()) return fall_back(splits.error());
+    if (lineage_ == LakeLineage::kBehind) warn(fmt::format("{}: {}", table_.path, doubt.error().message));
+    plan_->snapshot = snapshot_->node.latest()->id;
+    STROM_TRY(check_logs_reach_lake());
     for (Split& split : *splits) {
       const std::string name = STROM_TRY(tier::partition_name(table_, split.partition));
       if (table_.is_partitioned() && !wants_partition(name)) continue;
@@ -193,7 +267,7 @@ class Planner {
         name, table_.path, partition.bucket_count, partition.bucket_count == 1 ? "" : "s", in_lake);
   }
 
-  void plan_current_rows(PartitionContent& partition) {
+  Status plan_current_rows(PartitionContent& partition) {
     for (const SourceBucket& bucket : partition.buckets) {
       std::vector<Split>& splits = partition.splits[bucket.id.bucket.value];
       std::optional<Offset> tiered = lake_end(bucket);
@@ -202,16 +276,25 @@ class Planner {
       if (!tiered && parts_.keeps_expired_rows()) tiered = Offset(0);
       Offset& end = plan_->ends[bucket.id] = std::max(bucket.end, tiered.value_or(bucket.end));
       if (tiered && *tiered >= bucket.end) continue;
+      const bool state_suffices = !parts_.keeps_expired_rows() && (splits.empty() || !has_lake_only_rows());
       if (!tiered || *tiered < bucket.start) {
+        if (!state_suffices && !splits.empty()) {
+          return make_error(
+              ErrorCode::kLogOffsetOutOfRange,
+              "the changelog of {} of {} has a gap after the lake's rows; run `strom lake sync {}`, "
+              "or use --no-lake to read only what the servers hold",
+              tier::describe(bucket), table_.path, table_.path);
+        }
         if (bucket.end.value > 0) plan_->parts.push_back(parts_.state(bucket, &end));
       } else {
-        plan_->parts.push_back(parts_.merge(bucket, splits, *tiered, &end));
+        plan_->parts.push_back(parts_.merge(bucket, splits, *tiered, &end, state_suffices));
       }
       splits.clear();
     }
     for (auto& [bucket, splits] : partition.splits) {
       for (Split& split : splits) plan_->parts.push_back(parts_.split(std::move(split)));
     }
+    return {};
   }
 
   // Takes the splits of the partitions that only the lake has, in each bucket that has changes for them.
@@ -226,7 +309,7 @@ class Planner {
         std::ranges::move(std::exchange(partition.splits[bucket.id.bucket.value], {}),
                           std::back_inserter(splits));
       }
-      plan_->parts.push_back(parts_.merge(bucket, std::move(splits), tiered, &end));
+      plan_->parts.push_back(parts_.merge(bucket, std::move(splits), tiered, &end, false));
     }
   }
 
@@ -262,10 +345,15 @@ class Planner {
     const Position from = request_.from;
     LakeRowFilter filter{.buckets = request_.buckets};
     if (from.kind == Position::Kind::kEarliest) return filter;
+    // The lake may have earlier rows than a log that starts at offset 0: those of a dropped partition.
+    const bool has_earlier_rows = has_lake_only_rows() || table_.is_partitioned();
+    const bool counts_back = from.kind == Position::Kind::kOffset && from.value < 0;
     const auto on_server = [&](const SourceBucket& bucket) {
-      return firsts.at(bucket.id.bucket.value) >= bucket.start.value;
+      const int64_t first = firsts.at(bucket.id.bucket.value);
+      return first >= bucket.start.value && (first > 0 || !has_earlier_rows || counts_back);
     };
     if (!partition.buckets.empty() && std::ranges::all_of(partition.buckets, on_server)) return std::nullopt;
+    if (from.kind == Position::Kind::kOffset && from.value == 0) return filter;
     if (from.kind == Position::Kind::kTime) {
       filter.first_timestamp = from.value;
     } else if (from.value >= 0) {
@@ -338,7 +426,8 @@ class Planner {
   const model::TableInfo& table_;
   std::map<int32_t, std::optional<std::set<int32_t>>> candidates_;  // by bucket count
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
-  std::optional<model::LakeSnapshot> snapshot_;
+  std::optional<model::LakeRecord> snapshot_;
+  LakeLineage lineage_ = LakeLineage::kRegistered;
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
   PartitionContent historical_;
 };
@@ -351,25 +440,27 @@ Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, cons
   return Planner(parts).plan_after(previous);
 }
 
-Result<std::optional<model::LakeSnapshot>> usable_snapshot(const ScanParts& parts) {
+Result<std::optional<model::LakeRecord>> usable_snapshot(const ScanParts& parts) {
   const Source& source = parts.source();
   const model::TableInfo& table = parts.request().table;
   const bool changelog = table.has_primary_key() && parts.request().changelog;
   if (!source.use_lake || !table.properties.contains(model::kLakeEnabledKey) || changelog)
-    return std::optional<model::LakeSnapshot>();
+    return std::optional<model::LakeRecord>();
   client::LakeClient lake(source.connection);
-  auto snapshot = STROM_TRY(source.ask(
-      [&](client::Admin&, async::Deadline until) { return lake.readable_snapshot(table.path, until); }));
-  if (snapshot && !table.options.lake_enabled) {
-    if (source.warn)
-      source.warn(fmt::format("the lake of {} is disabled, so rows that are only in the lake are not read",
-                              table.path));
-    return std::optional<model::LakeSnapshot>();
+  model::LakeRecord record = STROM_TRY(
+      source.ask([&](client::Admin&, async::Deadline until) { return lake.readable_record(table, until); }));
+  if (table.options.lake_enabled && record.node.holds_writes) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "the lake of {} is ahead of the servers, as after a restore; {}, or use --no-lake to "
+                      "read only what the servers hold",
+                      table.path, model::lake_repair_advice(table.path));
   }
-  if (snapshot && snapshot->table != table.table_id) {
-    return make_error(ErrorCode::kTableNotExist, "table {} was recreated during the query", table.path);
-  }
-  return snapshot;
+  if (record.node.latest() == nullptr) return std::optional<model::LakeRecord>();
+  if (table.options.lake_enabled) return std::optional(std::move(record));
+  if (source.warn)
+    source.warn(fmt::format("the lake of {} is disabled, so rows that are only in the lake are not read",
+                            table.path));
+  return std::optional<model::LakeRecord>();
 }
 
 }  // namespace strom::query

@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "model/lake_snapshot.h"
+#include "model/lake_lineage.h"
 #include "query/scan_parts.h"
 #include "tier/warehouse.h"
 
@@ -28,7 +28,7 @@ Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts);
 // The records that were appended after `previous` was read, in new partitions too.
 Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, const ScanPlan& previous);
 
-// The snapshot that a scan would use now, if any.
-Result<std::optional<model::LakeSnapshot>> usable_snapshot(const ScanParts& parts);
+// The registration that a scan would use now, if any. It has a snapshot.
+Result<std::optional<model::LakeRecord>> usable_snapshot(const ScanParts& parts);
 
 }  // namespace strom::query

@@ -80,7 +80,7 @@ Result<Batch> UnionScan::pull(Cursor& cursor) {
 Status UnionScan::recover(const Error& error) {
   STROM_TRY(parts_->check_running());
   const auto latest = usable_snapshot(*parts_);
-  const bool replaced = latest.ok() && *latest && plan_->snapshot != (*latest)->id;
+  const bool replaced = latest.ok() && *latest && plan_->snapshot != (*latest)->node.latest()->id;
   if (!returned_rows_ && attempts_ < kMaxPlans &&
       (replaced || error.code == ErrorCode::kPartitionNotExists)) {
     return plan();

@@ -186,6 +186,13 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // The lake has had the rows before `end` since that time. Until the first call, no row expires.
   void set_lake_end(model::Offset end, model::Timestamp since);
   std::optional<model::Offset> lake_end() const { return lake_.end(); }
+  // Rows expire only up to an offset for which the lake was verified after they became due (LAKE-12). Returns
+  // the end of the segments that wait for that, and withdraws a clearance that is no longer needed.
+  std::optional<model::Offset> request_lake_clearance(model::Timestamp now);
+  void grant_lake_clearance(model::Offset end) { lake_cleared_ = end; }
+  // See LakeTableNode::holds_writes.
+  void hold_writes_for_lake(bool hold) { lake_holds_writes_ = hold; }
+  bool holds_writes_for_lake() const { return lake_holds_writes_; }
   // Nothing for other tables, and before set_lake_end(). May read one batch, for its timestamp.
   async::Task<Result<std::optional<LakeLag>>> lake_lag(model::Timestamp now);
   // The same without I/O: the age is 0 until lake_lag() has read that batch.
@@ -304,6 +311,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset min_retain_{0};       // of a primary-key table
   WriteTraffic writes_;
   LakeProgress lake_;
+  model::Offset lake_cleared_{0};
+  bool lake_holds_writes_ = false;
   model::Offset lake_floor_{0};  // the log's start, if the table was never tiered
   std::optional<std::pair<model::Offset, model::Timestamp>> oldest_untiered_;
   async::Instant sealed_until_;

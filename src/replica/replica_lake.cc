@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "format/log_batch.h"
+#include "model/lake_lineage.h"
 #include "replica/replica.h"
 
 namespace strom::replica {
@@ -41,6 +42,26 @@ Task<Result<std::optional<LakeLag>>> Replica::lake_lag(model::Timestamp now) {
   co_return last_lake_lag(now);
 }
 
+std::optional<Offset> Replica::request_lake_clearance(model::Timestamp now) {
+  if (closed_ || !table_->options.lake_enabled || !lake_.end() || *lake_.end() > log_->next_offset()) {
+    lake_cleared_ = Offset(0);
+    return std::nullopt;
+  }
+  remote::Retention rule = retention(now);
+  rule.lake_end = *lake_.end();
+  Offset due(0);
+  for (const log::SegmentInfo& segment : log_->segments()) {
+    if (segment.active || segment.end_offset > rule.keep_from) break;
+    if (rule.may_drop(segment.end_offset, segment.max_timestamp)) due = segment.end_offset;
+  }
+  if (const auto& remote = tiers_.last_remote(); remote != nullptr && is_leader()) {
+    if (const size_t expired = rule.expired_count(remote->manifest); expired > 0)
+      due = std::max(due, remote->manifest.segments[expired - 1].logical_end);
+  }
+  lake_cleared_ = std::min(lake_cleared_, due);
+  return due > lake_cleared_ ? std::optional(due) : std::nullopt;
+}
+
 bool Replica::seal_for(async::Duration duration) {
   const std::optional<LakeLag> lag = last_lake_lag(model::Timestamp(0));
   const bool is_tiered = is_leader() && running_writes_ == 0 && lag && lag->lake_end >= log_->next_offset();
@@ -49,6 +70,11 @@ bool Replica::seal_for(async::Duration duration) {
 }
 
 Status Replica::check_not_sealed() const {
+  if (table_->options.lake_enabled && (lake_holds_writes_ || lake_.end() > log_->next_offset())) {
+    return make_error(ErrorCode::kInvalidTable,
+                      "{} refuses writes because its lake is ahead of its log, as after a restore; {}", path_,
+                      model::lake_repair_advice(path_.path));
+  }
   if (sealed_until_ == async::Instant() || loop_.now() >= sealed_until_) return {};
   return make_error(ErrorCode::kNotLeaderOrFollower, "partition {} has expired and is being dropped", path_);
 }

@@ -23,7 +23,7 @@ remote::Retention Replica::retention(model::Timestamp now) const {
                               .keep_from = keep_from,
                               .tiered = tiers_.uploads()};
   if (!options.lake_enabled) return retention;
-  retention.lake_end = lake_.end().value_or(Offset(0));
+  retention.lake_end = std::min(lake_.end().value_or(Offset(0)), lake_cleared_);
   if (options.lake_release_log_after)
     retention.released = lake_.released(now, *options.lake_release_log_after);
   return retention;

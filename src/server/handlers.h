@@ -75,6 +75,8 @@ void serve_get_lake_snapshot(rpc::Dispatcher& dispatcher, Services& services);
 void serve_notify_lake_table_offset(rpc::Dispatcher& dispatcher, Services& services);
 void serve_lake_tiering_heartbeat(rpc::Dispatcher& dispatcher, Services& services);
 void serve_commit_lake_snapshot(rpc::Dispatcher& dispatcher, Services& services);
+void serve_lake_record(rpc::Dispatcher& dispatcher, Services& services);
+void serve_lake_verification(rpc::Dispatcher& dispatcher, Services& services);
 void serve_lake_status(rpc::Dispatcher& dispatcher, Services& services);
 
 // All of the above, by role.

@@ -2,6 +2,7 @@
 
 #include "base/data_dirs.h"
 #include "base/logging.h"
+#include "coordinator/lake/lake.h"
 #include "metastore/follow.h"
 #include "metastore/lasting.h"
 #include "model/local_paths.h"
@@ -252,7 +253,13 @@ Task<Status> Server::start_roles() {
         STROM_CO_TRY(TestPort::open(home, tablet_ != nullptr ? &tablet_->kv_snapshots() : nullptr, port));
     test_port_->start();
   }
-  if (roles_.both()) accept();
+  if (roles_.both()) {
+    // After a restore, no write may take an offset that the lake already covers.
+    constexpr auto kLakeCheckPatience = std::chrono::seconds(5);
+    if (const auto lake = home_->lake)
+      co_await lake->verifier().await_first_pass(async::Deadline::after(home.loop(), kLakeCheckPatience));
+    accept();
+  }
   co_return Status();
 }
 

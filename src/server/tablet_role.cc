@@ -138,7 +138,7 @@ Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const Se
 void TabletRole::start_work(const Services& home, rpc::Channel& coordinator, const Options& options) {
   coordinator_ = &coordinator;
   maintenance_ = std::make_unique<Maintenance>(home, *directories_, *stores_, options, metrics_);
-  maintenance_->start([this] { inventory_->persist_in_background(); });
+  maintenance_->start(coordinator, [this] { inventory_->persist_in_background(); });
   kv_snapshots_ = std::make_unique<KvSnapshots>(
       home, coordinator, options,
       metrics_.scope("fluss_tabletserver", {{"server_id", fmt::format("{}", home.facts().server)}}));

@@ -1,9 +1,12 @@
 #include "tier/bucket_copy.h"
 
+#include <algorithm>
+
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
 
 #include "tier/historical_rows.h"
+#include "tier/lake_rows.h"
 
 namespace strom::tier {
 
@@ -24,48 +27,26 @@ Result<std::vector<format::Value>> partition_of(const model::TableInfo& table,
   return values;
 }
 
-// Collects batches into chunks, and opens the bucket's writer at the first.
-class ChunkWriter {
- public:
-  ChunkWriter(const BucketCopy& copy, const BucketPlan& plan)
-      : copy_(copy), plan_(plan), limit_(copy.table.has_primary_key() ? copy.chunk_bytes : kLogChunkBytes) {}
-
-  Status add(Batch batch) {
-    bytes_ += columnar::memory_of(*batch);
-    batches_.push_back(std::move(batch));
-    return bytes_ >= limit_ ? flush() : Status();
+// The changelog has a gap, so it does not tell which keys were deleted. Every row that the KV store must have
+// is therefore deleted first, and comes back if it does. The other rows stay.
+Result<StateExpectation> delete_expected_rows(const BucketCopy& copy, const BucketPlan& plan,
+                                              const std::vector<columnar::Split>& in_lake,
+                                              ChunkWriter& chunks) {
+  const StateExpectation expectation(copy.table, STROM_TRY(has_offsets(in_lake)), plan.from.value,
+                                     copy.clock.wall_ms());
+  for (const columnar::Split& split : in_lake) {
+    if (split.bucket != plan.source.id.bucket.value) continue;
+    STROM_TRY(read_lake_rows(copy.table, split, [&](const Batch& rows) -> Status {
+      if (copy.cancelled) return make_error(ErrorCode::kFencedTieringEpoch, "the round was cancelled");
+      const RowPlaces places(*rows);
+      const auto is_expected = [&](size_t row) {
+        return expectation.expects(places.offsets[row], places.timestamps[row]);
+      };
+      return chunks.add(STROM_TRY(as_deletes(STROM_TRY(rows_where(rows, is_expected)))));
+    }));
   }
-
-  Status finish(std::optional<std::vector<format::Value>> partition) {
-    STROM_TRY(flush());
-    if (writer_ == nullptr && plan_.mode == columnar::WriteMode::kReplace && partition)
-      STROM_TRY(open(*std::move(partition)));
-    return writer_ == nullptr ? Status() : writer_->finish();
-  }
-
- private:
-  Status open(std::vector<format::Value> partition) {
-    writer_ = STROM_TRY(copy_.transaction.write_bucket(
-        {std::move(partition), plan_.source.id.bucket.value, plan_.source.bucket_count}, plan_.mode));
-    return {};
-  }
-
-  Status flush() {
-    if (batches_.empty()) return {};
-    const Batch chunk = STROM_TRY(columnar::concatenate(batches_));
-    batches_.clear();
-    bytes_ = 0;
-    if (writer_ == nullptr) STROM_TRY(open(STROM_TRY(partition_of(copy_.table, *chunk))));
-    return writer_->write(chunk);
-  }
-
-  const BucketCopy& copy_;
-  const BucketPlan& plan_;
-  const size_t limit_;
-  std::vector<Batch> batches_;
-  size_t bytes_ = 0;
-  std::unique_ptr<columnar::BucketWriter> writer_;
-};
+  return expectation;
+}
 
 model::Offset offset_after(const arrow::RecordBatch& changes) {
   const format::Value last =
@@ -75,16 +56,54 @@ model::Offset offset_after(const arrow::RecordBatch& changes) {
 
 }  // namespace
 
+ChunkWriter::ChunkWriter(const model::TableInfo& table, columnar::Transaction& transaction,
+                         columnar::LakeBucket bucket, columnar::WriteMode mode, size_t chunk_bytes)
+    : table_(table),
+      transaction_(transaction),
+      bucket_(std::move(bucket)),
+      mode_(mode),
+      limit_(table.has_primary_key() ? chunk_bytes : std::min(chunk_bytes, kLogChunkBytes)) {}
+
+Status ChunkWriter::add(Batch batch) {
+  if (batch->num_rows() == 0) return {};
+  bytes_ += columnar::memory_of(*batch);
+  batches_.push_back(std::move(batch));
+  return bytes_ >= limit_ ? flush() : Status();
+}
+
+Status ChunkWriter::finish() {
+  STROM_TRY(flush());
+  return writer_ == nullptr ? Status() : writer_->finish();
+}
+
+Status ChunkWriter::flush() {
+  if (batches_.empty()) return {};
+  const Batch chunk = STROM_TRY(columnar::concatenate(batches_));
+  batches_.clear();
+  bytes_ = 0;
+  if (writer_ == nullptr) {
+    bucket_.partition = STROM_TRY(partition_of(table_, *chunk));
+    writer_ = STROM_TRY(transaction_.write_bucket(bucket_, mode_));
+  }
+  return writer_->write(chunk);
+}
+
 Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
-                           std::optional<std::vector<format::Value>> partition) {
+                           const std::vector<columnar::Split>& in_lake) {
+  using enum columnar::WriteMode;
   if (plan.source.is_historical()) return copy_historical_bucket(copy, plan);
-  const bool from_log = plan.mode == columnar::WriteMode::kChanges;
+  ChunkWriter chunks(copy.table, copy.transaction,
+                     {{}, plan.source.id.bucket.value, plan.source.bucket_count},
+                     plan.mode == kBackfill ? kBackfill : kChanges, copy.chunk_bytes);
+  std::optional<StateExpectation> expectation;
+  if (plan.mode == kReplace)
+    expectation.emplace(STROM_TRY(delete_expected_rows(copy, plan, in_lake, chunks)));
+  const bool from_log = plan.mode == kChanges;
   BucketState source =
       from_log ? BucketState{plan.source.end,
                              STROM_TRY(copy.reader.read_log(plan.source, plan.from, plan.source.end))}
                : STROM_TRY(copy.reader.read_state(plan.source));
   Copied copied{.reached = source.offset};
-  ChunkWriter chunks(copy, plan);
   while (const Batch batch = STROM_TRY(source.rows())) {
     if (copy.cancelled) return make_error(ErrorCode::kFencedTieringEpoch, "the round was cancelled");
     if (batch->num_rows() == 0) continue;
@@ -96,7 +115,8 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
       break;
     }
   }
-  STROM_TRY(chunks.finish(std::move(partition)));
+  if (expectation) STROM_TRY(expectation->check_still_valid(copy.clock.wall_ms()));
+  STROM_TRY(chunks.finish());
   return copied;
 }
 

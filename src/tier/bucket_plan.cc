@@ -1,5 +1,6 @@
 #include "tier/bucket_plan.h"
 
+#include "model/lake_lineage.h"
 #include "model/names.h"
 
 namespace strom::tier {
@@ -15,11 +16,9 @@ Result<std::optional<BucketPlan>> plan_bucket(const model::TableInfo& table, con
   const model::Offset from = tiered.value_or(model::Offset(0));
   if (from == source.end) return std::optional<BucketPlan>();
   if (from > source.end) {
-    return make_error(
-        ErrorCode::kLogOffsetOutOfRange,
-        "the lake has {} up to offset {}, but its log ends at {}, so the log lost records; restore "
-        "it, or copy the lake table's rows into a new table",
-        describe(source), from, source.end);
+    return make_error(ErrorCode::kLogOffsetOutOfRange,
+                      "the lake has {} up to offset {}, but its log ends at {}, so the log lost records; {}",
+                      describe(source), from, source.end, model::lake_repair_advice(table.path));
   }
   if (from >= source.start) return std::optional(BucketPlan{source, WriteMode::kChanges, from});
   if (table.has_primary_key() && !source.is_historical()) {
@@ -29,9 +28,10 @@ Result<std::optional<BucketPlan>> plan_bucket(const model::TableInfo& table, con
   if (tiered && (accepted == nullptr || !model::equal_ignoring_case(*accepted, "true"))) {
     return make_error(
         ErrorCode::kLogOffsetOutOfRange,
-        "offsets {} to {} of {} were deleted before they were tiered; to go on without them, set the "
-        "table property {}=true",
-        from, source.start.value - 1, describe(source), kAcceptGapsKey);
+        "offsets {} to {} of {} were deleted before they were tiered; to go on without them, {}, "
+        "or set the table property {}=true",
+        from, source.start.value - 1, describe(source), model::lake_repair_advice(table.path),
+        kAcceptGapsKey);
   }
   return std::optional(BucketPlan{source, WriteMode::kChanges, source.start});
 }

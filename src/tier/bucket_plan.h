@@ -14,8 +14,9 @@ inline constexpr std::string_view kAcceptGapsKey = "strom.lake.accept-gaps";
 
 struct BucketPlan {
   SourceBucket source;
-  columnar::WriteMode mode = columnar::WriteMode::kChanges;  // the other modes read the KV state
-  model::Offset from;                                        // kChanges: up to source.end
+  // The other modes read the KV state. kReplace stands for deleting the keys that it no longer has.
+  columnar::WriteMode mode = columnar::WriteMode::kChanges;
+  model::Offset from;  // kChanges: up to source.end
 };
 
 // nullopt if the lake is up to date. `tiered` is the first offset that the lake lacks, if the bucket was ever

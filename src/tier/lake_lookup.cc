@@ -12,6 +12,7 @@
 #include "format/arrow/reader.h"
 #include "format/kv_batch.h"
 #include "format/row/row_codec.h"
+#include "tier/sighting.h"
 #include "tier/table_reader.h"
 
 namespace strom::tier {
@@ -119,18 +120,29 @@ class KeyFinder {
   std::map<Buffer, std::optional<Buffer>> rows_;  // by key
 };
 
+// The node was read before the request, so any later commit of the table counts. Lookups need Paimon, whose
+// snapshot IDs are ordered.
+Status check_not_behind(columnar::LakeTable& lake, const model::TableInfo& table,
+                        const model::LakeTableNode& node) {
+  const model::LakeRecord record{table.path, table.table_id,
+                                 model::lake_owner("", table.table_id, table.created), node};
+  const model::LakeSighting seen = sighting_of(lake);
+  model::LakeLineage lineage = model::judge_lineage(record, record, seen);
+  const bool is_later = lineage == model::LakeLineage::kAhead
+                            ? model::offsets_file_number(seen.offsets_path) > node.prepared_count
+                            : lineage == model::LakeLineage::kDiverged && seen.snapshot > node.latest()->id;
+  if (is_later && !node.holds_writes) lineage = model::LakeLineage::kInterrupted;
+  const Status checked = model::check_lineage(lineage, record, seen);
+  return checked.ok() ? checked : Error{ErrorCode::kInvalidTable, checked.error().message};
+}
+
 }  // namespace
 
 Result<std::vector<std::optional<Buffer>>> look_up_in_lake(columnar::LakeTable& lake,
                                                            const model::TableInfo& table,
                                                            const KeyLookup& lookup) {
   const std::optional<lake::TieringSnapshot> newest = STROM_TRY(lake.refresh());
-  if ((newest ? newest->id : -1) < lookup.registered_snapshot) {
-    return make_error(
-        ErrorCode::kInvalidTable,
-        "the lake table lacks the registered snapshot {}; check that all servers use one warehouse",
-        lookup.registered_snapshot);
-  }
+  STROM_TRY(check_not_behind(lake, table, lookup.registered));
   KeyFinder finder(table, lookup, STROM_TRY(client::primary_key_encoder(table, table.schema.row_type())));
   if (newest && !lookup.keys.empty()) STROM_TRY(finder.read(lake, newest->id));
   return finder.rows();

@@ -6,18 +6,19 @@
 #include <vector>
 
 #include "columnar/lake_table.h"
+#include "model/lake_table_node.h"
 
 namespace strom::tier {
 
 struct KeyLookup {
   std::string partition;  // its name
   int32_t bucket = 0;
-  int64_t registered_snapshot = -1;  // negative: the table was never tiered
-  std::vector<Buffer> keys = {};     // as clients encode them
+  model::LakeTableNode registered = {};
+  std::vector<Buffer> keys = {};  // as clients encode them
 };
 
 // A format::KvValue in the schema of `table` for each key that the newest tiering snapshot has. kInvalidTable
-// if that snapshot is older than the registered one, or if the partition has another bucket count.
+// unless that snapshot is the registered one or a later one, or if the partition has another bucket count.
 Result<std::vector<std::optional<Buffer>>> look_up_in_lake(columnar::LakeTable& lake,
                                                            const model::TableInfo& table,
                                                            const KeyLookup& lookup);

@@ -5,6 +5,9 @@
 
 #include "model/lake_path.h"
 #include "tier/bucket_copy.h"
+#include "tier/lake_rows.h"
+#include "tier/repair/comparison.h"
+#include "tier/sighting.h"
 
 namespace strom::tier {
 
@@ -49,6 +52,17 @@ Result<Warehouse*> TieringResources::warehouse_of(const model::TableInfo& table)
   return &warehouses_.try_emplace(identity, std::move(opened)).first->second;
 }
 
+bool TieringResources::is_first_comparison(model::TableId table, int64_t snapshot) {
+  const std::scoped_lock lock(mutex_);
+  const auto [entry, added] = compared_.try_emplace(table, snapshot);
+  return added || std::exchange(entry->second, snapshot) != snapshot;
+}
+
+void TieringResources::forget_comparison(model::TableId table) {
+  const std::scoped_lock lock(mutex_);
+  compared_.erase(table);
+}
+
 // The first cleanup comes at a random time of the day, so that it also happens to tables that are reopened
 // often.
 LakeTiering::LakeTiering(TieringResources& resources, model::TableInfo table)
@@ -71,20 +85,54 @@ std::function<bool()> LakeTiering::timer() const {
   };
 }
 
-Task<Result<std::optional<lake::TieringSnapshot>>> LakeTiering::refresh() {
-  return blocking([this]() -> Result<std::optional<lake::TieringSnapshot>> {
-    if (lake_ == nullptr) {
-      columnar::Catalog& catalog = *STROM_TRY(resources_.warehouse_of(table_))->catalog;
-      // LAKE-10: completes an ALTER that did not reach the lake table.
-      STROM_TRY(catalog.evolve_table(model::lake_path(table_.path, table_.properties),
-                                     {.table = lake::table_identity(table_.table_id, table_.created),
-                                      .schema_id = table_.schema_id,
-                                      .descriptor = table_.descriptor()}));
-      lake_ = STROM_TRY(catalog.open_table(table_));
-    }
-    base_ = STROM_TRY(lake_->refresh());
-    return base_;
+Status LakeTiering::open() {
+  columnar::Catalog& catalog = *STROM_TRY(resources_.warehouse_of(table_))->catalog;
+  // LAKE-10: completes an ALTER that did not reach the lake table.
+  STROM_TRY(catalog.evolve_table(model::lake_path(table_.path, table_.properties),
+                                 evolution_of(table_, lake::Evolution::Mode::kFollow)));
+  lake_ = STROM_TRY(catalog.open_table(table_));
+  return {};
+}
+
+Task<Result<model::LakeSighting>> LakeTiering::refresh(std::string owner) {
+  return blocking([this, owner = std::move(owner)]() -> Result<model::LakeSighting> {
+    const Status opened = lake_ == nullptr ? open() : Status();
+    const Result<std::optional<lake::TieringSnapshot>> newest =
+        opened.ok() ? lake_->refresh() : opened.error();
+    if (newest.code() == ErrorCode::kTableNotExist)
+      return model::LakeSighting{.damage = newest.error().message};
+    if (!newest.ok()) return newest.error();
+    lake_->set_owner(owner);
+    const bool is_of_other_table = *newest && !(*newest)->owner.empty() && (*newest)->owner != owner;
+    if (is_of_other_table && STROM_TRY(lake_->discard_stale_commit())) STROM_TRY(lake_->refresh());
+    return sighting_of(*lake_);
   });
+}
+
+Task<Result<bool>> LakeTiering::has_rows_of(model::LakeRecord record) {
+  return blocking([this, record = std::move(record)]() -> Result<bool> {
+    if (!resources_.is_first_comparison(table_.table_id, lake_->head().current.value_or(0))) return false;
+    BadRows bad_rows(table_);
+    const auto found = compare_with_lake(
+        {table_, record, model::LakeLineage::kUnproven, lake_.get(), reader_, resources_.runtime().clock(),
+         bad_rows, [this] {
+           return cancelled_ ? Error{ErrorCode::kFencedTieringEpoch, "the round was cancelled"} : Status();
+         }});
+    if (!found.ok() || found->is_complete()) resources_.forget_comparison(table_.table_id);
+    return found.ok() ? Result(found->is_complete()) : found.error();
+  });
+}
+
+// The column map is stored before any row, so that other engines' column changes cannot go unnoticed.
+Status LakeTiering::claim(const std::string& owner) {
+  const lake::LakeHead before = lake_->head();
+  if (is_claimed_ && before.owner == owner) return {};
+  columnar::Catalog& catalog = *STROM_TRY(resources_.warehouse_of(table_))->catalog;
+  STROM_TRY(catalog.evolve_table(model::lake_path(table_.path, table_.properties),
+                                 evolution_of(table_, lake::Evolution::Mode::kClaim, owner)));
+  is_claimed_ = true;
+  if (STROM_TRY(lake_->refresh()) == before.tiering && lake_->head().current == before.current) return {};
+  return make_error(ErrorCode::kFencedTieringEpoch, "the lake table changed during the round");
 }
 
 // In random order, so that rounds that end early favour no bucket.
@@ -100,24 +148,31 @@ Result<std::vector<BucketPlan>> LakeTiering::plan(const model::LakeOffsets& tier
   return plans;
 }
 
-Result<LakeTiering::Partitions> LakeTiering::partitions_to_replace(const std::vector<BucketPlan>& plans) {
-  Partitions partitions;
-  const auto replaces = [](const BucketPlan& plan) { return plan.mode == columnar::WriteMode::kReplace; };
-  if (!base_ || std::ranges::none_of(plans, replaces)) return partitions;
-  for (columnar::Split& split : STROM_TRY(lake_->plan(base_->id, {}))) {
-    std::string name = STROM_TRY(partition_name(table_, split.partition));
-    partitions.try_emplace(std::move(name), std::move(split.partition));
+Result<LakeTiering::Partitions> LakeTiering::partitions_to_replace(const model::LakeRecord& record,
+                                                                   const std::vector<BucketPlan>& plans) {
+  const auto replaced = std::ranges::find(plans, columnar::WriteMode::kReplace, &BucketPlan::mode);
+  const std::optional<int64_t> current = lake_->head().current;
+  if (!current || replaced == plans.end()) return Partitions();
+  if (model::has_lake_only_rows(record.node, table_.is_partitioned()) || record.losses.value_or(0) != 0) {
+    return make_error(
+        ErrorCode::kLogOffsetOutOfRange,
+        "the changelog of {} has a gap, and a key that only the lake has may or may not have been "
+        "deleted in it; {}",
+        describe(replaced->source), model::lake_repair_advice(table_.path));
   }
-  return partitions;
+  return splits_by_partition(table_, STROM_TRY(lake_->plan(*current, {})));
 }
 
 // At most one bucket per thread is queued at a time, so that tables take turns.
-Result<lake::Written> LakeTiering::copy(const std::vector<BucketPlan>& plans) {
+Result<lake::Written> LakeTiering::copy(const model::LakeRecord& record,
+                                        const std::vector<BucketPlan>& plans) {
   const size_t threads = resources_.limits().threads;
   const size_t chunk_bytes =
       std::min(resources_.limits().memory_bytes / threads / kCopiesOfChunk, kLargestChunkBytes);
-  const BucketCopy copy{table_, reader_, *transaction_, chunk_bytes, timer(), cancelled_};
-  const Partitions partitions = STROM_TRY(partitions_to_replace(plans));
+  const BucketCopy copy{table_,      reader_, *transaction_, resources_.runtime().clock(),
+                        chunk_bytes, timer(), cancelled_};
+  const Partitions partitions = STROM_TRY(partitions_to_replace(record, plans));
+  const std::vector<columnar::Split> none;
   std::vector<std::optional<Result<Copied>>> results(plans.size());
   std::atomic<bool> failed = false;
   const auto slots = std::make_shared<std::counting_semaphore<>>(static_cast<ptrdiff_t>(threads));
@@ -126,19 +181,21 @@ Result<lake::Written> LakeTiering::copy(const std::vector<BucketPlan>& plans) {
     slots->acquire();
     resources_.data_threads().submit([&, i, slots] {
       const auto known = partitions.find(plans[i].source.partition.value_or(""));
-      results[i] = copy_bucket(copy, plans[i],
-                               known == partitions.end() ? std::nullopt : std::optional(known->second));
+      results[i] = copy_bucket(copy, plans[i], known == partitions.end() ? none : known->second);
       if (!results[i]->ok()) failed = true;
       slots->release();
     });
   }
   for (size_t i = 0; i < threads; ++i) slots->acquire();
-  lake::Written written;
+  lake::Written written{.commits = true};
   for (size_t i = 0; i < plans.size(); ++i) {
     const SourceBucket& source = plans[i].source;
     const std::optional<Result<Copied>>& result = results[i];
-    if (result && !result->ok())
-      return make_error(result->code(), "{}: {}", describe(source), result->error().message);
+    if (result && !result->ok()) {
+      const bool is_bad_row = result->code() == ErrorCode::kCorruptRecord;
+      return make_error(result->code(), "{}: {}{}", describe(source), result->error().message,
+                        is_bad_row ? "; " + model::lake_repair_advice(table_.path) : "");
+    }
     written.more = written.more || !result || (*result)->reached < source.end;
     if (!result) continue;
     written.offsets[source.id] = (*result)->reached;
@@ -147,20 +204,24 @@ Result<lake::Written> LakeTiering::copy(const std::vector<BucketPlan>& plans) {
   return written;
 }
 
-Task<Result<lake::Written>> LakeTiering::write(model::LakeOffsets tiered) {
-  return blocking([this, tiered = std::move(tiered)]() -> Result<lake::Written> {
-    const std::vector<BucketPlan> plans = STROM_TRY(plan(tiered));
-    if (plans.empty() && !STROM_TRY(lake_->evolved_since_snapshot())) return lake::Written();
+Task<Result<lake::Written>> LakeTiering::write(model::LakeRecord record, bool always) {
+  return blocking([this, record = std::move(record), always]() -> Result<lake::Written> {
+    const std::vector<BucketPlan> plans = STROM_TRY(plan(record.offsets));
+    // An empty lake table belongs to nobody until somebody has rows for it.
+    if (!plans.empty() || lake_->head().has_snapshots) STROM_TRY(claim(record.owner));
+    if (plans.empty() && !always && !STROM_TRY(lake_->evolved_since_snapshot())) return lake::Written();
     transaction_ = STROM_TRY(lake_->begin());
-    if (plans.empty()) return lake::Written{.offsets = tiered};
-    return copy(plans);
+    return copy(record, plans);
   });
 }
 
 // On a round's thread: a long compaction must not hold up the copies of other tables.
 Task<Result<bool>> LakeTiering::compact() {
   return blocking([this]() -> Result<bool> {
+    const std::optional<lake::TieringSnapshot> base = lake_->head().tiering;
+    if (compacted_ == base) return false;
     transaction_ = STROM_TRY(lake_->compact(timer()));
+    if (transaction_ == nullptr) compacted_ = base;
     return transaction_ != nullptr;
   });
 }
@@ -184,8 +245,7 @@ Task<void> LakeTiering::abort() {
 Task<Status> LakeTiering::clean_up(int64_t registered) {
   return blocking([this, registered]() -> Status {
     if (cancelled_) return {};
-    if (pinned_ != registered) STROM_TRY(lake_->pin(registered));
-    pinned_ = registered;
+    STROM_TRY(lake_->pin(registered));
     if (!table_.options.lake_auto_expire_snapshot) return {};
     STROM_TRY(lake_->expire(registered));
     const int64_t now = resources_.runtime().clock().wall_ms();

@@ -27,6 +27,10 @@ class TieringResources {
                    TieringLimits limits);
   // Tables with the same catalog options share a warehouse. Any thread except a loop.
   Result<Warehouse*> warehouse_of(const model::TableInfo& table);
+  // Whether this snapshot of the table is compared for the first time. A comparison reads the whole table,
+  // and its outcome does not change. Any thread.
+  bool is_first_comparison(model::TableId table, int64_t snapshot);
+  void forget_comparison(model::TableId table);
 
   async::Runtime& runtime() { return runtime_; }
   client::Connection& connection() { return connection_; }
@@ -41,6 +45,7 @@ class TieringResources {
   const TieringLimits limits_;
   std::mutex mutex_;
   std::map<std::string, Warehouse> warehouses_;
+  std::map<model::TableId, int64_t> compared_;
   async::ThreadWorker data_threads_;
   async::ThreadWorker round_threads_;
 };
@@ -49,8 +54,9 @@ class LakeTiering final : public lake::TableTiering {
  public:
   LakeTiering(TieringResources& resources, model::TableInfo table);
 
-  async::Task<Result<std::optional<lake::TieringSnapshot>>> refresh() override;
-  async::Task<Result<lake::Written>> write(model::LakeOffsets tiered) override;
+  async::Task<Result<model::LakeSighting>> refresh(std::string owner) override;
+  async::Task<Result<bool>> has_rows_of(model::LakeRecord record) override;
+  async::Task<Result<lake::Written>> write(model::LakeRecord record, bool always) override;
   async::Task<Result<bool>> compact() override;
   async::Task<Result<int64_t>> commit(std::string offsets_path) override;
   async::Task<void> abort() override;
@@ -58,21 +64,24 @@ class LakeTiering final : public lake::TableTiering {
   void cancel() override { cancelled_ = true; }
 
  private:
-  using Partitions = std::map<std::string, std::vector<format::Value>>;  // by name
+  using Partitions = std::map<std::string, std::vector<columnar::Split>>;  // by name
   template <class F>
   auto blocking(F work);
   std::function<bool()> timer() const;
   Result<std::vector<BucketPlan>> plan(const model::LakeOffsets& tiered);
-  Result<Partitions> partitions_to_replace(const std::vector<BucketPlan>& plans);
-  Result<lake::Written> copy(const std::vector<BucketPlan>& plans);
+  Status open();
+  Status claim(const std::string& owner);
+  Result<Partitions> partitions_to_replace(const model::LakeRecord& record,
+                                           const std::vector<BucketPlan>& plans);
+  Result<lake::Written> copy(const model::LakeRecord& record, const std::vector<BucketPlan>& plans);
 
   TieringResources& resources_;
   const model::TableInfo table_;
   const TableReader reader_;
   std::unique_ptr<columnar::LakeTable> lake_;
   std::unique_ptr<columnar::Transaction> transaction_;
-  std::optional<lake::TieringSnapshot> base_;
-  std::optional<int64_t> pinned_;
+  bool is_claimed_ = false;
+  std::optional<lake::TieringSnapshot> compacted_;  // the policy found nothing to do in it
   int64_t next_orphan_cleanup_ms_;
   std::atomic<bool> cancelled_ = false;
 };

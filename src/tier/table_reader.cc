@@ -165,7 +165,8 @@ Result<std::vector<SourceBucket>> TableReader::buckets(
 }
 
 Result<columnar::BatchStream> TableReader::read_log(const SourceBucket& bucket, model::Offset from,
-                                                    std::optional<model::Offset> to) const {
+                                                    std::optional<model::Offset> to,
+                                                    Undecodable undecodable) const {
   async::EventLoop& loop = connection_.loop();
   client::ScanOptions options{.columns = names_of(columns_),
                               .follow = !to.has_value(),
@@ -180,9 +181,15 @@ Result<columnar::BatchStream> TableReader::read_log(const SourceBucket& bucket, 
   }));
   return stream_of(
       std::make_unique<ScannerHandle<client::LogScanner, client::LogRows>>(loop, std::move(scanner)), {},
-      schema_, [columns = columns_, schema = schema_](const client::LogRows& rows) -> Result<Batch> {
+      schema_,
+      [columns = columns_, schema = schema_,
+       undecodable = std::move(undecodable)](const client::LogRows& rows) -> Result<Batch> {
         auto batch = decode_log_rows(rows, columns, schema);
         if (batch.ok()) return batch;
+        if (undecodable) {
+          STROM_TRY(undecodable(rows, batch.error()));
+          return columnar::from_arrow(arrow::RecordBatch::MakeEmpty(schema));
+        }
         return make_error(batch.code(), "cannot decode the batch at offset {}: {}", rows.first_offset(),
                           batch.error().message);
       });

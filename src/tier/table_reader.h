@@ -2,6 +2,7 @@
 // block; any thread except the connection's loop, several at a time.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +12,10 @@
 #include "columnar/batch.h"
 #include "model/partition.h"
 #include "model/table_info.h"
+
+namespace strom::client {
+class LogRows;
+}  // namespace strom::client
 
 namespace strom::tier {
 
@@ -44,8 +49,10 @@ class TableReader {
   Result<std::vector<SourceBucket>> buckets(const std::function<bool(const std::string&)>& wanted = {}) const;
   // The records in [from, to); with `to` nullopt, the stream follows the log and yields an empty batch while
   // it is idle. kLogOffsetOutOfRange if records are no longer there.
+  // A batch that cannot be decoded fails the stream, or is skipped if `undecodable` accepts it.
+  using Undecodable = std::function<Status(const client::LogRows&, const Error&)>;
   Result<columnar::BatchStream> read_log(const SourceBucket& bucket, model::Offset from,
-                                         std::optional<model::Offset> to) const;
+                                         std::optional<model::Offset> to, Undecodable undecodable = {}) const;
   Result<BucketState> read_state(const SourceBucket& bucket) const;
 
  private:

@@ -27,6 +27,8 @@ with open(f"{{home}}/{{sys.argv[1]}}.jsonl", "a") as calls:
 if sys.argv[1] == "tier":
     print("2030-01-01T00:00:00.000Z info tier hello from the worker", file=sys.stderr, flush=True)
     sys.stdin.read()
+elif sys.argv[1] == "inspect":
+    print(open(f"{{home}}/inspection").read())
 else:
     response = open(f"{{home}}/response").read()
     print(response) if response.startswith("{{") else exec(response)
@@ -42,6 +44,12 @@ class FakeLake:
         self.executable.chmod(0o755)
         self.options = {"strom.lake.executable": str(self.executable)}
         self.respond('{"error_code": 0}')
+        self.inspect_as({"error_code": 0})
+
+    def inspect_as(self, response):
+        """Without a sighting, the lake counts as verified."""
+        (self.home / "inspection.new").write_text(json.dumps(response))
+        (self.home / "inspection.new").replace(self.home / "inspection")
 
     def respond(self, response):
         (self.home / "response").write_text(response)

@@ -97,6 +97,9 @@ def requests(table):
         "STROM_GET_REPLICA_STATUS": Request(blob(1, bucket) + number(2, True), bool),
         "STROM_LAKE_STATUS": Request(path),
         "STROM_LAKE_SYNC": Request(path),
+        "STROM_LAKE_RECORD": Request(path),
+        "STROM_LAKE_VERIFY": Request(path + number(2, 0)),
+        "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
         "STROM_CHECK_READ": Request(path),
     }
 

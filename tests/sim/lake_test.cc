@@ -9,6 +9,7 @@
 #include "client/append_writer.h"
 #include "client/log_scanner.h"
 #include "coordinator/lake/ports.h"
+#include "lake/tiering_snapshot.h"
 #include "lake/worker.h"
 #include "tests/sim/object_store.h"
 #include "tests/sim/seeds.h"
@@ -49,12 +50,15 @@ class ModelTiering final : public lake::TableTiering {
                model::TableInfo table)
       : lake_(lake), worker_(worker), process_(process), connection_(connection), table_(std::move(table)) {}
 
-  Task<Result<std::optional<lake::TieringSnapshot>>> refresh() override {
+  Task<Result<model::LakeSighting>> refresh(std::string) override {
     STROM_CO_TRY(co_await step("refresh"));
     base_ = lake_.newest;
-    co_return base_;
+    co_return base_ ? model::LakeSighting{base_->id, base_->offsets_path, base_->id, true}
+                    : model::LakeSighting();
   }
-  Task<Result<lake::Written>> write(model::LakeOffsets tiered) override {
+  Task<Result<bool>> has_rows_of(model::LakeRecord) override { co_return false; }
+  Task<Result<lake::Written>> write(model::LakeRecord record, bool) override {
+    model::LakeOffsets& tiered = record.offsets;
     const auto ends = STROM_CO_TRY(
         co_await client::Admin(connection_)
             .offsets({table_.path, std::nullopt}, client::Position::latest(), lake_deadline(connection_)));
@@ -68,7 +72,8 @@ class ModelTiering final : public lake::TableTiering {
       STROM_CO_TRY(co_await read({bucket, std::nullopt, from, to}));
       written.offsets[bucket] = to;
     }
-    if (!written.offsets.empty()) STROM_CO_TRY(co_await step("prepare"));
+    written.commits = !written.offsets.empty();
+    if (written.commits) STROM_CO_TRY(co_await step("prepare"));
     co_return written;
   }
   Task<Result<bool>> compact() override {

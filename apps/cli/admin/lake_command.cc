@@ -1,6 +1,7 @@
-// strom lake: status, sync.
+// strom lake: status, sync, and the handover of repair.
 #include "cli/admin/lake_commands.h"
 #include "cli/commands.h"
+#include "cli/lake_process.h"
 #include "model/lake_warnings.h"
 
 namespace strom::app {
@@ -34,8 +35,8 @@ void print_lake_warnings(Session& session, const model::TablePath& path) {
 
 Command add_lake_command(CLI::App& app) {
   auto arguments = std::make_shared<LakeArguments>();
-  CLI::App* group =
-      app.add_subcommand("lake", "Show the tiering status of lake tables, and tier them on demand.");
+  CLI::App* group = app.add_subcommand(
+      "lake", "Show the tiering status of lake tables, tier them on demand, and repair them.");
   group->require_subcommand(1);
   CLI::App* status =
       group->add_subcommand("status", "Show each lake table's state, snapshot, lag and last error.");
@@ -48,8 +49,14 @@ Command add_lake_command(CLI::App& app) {
     add_server_options(*command, arguments->server);
     add_output_option(*command, arguments->output);
   }
-  return choose(
-      {with_session(status, arguments, run_lake_status), with_session(sync, arguments, run_lake_sync)});
+  CLI::App* repair = group->add_subcommand("repair", kLakeRepairDescription)->prefix_command();
+  repair->set_help_flag();
+  const Command hand_over = [repair] {
+    return run_command(*repair, [] { return Status(exec_strom_lake(own_command_line())); });
+  };
+  return choose({with_session(status, arguments, run_lake_status),
+                 with_session(sync, arguments, run_lake_sync),
+                 {repair, hand_over}});
 }
 
 }  // namespace strom::app

@@ -7,6 +7,10 @@
 
 namespace strom::app {
 
+// `strom` lists the command, and `strom-lake` runs it.
+inline constexpr const char* kLakeRepairDescription =
+    "Compare a table with its lake, and print a plan that brings back every row that still exists.";
+
 // Of all lake tables, or in more detail of one.
 Status print_lake_status(Session& session, const std::optional<model::TablePath>& path, Output output);
 // Returns when the lake has all rows that were acknowledged before the call.

@@ -63,6 +63,8 @@ Json lake_table_json(const LakeTableStatus& table, const Result<LakeTableLag>& l
           {"failures", table.failures},
           {"last_error", lake_text_json(table.error)},
           {"last_error_time", lake_time_json(table.error_time)},
+          {"unverified", lake_text_json(table.unverified)},
+          {"refuses_writes", table.holds_writes},
           {"offsets", std::move(offsets)}};
 }
 
@@ -76,7 +78,7 @@ std::vector<std::string> lake_table_cells(const LakeTableStatus& table, const Re
           lag.ok() ? std::to_string(lag->rows) : "-",
           lag.ok() ? fmt::format("{:.1f}", lake_seconds(lag->age)) : "-",
           lake_time_text(table.commit_time),
-          table.failures > 0 ? table.error : ""};
+          table.failures > 0 ? table.error : table.unverified};
 }
 
 std::vector<std::string> lake_table_header() {
@@ -96,6 +98,7 @@ std::string lake_table_details(const LakeTableStatus& table, const Result<LakeTa
   add("location", table.location);
   add("worker", table.worker);
   add("last error", table.error_time ? fmt::format("{} {}", time_text(*table.error_time), table.error) : "");
+  add("unverified", table.unverified);
   return text;
 }
 
@@ -105,7 +108,10 @@ std::string missing_lake_worker(const LakeStatus& status, const LakeTableStatus&
   const bool is_lance = table.format == "lance";
   if (status.builtin && !is_lance && !status.worker_error.empty())
     return fmt::format("the built-in tiering worker is not running: {}", status.worker_error);
-  if (status.worker_seen && status.now - *status.worker_seen < kWorkerSilenceMs) return "";
+  if (status.builtin && !is_lance && table.lacks_worker)
+    return "the built-in tiering worker does not respond";
+  if (!table.lacks_worker && status.worker_seen && status.now - *status.worker_seen < kWorkerSilenceMs)
+    return "";
   if (is_lance) return "no tiering worker is connected; Lance tables need Fluss's Flink tiering job";
   if (status.builtin) return "";
   return "no tiering worker is connected and strom.lake.tiering is external; start `strom tier` or Fluss's "

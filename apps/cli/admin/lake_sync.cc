@@ -1,4 +1,5 @@
-// strom lake sync: notes the high watermarks, requests rounds, and polls until the lake has reached them.
+// strom lake sync: notes the high watermarks, requests rounds, and polls until the lake has reached them. The
+// coordinator then verifies the lake.
 #include "cli/admin/lake_commands.h"
 #include "cli/output/progress.h"
 #include "cli/output/row_sink.h"
@@ -47,6 +48,8 @@ class LakeSync {
   Result<LakeTargets> lag() {
     return session_.run([this](Deadline until) { return lake_.lag(path_, until); });
   }
+  Status verify(model::TableId table);
+  bool awaits_round(const LakeStatus& status) const;
   Status request_round(int64_t left);
   Status check_progress(const LakeStatus& status, int64_t left);
 
@@ -55,7 +58,8 @@ class LakeSync {
   const model::TablePath path_;
   LakeTargets targets_;
   int64_t rows_ = 0;
-  model::Timestamp requested_;  // by the coordinator's clock
+  model::Timestamp requested_;                       // by the coordinator's clock
+  std::optional<model::Timestamp> first_round_end_;  // that round may have begun before the request
   int64_t left_at_request_ = -1;
   int idle_rounds_ = 0;
 };
@@ -88,11 +92,34 @@ Status LakeSync::check_progress(const LakeStatus& status, int64_t left) {
   return request_round(left);
 }
 
+// Earlier releases of the server cannot.
+Status LakeSync::verify(model::TableId table) {
+  const Status verified = session_.run([&](Deadline until) { return lake_.verify(path_, table, until); });
+  if (verified.ok() || verified.code() == ErrorCode::kUnsupportedVersion) return {};
+  return make_error(verified.code(), "the lake of table {} is not verified: {}", path_,
+                    verified.error().message);
+}
+
+// Even without new rows, a Strom worker's round registers what other engines have committed.
+bool LakeSync::awaits_round(const LakeStatus& status) const {
+  const LakeTableStatus& table = status.tables.front();
+  if (rows_ > 0 || !table.snapshot_id) return false;
+  if (table.state == TieringState::kScheduled || table.state == TieringState::kFailed) return false;
+  // At a short freshness, the table may never be seen between two rounds.
+  if (std::max(table.round_time, table.error_time) > first_round_end_ && first_round_end_ >= requested_)
+    return false;
+  if (table.state == TieringState::kTiering) return !table.worker.starts_with("flink@");
+  if (table.lacks_worker || table.format == "lance") return false;
+  if (status.builtin) return status.worker_error.empty();
+  return status.worker_seen && status.now - requested_ <= kWorkerGraceMs;
+}
+
 Result<LakeTableStatus> LakeSync::run() {
-  const model::TableId id = STROM_TRY(status()).tables.at(0).table;
+  const LakeTableStatus before = STROM_TRY(status()).tables.at(0);
+  const model::TableId id = before.table;
   targets_ = STROM_TRY(lag());
   rows_ = rows_not_in_lake(targets_, {});
-  if (rows_ > 0) STROM_TRY(request_round(rows_));
+  if (rows_ > 0 || before.snapshot_id) STROM_TRY(request_round(rows_));
   Progress progress("tiered");
   for (async::Duration pause = kFirstSyncPoll;;
        pause = std::min<async::Duration>(2 * pause, kLongestSyncPoll)) {
@@ -100,10 +127,17 @@ Result<LakeTableStatus> LakeSync::run() {
     if (now.tables.size() != 1 || now.tables.front().table != id)
       return make_error(ErrorCode::kTableNotExist, "table {} was dropped during the sync", path_);
     const int64_t left = rows_not_in_lake(targets_, now.tables.front().offsets);
-    if (left == 0) return now.tables.front();
-    progress.show(static_cast<uint64_t>(rows_ - left),
-                  static_cast<double>(rows_ - left) / static_cast<double>(rows_));
-    STROM_TRY(check_progress(now, left));
+    if (left == 0 && !awaits_round(now)) {
+      STROM_TRY(verify(id));
+      return now.tables.front();
+    }
+    if (first_round_end_ < requested_)
+      first_round_end_ = std::max(now.tables.front().round_time, now.tables.front().error_time);
+    if (left > 0) {
+      progress.show(static_cast<uint64_t>(rows_ - left),
+                    static_cast<double>(rows_ - left) / static_cast<double>(rows_));
+      STROM_TRY(check_progress(now, left));
+    }
     session_.run([&](Deadline until) { return session_.connection().pause(pause, until); });
   }
 }

@@ -20,7 +20,7 @@ struct IssueRemedy {
   std::string_view remedy;
 };
 // Full disks and remote storage have rules of their own.
-constexpr std::array<IssueRemedy, 9> kIssueRemedies = {{
+constexpr std::array<IssueRemedy, 11> kIssueRemedies = {{
     {"no_coordinator", "Start a coordinator, and check that it reaches ZooKeeper."},
     {"leaderless_buckets",
      "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
@@ -41,6 +41,8 @@ constexpr std::array<IssueRemedy, 9> kIssueRemedies = {{
     {"directory_offline", "Repair or replace the disk, then restart the server."},
     {"lake_tiering_failing",
      "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},
+    {"lake_unverified", "Make the lake reachable, or run `strom lake repair TABLE` for a diagnosis."},
+    {"lake_worker_missing", "Start `strom tier`, or set strom.lake.tiering=builtin."},
 }};
 
 bool is_loopback_host(std::string_view host) {

@@ -6,6 +6,7 @@
 #include "base/logging.h"
 #include "process/executable.h"
 #include "rpc/login_properties.h"
+#include "strom/server/lake_requests.h"
 
 namespace strom::app {
 
@@ -31,11 +32,10 @@ ChildJson catalog_request(const coordinator::LakeOperation& operation) {
                     {"allow_data", ddl.allow_data}};
   if (ddl.previous) request["previous"] = ChildJson::parse(ddl.previous->to_json(), nullptr, false);
   if (const auto& table = operation.table) {
-    request["committed"] = {{"table_id", table->id.value},
-                            {"created", table->created.value},
-                            {"schema_id", table->schema_id.value},
-                            {"tiered", table->tiered},
-                            {"first_names", table->first_names}};
+    request["committed"] = {{"table_id", table->id.value},         {"created", table->created.value},
+                            {"schema_id", table->schema_id.value}, {"tiered", table->tiered},
+                            {"first_names", table->first_names},   {"owner", table->record.owner},
+                            {"node", table->record.node.to_json()}};
   }
   return request;
 }
@@ -45,13 +45,14 @@ std::string describe_exit(std::string_view what, const process::ChildOutcome& ou
                      outcome.last_error_line.empty() ? "" : ": ", outcome.last_error_line);
 }
 
-Status catalog_response(const model::TablePath& path, const process::ChildOutcome& outcome) {
+Status catalog_response(std::string_view command, const model::TablePath& path,
+                        const process::ChildOutcome& outcome) {
   const ChildJson response =
       ChildJson::parse(outcome.output.substr(0, outcome.output.find('\n')), nullptr, false);
   const auto code = response.is_object() ? response.find("error_code") : response.end();
   if (!response.is_object() || code == response.end() || !code->is_number_integer()) {
     return make_error(ErrorCode::kUnknownServerError, "no response from the lake catalog for table {}: {}",
-                      path, describe_exit("catalog", outcome));
+                      path, describe_exit(command, outcome));
   }
   if (code->get<int64_t>() == 0) return {};
   const auto message = response.find("message");
@@ -60,6 +61,25 @@ Status catalog_response(const model::TablePath& path, const process::ChildOutcom
   // Clients would take a network error for one of their own connection, and retry until they time out.
   if (is_retriable(error.code)) error.code = ErrorCode::kUnknownServerError;
   return error;
+}
+
+Result<std::optional<model::LakeSighting>> sighting_response(const std::string& output) {
+  try {
+    const ChildJson response = ChildJson::parse(output.substr(0, output.find('\n')));
+    if (!response.contains("sighting")) return std::optional<model::LakeSighting>();
+    const ChildJson& json = response.at("sighting");
+    model::LakeSighting seen{.offsets_path = json.at("offsets_path"),
+                             .has_snapshots = json.at("has_snapshots"),
+                             .whole_history = json.at("whole_history"),
+                             .owner = json.at("owner"),
+                             .damage = json.at("damage")};
+    if (json.contains("snapshot")) seen.snapshot = json.at("snapshot").get<int64_t>();
+    if (json.contains("current")) seen.current = json.at("current").get<int64_t>();
+    return std::optional(std::move(seen));
+  } catch (const nlohmann::json::exception& malformed) {
+    return make_error(ErrorCode::kUnknownServerError, "malformed response of strom-lake: {}",
+                      malformed.what());
+  }
 }
 
 // Lines of the form `time level message` keep their level.
@@ -96,23 +116,37 @@ Task<Result<process::ChildOutcome>> LakeChildren::run(process::ChildSpec spec, a
       });
 }
 
-Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Properties options,
-                                 async::Deadline deadline) {
-  const coordinator::LakeDdl& ddl = operation.ddl;
+Task<Result<std::string>> LakeChildren::ask(std::string command, std::string request, model::TablePath path,
+                                            async::Deadline deadline) {
   const auto timeout = std::chrono::ceil<Millis>(deadline.at - runtime_.loop(0).now());
-  const process::ChildOutcome outcome =
-      STROM_CO_TRY(co_await run({.command = {"catalog"},
-                                 .input = child_request(catalog_request(operation), options),
-                                 .timeout = timeout},
-                                deadline.stop));
+  process::ChildOutcome outcome = STROM_CO_TRY(
+      co_await run({.command = {command}, .input = std::move(request), .timeout = timeout}, deadline.stop));
   if (deadline.stopped())
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
-  if (!outcome.timed_out) co_return catalog_response(ddl.path, outcome);
-  co_return make_error(
-      ErrorCode::kUnknownServerError,
-      "the lake catalog timed out after {} ms for table {}; check that it is reachable, or raise "
-      "strom.lake.catalog-timeout",
-      timeout.count(), ddl.path);
+  if (outcome.timed_out) {
+    co_return make_error(
+        ErrorCode::kUnknownServerError,
+        "the lake catalog timed out after {} ms for table {}; check that it is reachable, or raise "
+        "strom.lake.catalog-timeout",
+        timeout.count(), path);
+  }
+  STROM_CO_TRY(catalog_response(command, path, outcome));
+  co_return std::move(outcome.output);
+}
+
+Task<Status> LakeChildren::apply(coordinator::LakeOperation operation, model::Properties options,
+                                 async::Deadline deadline) {
+  STROM_CO_TRY(co_await ask("catalog", child_request(catalog_request(operation), options), operation.ddl.path,
+                            deadline));
+  co_return Status();
+}
+
+Task<Result<std::optional<model::LakeSighting>>> LakeChildren::inspect(model::TableInfo table, bool files,
+                                                                       model::Properties options,
+                                                                       async::Deadline deadline) {
+  std::string request = lake_table_request({{"files", files}}, table, options);
+  co_return sighting_response(
+      STROM_CO_TRY(co_await ask("inspect", std::move(request), table.path, deadline)));
 }
 
 Task<std::string> LakeChildren::run_worker(std::string server, model::Properties options,

@@ -22,6 +22,9 @@ class LakeChildren final : public coordinator::LakePort {
 
   async::Task<Status> apply(coordinator::LakeOperation operation, model::Properties options,
                             async::Deadline deadline) override;
+  async::Task<Result<std::optional<model::LakeSighting>>> inspect(model::TableInfo table, bool files,
+                                                                  model::Properties options,
+                                                                  async::Deadline deadline) override;
   void set_login(const rpc::ClientSecurity& login) override { login_ = login; }
   async::Task<std::string> run_worker(std::string server, model::Properties options,
                                       async::StopSource& stop) override;
@@ -40,6 +43,9 @@ class LakeChildren final : public coordinator::LakePort {
   }
 
  private:
+  // Returns the output of a child that reports no error.
+  async::Task<Result<std::string>> ask(std::string command, std::string request, model::TablePath path,
+                                       async::Deadline deadline);
   // `spec.command` has only the arguments.
   async::Task<Result<process::ChildOutcome>> run(process::ChildSpec spec, async::StopSource* stop);
 

@@ -5,6 +5,7 @@
 
 #include "base/logging.h"
 #include "process/executable.h"
+#include "strom/server/lake_requests.h"
 
 namespace strom::app {
 
@@ -18,22 +19,12 @@ constexpr size_t kMaxLookupResponseBytes = size_t{128} << 20;  // rows take twic
 constexpr ErrorCode kRetryLookup = ErrorCode::kHistoricalPartitionThrottled;
 
 std::string lookup_request(const coordinator::LakeLookup& lookup, const model::Properties& options) {
-  const model::TableInfo& table = *lookup.table;
-  const auto registration = model::TableRegistration::make(table.table_id, table.descriptor(),
-                                                           table.remote_data_dir, table.created);
-  nlohmann::json request{{"database", table.path.database},
-                         {"table", table.path.table},
-                         {"registration", registration.value().to_json()},
-                         {"schema_id", table.schema_id.value},
-                         {"schema", table.schema.to_json()},
-                         {"partition", lookup.partition},
+  nlohmann::json request{{"partition", lookup.partition},
                          {"bucket", lookup.bucket.value},
-                         {"snapshot", lookup.registered_snapshot.value_or(-1)},
-                         {"keys", nlohmann::json::array()},
-                         {"options", nlohmann::json::object()}};
+                         {"node", lookup.registered.value_or(model::LakeTableNode()).to_json()},
+                         {"keys", nlohmann::json::array()}};
   for (const Slice& key : lookup.keys) request["keys"].push_back(to_hex(key.view()));
-  for (const auto& [key, value] : options) request["options"][key] = value;
-  return request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return lake_table_request(std::move(request), *lookup.table, options);
 }
 
 Result<LakeRows> lookup_response(const std::string& line, size_t keys) {

@@ -12,6 +12,7 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kFlinkJobLogInterval = std::chrono::minutes(5);
+constexpr Millis kLongestLakePause = std::chrono::minutes(5);
 
 // Durations are nanoseconds, which hold less than 300 years.
 async::Duration bounded_lake_duration(int64_t ms) {
@@ -44,6 +45,7 @@ Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
       scope_(loop),
       registry_(runtime, loop, around.files, around.coordinator, around.control, scope_.stop_source()),
       schedule_(tiering_config_of(around.coordinator.settings())),
+      verifier_(around.coordinator, registry_, schedule_, around.port, scope_),
       catalog_(loop) {
   if (port_ == nullptr) return;
   supervisor_.emplace(loop, *port_, std::move(around.server),
@@ -54,7 +56,9 @@ Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
 
 void Lake::start() {
   if (supervisor_) supervisor_->start(fmt::format("builtin-{}", coordinator_.state().epoch));
+  refresh_tables();
   scope_.spawn(follow_tables());
+  scope_.spawn(verifier_.run());
   scope_.spawn(expire_partitions());
   scope_.spawn(finish_schema_changes());
 }
@@ -131,6 +135,8 @@ Status Lake::report(const LakeHeartbeat::Entry& entry, const std::function<Statu
 void Lake::note_worker(const TieringWorker& worker) {
   const TieringTime time = now();
   (worker.is_strom ? strom_worker_seen_ : flink_job_seen_) = time.wall;
+  (worker.is_strom ? strom_worker_expires_ : flink_job_expires_) =
+      time.instant + schedule_.timeout_of(worker);
   if (supervisor_) supervisor_->heard_from(worker.name);
   if (worker.is_strom || time.instant < flink_job_logged_ + kFlinkJobLogInterval) return;
   const auto withheld = std::ranges::count_if(
@@ -143,18 +149,35 @@ void Lake::note_worker(const TieringWorker& worker) {
            worker.name, withheld);
 }
 
+// The built-in worker starts with the first lake table, so it is missed only when that table has waited for
+// it.
+bool Lake::lacks_worker(const TieringSchedule::Table& tiering) const {
+  const TieringWorker strom{"", true};
+  const TieringWorker flink{"", false};
+  const async::Instant time = loop_.now();
+  if (schedule_.may_get(strom, tiering) && time < strom_worker_expires_) return false;
+  if (schedule_.may_get(flink, tiering)) {
+    return time >= flink_job_expires_ && time >= tiering.added + schedule_.timeout_of(strom);
+  }
+  return tiering.state == model::TieringState::kPending &&
+         time >= std::max(tiering.due, tiering.added) + schedule_.timeout_of(strom);
+}
+
 Result<LakeHeartbeatResult> Lake::heartbeat(const LakeHeartbeat& request) {
   STROM_TRY(advance());
   note_worker(request.worker);
   const TieringTime time = now();
   LakeHeartbeatResult result{.coordinator_epoch = coordinator_.state().epoch};
-  for (const auto& entry : request.failed)
+  for (const auto& entry : request.failed) {
     result.failed.push_back(report(entry, [&] { return schedule_.fail(entry.round, entry.error, time); }));
+    verifier_.note_round(entry.round.table, false);
+  }
   for (const auto& entry : request.running)
     result.running.push_back(report(entry, [&] { return schedule_.renew(entry.round, time); }));
   for (const auto& entry : request.finished) {
     result.finished.push_back(
         report(entry, [&] { return schedule_.finish(entry.round, entry.more, entry.size, time); }));
+    if (request.worker.is_strom) verifier_.note_round(entry.round.table, true);
   }
   if (!request.failed.empty() || !request.finished.empty()) log_failures();
   // The Flink job maps columns by position, and would write into a lake table of an older schema.
@@ -188,6 +211,9 @@ Result<LakeOverview> Lake::overview(const std::optional<TablePath>& path) {
       one.snapshot_id = table->lake->latest()->id;
       one.commit_time = table->lake->commit_time;
     }
+    if (const LakeDoubt* doubt = verifier_.doubt(id)) one.unverified = doubt->reason;
+    one.holds_writes = table->lake && table->lake->holds_writes;
+    one.lacks_worker = lacks_worker(tiering);
     result.tables.push_back(std::move(one));
     if (schedule_.may_get({"", true}, tiering))
       result.worker_seen = std::max(result.worker_seen, strom_worker_seen_);
@@ -207,12 +233,41 @@ Task<Result<LakeOverview>> Lake::status(std::optional<TablePath> path) {
     if (!snapshot.ok()) {
       table.tiering.error = snapshot.error().message;
       table.tiering.error_time = result.now;
+      if (table.unverified.empty()) table.unverified = table.tiering.error;
     } else if (*snapshot) {
       table.snapshot_id = (*snapshot)->id;
       table.offsets = std::move((*snapshot)->offsets);
     }
   }
   co_return result;
+}
+
+Task<Result<std::string>> Lake::prepare(TableId table, model::LakeOffsets offsets, LakePreparation how) {
+  const auto round = schedule_.tables().find(table);
+  if (round != schedule_.tables().end() && round->second.state == model::TieringState::kTiering &&
+      !round->second.worker.is_strom && !how.is_repair) {
+    // A commit on top of a rollback would hide the gap. A lake that only the job can reach is its own matter.
+    const Status verified = co_await verifier_.verify(table, LakeVerifier::Depth::kMetadata);
+    const LakeDoubt* doubt = verifier_.doubt(table);
+    if (!verified.ok() && doubt != nullptr && doubt->has_diverged) co_return verified.error();
+  }
+  co_return co_await registry_.prepare(table, std::move(offsets), how);
+}
+
+Task<Status> Lake::verify(TablePath path, TableId table) {
+  STROM_CO_TRY(advance());
+  if (STROM_CO_TRY(find_lake_table(path))->id() != table)
+    co_return make_error(ErrorCode::kTableNotExist, "table {} was dropped and recreated", path);
+  co_return co_await verifier_.verify(table, LakeVerifier::Depth::kFiles);
+}
+
+Task<Status> Lake::pause(TablePath path, TableId table, Millis duration, bool hold_writes) {
+  STROM_CO_TRY(advance());
+  const TableState* found = coordinator_.state().find_table(path);
+  if (found == nullptr || found->id() != table)
+    co_return make_error(ErrorCode::kTableNotExist, "table {} was dropped", path);
+  schedule_.pause(table, loop_.now() + std::clamp(duration, Millis(0), kLongestLakePause));
+  co_return hold_writes ? co_await registry_.hold_writes(table, true) : Status();
 }
 
 Result<Timestamp> Lake::request_sync(const TablePath& path) {

@@ -11,6 +11,7 @@
 #include "coordinator/lake/registry.h"
 #include "coordinator/lake/schedule.h"
 #include "coordinator/lake/supervisor.h"
+#include "coordinator/lake/verifier.h"
 
 namespace strom::coordinator {
 
@@ -43,6 +44,9 @@ struct LakeOverview {
     std::optional<int64_t> snapshot_id;
     std::optional<Timestamp> commit_time;
     model::LakeOffsets offsets;  // only from status()
+    std::string unverified = {};
+    bool holds_writes = false;
+    bool lacks_worker = false;
   };
   Timestamp now;
   bool builtin = false;
@@ -72,6 +76,12 @@ class Lake {
   async::Task<Status> submit_ddl(Event event, std::string client = {});
   Result<LakeHeartbeatResult> heartbeat(const LakeHeartbeat& request);
   LakeRegistry& registry() { return registry_; }
+  LakeVerifier& verifier() { return verifier_; }
+  // LakeRegistry::prepare(), after the lineage check that the Flink job does not make itself.
+  async::Task<Result<std::string>> prepare(TableId table, model::LakeOffsets offsets, LakePreparation how);
+  // Both fail with kTableNotExist unless the table has this ID. verify() has the errors of overview() too.
+  async::Task<Status> verify(TablePath path, TableId table);
+  async::Task<Status> pause(TablePath path, TableId table, Millis duration, bool hold_writes);
 
   // Of all lake tables, or of one: kTableNotExist, kLakeStorageNotConfigured. Does no I/O.
   Result<LakeOverview> overview(const std::optional<TablePath>& path);
@@ -89,6 +99,7 @@ class Lake {
   Result<const TableState*> find_lake_table(const TablePath& path) const;
   Status report(const LakeHeartbeat::Entry& entry, const std::function<Status()>& apply) const;
   void note_worker(const TieringWorker& worker);
+  bool lacks_worker(const TieringSchedule::Table& tiering) const;
   void log_failures();
   // lake_ddl.cc
   async::Deadline catalog_deadline();
@@ -109,11 +120,13 @@ class Lake {
   async::TaskScope scope_;
   LakeRegistry registry_;
   TieringSchedule schedule_;
+  LakeVerifier verifier_;
   std::optional<WorkerSupervisor> supervisor_;
   async::Turns catalog_;           // one catalog call at a time
   bool loaded_ = false;            // the schedule has the tables
   bool schemas_followed_ = false;  // finish_schema_changes() has ended
   std::optional<Timestamp> strom_worker_seen_, flink_job_seen_;
+  async::Instant strom_worker_expires_{INT64_MIN}, flink_job_expires_{INT64_MIN};
   async::Instant flink_job_logged_{INT64_MIN};
   std::map<TableId, std::string> logged_errors_;
 };

@@ -54,9 +54,11 @@ Task<Result<std::optional<LakeOperation>>> Lake::operation_for(LakeDdl ddl) {
   if (table == nullptr || table->schema != (ddl.previous ? ddl.previous->schema : ddl.descriptor.schema))
     co_return std::optional<LakeOperation>();
   LakeOperation operation{ddl.previous ? kAlter : kCreate, ddl, committed_table(*table)};
+  const model::SchemaId schema_id = table->schema_id;
+  operation.table->record = STROM_CO_TRY(co_await registry_.record(table->id()));
   if (!ddl.previous) {
     operation.table->first_names =
-        STROM_CO_TRY(co_await read_first_names(coordinator_.store(), ddl.path, table->schema_id));
+        STROM_CO_TRY(co_await read_first_names(coordinator_.store(), ddl.path, schema_id));
   } else if (ddl.previous->schema != ddl.descriptor.schema) {
     // The Flink job does not change the lake table, and needs an added column before it sees the new schema.
     const bool lake_first = !lake_config(coordinator_.state(), coordinator_.settings()).builtin() &&
@@ -73,6 +75,9 @@ Task<void> Lake::follow_schema(TablePath path) {
   LakeOperation operation{LakeOperation::Kind::kEvolve,
                           {std::move(path), table_info(*table).descriptor()},
                           committed_table(*table)};
+  auto record = co_await registry_.record(table->id());
+  if (!record.ok()) co_return;
+  operation.table->record = *std::move(record);
   (void)co_await apply_ddl(std::move(operation), catalog_deadline());
 }
 

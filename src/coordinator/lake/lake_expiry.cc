@@ -53,7 +53,7 @@ Task<void> Lake::expire_partition(DropPartition event) {
   if (table == nullptr) co_return;
   const TableId id = table->id();
   const PartitionState* partition = find_expiring_partition(table, event.spec);
-  if (partition == nullptr) co_return;
+  if (partition == nullptr || verifier_.doubt(id) != nullptr) co_return;
   const PhysicalTablePath path{event.path, partition->name};
   PartitionSeal seal{.valid_until = now().wall + kSealUsableFor.count()};
   LakeNotice notice{.seal = kSealDuration};
@@ -64,7 +64,8 @@ Task<void> Lake::expire_partition(DropPartition event) {
   }
   const LakeDelivery delivery = co_await notify_lake_replicas(loop_, state, control_, LakeAudience::kLeaders,
                                                               notice, scope_.deadline_after(kSealTimeout));
-  if (delivery.sealed.size() == seal.leaders.size()) {
+  if (delivery.sealed.size() == seal.leaders.size() &&
+      (co_await verifier_.verify(id, LakeVerifier::Depth::kFiles)).ok()) {
     event.expiry = std::move(seal);
     (void)co_await coordinator_.submit(std::move(event));  // if it fails, the next check tries again
   } else {

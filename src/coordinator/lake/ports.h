@@ -11,6 +11,7 @@
 #include "async/task.h"
 #include "base/bytes.h"
 #include "coordinator/event.h"
+#include "model/lake_lineage.h"
 #include "rpc/client_security.h"
 
 namespace strom::coordinator {
@@ -30,6 +31,7 @@ struct LakeOperation {
     model::SchemaId schema_id;
     bool tiered = false;                              // it has a registered snapshot
     std::map<int32_t, std::string> first_names = {};  // kCreate: by column ID, including dropped columns
+    model::LakeRecord record = {};                    // without offsets
   };
   Kind kind = Kind::kCreate;
   LakeDdl ddl;
@@ -42,7 +44,8 @@ struct LakeLookup {
   std::string partition;
   model::BucketId bucket;
   std::vector<Slice> keys;
-  std::optional<int64_t> registered_snapshot = std::nullopt;  // the lake must have this one or a later one
+  // The lake must descend from this snapshot, or from a later one of these offsets files.
+  std::optional<model::LakeTableNode> registered = std::nullopt;
 };
 // One for each key, as format::KvValue in the schema of the lookup's table.
 using LakeRows = std::vector<std::optional<Slice>>;
@@ -70,6 +73,12 @@ class LakePort {
   // Creates or alters a lake table. Idempotent. After a timeout the outcome is unknown.
   virtual async::Task<Status> apply(LakeOperation operation, model::Properties options,
                                     async::Deadline deadline) = 0;
+  // What the lake table shows; nothing if this port cannot tell. With `files`, missing files are damage.
+  virtual async::Task<Result<std::optional<model::LakeSighting>>> inspect(model::TableInfo, bool /*files*/,
+                                                                          model::Properties,
+                                                                          async::Deadline) {
+    co_return std::optional<model::LakeSighting>();
+  }
   // How workers log in to the internal listener. Called before the first one runs.
   virtual void set_login(const rpc::ClientSecurity&) {}
   // Runs a tiering worker against `server` (host:port) until it exits or `stop` ends it. Returns why it

@@ -4,7 +4,7 @@
 #include "base/logging.h"
 #include "base/uuid.h"
 #include "coordinator/lake/replicas.h"
-#include "model/names.h"
+#include "coordinator/lake/rules.h"
 
 namespace strom::coordinator {
 
@@ -16,12 +16,6 @@ namespace {
 
 constexpr async::Duration kLakeFlushTimeout = std::chrono::seconds(15);
 constexpr async::Duration kLakeNotifyTimeout = std::chrono::seconds(2);
-
-// Readers of such a table see new rows only after a compaction, whose lower offsets the Flink job registers.
-bool has_deletion_vectors(const TableState& table) {
-  const std::string* value = table.registration.custom_properties.find("paimon.deletion-vectors.enabled");
-  return value != nullptr && model::equal_ignoring_case(*value, "true");
-}
 
 // A dropped partition of a rescaled table may have had any count.
 int32_t bucket_count_for(const State& state, const TableState& table, const TableBucket& bucket) {
@@ -53,20 +47,22 @@ LakeOffsets changed_lake_offsets(const std::optional<LakeSnapshot>& before, Lake
   return offsets;
 }
 
-// The name of an offsets file says which snapshot was registered when it was prepared.
-constexpr std::string_view kPreparedAfter = "after-";
-std::string offsets_file_prefix(const std::optional<LakeSnapshot>& registered) {
-  return registered ? fmt::format("{}{}-", kPreparedAfter, registered->id)
-                    : fmt::format("{}none-", kPreparedAfter);
+std::optional<int64_t> registered_id(const model::LakeTableNode& node) {
+  return node.latest() != nullptr ? std::optional(node.latest()->id) : std::nullopt;
+}
+
+bool has_dropped_partition(const State& state, const std::optional<LakeSnapshot>& registered) {
+  return registered && std::ranges::any_of(registered->offsets, [&](const auto& entry) {
+           return entry.second > model::Offset(0) && !state.find_bucket(entry.first);
+         });
 }
 
 // A compaction has the offsets of the snapshot before it, so offsets alone do not reveal that a late commit
 // names the older of the two. Registering it would delete the offsets file of the lake's newest snapshot.
 bool is_superseded(const State& state, const std::optional<LakeSnapshot>& registered,
                    const model::LakeSnapshotEntry& entry, const LakeOffsets& offsets) {
-  const std::string_view name = std::string_view(entry.tiered_file).substr(entry.tiered_file.rfind('/') + 1);
-  if (!registered || registered->id == entry.id || !name.starts_with(kPreparedAfter) ||
-      name.starts_with(offsets_file_prefix(registered))) {
+  if (!registered || registered->id == entry.id ||
+      !model::was_prepared_after_another(entry.tiered_file, registered->id)) {
     return false;
   }
   return std::ranges::none_of(changed_lake_offsets(registered, offsets), [&](const auto& changed) {
@@ -148,18 +144,52 @@ Task<Status> LakeRegistry::flush_logs(LakeOffsets offsets) {
   co_return Status();
 }
 
-Task<Result<std::string>> LakeRegistry::prepare(TableId table, LakeOffsets offsets, bool merge_previous) {
-  const LakeOffsetsFiles files = STROM_CO_TRY(files_of(table));
-  const std::optional<LakeSnapshot> registered = STROM_CO_TRY(co_await tiered(table));
-  STROM_CO_TRY(check_not_lower(table, registered, offsets, false));
-  LakeOffsets advanced = changed_lake_offsets(registered, offsets);
-  if (merge_previous && registered) offsets.insert(registered->offsets.begin(), registered->offsets.end());
-  const TableState* found = STROM_CO_TRY(find(table));
-  STROM_CO_TRY(keep_existing_buckets(coordinator_.state(), *found, offsets));
-  STROM_CO_TRY(co_await flush_logs(std::move(advanced)));
+Task<Result<model::LakeRecord>> LakeRegistry::record(TableId table) {
+  if (cluster_id_.empty()) cluster_id_ = STROM_CO_TRY(co_await read_cluster_id(coordinator_.store()));
+  const TableState& found = *STROM_CO_TRY(find(table));
+  co_return model::LakeRecord{.path = found.path,
+                              .table = table,
+                              .owner = model::lake_owner(cluster_id_, table, found.registration.created),
+                              .node = found.lake.value_or(model::LakeTableNode()),
+                              .losses = lake_losses(found)};
+}
+
+// The node names the file before any lake snapshot does. Metadata from a backup therefore never takes a later
+// commit for an interrupted round. Returns the file's name without its suffix.
+Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_only, LakePreparation how) {
+  const auto turn = co_await changing_.next();
+  const TableState& found = *STROM_CO_TRY(find(table));
+  const model::LakeTableNode before = found.lake.value_or(model::LakeTableNode());
+  model::LakeTableNode after = before;
   const uint64_t high = runtime_.random();
-  co_return co_await files.write(offsets_file_prefix(registered) + make_uuid(high, runtime_.random()),
-                                 std::move(offsets));
+  std::string stem = model::offsets_file_stem(registered_id(before), before.prepared_count + 1,
+                                              make_uuid(high, runtime_.random()));
+  const int64_t losses = how.losses.value_or(lake_losses(found));
+  after.add_prepared({stem + ".offsets", losses, how.is_repair});
+  if (lake_only || (before.lake_only_since == 0 && model::has_lake_only_rows(before, found.is_partitioned())))
+    after.lake_only_since = after.prepared_count;
+  STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after), losses}));
+  co_return stem;
+}
+
+Task<Result<std::string>> LakeRegistry::prepare(TableId table, LakeOffsets offsets, LakePreparation how) {
+  const LakeOffsetsFiles files = STROM_CO_TRY(files_of(table));
+  auto read = co_await tiered(table);
+  if (!read.ok() && how.is_repair) read = std::optional<LakeSnapshot>();
+  const std::optional<LakeSnapshot> registered = STROM_CO_TRY(std::move(read));
+  if (!how.is_repair) STROM_CO_TRY(check_not_lower(table, registered, offsets, false));
+  LakeOffsets advanced = changed_lake_offsets(registered, offsets);
+  if (how.merge_previous && registered)
+    offsets.insert(registered->offsets.begin(), registered->offsets.end());
+  const TableState* found = STROM_CO_TRY(find(table));
+  const size_t given = offsets.size();
+  STROM_CO_TRY(keep_existing_buckets(coordinator_.state(), *found, offsets));
+  const bool lake_only = how.has_lake_only_rows || offsets.size() < given ||
+                         has_dropped_partition(coordinator_.state(), registered);
+  if (!how.losses) how.losses = lake_losses(*found);
+  STROM_CO_TRY(co_await flush_logs(std::move(advanced)));
+  std::string stem = STROM_CO_TRY(co_await note_prepared(table, lake_only, how));
+  co_return co_await files.write(std::move(stem), std::move(offsets));
 }
 
 Task<Result<LakeOffsets>> LakeRegistry::read_prepared(TableId table, std::string uri) {
@@ -170,40 +200,101 @@ Task<Result<LakeOffsets>> LakeRegistry::read_prepared(TableId table, std::string
                        "lake offsets file {} not found; a later commit may have replaced it", uri);
 }
 
+// The offsets of a snapshot that may follow those of `node`.
+Task<Result<LakeOffsets>> LakeRegistry::checked_offsets(TableId table, model::LakeSnapshotEntry entry,
+                                                        model::LakeTableNode node) {
+  const model::PreparedOffsets* prepared = node.find_prepared(model::offsets_file_name(entry.tiered_file));
+  const bool is_repair = prepared != nullptr && prepared->is_repair &&
+                         !model::was_prepared_after_another(entry.tiered_file, registered_id(node));
+  if (is_repair) co_return co_await read_prepared(table, entry.tiered_file);
+  const std::optional<LakeSnapshot> registered = STROM_CO_TRY(co_await tiered(table));
+  const bool same_file = node.latest() != nullptr && node.latest()->tiered_file == entry.tiered_file;
+  LakeOffsets offsets = STROM_CO_TRY(co_await read_prepared(table, entry.tiered_file));
+  STROM_CO_TRY(check_not_lower(table, registered, offsets, true));
+  if (same_file || has_deletion_vectors(*STROM_CO_TRY(find(table)))) co_return offsets;
+  if (is_superseded(coordinator_.state(), registered, entry, offsets)) {
+    co_return make_error(ErrorCode::kInvalidUpdateVersion,
+                         "lake snapshot {} is older than the registered snapshot {}", entry.id,
+                         registered->id);
+  }
+  if (prepared != nullptr) co_return offsets;
+  if (model::offsets_file_number(entry.tiered_file) > 0) {
+    co_return make_error(
+        ErrorCode::kInvalidUpdateVersion,
+        "lake snapshot {} has the offsets file {}, which this cluster has not prepared lately", entry.id,
+        entry.tiered_file);
+  }
+  // Fluss and earlier releases did not record their files. One in another directory is another cluster's.
+  const LakeOffsetsFiles files = STROM_CO_TRY(files_of(table));
+  co_return co_await read_prepared(table, files.in_own_root(entry.tiered_file));
+}
+
 Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
                                   std::optional<int64_t> earliest_to_keep) {
   const LakeOffsetsFiles files = STROM_CO_TRY(files_of(table));
   const TableState* found = STROM_CO_TRY(find(table));
   // The Flink job omits the readable offsets when it recovers a snapshot.
   if (!entry.readable_file && !has_deletion_vectors(*found)) entry.readable_file = entry.tiered_file;
-  const model::LakeTableNode before = found->lake.value_or(model::LakeTableNode());
-  if (contains(before.snapshots, entry)) co_return Status();
-  const std::optional<LakeSnapshot> registered = STROM_CO_TRY(co_await tiered(table));
-  LakeOffsets offsets = STROM_CO_TRY(co_await read_prepared(table, entry.tiered_file));
-  STROM_CO_TRY(check_not_lower(table, registered, offsets, true));
-  const bool same_file = before.latest() != nullptr && before.latest()->tiered_file == entry.tiered_file;
-  if (!same_file && !has_deletion_vectors(*STROM_CO_TRY(find(table))) &&
-      is_superseded(coordinator_.state(), registered, entry, offsets)) {
-    co_return make_error(ErrorCode::kInvalidUpdateVersion,
-                         "lake snapshot {} is older than the registered snapshot {}", entry.id,
-                         registered->id);
-  }
+  const model::LakeTableNode checked = found->lake.value_or(model::LakeTableNode());
+  if (contains(checked.snapshots, entry)) co_return Status();
+  LakeOffsets offsets = STROM_CO_TRY(co_await checked_offsets(table, entry, checked));
   LakeNotice notice{.snapshot_id = entry.id};
   if (entry.readable_file == entry.tiered_file) {
     notice.offsets = offsets;
   } else if (entry.readable_file) {
     notice.offsets = STROM_CO_TRY(co_await read_prepared(table, *entry.readable_file));
   }
-  const model::LakeTableNode after =
-      before.with(entry, earliest_to_keep, Timestamp(runtime_.clock().wall_ms()));
-  STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{table, before, after}));
+  auto turn = co_await changing_.next();
+  const model::LakeTableNode before = STROM_CO_TRY(find(table))->lake.value_or(model::LakeTableNode());
+  if (contains(before.snapshots, entry)) co_return Status();  // a retry has overtaken this request
+  if (before.snapshots != checked.snapshots) {
+    co_return make_error(ErrorCode::kInvalidUpdateVersion,
+                         "another lake snapshot of table {} was registered concurrently",
+                         STROM_CO_TRY(find(table))->path);
+  }
+  model::LakeTableNode after = before.with(entry, earliest_to_keep, Timestamp(runtime_.clock().wall_ms()));
+  const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
+  if (prepared != nullptr && prepared->is_repair) after.holds_writes = false;
+  STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
+      table, before, after, prepared != nullptr ? std::optional(prepared->losses) : std::nullopt}));
+  turn.end();
   cache_[table] = {entry.tiered_file, std::move(offsets)};
   log_debug("coordinator", "registered lake snapshot table_id={} snapshot={}", table, entry.id);
   co_await notify_lake_replicas(loop_, coordinator_.state(), control_, LakeAudience::kAllReplicas,
                                 std::move(notice), async::Deadline::after(loop_, kLakeNotifyTimeout, &stop_));
+  if (before.holds_writes != after.holds_writes) co_await reload_replicas(table);
   for (const std::string& uri : before.files_dropped_by(after))
     (void)co_await files.remove(uri);  // what is left goes with the table
   co_return Status();
+}
+
+Task<Status> LakeRegistry::hold_writes(TableId table, bool hold) {
+  auto turn = co_await changing_.next();
+  const TableState& found = *STROM_CO_TRY(find(table));
+  const model::LakeTableNode before = found.lake.value_or(model::LakeTableNode());
+  if (before.holds_writes == hold) co_return Status();
+  log_warn("coordinator", "{} writes to a lake table table={}", hold ? "refusing" : "accepting", found.path);
+  model::LakeTableNode after = before;
+  after.holds_writes = hold;
+  STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after)}));
+  turn.end();
+  co_await reload_replicas(table);
+  co_return Status();
+}
+
+// A server that misses this reads the node within a minute.
+Task<void> LakeRegistry::reload_replicas(TableId table) {
+  const TableState* found = coordinator_.state().find_table(table);
+  if (found == nullptr) co_return;
+  LakeNotice notice{.reload = true};
+  for (const auto& [id, bucket] : found->buckets)
+    notice.offsets[{table, std::nullopt, id}] = model::Offset(0);
+  for (const auto& [name, partition] : found->partitions) {
+    for (const auto& [id, bucket] : partition.buckets)
+      notice.offsets[{table, partition.registration.partition_id, id}] = model::Offset(0);
+  }
+  co_await notify_lake_replicas(loop_, coordinator_.state(), control_, LakeAudience::kAllReplicas,
+                                std::move(notice), async::Deadline::after(loop_, kLakeFlushTimeout, &stop_));
 }
 
 }  // namespace strom::coordinator

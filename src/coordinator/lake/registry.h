@@ -3,10 +3,19 @@
 // docs/formats/lake-nodes.md. Upstream counterpart: server/zk/data/lake/LakeTableHelper.
 #pragma once
 
+#include "async/turns.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/lake/snapshot_reader.h"
+#include "model/lake_lineage.h"
 
 namespace strom::coordinator {
+
+struct LakePreparation {
+  bool merge_previous = true;                    // offsets that are not given stay as they are registered
+  std::optional<int64_t> losses = std::nullopt;  // lake_losses() before the worker read the logs
+  bool is_repair = false;                        // the registered offsets do not matter
+  bool has_lake_only_rows = false;
+};
 
 class LakeRegistry {
  public:
@@ -22,13 +31,17 @@ class LakeRegistry {
 
   // Returns the URI of the new offsets file. kTableNotExist, kUnknownTableOrBucket; kInvalidUpdateVersion if
   // an offset is lower than the registered one; kLeaderNotAvailable if a log cannot be fsynced.
-  async::Task<Result<std::string>> prepare(TableId table, model::LakeOffsets offsets, bool merge_previous);
+  async::Task<Result<std::string>> prepare(TableId table, model::LakeOffsets offsets, LakePreparation how);
   // Errors as for prepare(). A repeated commit changes nothing.
   async::Task<Status> commit(TableId table, model::LakeSnapshotEntry entry,
                              std::optional<int64_t> earliest_to_keep);
 
   // The latest registered snapshot; nothing before the first commit.
   async::Task<Result<std::optional<model::LakeSnapshot>>> tiered(TableId table);
+  // Without the offsets.
+  async::Task<Result<model::LakeRecord>> record(TableId table);
+  // Makes the table's leaders refuse or accept writes. A repair's commit also ends the hold.
+  async::Task<Status> hold_writes(TableId table, bool hold);
   // Frees the cache of dropped tables.
   void forget_dropped();
 
@@ -44,6 +57,10 @@ class LakeRegistry {
                          const model::LakeOffsets& offsets, bool is_complete) const;
   async::Task<Status> flush_logs(model::LakeOffsets offsets);
   async::Task<Result<model::LakeOffsets>> read_prepared(TableId table, std::string uri);
+  async::Task<Result<std::string>> note_prepared(TableId table, bool lake_only, LakePreparation how);
+  async::Task<Result<model::LakeOffsets>> checked_offsets(TableId table, model::LakeSnapshotEntry entry,
+                                                          model::LakeTableNode node);
+  async::Task<void> reload_replicas(TableId table);
 
   async::Runtime& runtime_;
   async::EventLoop& loop_;
@@ -51,6 +68,8 @@ class LakeRegistry {
   Coordinator& coordinator_;
   ControlClient& control_;
   async::StopSource& stop_;
+  async::Turns changing_{loop_};  // from reading a node to replacing it
+  std::string cluster_id_;
   std::map<TableId, Cached> cache_;  // the tiered offsets of each table's latest snapshot
 };
 

@@ -64,6 +64,21 @@ bool is_lake_enabled(const Properties& properties) {
   return value != nullptr && model::equal_ignoring_case(*value, "true");
 }
 
+bool has_deletion_vectors(const TableState& table) {
+  const std::string* value = table.registration.custom_properties.find("paimon.deletion-vectors.enabled");
+  return value != nullptr && model::equal_ignoring_case(*value, "true");
+}
+
+int64_t lake_losses(const TableState& table) {
+  int64_t losses = 0;
+  const auto add = [&losses](const Buckets& buckets) {
+    for (const auto& [id, bucket] : buckets) losses += int64_t{bucket.leadership.loss_epoch.value} + 1;
+  };
+  add(table.buckets);
+  for (const auto& [name, partition] : table.partitions) add(partition.buckets);
+  return losses;
+}
+
 Status complete_new_lake_table(const LakeConfig& config, TableDescriptor& table) {
   if (const std::string reason = config.unavailable(); !reason.empty())
     return make_error(ErrorCode::kInvalidTable, "'{}' cannot be true: {}", model::kLakeEnabledKey, reason);

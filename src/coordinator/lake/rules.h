@@ -11,6 +11,10 @@ namespace strom::coordinator {
 LakeConfig lake_config(const State& state, const Settings& settings);
 bool is_lake_enabled(const model::Properties& properties);
 inline bool is_lake_table(const TableState& table) { return is_lake_enabled(table.registration.properties); }
+// Readers of such a table see new rows only after a compaction, whose lower offsets the Flink job registers.
+bool has_deletion_vectors(const TableState& table);
+// Changes whenever a bucket of the table accepts a loss or has an unclean election.
+int64_t lake_losses(const TableState& table);
 
 // For a new table that enables the lake: checks that it may, and adds its format and defaults.
 Status complete_new_lake_table(const LakeConfig& config, model::TableDescriptor& table);

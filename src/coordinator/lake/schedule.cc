@@ -29,6 +29,7 @@ void TieringSchedule::set_tables(const std::map<model::TableId, Spec>& specs, Ti
     Table& table = entry->second;
     if (added) {
       table.epoch = first_epoch_;
+      table.added = now.instant;
       table.started = {now.instant.ns - std::clamp(spec.age, async::Duration(0), spec.freshness).count()};
     }
     const bool changed = table.spec.freshness != spec.freshness;
@@ -63,6 +64,7 @@ std::optional<TieringRound> TieringSchedule::assign(const TieringWorker& worker,
   auto next = tables_.end();
   for (auto entry = tables_.begin(); entry != tables_.end(); ++entry) {
     if (entry->second.state != TieringState::kPending || !may_get(worker, entry->second)) continue;
+    if (entry->second.paused_until > now.instant) continue;
     if (next == tables_.end() || waiting_since(entry->second) < waiting_since(next->second)) next = entry;
   }
   if (next == tables_.end()) return std::nullopt;
@@ -136,6 +138,10 @@ void TieringSchedule::release(const std::string& worker, const std::string& reas
     if (table.state == TieringState::kTiering && table.worker.name == worker)
       record_failure(table, reason, false, now);
   }
+}
+
+void TieringSchedule::pause(model::TableId id, async::Instant until) {
+  if (const auto found = tables_.find(id); found != tables_.end()) found->second.paused_until = until;
 }
 
 void TieringSchedule::request_sync(model::TableId id, TieringTime now) {

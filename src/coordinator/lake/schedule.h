@@ -56,8 +56,10 @@ class TieringSchedule {
     async::Instant due;      // while tiering: when the worker times out
     async::Instant started;  // the current or last round
     async::Duration took{};  // the last round
-    TieringWorker worker;    // of the current or last round
-    int32_t failures = 0;    // consecutive
+    async::Instant added;
+    async::Instant paused_until{INT64_MIN};  // no worker gets it before then
+    TieringWorker worker;                    // of the current or last round
+    int32_t failures = 0;                    // consecutive
     std::string error;
     std::optional<model::Timestamp> error_time;
     std::optional<model::Timestamp> round_time;
@@ -81,14 +83,15 @@ class TieringSchedule {
   void release(const std::string& worker, const std::string& reason, TieringTime now);
   // Ends the freshness interval or the backoff. A running round is followed by another.
   void request_sync(model::TableId table, TieringTime now);
+  void pause(model::TableId table, async::Instant until);
 
   bool may_get(const TieringWorker& worker, const Table& table) const;
+  async::Duration timeout_of(const TieringWorker& worker) const;
   const std::map<model::TableId, Table>& tables() const { return tables_; }
 
  private:
   // Null for a repeated report.
   Result<Table*> find_round(TieringRound round, bool is_report);
-  async::Duration timeout_of(const TieringWorker& worker) const;
   void record_failure(Table& table, std::string error, bool reported, TieringTime now) const;
 
   Config config_;

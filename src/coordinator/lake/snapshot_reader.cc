@@ -1,5 +1,8 @@
 #include "coordinator/lake/snapshot_reader.h"
 
+#include "coordinator/read_nodes.h"
+#include "model/cluster_marker.h"
+#include "model/lake_lineage.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -66,14 +69,14 @@ Task<Status> LakeOffsetsFiles::remove(const std::string& uri) const {
 Error LakeOffsetsFiles::lost(const std::string& uri) const {
   return make_error(
       ErrorCode::kUnknownServerError,
-      "lake offsets file {} of table {} not found; restore it, and check that all servers share "
-      "remote.data.dir",
-      uri, path_);
+      "lake offsets file {} of table {} not found; check that all servers share remote.data.dir, and "
+      "restore the file or {}",
+      uri, path_, model::lake_repair_advice(path_));
 }
 
 // A commit deletes the files that it replaces, so a missing one needs a second look at the node.
-Task<Result<RegisteredLakeSnapshot>> LakeOffsetsFiles::read_snapshot(metastore::Metastore& store,
-                                                                     LakeSnapshotQuery query) const {
+Task<Result<LakeRegistration>> LakeOffsetsFiles::read_registration(metastore::Metastore& store,
+                                                                   LakeSnapshotQuery query) const {
   std::string missing;
   while (true) {
     const auto stored = STROM_CO_TRY(co_await store.get(model::node_paths::lake_table(table_)));
@@ -82,19 +85,34 @@ Task<Result<RegisteredLakeSnapshot>> LakeOffsetsFiles::read_snapshot(metastore::
     const model::LakeSnapshotEntry* entry = query.id         ? node.find(*query.id)
                                             : query.readable ? node.latest_readable()
                                                              : node.latest();
-    if (entry == nullptr) {
-      co_return make_error(ErrorCode::kLakeSnapshotNotExist, "table {} has no lake snapshot{}", path_,
-                           query.id ? fmt::format(" with ID {}", *query.id) : " yet");
-    }
+    node.snapshots.resize(entry == nullptr ? 0 : static_cast<size_t>(entry - node.snapshots.data()) + 1);
+    if (entry == nullptr) co_return LakeRegistration{std::move(node)};
     const std::string uri = query.readable ? *entry->readable_file : entry->tiered_file;
-    std::optional<LakeOffsets> offsets = std::move(node.inline_offsets);
-    if (!uri.empty()) {
-      if (uri == missing) co_return lost(uri);
-      offsets = STROM_CO_TRY(co_await read(uri));
-    }
-    if (offsets) co_return RegisteredLakeSnapshot{{table_, entry->id, *std::move(offsets)}, node.commit_time};
+    if (uri.empty()) co_return LakeRegistration{node, node.inline_offsets};
+    if (uri == missing) co_return LakeRegistration{std::move(node), lost(uri)};
+    auto offsets = co_await read(uri);
+    if (!offsets.ok()) co_return LakeRegistration{std::move(node), offsets.error()};
+    if (*offsets) co_return LakeRegistration{std::move(node), **std::move(offsets)};
     missing = uri;
   }
+}
+
+Task<Result<RegisteredLakeSnapshot>> LakeOffsetsFiles::read_snapshot(metastore::Metastore& store,
+                                                                     LakeSnapshotQuery query) const {
+  LakeRegistration read = STROM_CO_TRY(co_await read_registration(store, query));
+  if (read.node.latest() == nullptr) {
+    co_return make_error(ErrorCode::kLakeSnapshotNotExist, "table {} has no lake snapshot{}", path_,
+                         query.id ? fmt::format(" with ID {}", *query.id) : " yet");
+  }
+  LakeOffsets offsets = STROM_CO_TRY(std::move(read.offsets));
+  co_return RegisteredLakeSnapshot{{table_, read.node.latest()->id, std::move(offsets)},
+                                   read.node.commit_time};
+}
+
+Task<Result<std::string>> read_cluster_id(metastore::Metastore& store) {
+  const std::string text = STROM_CO_TRY(co_await read_node(store, std::string(model::ClusterMarker::kNode)));
+  if (text.empty()) co_return text;
+  co_return STROM_CO_TRY(model::ClusterMarker::parse_json(text)).id;
 }
 
 }  // namespace strom::coordinator

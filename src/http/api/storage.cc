@@ -85,7 +85,8 @@ Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTot
   const auto found = co_await read_lake_status(call, table.path);
   if (!found.ok()) call.missing.push_back(fmt::format("No lake tiering state: {}.", found.error().message));
   const client::LakeTableStatus lake = found.ok() ? found->tables.front() : client::LakeTableStatus();
-  const std::string error = found.ok() && !found->worker_error.empty() ? found->worker_error : lake.error;
+  std::string error = lake.failures == 0 && !lake.unverified.empty() ? lake.unverified : lake.error;
+  if (found.ok() && !found->worker_error.empty()) error = found->worker_error;
   int64_t records = 0;
   for (const auto& [bucket, end] : lake.offsets) records += end.value;
   const auto format = table.options.lake_format;

@@ -7,6 +7,7 @@
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/database.pb.h"
 #include "rpc/proto/lake.pb.h"
+#include "rpc/proto/lake_record.pb.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/snapshot.pb.h"
@@ -186,6 +187,9 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kDropPartition] = guard_named<proto::DropPartitionRequest>;
   rules[kGetLatestKvSnapshots] = guard_named<proto::GetLatestKvSnapshotsRequest>;
   rules[kGetLakeSnapshot] = guard_named<proto::GetLakeSnapshotRequest>;
+  rules[kLakePause] = guard_named<proto::LakePauseRequest>;
+  rules[kLakeRecord] = guard_named<proto::LakeRecordRequest>;
+  rules[kLakeVerify] = guard_named<proto::LakeVerifyRequest>;
   rules[kLakeSync] = guard_named<proto::LakeSyncRequest>;
   rules[kCheckRead] = guard_named<proto::CheckReadRequest>;
   rules[kDatabaseExists] = guard_exists<proto::DatabaseExistsRequest, proto::DatabaseExistsResponse>;

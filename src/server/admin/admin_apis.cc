@@ -13,6 +13,7 @@ void serve_admin_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_get_table_info(dispatcher, services);
   serve_get_table_schema(dispatcher, services);
   serve_get_lake_snapshot(dispatcher, services);
+  serve_lake_record(dispatcher, services);
   serve_list_partition_infos(dispatcher, services);
   serve_get_file_system_security_token(dispatcher, services);
   serve_delegation(dispatcher, services);

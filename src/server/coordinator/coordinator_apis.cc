@@ -25,6 +25,7 @@ void serve_coordinator_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_lake_tiering_heartbeat(dispatcher, services);
   serve_commit_lake_snapshot(dispatcher, services);
   serve_lake_status(dispatcher, services);
+  serve_lake_verification(dispatcher, services);
   serve_kv_snapshot_leases(dispatcher, services);
   serve_producer_offsets(dispatcher, services);
   serve_alter_acls(dispatcher, services);

@@ -35,10 +35,13 @@ Status set_lake_outcome(Entry* entry, model::TableId table, const Status& outcom
 Task<Result<proto::PrepareLakeTableSnapshotResponse>> prepare_lake_snapshots(
     coordinator::Lake& lake, proto::PrepareLakeTableSnapshotRequest request) {
   proto::PrepareLakeTableSnapshotResponse response;
+  coordinator::LakePreparation how{.merge_previous = !request.ignore_previous_table_offsets(),
+                                   .is_repair = request.strom_repair(),
+                                   .has_lake_only_rows = request.strom_lake_only_rows()};
+  if (request.has_strom_losses()) how.losses = request.strom_losses();
   for (const auto& entry : request.bucket_offsets()) {
     const model::TableId table(entry.table_id());
-    const auto uri = co_await lake.registry().prepare(table, lake_offsets_of(table, entry.bucket_offsets()),
-                                                      !request.ignore_previous_table_offsets());
+    const auto uri = co_await lake.prepare(table, lake_offsets_of(table, entry.bucket_offsets()), how);
     auto* outcome = response.add_prepare_lake_table_resp();
     STROM_CO_TRY(set_lake_outcome(outcome, table, uri.ok() ? Status() : Status(uri.error())));
     if (uri.ok()) outcome->set_lake_table_offsets_path(*uri);
@@ -50,7 +53,7 @@ Task<Result<proto::PrepareLakeTableSnapshotResponse>> prepare_lake_snapshots(
 Task<Status> commit_inline_offsets(coordinator::Lake& lake, const proto::PbLakeTableSnapshotInfo& info) {
   const model::TableId table(info.has_table_id() ? info.table_id() : -1);
   const std::string uri =
-      STROM_CO_TRY(co_await lake.registry().prepare(table, lake_offsets_of(table, info.buckets_req()), true));
+      STROM_CO_TRY(co_await lake.registry().prepare(table, lake_offsets_of(table, info.buckets_req()), {}));
   co_return co_await lake.registry().commit(table, {info.snapshot_id(), uri, uri}, std::nullopt);
 }
 

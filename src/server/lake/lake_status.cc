@@ -36,6 +36,9 @@ void write_lake_table(const LakeOverview::Table& table, proto::PbLakeTableStatus
   message.set_error(tiering.error);
   if (tiering.error_time) message.set_error_time(tiering.error_time->value);
   message.set_failures(tiering.failures);
+  if (!table.unverified.empty()) message.set_unverified(table.unverified);
+  message.set_holds_writes(table.holds_writes);
+  message.set_lacks_worker(table.lacks_worker);
   if (!tiering.size) return;
   message.mutable_stats()->set_file_size(tiering.size->bytes);
   message.mutable_stats()->set_record_count(tiering.size->rows);

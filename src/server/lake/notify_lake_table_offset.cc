@@ -59,6 +59,21 @@ Task<bool> seal_for_expiry(Services& services, TableBucket bucket, Millis durati
       false);
 }
 
+// The buckets are of one table.
+Task<Status> reload_lake_node(Services& services, const std::vector<TableBucket>& buckets) {
+  for (const TableBucket& bucket : buckets) {
+    const auto path = co_await services.tablet(
+        services.owner(bucket),
+        [bucket](TabletShard& shard) {
+          const auto replica = shard.replicas.find(bucket);
+          return replica.ok() ? std::optional((*replica)->table().path) : std::nullopt;
+        },
+        std::optional<model::TablePath>());
+    if (path) co_return co_await load_lake_offsets(services, *path, bucket.table);
+  }
+  co_return Status();
+}
+
 Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
     Services& services, proto::NotifyLakeTableOffsetRequest request) {
   STROM_CO_TRY(co_await services.fence(model::CoordinatorEpoch(request.coordinator_epoch())));
@@ -77,6 +92,7 @@ Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
         },
         false);
   }
+  if (request.reload() && !buckets.empty()) STROM_CO_TRY(co_await reload_lake_node(services, buckets));
   if (request.flush()) {
     const auto flush = [&services](TableBucket bucket) {
       return services.tablet(
@@ -114,6 +130,7 @@ Task<Result<std::vector<TableBucket>>> RpcControlClient::notify_lake(coordinator
     proto::NotifyLakeTableOffsetRequest request;
     request.set_coordinator_epoch(epoch.value);
     if (notice.flush) request.set_flush(true);
+    if (notice.reload) request.set_reload(true);
     if (notice.seal) request.set_seal_ms(notice.seal->count());
     for (; next != notice.offsets.end() && request.notify_buckets_req_size() < kLakeBucketsPerRequest;
          ++next) {
@@ -123,7 +140,7 @@ Task<Result<std::vector<TableBucket>>> RpcControlClient::notify_lake(coordinator
       if (bucket.partition) entry->set_partition_id(bucket.partition->value);
       entry->set_bucket_id(bucket.bucket.value);
       entry->set_snapshot_id(notice.snapshot_id);
-      if (!notice.flush && !notice.seal) entry->set_log_end_offset(offset.value);
+      if (!notice.flush && !notice.seal && !notice.reload) entry->set_log_end_offset(offset.value);
     }
     rpc::Channel* server = STROM_CO_TRY(channel(to.server));
     const auto response = STROM_CO_TRY(

@@ -7,7 +7,7 @@
 namespace strom::server {
 
 using async::Task;
-using coordinator::RegisteredLakeSnapshot;
+using coordinator::LakeRegistration;
 
 namespace {
 
@@ -16,20 +16,20 @@ constexpr int64_t kRoundsPerLakeReload = 30;
 
 using LakeTablePaths = std::map<model::TableId, model::TablePath>;
 
-Task<Result<RegisteredLakeSnapshot>> read_readable_lake_snapshot(Home& home, fs::FileSystem& remote,
-                                                                 model::TablePath path,
-                                                                 model::TableId table) {
+Task<Result<LakeRegistration>> read_readable_registration(Home& home, fs::FileSystem& remote,
+                                                          model::TablePath path, model::TableId table) {
   const coordinator::LakeOffsetsFiles files(home.loop, remote, path, table);
-  auto read = co_await files.read_snapshot(home.metastore, {.readable = true});
-  if (read.code() == ErrorCode::kLakeSnapshotNotExist) co_return RegisteredLakeSnapshot{{table, -1, {}}, {}};
-  co_return read;
+  co_return co_await files.read_registration(home.metastore, {.readable = true});
 }
 
-bool apply_lake_snapshot(TabletShard& shard, const model::LakeSnapshot& snapshot, model::Timestamp since) {
+bool apply_lake_registration(TabletShard& shard, model::TableId table, const LakeRegistration& read,
+                             model::Timestamp since) {
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (bucket.table != snapshot.table) continue;
-    const auto offset = snapshot.offsets.find(bucket);
-    replica->set_lake_end(offset == snapshot.offsets.end() ? model::Offset(0) : offset->second, since);
+    if (bucket.table != table) continue;
+    replica->hold_writes_for_lake(read.node.holds_writes);
+    if (!read.offsets.ok()) continue;
+    const auto offset = read.offsets->find(bucket);
+    replica->set_lake_end(offset == read.offsets->end() ? model::Offset(0) : offset->second, since);
   }
   return true;
 }
@@ -41,7 +41,8 @@ Task<LakeTablePaths> refresh_lake_lags(TabletShard& shard, model::Timestamp now,
   std::vector<std::shared_ptr<replica::Replica>> leaders;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
     if (!replica->table().options.lake_enabled) continue;
-    if (reload || !replica->lake_end()) tables.emplace(bucket.table, replica->table().path);
+    if (reload || !replica->lake_end() || replica->holds_writes_for_lake())
+      tables.emplace(bucket.table, replica->table().path);
     if (replica->is_leader()) leaders.push_back(replica);
   }
   for (const auto& replica : leaders) {
@@ -68,18 +69,20 @@ Task<Result<LakeLagOrTable>> read_lake_lag(TabletShard& shard, model::TableBucke
 }  // namespace
 
 Task<Status> load_lake_offsets(const Services& services, model::TablePath path, model::TableId table) {
-  const auto read = std::make_shared<const RegisteredLakeSnapshot>(
+  const auto read = std::make_shared<const LakeRegistration>(
       STROM_CO_TRY(co_await services.home([path, table, remote = services.facts().remote](Home& home) {
-        return read_readable_lake_snapshot(home, *remote, path, table);
+        return read_readable_registration(home, *remote, path, table);
       })));
-  const model::Timestamp since = std::min(read->commit_time.value_or(services.now()), services.now());
+  const model::Timestamp since = std::min(read->node.commit_time.value_or(services.now()), services.now());
   for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
     co_await services.tablet(
         shard,
-        [read, since](TabletShard& tablet) { return apply_lake_snapshot(tablet, read->snapshot, since); },
+        [table, read, since](TabletShard& tablet) {
+          return apply_lake_registration(tablet, table, *read, since);
+        },
         false);
   }
-  co_return Status();
+  co_return read->offsets.ok() ? Status() : Status(read->offsets.error());
 }
 
 Task<Result<replica::LakeLag>> lake_lag_of(const Services& services, model::TableBucket bucket) {

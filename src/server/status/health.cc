@@ -1,6 +1,7 @@
 #include "server/status/health.h"
 
 #include <algorithm>
+#include <map>
 
 #include <fmt/format.h>
 
@@ -89,23 +90,45 @@ void add_server_issues(proto::GetClusterStatusResponse& response) {
 }
 
 void add_lake_issues(const proto::LakeStatusResponse& lake, proto::GetClusterStatusResponse& response) {
-  const std::string code = "lake_tiering_failing";
   if (!lake.worker_error().empty() && !lake.tables().empty())
-    add_issue(response, Severity::kYellow, code,
+    add_issue(response, Severity::kYellow, "lake_tiering_failing",
               "the lake tiering worker is not running: " + lake.worker_error());
-  int failing = 0;
+  std::map<std::string, int> counts;
+  int64_t waiting = 0;
   for (const proto::PbLakeTableStatus& table : lake.tables()) {
-    if (table.failures() == 0 || ++failing > kNamedLakeTables) continue;
     const proto::PbTablePath& path = table.table_path();
-    *add_issue(response, Severity::kYellow, code,
-               fmt::format("lake tiering of {}.{} is failing: {}", path.database_name(), path.table_name(),
-                           table.error()))
-         .mutable_table() = path;
+    const std::string name = fmt::format("{}.{}", path.database_name(), path.table_name());
+    const auto add = [&](const std::string& code, Severity severity, std::string message) {
+      if (++counts[code] <= kNamedLakeTables)
+        *add_issue(response, severity, code, std::move(message)).mutable_table() = path;
+    };
+    if (table.holds_writes()) {
+      add("lake_unverified", Severity::kRed,
+          fmt::format("{0} refuses writes, and its retention is suspended, because its lake is ahead of the "
+                      "servers; run `strom lake repair {0}`",
+                      name));
+    } else if (table.has_unverified()) {
+      add("lake_unverified", Severity::kYellow,
+          fmt::format("retention and partition expiry of {} are suspended: {}", name, table.unverified()));
+    }
+    if (table.failures() > 0) {
+      add("lake_tiering_failing", Severity::kYellow,
+          fmt::format("lake tiering of {} is failing: {}", name, table.error()));
+    }
+    waiting += table.lacks_worker() ? 1 : 0;
   }
-  if (failing <= kNamedLakeTables) return;
-  add_issue(response, Severity::kYellow, code,
-            fmt::format("lake tiering of {} more tables is failing; see `strom lake status`",
-                        failing - kNamedLakeTables));
+  for (const auto& [code, count] : counts) {
+    if (count <= kNamedLakeTables) continue;
+    add_issue(response, Severity::kYellow, code,
+              fmt::format("{} of {} more tables is failing; see `strom lake status`",
+                          code == "lake_unverified" ? "lake verification" : "lake tiering",
+                          count - kNamedLakeTables));
+  }
+  if (waiting == 0 || !lake.worker_error().empty()) return;
+  add_issue(response, Severity::kYellow, "lake_worker_missing",
+            fmt::format("no tiering worker is connected for {} lake table{}; see `strom lake status`",
+                        waiting, waiting == 1 ? "" : "s"))
+      .set_count(waiting);
 }
 
 void conclude_health(proto::GetClusterStatusResponse& response) {

@@ -1,6 +1,7 @@
 #include "server/storage/maintenance.h"
 
 #include "base/logging.h"
+#include "server/lake/clearance.h"
 #include "server/lake/offsets.h"
 #include "server/metadata/cached_reads.h"
 #include "server/tablet/scanners.h"
@@ -50,7 +51,7 @@ Maintenance::Maintenance(const Services& services, log::DataDirectories& directo
       scrubber_(services, options, tablet_metrics_.scrubbed),
       scope_(services.loop()) {}
 
-void Maintenance::start(std::function<void()> checkpointed) {
+void Maintenance::start(rpc::Channel& coordinator, std::function<void()> checkpointed) {
   checkpointed_ = std::move(checkpointed);
   scope_.spawn(
       repeat(options_.get(option::kHighWatermarkCheckpointInterval), &Maintenance::write_watermarks));
@@ -64,6 +65,7 @@ void Maintenance::start(std::function<void()> checkpointed) {
   scope_.spawn(remove_orphans());
   scope_.spawn(check_logs());  // one may have failed before
   scope_.spawn(follow_lake_offsets(services_, scope_));
+  scope_.spawn(clear_lake_deletions(services_, coordinator, options_, scope_));
   scope_.spawn(disks_.run(scope_.stop_source()));
   scope_.spawn(scrubber_.run(scope_.stop_source()));
   scope_.spawn(repeat(kStateIsIdle, &Maintenance::flush_idle_states));

@@ -19,7 +19,7 @@ class Maintenance {
   Maintenance(const Services& services, log::DataDirectories& directories, kv::Stores& stores,
               const Options& options, MetricRegistry& metrics);
   // `checkpointed` is called each time that all shards have noted their high watermarks.
-  void start(std::function<void()> checkpointed);
+  void start(rpc::Channel& coordinator, std::function<void()> checkpointed);
   // To be called when a data directory has gone offline: others shall lead its buckets.
   void directory_failed() {
     scope_.spawn(check_logs());

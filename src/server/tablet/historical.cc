@@ -54,8 +54,7 @@ Task<Result<kv::StoredValues>> look_up_at_home(Home& home, const ServerFacts* fa
       co_await coordinator::read_node(home.metastore, model::node_paths::lake_table(lookup.table->table_id));
   if (!node.ok()) co_return Error{ErrorCode::kHistoricalPartitionThrottled, node.error().message};
   if (!node->empty()) {
-    const auto lake = STROM_CO_TRY(model::LakeTableNode::parse_json(*node));
-    if (lake.latest() != nullptr) lookup.registered_snapshot = lake.latest()->id;
+    lookup.registered = STROM_CO_TRY(model::LakeTableNode::parse_json(*node));
   }
   const Options& options = home.options->current();
   const coordinator::LakeConfig config(options, facts->remote_data_dir, facts->standalone);

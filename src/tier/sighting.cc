@@ -1,0 +1,71 @@
+#include "tier/sighting.h"
+
+#include "model/lake_path.h"
+
+namespace strom::tier {
+
+model::LakeSighting sighting_of(columnar::LakeTable& lake) {
+  const lake::LakeHead head = lake.head();
+  model::LakeSighting seen{.current = head.current,
+                           .has_snapshots = head.has_snapshots,
+                           .whole_history = head.whole_history,
+                           .owner = head.owner};
+  if (head.tiering) {
+    seen.snapshot = head.tiering->id;
+    seen.offsets_path = head.tiering->offsets_path;
+    if (!head.tiering->owner.empty()) seen.owner = head.tiering->owner;
+  }
+  if (const Status columns = lake.check_columns(); !columns.ok()) seen.damage = columns.error().message;
+  return seen;
+}
+
+Result<SightedTable> sight_table(columnar::Catalog& catalog, const model::TableInfo& table, bool files) {
+  auto opened = catalog.open_table(table);
+  if (opened.code() == ErrorCode::kTableNotExist) {
+    return SightedTable{.seen = {.damage = fmt::format("the lake table {} does not exist",
+                                                       model::lake_path(table.path, table.properties))}};
+  }
+  SightedTable sighted{STROM_TRY(std::move(opened))};
+  // Expiry may delete the files of a snapshot that a later one replaces meanwhile.
+  for (std::optional<std::string> suspect; sighted.seen.damage.empty();) {
+    STROM_TRY(sighted.lake->refresh());
+    sighted.seen = sighting_of(*sighted.lake);
+    const model::LakeSighting& seen = sighted.seen;
+    if (!files || !seen.damage.empty() || !seen.offsets_path.ends_with(".offsets")) break;
+    // The tiering snapshot may have expired behind the commits of another engine.
+    if (!STROM_TRY(sighted.lake->tiering_snapshot(*seen.snapshot))) break;
+    const auto splits = sighted.lake->plan_detached(std::string(model::offsets_file_name(seen.offsets_path)));
+    if (splits.ok()) break;
+    if (splits.code() != ErrorCode::kLakeSnapshotNotExist) return splits.error();
+    if (std::exchange(suspect, seen.offsets_path) != seen.offsets_path) continue;
+    sighted.seen.damage = fmt::format("the lake table lacks files: {}", splits.error().message);
+    sighted.lacks_files = true;
+  }
+  return sighted;
+}
+
+Result<std::vector<columnar::Split>> plan_registered(columnar::LakeTable& lake,
+                                                     const model::LakeRecord& record,
+                                                     const std::vector<columnar::ColumnRange>& ranges) {
+  const model::LakeSnapshotEntry& entry = *record.node.latest();
+  const auto is_registered = [&](const std::optional<lake::TieringSnapshot>& snapshot) {
+    return snapshot && model::is_registered_snapshot(entry, snapshot->id, snapshot->offsets_path);
+  };
+  // The Flink job may register the compaction that follows its commit, which has the same rows.
+  const std::optional<lake::TieringSnapshot> newest = lake.head().tiering;
+  if (is_registered(newest)) return lake.plan(newest->id, ranges);
+  if (!record.has_names || is_registered(STROM_TRY(lake.tiering_snapshot(entry.id))))
+    return lake.plan(entry.id, ranges);
+  return make_error(ErrorCode::kLakeSnapshotNotExist, "snapshot {} has expired or was replaced", entry.id);
+}
+
+lake::Evolution evolution_of(const model::TableInfo& table, lake::Evolution::Mode mode, std::string owner) {
+  lake::Evolution evolution{.mode = mode,
+                            .table = lake::table_identity(table.table_id, table.created),
+                            .schema_id = table.schema_id,
+                            .descriptor = table.descriptor()};
+  evolution.owner = std::move(owner);
+  return evolution;
+}
+
+}  // namespace strom::tier
