@@ -8,6 +8,7 @@ import pytest
 
 from cluster import Cluster
 from harness import poll
+from lake_site import other_engines  # noqa: F401 (registers the fixture)
 from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixtures)
 from minio_server import why_no_minio
 from server import Server

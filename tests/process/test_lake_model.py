@@ -1,0 +1,235 @@
+"""Writes and rounds, mixed with a second engine and a careless operator, against a model of what was acknowledged.
+
+For rows that nobody deleted on purpose: a read returns every row or an error; Strom never deletes the last copy; sync succeeds
+and health is green only if the lake has the rows; and a repair brings back every row that still exists.
+"""
+
+import contextlib
+import itertools
+import random
+import shutil
+
+import pytest
+
+import cli
+import iceberg_readers
+import paimon_readers
+from harness import find, poll
+from lake import FORMATS
+from lake_site import started_site
+
+site = pytest.fixture(started_site, params=FORMATS, name="site")
+OTHER_KEYS = 1_000_000  # the second engine's keys start here
+
+
+class Model:
+    def __init__(self, site, seed, java):
+        self.site, self.random, self.java = site, random.Random(seed), java
+        self.numbers = itertools.count()
+        self.expected = {}  # by key: the lowest version that a read may return
+        self.deleted = set()  # through Strom
+        self.backup = None
+
+    # What exists, and what must hold.
+
+    @staticmethod
+    def versions(rows):
+        own = [(row["k"], int(row["v"])) for row in rows if row["k"] < OTHER_KEYS]
+        assert len(dict(own)) == len(own), f"a row is there twice: {sorted(own)}"
+        return dict(own)
+
+    def in_lake(self):
+        return self.versions(self.site.other("read")) if self.site.location.exists() else {}
+
+    def anywhere(self):
+        servers, lake = self.versions(cli.scan(self.site.server, "t", "--no-lake")), self.in_lake()
+        return {key: max(servers.get(key, -1), lake.get(key, -1)) for key in servers | lake}
+
+    def assert_has_all(self, found, what):
+        missing = {key: version for key, version in self.expected.items() if found.get(key, -1) < version}
+        assert not missing, f"{what} lacks {missing}"
+
+    def assert_is_right(self, found, what):
+        self.assert_has_all(found, what)
+        assert not self.deleted & found.keys(), f"{what} has deleted keys"
+
+    def check(self):
+        self.assert_has_all(self.anywhere(), "the union of servers and lake")
+        if cli.run(self.site.server, "scan", "t").returncode == 0:
+            self.assert_is_right(self.versions(cli.scan(self.site.server, "t")), "a scan")
+
+    def give_up_destroyed_rows(self):
+        found = self.anywhere()
+        self.expected = {key: min(version, found[key]) for key, version in self.expected.items() if key in found}
+
+    # Strom's users.
+
+    def write(self):
+        version = next(self.numbers)
+        keys = self.random.sample(range(12), 3) if self.site.keyed else [next(self.numbers) for _ in range(3)]
+        text = "k,v\n" + "".join(f"{key},{version}\n" for key in keys)
+        done = cli.run(self.site.server, "upsert" if self.site.keyed else "append", "t", "--format", "csv", stdin=text)
+        assert done.returncode == 0 or "strom lake repair" in done.stderr, done.stderr
+        if done.returncode == 0:
+            self.expected |= dict.fromkeys(keys, version)
+            self.deleted -= set(keys)
+
+    def delete(self):
+        if not self.site.keyed or not self.expected or self.site.status()["refuses_writes"]:
+            return
+        key = self.random.choice(sorted(self.expected))
+        if key in self.site.keys("--no-lake"):
+            cli.write(self.site.server, "delete", "t", [{"k": key}])
+            del self.expected[key]
+            self.deleted.add(key)
+
+    def sync(self):
+        synced = cli.run(self.site.server, "lake", "sync", "t").returncode == 0
+        self.site.await_round_end()
+        if synced:
+            self.assert_is_right(self.in_lake(), "the lake after a sync")
+        elif not self.site.issues():
+            self.assert_is_right(self.in_lake(), "the lake of a green cluster")
+        return synced
+
+    def round(self):
+        self.write()
+        self.sync()
+
+    def expire_log(self):
+        offsets = self.site.status()["offsets"]
+        self.site.alter("table.log.ttl=1ms")
+        self.sync()
+        poll(lambda: not offsets or self.site.log_start() >= offsets[0]["offset"] or self.site.issues(), "retention does nothing", 60)
+        self.site.alter("table.log.ttl=7d")
+
+    def repair(self):
+        self.site.repair("--accept-loss")
+        self.assert_is_right(self.in_lake(), "the repaired lake")
+        self.assert_is_right(self.versions(cli.scan(self.site.server, "t")), "a scan after a repair")
+
+    # The second engine.
+
+    def history(self):
+        return self.site.other("history") if self.site.location.exists() else []
+
+    def insert(self):
+        if self.history():
+            operation = "insert" if self.site.keyed else self.random.choice(["insert", "import"])
+            self.site.other(operation, rows=[{"k": OTHER_KEYS + next(self.numbers), "v": "other"}])
+
+    def erase(self):
+        if not self.site.keyed and len(rows := self.in_lake()) > 1:
+            key = self.random.choice(sorted(rows))
+            self.site.other("delete", column="k", value=key)
+            self.expected.pop(key, None)
+
+    def compact(self):
+        if not self.in_lake():
+            return
+        if self.java is None:
+            self.site.other("compact")
+        elif self.site.engine.format == "paimon":
+            self.java.ask("compact", self.site.location, rows=[])
+        else:
+            self.java.ask(op="maintain", location=self.site.location)
+
+    def expire(self):
+        if self.history():
+            self.site.other("expire", pins=self.random.random() < 0.5)
+
+    def branch(self):
+        if self.history():
+            self.site.other("branch", name=f"branch{next(self.numbers)}")
+
+    def roll_back(self):
+        if older := self.history()[:-1]:
+            self.site.other("rollback", snapshot=self.random.choice(older[-3:]))
+            self.give_up_destroyed_rows()
+            if self.site.log_start() > 0:
+                self.deleted.clear()  # the deletes may be gone with the snapshots
+
+    def change_column(self):
+        if not self.in_lake():
+            return
+        if self.random.random() < 0.5:
+            self.site.other("rename_column", name="v", to=f"v{next(self.numbers)}")
+        else:
+            self.site.other("replace_column", name="v")
+        assert not self.sync()
+        if cli.run(self.site.server, "scan", "t").returncode == 0:
+            self.assert_is_right(self.versions(cli.scan(self.site.server, "t")), "a scan of a changed column")
+        self.repair()
+
+    # The operator.
+
+    def back_up(self):
+        self.backup = self.site.server.directory / f"backup-{next(self.numbers)}"
+        self.site.back_up(self.backup)
+
+    def restore(self):
+        if self.backup is None:
+            return self.back_up()
+        self.site.restore(self.backup)
+        self.deleted.clear()
+        return self.give_up_destroyed_rows()
+
+    def lose_log(self):
+        if not self.sync():
+            return
+        self.site.server.stop()
+        for directory in find(self.site.data, "fluss/t-*/*-0"):
+            shutil.rmtree(directory)
+        self.site.server.start()
+        cli.strom(self.site.server, "cluster", "elect", "t", "0", "--accept-loss")
+
+    def reinstall(self):
+        self.site.server.stop()
+        shutil.rmtree(self.site.data)
+        self.site.server.start()
+        self.site.create(self.site.keyed, table__datalake__enabled="false")
+        self.backup = None
+        self.deleted.clear()
+        self.give_up_destroyed_rows()
+        cli.strom(self.site.server, "lake", "repair", "t", "--yes", "--take-over")
+        self.site.alter("table.datalake.enabled=true")
+        self.sync()
+
+    def repoint(self):
+        self.site.server.stop()
+        self.site.point_at(self.site.warehouse.with_name(f"lake-{next(self.numbers)}"))
+        self.site.server.start()
+        self.give_up_destroyed_rows()
+
+    def delete_lake(self):
+        if self.site.location.exists():
+            self.site.delete_lake()
+            self.give_up_destroyed_rows()
+
+    def play(self, steps):
+        weights = {self.write: 3, self.round: 8, self.delete: 2, self.expire_log: 2, self.repair: 3, self.insert: 2, self.erase: 1,
+                   self.compact: 2, self.expire: 2, self.branch: 1, self.roll_back: 3, self.change_column: 1, self.restore: 3,
+                   self.lose_log: 1, self.reinstall: 1, self.repoint: 1, self.delete_lake: 1}
+        for step in [self.round, *self.random.choices(list(weights), list(weights.values()), k=steps), self.repair]:
+            print(step.__name__)
+            step()
+            self.site.await_round_end()
+            self.check()
+
+
+def play(site, keyed, seed, steps, with_java=False):
+    site.create(keyed)
+    readers = paimon_readers if site.engine.format == "paimon" else iceberg_readers
+    with readers.Reader("java") if with_java else contextlib.nullcontext() as java:
+        Model(site, seed, java).play(steps)
+
+
+def test_the_lake_never_loses_or_hides_a_row(site):
+    play(site, site.engine.format == "iceberg", seed=1, steps=12)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("seed", range(2, 6))
+@pytest.mark.parametrize("keyed", [False, True])
+def test_the_lake_never_loses_or_hides_a_row_over_many_seeds(site, keyed, seed):
+    play(site, keyed, seed, steps=40, with_java=seed == 5)
