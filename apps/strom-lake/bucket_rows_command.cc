@@ -31,12 +31,7 @@ Status print_bucket_pages(tier::BucketRows& rows) {
 
 Status stream_bucket_rows(const std::string& line) {
   const auto request = nlohmann::json::parse(line);
-  const auto registration =
-      STROM_TRY(model::TableRegistration::parse_json(request.at("registration").get<std::string>()));
-  model::SchemaInfo schema{model::SchemaId(request.at("schema_id").get<int32_t>()),
-                           STROM_TRY(model::Schema::parse_json(request.at("schema").get<std::string>()))};
-  model::TableInfo table = STROM_TRY(
-      model::make_table_info({request.at("database"), request.at("table")}, registration, std::move(schema)));
+  model::TableInfo table = STROM_TRY(piped_table(line));
   table.options.lake_enabled = true;  // a disabled lake still has the rows of its registered snapshot
   tier::RegisteredBucket bucket{.partition = std::nullopt,
                                 .bucket = request.at("bucket"),

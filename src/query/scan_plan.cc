@@ -151,6 +151,10 @@ class Planner {
 
   Result<bool> servers_hold_everything() const {
     if (has_lake_only_rows() || parts_.keeps_expired_rows()) return false;
+    // After an accepted loss, a KV store may have gone on without the lake's rows.
+    const auto& prepared = snapshot_->node.prepared;
+    const int64_t losses = snapshot_->losses.value_or(prepared.empty() ? 0 : prepared.back().losses);
+    if (table_.has_primary_key() && losses > 0) return false;
     if (table_.is_partitioned() && (!snapshot_->has_names || !snapshot_->offsets_error.empty())) return false;
     // The scan's own listing leaves out the partitions that it does not need.
     std::map<model::TableBucket, SourceBucket> buckets;

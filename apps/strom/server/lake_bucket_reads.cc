@@ -8,6 +8,7 @@
 
 #include "process/executable.h"
 #include "process/run.h"
+#include "strom/server/lake_requests.h"
 
 namespace strom::app {
 
@@ -20,22 +21,12 @@ constexpr size_t kMaxLakePageBytes = size_t{256} << 20;  // rows take twice thei
 constexpr Millis kLakePageTimeout = std::chrono::minutes(5);
 
 std::string bucket_rows_request(const coordinator::LakeBucketRead& read, const model::Properties& options) {
-  const model::TableInfo& table = *read.table;
-  const auto registration = model::TableRegistration::make(table.table_id, table.descriptor(),
-                                                           table.remote_data_dir, table.created);
-  nlohmann::json request{{"database", table.path.database},
-                         {"table", table.path.table},
-                         {"registration", registration.value().to_json()},
-                         {"schema_id", table.schema_id.value},
-                         {"schema", table.schema.to_json()},
-                         {"bucket", read.bucket.value},
+  nlohmann::json request{{"bucket", read.bucket.value},
                          {"bucket_count", read.bucket_count},
                          {"snapshot", read.snapshot},
-                         {"offsets_file", read.offsets_file},
-                         {"options", nlohmann::json::object()}};
+                         {"offsets_file", read.offsets_file}};
   if (read.partition) request["partition"] = *read.partition;
-  for (const auto& [key, value] : options) request["options"][key] = value;
-  return request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return lake_table_request(std::move(request), *read.table, options);
 }
 
 Result<LakePage> parse_lake_page(const std::string& line) {
