@@ -183,15 +183,19 @@ class PosixLock final : public DirectoryLock {
 };
 
 class PosixDisk final : public Disk {
-  // open(2), which may have to wait for a file handle.
+  // open(2), which may have to wait for a file handle. With nothing left to close, a handle may still come:
+  // another thread has just closed the files, or is about to finish with one.
   int open_handle(const std::string& path, int flags) {
-    while (true) {
+    constexpr int kMaxWaits = 100;
+    constexpr timespec kWait{0, 10'000'000};
+    for (int waits = 0;;) {
       const int fd = ::open(path.c_str(), flags | O_CLOEXEC, 0644);
       if (fd >= 0 || (errno != EMFILE && errno != ENFILE)) return fd;
       const int reason = errno;
       if (make_room_for_handles()) continue;
       errno = reason;
-      return -1;
+      if (++waits > kMaxWaits) return -1;
+      ::nanosleep(&kWait, nullptr);
     }
   }
 

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include "async/runtime_testing.h"
@@ -28,6 +29,21 @@ TEST(PosixDisk, ReadsChangeNoTimes) {
     ASSERT_EQ(::stat(path.c_str(), &found), 0);
     EXPECT_EQ(found.st_atim.tv_sec, 1);
   }
+}
+
+TEST(PosixDisk, TakesAHandleThatAnotherThreadHasFreed) {
+  const auto test = make_test_runtime("system");
+  Disk& disk = test->runtime().disk();
+  rlimit usual{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &usual), 0);
+  const rlimit none{0, usual.rlim_max};
+  disk.when_out_of_handles([&usual] {
+    ::setrlimit(RLIMIT_NOFILE, &usual);
+    return false;  // this call has found nothing to close
+  });
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
+  EXPECT_TRUE(disk.sync_directory(test->directory()).ok());
+  disk.when_out_of_handles(nullptr);
 }
 
 }  // namespace
