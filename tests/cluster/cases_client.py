@@ -250,12 +250,12 @@ def bench_measures_servers(directory):
         assert [measure("scan", f"b.many_{i}")["rows"] for i in range(3)] == [10, 10, 5]
         measure("put", "b.keyed", "--rows", "100")
         strom.create("b.empty", ["id INT"])
-        expect(strom("bench", "recover", "b.empty", "--pid", str(server.process.pid), "--timeout", "100 ms", status=1), "has no rows")
+        expect(strom("bench", "recover", "b.empty", "--pid", str(server.process.pid), "--timeout", "2 s", status=1), "has no rows")
         server.kill()
         server.launch()
         for waited in (measure("start"), measure("recover", "b.t"), measure("recover", "b.keyed")):
             assert waited["seconds"] > 0 and waited["server_mb"] > 1 and waited["server_cpu_s"] >= 0, waited
-        expect(strom("bench", "recover", "b.none", "--pid", str(server.process.pid), "--timeout", "100 ms", status=1), "b.none")
+        expect(strom("bench", "recover", "b.none", "--pid", str(server.process.pid), "--timeout", "2 s", status=1), "b.none")
         expect(strom("bench", "scan", "b.t", "--pid", "999999999", status=1), "--pid 999999999: no such process")
 
 

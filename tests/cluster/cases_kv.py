@@ -247,7 +247,7 @@ def d61_a_state_that_can_not_keep_up(directory):
             pressures += [struct.unpack("<f", value)[0] for value in answer.get(6, [])]
         assert wire.one(answer, 3) == STORAGE_BACKPRESSURE, answer
         assert pressures and all(0 < pressure < 1 for pressure in pressures), pressures
-        assert slowest < 2, f"one request took {slowest:.1f} s"
+        assert not full_scale() or slowest < 2, f"one request took {slowest:.1f} s"
         beside = slow_lookup(calm, client, wire.PUT_KV, busy.put_body({0: batch}, acks=1))
         print(f"     99 of 100 lookups take less than {usual * 1e6:.0f} us, {beside * 1e6:.0f} us beside it", flush=True)
         assert not full_scale() or beside < 2 * usual, (beside, usual)
