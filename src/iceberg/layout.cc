@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/contains.h"
+#include "iceberg/lineage.h"
 #include "iceberg/name_mapping.h"
 #include "lake/column_map.h"
 #include "lake/hidden_properties.h"
@@ -104,9 +105,9 @@ Result<StringMap> properties_of(const model::TableDescriptor& table) {
     return make_error(ErrorCode::kInvalidConfig, "table option iceberg.{} is '{}'; only '{}' is supported",
                       key, found->second, value);
   }
-  if (properties.contains(lake::kColumnMapProperty)) {
-    return make_error(ErrorCode::kInvalidConfig, "table option iceberg.{} is reserved; remove it",
-                      lake::kColumnMapProperty);
+  for (const char* key : {lake::kColumnMapProperty, lake::kOwnerProperty, kLastCommitProperty}) {
+    if (properties.contains(key))
+      return make_error(ErrorCode::kInvalidConfig, "table option iceberg.{} is reserved; remove it", key);
   }
   properties.erase("format-version");
   STROM_TRY(Options::parse(properties));

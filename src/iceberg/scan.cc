@@ -1,6 +1,8 @@
 #include "iceberg/scan.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
@@ -59,15 +61,149 @@ std::vector<Range> to_ranges(const Layout& layout, const std::vector<columnar::C
   return result;
 }
 
-columnar::Split locate(const Partition& partition, const Layout& layout,
-                       const model::TableDescriptor& table) {
-  columnar::Split split;
-  for (size_t i = 0; i < table.partition_keys.size(); ++i)
-    split.partition.push_back(to_value(partition[i], table.schema.find(table.partition_keys[i])->type));
-  if (const auto* bucket = layout.has_bucket ? std::get_if<int64_t>(&partition.back()) : nullptr)
-    split.bucket = static_cast<int32_t>(*bucket);
-  return split;
+// The layout that tiering wrote. Another engine may since have changed the default spec, the identifier
+// fields or a property, none of which affects existing files.
+Result<Layout> tiered_layout(const Metadata& metadata, const model::TableDescriptor& table) {
+  Result<Layout> current = Layout::of(metadata, table);
+  if (current.ok()) return current;
+  Metadata earlier = metadata;
+  std::erase_if(earlier.properties, [](const auto& property) { return !Options::parse({property}).ok(); });
+  earlier.schema.identifier_ids.clear();
+  for (const std::string& name : table.schema.primary_key()) {
+    if (const Field* field = earlier.schema.find(name)) earlier.schema.identifier_ids.push_back(field->id);
+  }
+  for (const auto& [id, spec] : metadata.specs) {
+    earlier.spec_id = id;
+    earlier.spec = spec;
+    if (Result<Layout> layout = Layout::of(earlier, table); layout.ok()) return layout;
+  }
+  return current;
 }
+
+// Plans the files of a snapshot, each by the partition spec that it was written with.
+class SpecPlanner {
+ public:
+  SpecPlanner(TableHandle& handle, const Metadata& metadata, const model::TableDescriptor& table,
+              Layout tiered, std::vector<Range> ranges)
+      : handle_(handle),
+        metadata_(metadata),
+        table_(table),
+        tiered_(std::move(tiered)),
+        ranges_(std::move(ranges)) {}
+
+  Result<std::vector<columnar::Split>> plan(const Snapshot& snapshot) {
+    const Pruner pruner(tiered_, ranges_);
+    std::map<int32_t, std::vector<ManifestFile>> by_spec;
+    for (ManifestFile& manifest : STROM_TRY(handle_.manifests(&snapshot))) {
+      if (manifest.live_files() == 0 || !pruner.may_match(manifest)) continue;
+      STROM_TRY(inspect(manifest));
+      by_spec[manifest.spec_id].push_back(std::move(manifest));
+    }
+    for (const auto& [id, manifests] : by_spec) STROM_TRY(add_spec(id, manifests));
+    return std::move(splits_);
+  }
+
+ private:
+  // Refuses deletes that cannot be read, and collects those that apply to all partitions.
+  Status inspect(const ManifestFile& manifest) {
+    const auto spec = metadata_.specs.find(manifest.spec_id);
+    if (spec == metadata_.specs.end()) {
+      return make_error(ErrorCode::kCorruptRecord, "{} has the unknown partition spec {}", manifest.path,
+                        manifest.spec_id);
+    }
+    if (!manifest.has_deletes) return {};
+    const bool is_global = manifest.spec_id != tiered_.spec_id &&
+                           std::ranges::count(spec->second, std::string("void"),
+                                              &PartitionField::transform) == std::ssize(spec->second);
+    const TableHandle::Files files = STROM_TRY(handle_.live_files(manifest));
+    for (const FilePtr& file : *files) {
+      if (lower_case(file->format) == "puffin") {
+        return make_error(
+            ErrorCode::kInvalidTable,
+            "{} is a deletion vector of Iceberg format version 3, which is not supported; compact "
+            "Iceberg table {} with the engine that wrote it",
+            file->path, handle_.path());
+      }
+      if (is_global && file->content == Content::kEqualityDeletes)
+        global_deletes_.emplace_back(manifest.spec_id, file);
+    }
+    return {};
+  }
+
+  Layout layout_of(int32_t spec_id) const {
+    Layout layout = tiered_;
+    layout.spec_id = spec_id;
+    layout.spec = metadata_.specs.at(spec_id);
+    layout.partition_type.clear();
+    for (const PartitionField& field : layout.spec) {
+      const Field* source = field.transform == "identity" ? layout.schema.find(field.source_id) : nullptr;
+      layout.partition_type.push_back(source != nullptr ? *source : Field{.kind = Kind::kInt});
+    }
+    return layout;
+  }
+
+  Status add_spec(int32_t id, const std::vector<ManifestFile>& manifests) {
+    const Layout layout = layout_of(id);
+    const Pruner pruner = id == tiered_.spec_id ? Pruner(layout, ranges_) : Pruner(ranges_);
+    Buckets buckets = STROM_TRY(handle_.buckets(manifests, layout));
+    for (auto& [key, bucket] : buckets) {
+      for (const auto& [spec, file] : global_deletes_) {
+        if (spec != id) bucket.shared_deletes.push_back(file);
+      }
+    }
+    const auto source = std::make_shared<ScanSource>(handle_.store(), layout, std::move(buckets));
+    for (const auto& entry : source->buckets) {
+      const BucketFiles& bucket = entry.second;
+      for (const FilePtr& file : bucket.data) {
+        // Deletes hide old versions in their own file, so a range on any column is safe.
+        if (!pruner.may_match(*file)) continue;
+        columnar::Split split = STROM_TRY(locate(*file, layout));
+        split.open = [source, &bucket, file](const columnar::SchemaPtr& schema) {
+          return open_split(*source, bucket, *file, schema);
+        };
+        splits_.push_back(std::move(split));
+      }
+    }
+    return {};
+  }
+
+  Result<columnar::Split> locate(const ContentFile& file, const Layout& layout) const {
+    columnar::Split split{.rows = file.rows};
+    for (size_t i = 0; i < tiered_.spec.size(); ++i) {
+      const PartitionField& wanted = tiered_.spec[i];
+      const auto field = std::ranges::find_if(layout.spec, [&](const PartitionField& other) {
+        return other.source_id == wanted.source_id && other.transform == wanted.transform;
+      });
+      const bool is_key = i < table_.partition_keys.size();
+      // Further partition fields interleave the offsets of a log table's files, so they count as mixed.
+      if (!is_key && !table_.has_primary_key() &&
+          (field == layout.spec.end() || layout.spec.size() != tiered_.spec.size()))
+        break;
+      if (field == layout.spec.end()) {
+        return make_error(
+            ErrorCode::kInvalidTable,
+            "{} has partition spec {}, which lacks the field '{}'; restore the spec of Iceberg table "
+            "{} and rewrite its data files",
+            file.path, layout.spec_id, wanted.name, handle_.path());
+      }
+      const Datum& value = file.partition[static_cast<size_t>(field - layout.spec.begin())];
+      if (is_key) {
+        split.partition.push_back(to_value(value, table_.schema.find(table_.partition_keys[i])->type));
+      } else if (const auto* bucket = std::get_if<int64_t>(&value)) {
+        split.bucket = static_cast<int32_t>(*bucket);
+      }
+    }
+    return split;
+  }
+
+  TableHandle& handle_;
+  const Metadata& metadata_;
+  const model::TableDescriptor& table_;
+  const Layout tiered_;
+  const std::vector<Range> ranges_;
+  std::vector<std::pair<int32_t, FilePtr>> global_deletes_;  // with the ID of their spec
+  std::vector<columnar::Split> splits_;
+};
 
 }  // namespace
 
@@ -77,34 +213,14 @@ Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model:
   const MetadataPtr metadata = STROM_TRY(handle.reload());
   if (metadata->snapshot(snapshot) == nullptr) return snapshot_not_found(handle, snapshot);
   const model::TableDescriptor table = info.descriptor();
-  const Layout layout = STROM_TRY(Layout::of(*metadata, table));
   const auto view = STROM_TRY(columnar::ColumnView::make(info, lake_columns(*metadata)));
-  const Pruner pruner(layout, to_ranges(layout, view.usable(ranges)));
-  auto buckets = [&]() -> Result<Buckets> {
-    std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(metadata->snapshot(snapshot)));
-    std::erase_if(manifests, [&](const ManifestFile& manifest) { return !pruner.may_match(manifest); });
-    return handle.buckets(manifests, layout);
-  }();
-  if (!buckets.ok()) {
-    const auto latest = handle.reload();
-    return latest.ok() && (*latest)->snapshot(snapshot) == nullptr ? snapshot_not_found(handle, snapshot)
-                                                                   : buckets.error();
-  }
-  const auto source = std::make_shared<ScanSource>(handle.store(), layout, std::move(*buckets));
-  std::vector<columnar::Split> splits;
-  for (const auto& [key, bucket] : source->buckets) {
-    for (const FilePtr& file : bucket.data) {
-      // Deletes hide old versions in their own file, so a range on any column is safe.
-      if (!pruner.may_match(*file)) continue;
-      columnar::Split split = locate(bucket.partition, layout, table);
-      split.rows = file->rows;
-      split.open = [source, &bucket, file](const columnar::SchemaPtr& schema) {
-        return open_split(*source, bucket, *file, schema);
-      };
-      splits.push_back(std::move(split));
-    }
-  }
-  return view.adapt(std::move(splits));
+  const Layout layout = STROM_TRY(tiered_layout(*metadata, table));
+  SpecPlanner planner(handle, *metadata, table, layout, to_ranges(layout, view.usable(ranges)));
+  auto splits = planner.plan(*metadata->snapshot(snapshot));
+  if (splits.ok()) return view.adapt(std::move(*splits));
+  const auto latest = handle.reload();
+  return latest.ok() && (*latest)->snapshot(snapshot) == nullptr ? snapshot_not_found(handle, snapshot)
+                                                                 : splits.error();
 }
 
 Result<std::vector<columnar::Split>> plan_detached_scan(TableHandle& handle, const model::TableInfo& table,

@@ -5,6 +5,7 @@
 #include "base/options_dynamic.h"
 #include "columnar/batch.h"
 #include "lake/column_map.h"
+#include "lake/tiering_snapshot.h"
 #include "paimon/lake_fields.h"
 
 namespace strom::paimon {
@@ -61,7 +62,7 @@ Result<OptionMap> options_for(const model::TableDescriptor& descriptor) {
       if (key.starts_with("table.datalake.paimon.") || is_secret_property(key, value)) continue;
       const std::string name = key.starts_with(kPrefix) ? key.substr(kPrefix.size()) : "fluss." + key;
       if (is_one_of(name, {"bucket", "bucket-key", "path", "partition.legacy-name", "primary-key",
-                           "partition", lake::kColumnMapProperty})) {
+                           "partition", lake::kColumnMapProperty, lake::kOwnerProperty})) {
         return make_error(ErrorCode::kInvalidConfig,
                           "property {} cannot be set: it is derived from the table's definition; remove it",
                           key);
