@@ -21,7 +21,7 @@ class FileVersion {
 
  private:
   // Within this time, a file can be replaced without a change of its modification time.
-  static constexpr int64_t kTimeResolutionMs = 1500;
+  static constexpr int64_t kTimeResolutionMs = 2000;
 
   bool matches(const fs::FileEntry& listed) const {
     return listed == entry_ && listed.modified_ms == entry_.modified_ms;

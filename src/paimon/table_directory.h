@@ -28,7 +28,7 @@ class TableDirectory {
   std::string manifest_path(std::string_view name) const { return path(fmt::format("manifest/{}", name)); }
   Result<std::string> data_path(const TableSchema& schema, const DataFile& file) const;
 
-  // kTableNotExist.
+  // Takes one listing if the file is unchanged, and then returns the same pointer. kTableNotExist.
   Result<TableSchemaPtr> latest_schema();
   Result<TableSchemaPtr> schema(int64_t id) const;
 
