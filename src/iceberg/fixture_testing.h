@@ -12,6 +12,8 @@
 #include "format/bucketing.h"
 #include "format/change_type.h"
 #include "iceberg/catalog.h"
+#include "iceberg/file_writer.h"
+#include "iceberg/snapshot_writer.h"
 #include "iceberg/table_handle.h"
 #include "lake/memory_store_testing.h"
 
@@ -213,5 +215,56 @@ class Fixture {
  private:
   int64_t next_offset_ = 1;
 };
+
+inline const model::Properties kShortHistory = {{"iceberg.history.expire.max-snapshot-age-ms", "1000"},
+                                                {"iceberg.history.expire.min-snapshots-to-keep", "3"},
+                                                {"iceberg.write.metadata.previous-versions-max", "3"},
+                                                {"iceberg.commit.manifest.min-count-to-merge", "6"}};
+
+inline Changes inserts(int64_t first, int64_t end, const std::string& value) {
+  Changes changes;
+  for (int64_t id = first; id < end; ++id) changes.push_back({ChangeType::kInsert, id, value});
+  return changes;
+}
+
+// Commits as another engine would, or with `summary`, as the Flink job.
+inline int64_t commit_foreign(Fixture& fixture, iceberg::Changes changes, StringMap summary = {}) {
+  const MetadataPtr base = fixture.metadata();
+  StagedFiles staged(fixture.store, "other-");
+  Snapshot snapshot{.id = static_cast<int64_t>(fixture.store.random() >> 1),
+                    .parent = base->current()->id,
+                    .sequence = base->last_sequence + 1,
+                    .timestamp_ms = fixture.store.now_ms(),
+                    .summary = std::move(summary)};
+  write_snapshot(fixture.handle, {base, fixture.layout(), std::move(changes)}, base->current(), staged,
+                 snapshot)
+      .value();
+  staged.keep_all();
+  EXPECT_NE(fixture.handle.commit(*base, {.snapshot = snapshot}).value(), nullptr);
+  return snapshot.id;
+}
+
+// A file with the rows, in the bucket of the first one.
+inline FilePtr foreign_file(Fixture& fixture, Content content, const Changes& rows) {
+  const Layout layout = fixture.layout();
+  StagedFiles staged(fixture.store, "other-");
+  const FileWriter writer(fixture.store, staged, layout, {rows[0].region, int64_t{bucket_of_id(rows[0].id)}});
+  auto output = writer.open_data(INT64_MAX);
+  output.write(fixture.batch_of(rows)).value();
+  ContentFile file = *writer.finish_data(output).value().at(0);
+  staged.keep_all();
+  file.content = content;
+  if (content == Content::kEqualityDeletes) file.equality_ids = layout.schema.identifier_ids;
+  return std::make_shared<const ContentFile>(file);
+}
+
+// Runs `action` once, just before the next version of the metadata is created.
+inline void before_next_swap(Fixture& fixture, std::function<void()> action) {
+  fixture.store.memory.on_change = [action = std::move(action),
+                                    done = false](const std::string& path) mutable {
+    if (path.ends_with(".metadata.json") && !std::exchange(done, true)) action();
+    return lake::MemoryStore::Fault::kNone;
+  };
+}
 
 }  // namespace strom::iceberg::testing

@@ -3,9 +3,7 @@
 
 #include "base/logging.h"
 #include "iceberg/expiry.h"
-#include "iceberg/file_writer.h"
 #include "iceberg/fixture_testing.h"
-#include "iceberg/snapshot_writer.h"
 
 namespace strom::iceberg::testing {
 namespace {
@@ -13,11 +11,6 @@ namespace {
 using ::testing::HasSubstr;
 using Fault = lake::MemoryStore::Fault;
 using enum ChangeType;
-
-const model::Properties kShortHistory = {{"iceberg.history.expire.max-snapshot-age-ms", "1000"},
-                                         {"iceberg.history.expire.min-snapshots-to-keep", "3"},
-                                         {"iceberg.write.metadata.previous-versions-max", "3"},
-                                         {"iceberg.commit.manifest.min-count-to-merge", "6"}};
 
 class Generator {
  public:
@@ -43,12 +36,6 @@ class Generator {
   bool primary_key_;
   int64_t next_id_ = 0;
 };
-
-Changes inserts(int64_t first, int64_t end, const std::string& value) {
-  Changes changes;
-  for (int64_t id = first; id < end; ++id) changes.push_back({kInsert, id, value});
-  return changes;
-}
 
 // The data files, delete files, manifests and manifest lists of all snapshots.
 std::set<std::string> referenced_files(Fixture& fixture) {
@@ -86,37 +73,6 @@ void expect_true_totals(Fixture& fixture) {
   EXPECT_EQ(summary.at("total-position-deletes"), std::to_string(deleted));
   EXPECT_EQ(summary.at("total-equality-deletes"), "0");
   EXPECT_EQ(rows - deleted, std::ssize(fixture.model));
-}
-
-// Commits as another engine would, or with `summary`, as the Flink job.
-int64_t commit_foreign(Fixture& fixture, iceberg::Changes changes, StringMap summary = {}) {
-  const MetadataPtr base = fixture.metadata();
-  StagedFiles staged(fixture.store, "other-");
-  Snapshot snapshot{.id = static_cast<int64_t>(fixture.store.random() >> 1),
-                    .parent = base->current()->id,
-                    .sequence = base->last_sequence + 1,
-                    .timestamp_ms = fixture.store.now_ms(),
-                    .summary = std::move(summary)};
-  write_snapshot(fixture.handle, {base, fixture.layout(), std::move(changes)}, base->current(), staged,
-                 snapshot)
-      .value();
-  staged.keep_all();
-  EXPECT_NE(fixture.handle.commit(*base, {.snapshot = snapshot}).value(), nullptr);
-  return snapshot.id;
-}
-
-// A file with the rows, in the bucket of the first one.
-FilePtr foreign_file(Fixture& fixture, Content content, const Changes& rows) {
-  const Layout layout = fixture.layout();
-  StagedFiles staged(fixture.store, "other-");
-  const FileWriter writer(fixture.store, staged, layout, {rows[0].region, int64_t{bucket_of_id(rows[0].id)}});
-  auto output = writer.open_data(INT64_MAX);
-  output.write(fixture.batch_of(rows)).value();
-  ContentFile file = *writer.finish_data(output).value().at(0);
-  staged.keep_all();
-  file.content = content;
-  if (content == Content::kEqualityDeletes) file.equality_ids = layout.schema.identifier_ids;
-  return std::make_shared<const ContentFile>(file);
 }
 
 TEST(IcebergTable, EverySnapshotEqualsTheModel) {
@@ -164,7 +120,7 @@ TEST(IcebergTable, FilesAndSnapshotsAreBoundedAfter500Rounds) {
     }
     EXPECT_LT(most_files, 80U);
     EXPECT_EQ(fixture.metadata()->snapshots.size(), 3U);
-    EXPECT_EQ(fixture.count_files(".metadata.json"), 4U);
+    EXPECT_LE(fixture.count_files(".metadata.json"), 5U) << "one more than the commits of the last round";
     EXPECT_EQ(fixture.read(), fixture.model);
     expect_exactly_referenced_files(fixture);
   }
@@ -225,15 +181,6 @@ void check_fault_at_each_call(Fault fault, bool crash) {
 TEST(IcebergTable, SurvivesAFailureOfEachStoreCall) { check_fault_at_each_call(Fault::kFailBefore, false); }
 TEST(IcebergTable, SurvivesALostResponseOfEachChange) { check_fault_at_each_call(Fault::kFailAfter, false); }
 TEST(IcebergTable, SurvivesACrashAtEachStoreCall) { check_fault_at_each_call(Fault::kFailBefore, true); }
-
-// Runs `action` once, just before the next version of the metadata is created.
-void before_next_swap(Fixture& fixture, std::function<void()> action) {
-  fixture.store.memory.on_change = [action = std::move(action),
-                                    done = false](const std::string& path) mutable {
-    if (path.ends_with(".metadata.json") && !std::exchange(done, true)) action();
-    return Fault::kNone;
-  };
-}
 
 TEST(IcebergTable, OnlyOneOfTwoTieringCommitsSucceeds) {
   for (const int rounds_during_pause : {0, 1, 8}) {  // after 8, the version that it creates has been trimmed

@@ -7,6 +7,7 @@ namespace strom::lake {
 
 Result<bool> MemoryStore::change(const std::string& path,
                                  const std::function<bool(const std::string&)>& apply) {
+  ++requests;
   const Fault fault = on_change ? on_change(path) : Fault::kNone;
   const Error injected = make_error(ErrorCode::kRequestTimeOut, "{}: injected timeout", path);
   if (fault == Fault::kFailBefore) return injected;
@@ -17,12 +18,14 @@ Result<bool> MemoryStore::change(const std::string& path,
 }
 
 Result<std::optional<Buffer>> MemoryStore::read(const std::string& path) {
+  ++requests;
   const std::scoped_lock lock(mutex_);
   const auto found = files_.find(normalize_path(path));
   return found == files_.end() ? std::nullopt : std::optional(found->second.content);
 }
 
 Result<Buffer> MemoryStore::read_range(const std::string& path, uint64_t offset, uint64_t length) {
+  ++requests;
   const std::scoped_lock lock(mutex_);
   const auto found = files_.find(normalize_path(path));
   if (found == files_.end()) return make_error(ErrorCode::kStorage, "{}: no such file", path);
@@ -56,6 +59,7 @@ Status MemoryStore::upload(const std::string& local_path, const std::string& pat
 }
 
 Result<std::vector<fs::FileEntry>> MemoryStore::list(const std::string& directory) {
+  ++requests;
   const std::scoped_lock lock(mutex_);
   const std::string prefix = normalize_path(directory) + "/";
   std::map<std::string, fs::FileEntry> found;

@@ -1,6 +1,7 @@
 // MemoryStore: a Store in memory, with a settable clock and injected faults. Any thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -16,6 +17,7 @@ class MemoryStore final : public Store {
   // Called without the lock before each write, create, upload and remove; it may use the store.
   std::function<Fault(const std::string& path)> on_change;
   int64_t clock_ms = 1'700'000'000'000;
+  std::atomic<int64_t> requests = 0;  // counts every call that would reach a real store
 
   Result<std::optional<Buffer>> read(const std::string& path) override;
   Result<Buffer> read_range(const std::string& path, uint64_t offset, uint64_t length) override;

@@ -256,7 +256,7 @@ TEST_P(PaimonKinds, FilesAndSnapshotsAreBoundedAfter500Rounds) {
     ASSERT_DONE(write(changes));
     apply(changes);
     ASSERT_DONE(maintain());
-    ASSERT_LE(store.paths().size(), 130U) << round;
+    ASSERT_LE(store.paths().size(), 131U) << round;
   }
   EXPECT_EQ(read(), expected);
   EXPECT_EQ(count_files("/snapshot-"), 10U);

@@ -295,7 +295,8 @@ def test_rest_catalog(make_server, tmp_path, readers, java):
     poll(lambda: len(json.loads(current_file().read_text())["snapshots"]) == 3, "snapshots have not expired")
     table = json.loads(current_file().read_text())
     assert table["properties"]["owner"] == "shop"
-    assert table["refs"]["strom-registered"] == {"snapshot-id": table["current-snapshot-id"], "type": "tag"}
+    assert table["refs"]["strom-registered"] == {"snapshot-id": table["current-snapshot-id"], "type": "tag",
+                                                 "max-ref-age-ms": 2**63 - 1}
     assert len(find(tmp_path / "lake", "**/*.metadata.json")) <= 5
 
 
