@@ -128,3 +128,5 @@ STROM_API(kAlterUser, 20020, "STROM_ALTER_USER", 0, 0, kCoordinator, kAdmin, kAl
 STROM_API(kListUsers, 20021, "STROM_LIST_USERS", 0, 0, kBoth, kAdmin, kDescribe, kCluster, ListUsers)
 STROM_API(kActAs, 20030, "STROM_ACT_AS", 0, 0, kBoth, kControl, kInternal, kCluster, ActAs)
 STROM_API(kCheckRead, 20031, "STROM_CHECK_READ", 0, 0, kBoth, kAdmin, kRead, kTable, CheckRead)
+STROM_API(kAcceptRemoteLoss, 20045, "STROM_ACCEPT_REMOTE_LOSS", 0, 0, kTablet, kAdmin, kAlter, kCluster,
+          AcceptRemoteLoss)
