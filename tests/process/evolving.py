@@ -61,6 +61,19 @@ def lake_schema(lake_format, location):
     return fields, json.loads(properties.get("strom.columns", "null"))
 
 
+def remove_column_map(lake_format, location):
+    """Makes the lake table like one that an earlier release or the Flink job wrote. No worker may be tiering it."""
+    if lake_format == "paimon":
+        file, member = max(pathlib.Path(location).glob("schema/schema-*"), key=lambda file: int(file.name[7:])), "options"
+    else:
+        file, member = metadata_file(location), "properties"
+    document = json.loads(file.read_text())
+    document[member].pop("strom.columns", None)
+    staged = file.with_name(".staged")
+    staged.write_text(json.dumps(document))
+    staged.replace(file)
+
+
 class Evolving:
     """The key is `id`. With `ttl`, rows whose column `seen` is EXPIRED have expired on the server, but stay in the lake."""
 

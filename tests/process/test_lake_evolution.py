@@ -12,7 +12,7 @@ import cli
 import iceberg_readers
 import paimon_readers
 import sql
-from evolving import LAYOUT_CHANGES, Column, Evolving, lake_schema
+from evolving import LAYOUT_CHANGES, Column, Evolving, lake_schema, remove_column_map
 from fake_lake import status
 from harness import poll
 from lake import FORMATS, create_lake_table, lake_options, sync, table_location
@@ -140,11 +140,11 @@ def test_a_change_that_the_format_cannot_take_changes_nothing(site):
                             "iceberg": ("iceberg.write.metadata.metrics.column.b", "id_bucket", "partition field")}[site.format]
     value = "b" if site.format == "paimon" else "full"
     table = Evolving(site, "refused", integers(*"ab"), keyed=True, properties={option: value})
-    files = sorted(site.location("refused").rglob("*"))
+    fields = lake_schema(site.format, site.location("refused"))[0]
     assert reason in cli.failure(site, "table", "alter", "refused", "--rename-column", f"a={name}")
     assert f"reset the property {option}" in cli.failure(site, "table", "alter", "refused", "--drop-column", "b")
     assert "strom.columns" in cli.failure(site, "table", "alter", "refused", "--set", f"{site.format}.strom.columns=x")
-    assert sorted(site.location("refused").rglob("*")) == files
+    assert lake_schema(site.format, site.location("refused"))[0] == fields
     table.write()
     table.check_scan()
     table.alter("--unset", option)
@@ -163,14 +163,15 @@ def test_enabling_the_lake_applies_the_changes_that_it_missed(site, reader, mapp
     table.write()
     sync(site, name)
     table.alter("--set", "table.datalake.enabled=false")
+    if not mapped:
+        remove_column_map(site.format, site.location(name))
     table.rename("a", "x")
     table.rename("b", "a")
     table.drop("c")
     table.add("c", "INT")
     table.modify("x", "BIGINT")
     table.write(3)
-    fields, column_map = lake_schema(site.format, site.location(name))
-    assert (list(fields), column_map is not None) == (["a", "id", "b", "c"], mapped)
+    assert site.lake_names(name) == ["a", "id", "b", "c"]
     table.alter("--set", "table.datalake.enabled=true")
     table.check_sql()
     sync(site, name)

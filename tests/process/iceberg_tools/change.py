@@ -90,7 +90,7 @@ def expire(table, pins):
 
 def replace_column(table, name):
     table.update_schema().delete_column(name).commit()
-    table.update_schema().add_column(name, StringType()).commit()
+    table.update_schema().add_column(tuple(name.split(".")), StringType()).commit()
 
 
 OPERATIONS = {
