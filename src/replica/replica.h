@@ -201,6 +201,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Result<std::shared_ptr<kv::Table>>> kv_table(std::shared_ptr<const model::TableInfo> table) {
     return schemas_->state_table(std::move(table));
   }
+  // One of the table's schemas, which may have to be loaded.
+  async::Task<Result<std::shared_ptr<const model::Schema>>> schema(model::SchemaId id) {
+    return schemas_->schema(id);
+  }
   // Until the high watermark reaches `end`. kNotLeaderOrFollower, kRequestTimeOut.
   async::Task<Status> wait_until_committed(model::Offset end, async::Instant deadline) {
     return wait_for_replicas(end, deadline);

@@ -347,6 +347,27 @@ def test_invalid_and_repeated_writes_change_nothing(server):
         expect(error_of(lambda: table.find(TODAY, (1, 1))).message, "exists, but the request is for the lake")
 
 
+def test_appended_rows_must_belong_to_the_named_partition(server):
+    """A batch of each log format that the client has sent to its own partition is refused for another."""
+
+    def refusal(name, records, original):
+        bucket = wire.number(1, partition_ids(client, name)["__historical__"]) + wire.number(2, 0)
+        bucket += wire.blob(3, records) + wire.text(4, original)
+        body = wire.number(1, -1) + wire.number(2, client.table_id(f"fluss.{name}")) + wire.number(3, 10_000)
+        return error_of(lambda: wire.base_offset(client.call(wire.PRODUCE_LOG, body + wire.blob(4, bucket), 1))).message
+
+    with server.client() as client:
+        for name in ("arrow", "indexed", "compacted"):
+            properties = {**OPTIONS, RETENTION: "3", "table.log.format": name.upper()}
+            client.create_table(f"fluss.{name}", partition_keys=["b"], properties=properties)
+            cli.write(server, "append", name, [{"a": 1, "b": OLD}])
+            records = client.fetch(client.table_id(f"fluss.{name}"), 0, partition=partition_ids(client, name)["__historical__"])
+            expect(refusal(name, records, OLDER), f"belongs to partition {OLD}, but the request names {OLDER}")
+        for value, reason in [(None, "null partition value"), ("../x", "belongs to partition ../x")]:
+            expect(refusal("indexed", wire.indexed_batch([(2, OLD), (3, value)]), OLD), reason)
+    assert cli.scan(server, "indexed") == [{"a": 1, "b": OLD}]
+
+
 def test_misrouted_keys_are_rejected_if_the_table_says_so(server):
     with server.client() as client:
         table = RawTable(client, buckets=2)

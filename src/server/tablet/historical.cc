@@ -3,6 +3,9 @@
 #include "coordinator/lake/config.h"
 #include "coordinator/lake/ports.h"
 #include "coordinator/read_nodes.h"
+#include "format/arrow/reader.h"
+#include "format/log_batch_records.h"
+#include "format/row/row_codec.h"
 #include "kv/put_merge.h"
 #include "model/historical.h"
 #include "model/node_paths.h"
@@ -136,6 +139,42 @@ Status check_rows_partition(const kv::Table& table, ByteView changelog, const st
   return {};
 }
 
+// The partition key is a STRING or a DATE.
+Status check_appended_partition(const format::Value& value, const std::string& partition) {
+  const auto* days = value.get_if<int32_t>();
+  const auto* text = value.get_if<std::string>();
+  if (days == nullptr && text == nullptr) {
+    return make_error(ErrorCode::kPartitionSpecInvalid,
+                      "a row has a null partition value, but the request names partition {}", partition);
+  }
+  const std::string name = days != nullptr ? model::partition_value_of_date(*days) : *text;
+  if (name == partition) return {};
+  return make_error(ErrorCode::kPartitionSpecInvalid,
+                    "a row belongs to partition {:.200}, but the request names {}", name, partition);
+}
+
+// Tiering takes a row's partition from the row, and cannot get past one that has none.
+Status check_appended_rows(const format::LogBatchView& batch, const model::TableInfo& table,
+                           const model::Schema& schema, const std::string& partition) {
+  const std::optional<size_t> column = schema.index_of(table.partition_keys.front());
+  STROM_CHECK(column.has_value(), "a schema of table {} lacks the partition key", table.path);
+  if (batch.record_count() == 0) return {};
+  const model::DataType type = schema.row_type();
+  if (table.options.log_format == model::LogFormat::kArrow) {
+    const format::ArrowRecords records = STROM_TRY(batch.arrow_records());
+    for (const format::RowValue& row : STROM_TRY(format::arrow::read_rows(records.message, type)))
+      STROM_TRY(check_appended_partition(row.fields[*column], partition));
+    return {};
+  }
+  format::RowRecordIterator records(batch.records(), batch.record_count());
+  while (STROM_TRY(records.next())) {
+    const format::RowValue row = STROM_TRY(
+        format::decode_row(format::row_format(table.options.log_format), type, records.record().row));
+    STROM_TRY(check_appended_partition(row.fields[*column], partition));
+  }
+  return {};
+}
+
 Result<format::KvBatchView> parse_historical_put(ByteView bytes) {
   const auto batch = STROM_TRY(format::KvBatchView::parse(bytes));
   if (batch.size() != bytes.size()) {
@@ -178,6 +217,24 @@ Status check_historical_write(const TabletShard& shard, const replica::Replica& 
       "partition {:.200} of table {} is not a time past its retention, so it is not historical; "
       "create it and write to it directly",
       target->partition, table.path);
+}
+
+Task<Result<replica::AppendAnswer>> append_historical(std::shared_ptr<replica::Replica> replica,
+                                                      std::shared_ptr<const HistoricalTarget> target,
+                                                      Slice records, WriteTerms terms) {
+  format::LogBatchIterator batches(records.view(), format::PartialTail::kError);
+  while (STROM_CO_TRY(batches.next())) {
+    const format::LogBatchView& batch = batches.batch();
+    STROM_CO_TRY(batch.check_crc());
+    // Only a batch of another schema than the latest may wait, and be overtaken by a later one.
+    std::shared_ptr<const model::Schema> other;
+    if (batch.schema() != replica->table().schema_id)
+      other = STROM_CO_TRY(co_await replica->schema(batch.schema()));
+    const model::TableInfo& table = replica->table();
+    STROM_CO_TRY(
+        not_retriable(check_appended_rows(batch, table, other ? *other : table.schema, target->partition)));
+  }
+  co_return co_await replica->append(std::move(records), terms.acks, terms.deadline);
 }
 
 Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<replica::Replica> replica,

@@ -46,6 +46,8 @@ Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) 
   if (accepted.ok()) accepted = check_historical_write(shard, **replica, part.historical.get(), false);
   if (accepted.ok()) accepted = take_room(shard, **replica, part.records.size());
   if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(accepted).error());
+  if (part.historical != nullptr)
+    return append_historical(*replica, std::move(part.historical), std::move(part.records), part.terms);
   return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline);
 }
 
