@@ -128,6 +128,14 @@ groups:
           summary: "{{ $labels.instance }} has paused uploads because other servers do not see its remote.data.dir."
           manual: docs/remote-storage.md#failures
 
+      - alert: StromRemoteLogLost
+        expr: fluss_tabletserver_remoteLogLostBucketCount > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} leads buckets that have lost rows in remote storage."
+          manual: docs/remote-storage.md#lost-files
+
       - alert: StromCertificateExpiring
         expr: fluss_tabletserver_tls_certificateExpiryTime - time() < 14 * 86400
         for: 10m

@@ -225,6 +225,21 @@ tests:
               summary: "a:9249 fails to upload log segments to remote storage."
               manual: docs/remote-storage.md#failures
 
+  - name: StromRemoteLogLost
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_remoteLogLostBucketCount{job="strom", instance="a:9249"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromRemoteLogLost, eval_time: 39m, exp_alerts: [] }
+      - alertname: StromRemoteLogLost
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: { job: strom, instance: "a:9249", severity: warning }
+            exp_annotations:
+              summary: "a:9249 leads buckets that have lost rows in remote storage."
+              manual: docs/remote-storage.md#lost-files
+
   - name: StromRemoteStorageNotShared
     interval: 1m
     input_series:

@@ -6,6 +6,8 @@
 #include "base/logging.h"
 #include "base/uuid.h"
 #include "model/remote_log_paths.h"
+#include "remote/log_audit.h"
+#include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 
 namespace strom::remote {
@@ -26,10 +28,6 @@ std::string manifest_dir_of(const RemoteLog& log) {
   return fmt::format("{}/{}", log.directory, model::remote_paths::kManifestDir);
 }
 
-Error upload_cancelled() {
-  return make_error(ErrorCode::kNotLeaderOrFollower, "the leader has changed or the server is shutting down");
-}
-
 }  // namespace
 
 std::vector<log::SegmentInfo> pending_segments(const TieredLog& log, const Retention& retention,
@@ -45,6 +43,10 @@ std::vector<log::SegmentInfo> pending_segments(const TieredLog& log, const Reten
   return segments;
 }
 
+Error LogUploader::cancelled_error() {
+  return make_error(ErrorCode::kNotLeaderOrFollower, "the leader has changed or the server is shutting down");
+}
+
 std::string LogUploader::new_id() const {
   const uint64_t high = runtime_.random();
   return make_uuid(high, runtime_.random());
@@ -52,6 +54,8 @@ std::string LogUploader::new_id() const {
 
 Task<Status> LogUploader::run(bool remove_orphans) {
   base_ = STROM_CO_TRY(co_await log_.remote());
+  if (base_->rebuilt) co_return Status();  // Only a repair commits it.
+  remove_orphans = remove_orphans && !log_.audit().has_damage();
   std::vector<log::SegmentInfo> pending = pending_segments(log_, round_.retention, round_.high_watermark);
   pending.resize(std::min(pending.size(), round_.max_segments));
   const size_t expired = round_.retention.expired_count(base_->manifest);
@@ -69,7 +73,7 @@ Task<Status> LogUploader::run(bool remove_orphans) {
     if (segment.ok()) {
       added.push_back(segment->id);
       next.append(std::move(*segment));
-    } else {
+    } else if (pending[i].end_offset > log_.local().start_offset()) {  // Otherwise retention has deleted it.
       uploaded = std::move(segment).error();
     }
   }
@@ -91,7 +95,10 @@ Task<Result<LogUploader::Listing>> LogUploader::list_orphans() {
   for (const RemoteSegment& segment : base_->manifest.segments) used.insert(segment.id);
   Listing orphans;
   for (fs::FileEntry& entry : STROM_CO_TRY(co_await store_.files().list(store_.loop(), base_->directory))) {
-    if (entry.is_directory && !used.contains(entry.name)) orphans.segments.push_back(std::move(entry.name));
+    if (!entry.is_directory || used.contains(entry.name)) continue;
+    const std::string keep = fmt::format("{}/{}/{}", base_->directory, entry.name, kKeepMarker);
+    if (!STROM_CO_TRY(co_await store_.files().read(store_.loop(), keep)))
+      orphans.segments.push_back(std::move(entry.name));
   }
   for (fs::FileEntry& entry :
        STROM_CO_TRY(co_await store_.files().list(store_.loop(), manifest_dir_of(*base_)))) {
@@ -129,7 +136,7 @@ Task<Result<std::optional<model::SchemaId>>> LogUploader::check_segment(log::Seg
   std::optional<model::SchemaId> min_schema;
   log::ScrubStep step{.next = {segment.base_offset, 0}};
   while (!step.done && step.next.offset < segment.end_offset) {
-    if (round_.cancelled()) co_return upload_cancelled();
+    if (round_.cancelled()) co_return cancelled_error();
     step = STROM_CO_TRY(co_await log_.local().scrub(step, kUploadCheckBytes));
     if (step.min_schema && (!min_schema || *step.min_schema < *min_schema)) min_schema = step.min_schema;
   }
@@ -153,7 +160,7 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment) {
   if (co_await async::run_on(runtime_.pool(), store_.loop(), std::move(has_writers)))
     files.emplace_back(writers, LogFileKind::kWriterSnapshot);
   for (const auto& [path, kind] : files) {
-    if (round_.cancelled()) co_return upload_cancelled();
+    if (round_.cancelled()) co_return cancelled_error();
     const fs::Content content = STROM_CO_TRY(
         co_await store_.files().upload(store_.loop(), {path, segment_file(base_->directory, segment, kind)}));
     metrics_.bytes.add(static_cast<int64_t>(content.size));
@@ -190,10 +197,10 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
 }
 
 Task<Status> LogUploader::commit(RemoteLogManifest manifest, std::vector<std::string> added) {
-  const std::string name = new_id() + std::string(model::remote_paths::kManifestSuffix);
+  const std::string name = manifest_file_name(new_id(), manifest);
   const std::string path = manifest_dir_of(*base_) + "/" + name;
   const std::string json = manifest.to_json();
-  Status done = round_.cancelled() ? Status(upload_cancelled()) : Status();
+  Status done = round_.cancelled() ? Status(cancelled_error()) : Status();
   if (done.ok()) done = co_await store_.files().write(store_.loop(), path, Buffer(json.begin(), json.end()));
   if (done.ok()) {
     const CommitResult result = co_await round_.commit(

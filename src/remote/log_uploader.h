@@ -10,6 +10,7 @@
 
 #include "async/runtime.h"
 #include "base/metrics.h"
+#include "remote/loss.h"
 #include "remote/tiered_log.h"
 
 namespace strom::remote {
@@ -52,16 +53,28 @@ class LogUploader {
       : runtime_(runtime), log_(log), store_(*log.store()), metrics_(metrics), round_(std::move(round)) {}
 
   // If an upload fails, the segments before it are still committed. `remove_orphans` must be set in the first
-  // round of a leader epoch and after an error.
+  // round of a leader epoch and after an error; it has no effect while the audit knows of damage.
   async::Task<Status> run(bool remove_orphans);
   // Whether run() changed the manifest's segments.
   bool changed() const { return changed_; }
+
+  // These follow a check of the log's audit, in the same turn.
+  // Repairs the damage that loses no row: uploads local segments again, and replaces a lost manifest.
+  async::Task<Status> repair();
+  // Repairs likewise, then moves the start of the log past the lost offsets, and returns them. A repetition
+  // of `request` returns the same.
+  async::Task<Result<std::optional<RemoteLoss>>> accept_loss(int64_t request);
 
  private:
   struct Listing {
     std::vector<std::string> segments;
     std::vector<std::string> manifests;
   };
+  struct Repair {
+    model::RemoteLogManifest manifest;
+    std::vector<std::string> added = {};  // the IDs of the uploaded segments
+  };
+  static Error cancelled_error();
   std::string new_id() const;
   async::Task<Result<Listing>> list_orphans();
   async::Task<Status> clean_up(bool has_work);
@@ -71,6 +84,12 @@ class LogUploader {
   // On rejection, deletes the manifest and the segments in `added`.
   async::Task<Status> commit(model::RemoteLogManifest manifest, std::vector<std::string> added);
   async::Task<Status> remove(Listing files);
+  // log_uploader_repair.cc
+  async::Task<Status> use_equal_segments(Repair& repair);
+  async::Task<Status> heal(Repair& repair);
+  async::Task<Result<std::vector<model::RemoteSegment>>> upload_range(OffsetRange range, Repair& repair);
+  async::Task<Status> commit_repair(Repair repair);
+  async::Task<Status> keep_unused_segments(const Repair& repair);
 
   async::Runtime& runtime_;
   TieredLog& log_;

@@ -1,6 +1,7 @@
 #include "remote/segment_reader.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strom::remote {
 
@@ -52,6 +53,11 @@ Error SegmentReader::corrupt(uint64_t position, std::string_view reason) {
   const std::string file = log_file();
   for (uint64_t number = 0; cache_ != nullptr && number * kRemoteBlockBytes < segment_.bytes; ++number)
     cache_->erase(block_key(file, number));
+  if (truncated_at_) {
+    return make_error(ErrorCode::kCorruptRecord,
+                      "remote segment {} is corrupt at byte {}: the file is shorter than its {} bytes", file,
+                      position, segment_.bytes);
+  }
   return make_error(ErrorCode::kCorruptRecord, "remote segment {} is corrupt at byte {}: {}", file, position,
                     reason);
 }
@@ -66,18 +72,17 @@ Task<Status> SegmentReader::load_block(uint64_t number) {
     auto read = co_await files_.read_range(loop_, file, position, size);
     if (!read.ok())
       co_return make_error(ErrorCode::kStorage, "failed to read a remote segment: {}", read.error().message);
-    if (read->size() != size)
-      co_return corrupt(position + read->size(),
-                        fmt::format("it ends there, expected {} bytes", segment_.bytes));
+    // The batches before the end of a truncated file are still served.
+    if (read->size() != size) truncated_at_ = position + read->size();
     block = Slice::own(std::move(*read));
-    if (cache_ != nullptr) cache_->add(key, *block);
+    if (cache_ != nullptr && block->size() == size) cache_->add(key, *block);
   }
   block_ = std::move(*block);
   block_number_ = number;
   co_return Status();
 }
 
-// Fewer bytes only at the end of the segment; `position` is before it.
+// Fewer bytes only at the end of the segment or of its file; `position` is before the former.
 Task<Result<Slice>> SegmentReader::bytes_at(uint64_t position, size_t size) {
   size = std::min<uint64_t>(size, segment_.bytes - position);
   Buffer joined;
@@ -85,6 +90,7 @@ Task<Result<Slice>> SegmentReader::bytes_at(uint64_t position, size_t size) {
     const uint64_t at = position + joined.size();
     if (block_number_ != at / kRemoteBlockBytes) STROM_CO_TRY(co_await load_block(at / kRemoteBlockBytes));
     const size_t skip = at % kRemoteBlockBytes;
+    if (skip >= block_.size()) break;
     const Slice part = block_.sub(skip, std::min(block_.size() - skip, size - joined.size()));
     if (part.size() == size) co_return part;
     joined.reserve(size);
@@ -109,8 +115,8 @@ Task<Slice> SegmentReader::index(LogFileKind kind) {
 Task<Result<BatchPosition>> SegmentReader::indexed_position(Offset offset) {
   const BatchPosition first{segment_.start, 0};
   if (offset == segment_.start) co_return first;
-  const Slice entries = co_await index(LogFileKind::kIndex);
-  const auto entry = floor_entry<log::OffsetEntry>(entries.view(), offset - segment_.start);
+  if (!offset_index_) offset_index_ = co_await index(LogFileKind::kIndex);
+  const auto entry = floor_entry<log::OffsetEntry>(offset_index_->view(), offset - segment_.start);
   if (!entry || entry->position <= 0 || static_cast<uint64_t>(entry->position) >= segment_.bytes)
     co_return first;
   const auto position = static_cast<uint64_t>(entry->position);
@@ -196,6 +202,55 @@ Task<Result<std::optional<Offset>>> SegmentReader::find_timestamp(model::Timesta
     at = {header.next_offset(), at.position + header.size};
   }
   co_return std::optional<Offset>();
+}
+
+Task<Result<LogBatchHeader>> SegmentReader::header_of(Offset offset) {
+  const BatchPosition at = STROM_CO_TRY(co_await locate(offset));
+  co_return co_await header_at(at);
+}
+
+Task<Result<SegmentReader::Checked>> SegmentReader::check(Offset from, size_t max_bytes) {
+  const BatchPosition start = STROM_CO_TRY(co_await locate(from));
+  const LogBatchHeader first = STROM_CO_TRY(co_await header_at(start));
+  const size_t size = std::max(first.size, std::min(max_bytes, kMaxRemoteReadBytes));
+  const Slice window = STROM_CO_TRY(co_await bytes_at(start.position, size));
+  const BatchPosition end = STROM_CO_TRY(check_batches(start, window.view()));
+  co_return Checked{end.offset, end.position - start.position};
+}
+
+Task<Result<Offset>> SegmentReader::skip_corrupt(Offset offset) {
+  const auto header = co_await header_of(offset);
+  if (header.ok()) co_return std::clamp(header->next_offset(), offset + 1, segment_.logical_end);
+  if (header.code() != ErrorCode::kCorruptRecord) co_return header.error();
+  // Without the batch's length, only the index knows where a later one starts.
+  if (!offset_index_) offset_index_ = co_await index(LogFileKind::kIndex);
+  const ByteView entries = offset_index_->view();
+  for (size_t at = 0; at + log::OffsetEntry::kSize <= entries.size(); at += log::OffsetEntry::kSize) {
+    const auto entry = log::OffsetEntry::decode(entries.data() + at);
+    const Offset indexed = segment_.start + entry.relative_offset;
+    if (indexed <= offset || indexed >= segment_.logical_end) continue;
+    if (truncated_at_ && std::cmp_greater_equal(entry.position, *truncated_at_)) break;
+    if (STROM_CO_TRY(co_await indexed_position(indexed)).offset > offset) co_return indexed;
+  }
+  co_return segment_.logical_end;
+}
+
+Task<Result<SegmentReader::End>> SegmentReader::find_end() {
+  const BatchPosition indexed = STROM_CO_TRY(co_await indexed_position(segment_.end - 1));
+  const End end = STROM_CO_TRY(co_await walk_to_end(indexed));
+  if (end.at.position > indexed.position || indexed.position == 0) co_return end;
+  co_return co_await walk_to_end({segment_.start, 0});
+}
+
+Task<Result<SegmentReader::End>> SegmentReader::walk_to_end(BatchPosition from) {
+  End end{from, model::kNoTimestamp};
+  while (end.at.position < segment_.bytes) {
+    const auto header = co_await header_at(end.at);
+    if (header.code() == ErrorCode::kCorruptRecord) break;
+    if (!header.ok()) co_return header.error();
+    end = {{header->next_offset(), end.at.position + header->size}, header->commit_timestamp};
+  }
+  co_return end;
 }
 
 }  // namespace strom::remote

@@ -32,7 +32,28 @@ class SegmentReader {
   // The offset of the first batch in the logical range with at least this commit timestamp.
   async::Task<Result<std::optional<model::Offset>>> find_timestamp(model::Timestamp timestamp);
 
+  // The header of the batch that contains `offset`.
+  async::Task<Result<format::LogBatchHeader>> header_of(model::Offset offset);
+
+  struct Checked {
+    model::Offset next;
+    uint64_t bytes = 0;
+  };
+  // Checks the CRC of the batch that contains `from`, and of those that follow it within `max_bytes`.
+  async::Task<Result<Checked>> check(model::Offset from, size_t max_bytes);
+  // Returns the next offset at which a read may succeed after one of `offset` found corruption, or the
+  // logical end.
+  async::Task<Result<model::Offset>> skip_corrupt(model::Offset offset);
+
+  struct End {
+    log::BatchPosition at;  // the position is 0 if the file has no batch
+    model::Timestamp timestamp;
+  };
+  // Finds the end of the last whole batch, for a segment whose end offset is not known.
+  async::Task<Result<End>> find_end();
+
  private:
+  async::Task<Result<End>> walk_to_end(log::BatchPosition from);
   std::string log_file() const;
   Error corrupt(uint64_t position, std::string_view reason);
   async::Task<Status> load_block(uint64_t number);
@@ -50,6 +71,8 @@ class SegmentReader {
   const model::RemoteSegment& segment_;
   Slice block_;  // the last one used, so that progress does not depend on the cache
   std::optional<uint64_t> block_number_;
+  std::optional<Slice> offset_index_;
+  std::optional<uint64_t> truncated_at_;  // the file has no byte at this position
 };
 
 }  // namespace strom::remote

@@ -7,6 +7,7 @@
 #include "base/logging.h"
 #include "log/writer_snapshot.h"
 #include "model/remote_log_paths.h"
+#include "remote/log_audit.h"
 #include "remote/segment_reader.h"
 
 namespace strom::remote {
@@ -14,6 +15,15 @@ namespace strom::remote {
 using async::Task;
 using model::Offset;
 using RemoteLogRef = std::shared_ptr<const RemoteLog>;
+
+TieredLog::TieredLog(async::EventLoop& loop, LogStore* store, model::PhysicalTablePath path, log::Log& local)
+    : store_(store),
+      path_(std::move(path)),
+      local_(local),
+      loading_(loop),
+      audit_(std::make_unique<LogAudit>(loop, *this)) {}
+
+TieredLog::~TieredLog() = default;
 
 std::string TieredLog::directory_in(const std::string& root) const {
   return root + "/" + model::remote_paths::log_bucket_dir(path_, local_.bucket());
@@ -41,6 +51,12 @@ void TieredLog::adopt(const RemoteLog& previous, RemoteLogRef committed) {
   if (remote_ == nullptr || remote_->committed_path != previous.committed_path) return invalidate();
   ++version_;
   remote_ = std::move(committed);
+  audit_->set_lost_manifest(std::nullopt);
+}
+
+void TieredLog::use_rebuilt(RemoteLogRef rebuilt) {
+  remote_ = std::move(rebuilt);
+  invalidate();  // The node may have changed during the rebuild.
 }
 
 Task<Result<RemoteLogRef>> TieredLog::remote() {
@@ -68,44 +84,61 @@ Task<Result<RemoteLogRef>> TieredLog::load() {
   const std::string root = STROM_CO_TRY(co_await store_->root_of(path_));
   while (true) {
     const auto node = STROM_CO_TRY(co_await store_->read_node(local_.bucket()));
+    const bool is_known = node && remote_ != nullptr && remote_->committed_path == node->manifest_path;
+    if (!node || (is_known && !remote_->rebuilt)) audit_->set_lost_manifest(std::nullopt);
     if (!node) {
       co_return std::make_shared<const RemoteLog>(
           RemoteLog{"", directory_in(root), {.path = path_, .bucket = local_.bucket()}});
     }
-    if (remote_ != nullptr && remote_->committed_path == node->manifest_path) co_return remote_;
-    if (node->manifest_path == missing) {
-      co_return make_error(ErrorCode::kStorage,
-                           "manifest {} not found; check that all servers share remote.data.dir", missing);
+    if (is_known && !remote_->rebuilt) co_return remote_;
+    std::vector<std::string> directories = directories_of(*node, root);
+    Result<RemoteLogRef> loaded = make_error(
+        ErrorCode::kStorage, "manifest {} not found; check that all servers share remote.data.dir", missing);
+    if (node->manifest_path != missing) {
+      loaded = co_await load_manifest(*node, directories);
+      missing = node->manifest_path;
+      if (loaded.ok() && *loaded == nullptr) continue;
+      if (loaded.code() != ErrorCode::kCorruptRecord) audit_->set_lost_manifest(std::nullopt);
+      if (loaded.ok()) audit_->request_check();
+      if (loaded.code() != ErrorCode::kCorruptRecord) co_return loaded;
     }
-    if (auto loaded = STROM_CO_TRY(co_await load_manifest(node->manifest_path, root))) co_return loaded;
-    missing = node->manifest_path;
+    // If no directory has any files, they were lost from the one that they were committed to.
+    directories.push_back(async::parent_path(async::parent_path(node->manifest_path)));
+    audit_->set_lost_manifest(LostManifest{*node, std::move(directories), loaded.error().message});
+    if (remote_ != nullptr && remote_->committed_path == node->manifest_path) co_return remote_;
+    audit_->request_check();
+    co_return loaded;
   }
 }
 
-// Null if there is no such file. The configured directory comes first: the files may have been moved or
-// copied.
-Task<Result<RemoteLogRef>> TieredLog::load_manifest(std::string committed_path, std::string root) {
-  const auto in_root = [&](const std::string& one) {
-    return fmt::format("{}/{}/{}", directory_in(one), model::remote_paths::kManifestDir,
-                       committed_path.substr(committed_path.rfind('/') + 1));
-  };
-  std::vector<std::string> candidates{in_root(root)};
-  for (const std::string& other : {committed_path, in_root(store_->files().root())}) {
-    if (!contains(candidates, other)) candidates.push_back(other);
+// The configured directory comes first: the files may have been moved or copied.
+std::vector<std::string> TieredLog::directories_of(const model::RemoteLogNode& node,
+                                                   const std::string& root) const {
+  std::vector<std::string> directories{directory_in(root)};
+  for (const std::string& other :
+       {async::parent_path(async::parent_path(node.manifest_path)), directory_in(store_->files().root())}) {
+    if (!contains(directories, other)) directories.push_back(other);
   }
-  std::string path;
-  std::optional<Buffer> text;
-  for (size_t i = 0; i < candidates.size() && !text; ++i) {
-    path = candidates[i];
-    text = STROM_CO_TRY(co_await store_->files().read(store_->loop(), path));
+  return directories;
+}
+
+// Null if there is no such file.
+Task<Result<RemoteLogRef>> TieredLog::load_manifest(model::RemoteLogNode node,
+                                                    std::vector<std::string> directories) {
+  const std::string name = node.manifest_path.substr(node.manifest_path.rfind('/') + 1);
+  for (std::string& directory : directories) {
+    const std::string path = fmt::format("{}/{}/{}", directory, model::remote_paths::kManifestDir, name);
+    const auto text = STROM_CO_TRY(co_await store_->files().read(store_->loop(), path));
+    if (!text) continue;
+    auto manifest = model::RemoteLogManifest::parse_json(as_text(*text));
+    const Status valid = manifest.ok() ? check_against_node(*manifest, node) : Status(manifest.error());
+    if (!valid.ok()) co_return make_error(valid.code(), "{}: {}", path, valid.error().message);
+    if (manifest->bucket != local_.bucket())
+      co_return make_error(ErrorCode::kCorruptRecord, "{} belongs to bucket {}", path, manifest->bucket);
+    co_return std::make_shared<const RemoteLog>(
+        RemoteLog{std::move(node.manifest_path), std::move(directory), std::move(*manifest)});
   }
-  if (!text) co_return RemoteLogRef();
-  auto manifest = model::RemoteLogManifest::parse_json(as_text(*text));
-  if (!manifest.ok()) co_return make_error(manifest.code(), "{}: {}", path, manifest.error().message);
-  if (manifest->bucket != local_.bucket())
-    co_return make_error(ErrorCode::kCorruptRecord, "{} belongs to bucket {}", path, manifest->bucket);
-  co_return std::make_shared<const RemoteLog>(RemoteLog{
-      std::move(committed_path), async::parent_path(async::parent_path(path)), std::move(*manifest)});
+  co_return RemoteLogRef();
 }
 
 Task<Status> TieredLog::verify_copies(Retention retention) {
@@ -113,6 +146,7 @@ Task<Status> TieredLog::verify_copies(Retention retention) {
   const Offset wanted = retention.local_bound(segments, local_.end_offset());
   if (store_ == nullptr || wanted <= std::max(verified_end_, local_.start_offset())) co_return Status();
   const RemoteLogRef committed = STROM_CO_TRY(co_await remote());
+  if (committed->rebuilt) co_return Status();
   const uint64_t version = version_;
   for (const log::SegmentInfo& segment : segments) {
     if (segment.active || segment.end_offset > wanted) break;
@@ -120,28 +154,35 @@ Task<Status> TieredLog::verify_copies(Retention retention) {
     // An expired segment needs no copy, but the ones after it do.
     if (retention.may_drop(segment.end_offset, segment.max_timestamp)) continue;
     if (committed->manifest.contiguous_start(segment.end_offset) > segment.base_offset) break;
-    const Status same = co_await verify_copy(*committed, segment);
-    if (version != version_) break;
-    STROM_CO_TRY(same);
+    auto verified = co_await verify_copy(*committed, segment);
+    if (version != version_ || !STROM_CO_TRY(std::move(verified))) break;
     verified_end_ = segment.end_offset;
   }
   co_return Status();
 }
 
-// Compares the last batch, which shows that this server can read the copy and that both are the same log.
-Task<Status> TieredLog::verify_copy(const RemoteLog& remote, log::SegmentInfo segment) {
-  const log::ReadRequest last{
-      .from = segment.end_offset - 1, .upper_bound = Offset(INT64_MAX), .max_bytes = 1};
-  SegmentReader reader(store_->loop(), store_->files(), nullptr, remote.directory,
-                       *remote.manifest.find(last.from));
-  const log::ReadResult theirs = STROM_CO_TRY(co_await reader.read(last));
-  const auto ours = co_await local_.read(last);
-  // A local segment that is unreadable or already deleted has nothing to add to its copy.
-  if (!ours.ok() || std::ranges::equal(ours->records.view(), theirs.records.view())) co_return Status();
-  co_return make_error(
-      ErrorCode::kCorruptRecord,
-      "the local and remote logs of bucket {} differ at offset {}; keeping the local segments",
-      local_.bucket(), last.from);
+// Compares the last batch in each remote segment that has a part of it, which shows that this server can read
+// the copy and that both are the same log. Returns false if the copy is damaged.
+Task<Result<bool>> TieredLog::verify_copy(const RemoteLog& remote, log::SegmentInfo segment) {
+  for (Offset from = segment.base_offset; from < segment.end_offset;) {
+    const model::RemoteSegment& copy = *remote.manifest.find(from);
+    const Offset end = std::min(copy.logical_end, segment.end_offset);
+    if (!STROM_CO_TRY(co_await audit_->confirm_copy(remote, copy, {from, end}))) co_return false;
+    const log::ReadRequest last{.from = end - 1, .upper_bound = Offset(INT64_MAX), .max_bytes = 1};
+    SegmentReader reader(store_->loop(), store_->files(), nullptr, remote.directory, copy);
+    const auto theirs = co_await reader.read(last);
+    if (!theirs.ok()) co_return read_failed(copy, last.from, theirs.error());
+    const auto ours = co_await local_.read(last);
+    // A local segment that is unreadable or already deleted has nothing to add to its copy.
+    if (ours.ok() && !std::ranges::equal(ours->records.view(), theirs->records.view())) {
+      co_return make_error(
+          ErrorCode::kCorruptRecord,
+          "the local and remote logs of bucket {} differ at offset {}; keeping the local segments",
+          local_.bucket(), last.from);
+    }
+    from = end;
+  }
+  co_return true;
 }
 
 Task<Result<size_t>> TieredLog::delete_local_segments(Retention retention) {

@@ -14,11 +14,14 @@
 
 namespace strom::remote {
 
+class LogAudit;
+
 // A committed manifest and its location.
 struct RemoteLog {
   std::string committed_path;  // as the metadata node has it; empty before the first commit
   std::string directory;       // of the bucket
   model::RemoteLogManifest manifest;
+  bool rebuilt = false;  // the committed manifest is lost, and this one exists only in memory
 };
 
 // Segments for a client to download, in order and without overlap.
@@ -33,9 +36,11 @@ struct Download {
 class TieredLog final : public kv::Changelog {
  public:
   // `store` is null for a log that is only local. It and `local` outlive this.
-  TieredLog(async::EventLoop& loop, LogStore* store, model::PhysicalTablePath path, log::Log& local)
-      : store_(store), path_(std::move(path)), local_(local), loading_(loop) {}
+  TieredLog(async::EventLoop& loop, LogStore* store, model::PhysicalTablePath path, log::Log& local);
+  ~TieredLog() override;
 
+  const model::PhysicalTablePath& path() const { return path_; }
+  LogAudit& audit() const { return *audit_; }
   log::Log& local() const { return local_; }
   LogStore* store() const { return store_; }
   bool uploads() const { return store_ != nullptr && store_->uploads(); }
@@ -63,6 +68,8 @@ class TieredLog final : public kv::Changelog {
   void invalidate();
   // This server has replaced `previous` by `committed`.
   void adopt(const RemoteLog& previous, std::shared_ptr<const RemoteLog> committed);
+  // Serves reads from `rebuilt` for as long as the manifest that it stands for cannot be loaded.
+  void use_rebuilt(std::shared_ptr<const RemoteLog> rebuilt);
 
   // Reads back the remote copies of the local segments that `retention` does not need. Only verified segments
   // are deleted before they expire.
@@ -77,10 +84,13 @@ class TieredLog final : public kv::Changelog {
 
  private:
   async::Task<Result<std::shared_ptr<const RemoteLog>>> load();
-  async::Task<Result<std::shared_ptr<const RemoteLog>>> load_manifest(std::string committed_path,
-                                                                      std::string root);
+  async::Task<Result<std::shared_ptr<const RemoteLog>>> load_manifest(model::RemoteLogNode node,
+                                                                      std::vector<std::string> directories);
+  std::vector<std::string> directories_of(const model::RemoteLogNode& node, const std::string& root) const;
+  // Asks the audit to look at the segment, and returns the error for the reader.
+  Error read_failed(const model::RemoteSegment& segment, model::Offset offset, Error error);
   async::Task<Result<std::shared_ptr<const RemoteLog>>> remote_containing(model::Offset offset);
-  async::Task<Status> verify_copy(const RemoteLog& remote, log::SegmentInfo segment);
+  async::Task<Result<bool>> verify_copy(const RemoteLog& remote, log::SegmentInfo segment);
   std::string directory_in(const std::string& root) const;
 
   LogStore* store_;
@@ -92,6 +102,7 @@ class TieredLog final : public kv::Changelog {
   model::Offset verified_end_{0};
   async::Turns loading_;
   TieringActivity activity_;
+  std::unique_ptr<LogAudit> audit_;
 };
 
 }  // namespace strom::remote

@@ -1,6 +1,7 @@
 // Reads of a TieredLog. The local start may advance during any wait, so each read checks it again afterwards.
 #include <algorithm>
 
+#include "remote/log_audit.h"
 #include "remote/segment_reader.h"
 #include "remote/tiered_log.h"
 
@@ -22,6 +23,14 @@ Task<Result<Offset>> TieredLog::start() {
   co_return LogRanges::of(committed->manifest, local_.start_offset()).start;
 }
 
+Error TieredLog::read_failed(const RemoteSegment& segment, Offset offset, Error error) {
+  audit_->suspect(segment, offset);
+  const auto damage = audit_->damage().find(segment.id);
+  if (damage == audit_->damage().end() || !damage->second.overlaps({offset, offset + 1})) return error;
+  return make_error(error.code, "offsets {} of bucket {} are lost: {}; `strom doctor` shows the remedy",
+                    describe_ranges(damage->second.ranges), local_.bucket(), damage->second.reason);
+}
+
 // `offset` is before the local start.
 Task<Result<std::shared_ptr<const RemoteLog>>> TieredLog::remote_containing(Offset offset) {
   Offset first = local_.start_offset();
@@ -40,9 +49,12 @@ Task<Result<log::ReadResult>> TieredLog::read(log::ReadRequest request) {
     if (read.ok() || request.from >= local_.start_offset()) co_return read;
   }
   const auto committed = STROM_CO_TRY(co_await remote_containing(request.from));
-  SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory,
-                       *committed->manifest.find(request.from));
-  co_return co_await reader.read(std::move(request));
+  const Offset from = request.from;
+  const RemoteSegment& segment = *committed->manifest.find(from);
+  SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, segment);
+  auto read = co_await reader.read(std::move(request));
+  if (!read.ok()) co_return read_failed(segment, from, std::move(read).error());
+  co_return read;
 }
 
 Task<Result<std::optional<Offset>>> TieredLog::offset_for_timestamp(model::Timestamp timestamp) {
@@ -57,7 +69,9 @@ Task<Result<std::optional<Offset>>> TieredLog::offset_for_timestamp(model::Times
     if (segment.logical_start >= local_start) break;
     if (segment.logical_start < first || segment.max_timestamp < timestamp) continue;
     SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, segment);
-    if (const auto found = STROM_CO_TRY(co_await reader.find_timestamp(timestamp))) co_return found;
+    const auto found = co_await reader.find_timestamp(timestamp);
+    if (!found.ok()) co_return read_failed(segment, segment.logical_start, found.error());
+    if (*found) co_return found;
   }
   co_return local;
 }
@@ -67,12 +81,13 @@ Task<Result<Download>> TieredLog::download(Offset from) {
   const std::vector<RemoteSegment>& all = committed->manifest.segments;
   const RemoteSegment* first = committed->manifest.find(from);
   SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, *first);
-  const log::BatchPosition start = STROM_CO_TRY(co_await reader.locate(from));
-  Download download{committed->directory, {*first}, start.position};
+  const auto start = co_await reader.locate(from);
+  if (!start.ok()) co_return read_failed(*first, from, start.error());
+  Download download{committed->directory, {*first}, start->position};
   // Clients read every further file from its first byte, so the list ends before an overlap.
   for (const RemoteSegment& next : std::span(all).subspan(static_cast<size_t>(first - all.data()) + 1)) {
     if (download.segments.size() == kMaxDownloadSegments || next.start != download.segments.back().end ||
-        next.start >= local_.start_offset()) {
+        next.start >= local_.start_offset() || audit_->damage().contains(next.id)) {
       break;
     }
     download.segments.push_back(next);

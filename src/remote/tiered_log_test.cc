@@ -6,7 +6,9 @@
 #include <gtest/gtest.h>
 
 #include "log/log_testing.h"
+#include "remote/log_audit.h"
 #include "remote/log_uploader.h"
+#include "remote/segment_reader.h"
 
 namespace strom::remote {
 namespace {
@@ -49,14 +51,39 @@ class Tiering : public LogStore {
     return true;
   }
 
+  LogUploader uploader() {
+    return {*site.runtime,
+            *tiers,
+            metrics_,
+            {.retention = retention(),
+             .high_watermark = local->end_offset(),
+             .max_segments = 100,
+             .cancelled = [this] { return before_step(); },
+             .commit = [this](const ManifestCommit& one) { return async::ready(commit(one)); }}};
+  }
+
+  Status upload() { return site.run(uploader().run(dirty_)); }
+
+  Status audit(LogAudit::Depth depth = LogAudit::Depth::kFull) {
+    STROM_TRY(site.run(tiers->audit().check(model::LeaderEpoch(0), depth)));
+    return site.run(uploader().repair());
+  }
+
+  std::optional<RemoteLoss> accept_loss(int64_t request = 1) {
+    return site.run(uploader().accept_loss(request)).value();
+  }
+
+  void write(const std::string& path, Buffer content = {}) {
+    site.run(files_->write(loop(), path, std::move(content))).value();
+  }
+  Buffer read(const std::string& path) { return *site.run(files_->read(loop(), path)).value(); }
+  void remove(const std::string& path) { site.runtime->disk().remove_all(path).value(); }
+  std::string records_of(const model::RemoteSegment& segment) const {
+    return segment_file(tiers->last_remote()->directory, segment, model::local_paths::LogFileKind::kLog);
+  }
+
   Status round() {
-    LogUploader uploader(*site.runtime, *tiers, metrics_,
-                         {.retention = retention(),
-                          .high_watermark = local->end_offset(),
-                          .max_segments = 100,
-                          .cancelled = [this] { return before_step(); },
-                          .commit = [this](const ManifestCommit& one) { return async::ready(commit(one)); }});
-    const Status uploaded = site.run(uploader.run(dirty_));
+    const Status uploaded = upload();
     dirty_ = !uploaded.ok();
     const Status verified = site.run(tiers->verify_copies(retention()));
     STROM_TRY(site.run(tiers->delete_local_segments(retention())));
@@ -175,6 +202,173 @@ TEST(TieredLog, LocalSegmentStaysIfItsCopyDiffers) {
   logs::fill_ids(tiering.site, *tiering.local, 100, 150);
   EXPECT_THAT(tiering.round().error().message, ::testing::HasSubstr("differ at offset"));
   EXPECT_EQ(tiering.ids().value(), logs::numbers(100, 150));
+}
+
+Task<void> expire_before(log::Log* local, Offset bound) {
+  (void)co_await local->delete_segments_before(bound, [](const log::SegmentInfo&) { return true; });
+}
+
+Task<Status> stop_scope(async::TaskScope* scope) {
+  co_await scope->stop();
+  co_return Status();
+}
+
+TEST(TieredLog, SegmentThatRetentionDeletesDuringItsUploadIsSkipped) {
+  for (int step = 0; step < 8; ++step) {
+    SCOPED_TRACE(step);
+    Tiering tiering(1);
+    logs::fill_ids(tiering.site, *tiering.local, 0, 100);
+    const Offset kept = tiering.local->segments()[1].base_offset;
+    async::TaskScope scope(tiering.loop());
+    int calls = 0;
+    tiering.before_step = [&] {
+      if (calls++ == step) scope.spawn(expire_before(tiering.local.get(), kept));
+      return false;
+    };
+    const Status uploaded = tiering.round();
+    tiering.site.run(stop_scope(&scope)).value();
+    ASSERT_TRUE(uploaded.ok()) << uploaded.error().message;
+    EXPECT_LE(tiering.site.run(tiering.tiers->start()).value(), kept);
+    EXPECT_EQ(tiering.local->segments().size(), 1u);
+  }
+}
+
+// Damages one random segment, and returns the offsets that it had.
+OffsetRange damage_a_segment(Tiering& tiering, const RemoteLog& remote, std::mt19937_64& random) {
+  const model::RemoteSegment& segment = remote.manifest.segments[random() % remote.manifest.segments.size()];
+  const std::string path = tiering.records_of(segment);
+  Buffer content = tiering.read(path);
+  switch (random() % 4) {
+    case 0:
+      tiering.remove(async::parent_path(path));
+      break;
+    case 1:
+      tiering.remove(path);
+      break;
+    case 2:
+      content.resize(random() % content.size());
+      tiering.write(path, content);
+      break;
+    default:
+      std::fill_n(content.begin() + static_cast<ptrdiff_t>(random() % (content.size() - 40)), 40, 0xA5);
+      tiering.write(path, content);
+  }
+  return {segment.start, segment.end};
+}
+
+void scrub(Tiering& tiering) {
+  tiering.audit().value();
+  tiering.tiers->audit().start_scrub();
+  tiering.audit().value();
+}
+
+// Whatever is damaged, and with or without the manifest, only offsets of the damaged segment are lost, only
+// if the local log lacks them, and only after they are accepted.
+TEST(RemoteLoss, RandomDamageIsRepairedOrGivenUp) {
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937_64 random(seed);
+    Tiering tiering(seed);
+    tiering.write("/remote/.strom_cluster");
+    logs::fill_ids(tiering.site, *tiering.local, 0, 80);
+    tiering.round().value();
+    logs::fill_ids(tiering.site, *tiering.local, 80, 140);
+    tiering.upload().value();
+    const auto remote = tiering.committed();
+    const Offset local_start = tiering.local->start_offset();
+    const OffsetRange damaged = damage_a_segment(tiering, *remote, random);
+    if (random() % 2 == 0) tiering.remove(remote->committed_path);
+    if (random() % 2 == 0) tiering.restart(async::Crash::kProcess);
+    scrub(tiering);
+    const auto loss = tiering.tiers->audit().loss();
+    ASSERT_EQ(loss.has_value(), damaged.from < local_start);
+    int64_t start = 0;
+    if (loss) {
+      EXPECT_GE(loss->lost.front().from, damaged.from);
+      EXPECT_LE(loss->start(), damaged.to);
+      tiering.round().value();
+      EXPECT_FALSE(tiering.ids().ok());
+      EXPECT_EQ(tiering.accept_loss()->lost, loss->lost);
+      EXPECT_EQ(tiering.accept_loss()->lost, loss->lost);
+      EXPECT_FALSE(tiering.accept_loss(2));
+      start = loss->start().value;
+    }
+    logs::fill_ids(tiering.site, *tiering.local, 140, 170);
+    tiering.round().value();
+    EXPECT_EQ(tiering.local->segments().size(), 1u);
+    tiering.restart(async::Crash::kProcess);
+    scrub(tiering);
+    EXPECT_FALSE(tiering.tiers->audit().has_damage());
+    EXPECT_EQ(tiering.ids().value(), logs::numbers(start, 170));
+  }
+}
+
+TEST(RemoteLoss, RebuildPassesOverTheSegmentsOfADeposedLeader) {
+  for (uint64_t seed = 1; seed <= 10; ++seed) {
+    SCOPED_TRACE(seed);
+    Tiering tiering(seed);
+    tiering.write("/remote/.strom_cluster");
+    logs::fill_ids(tiering.site, *tiering.local, 1000, 1100);
+    tiering.upload().value();
+    std::map<std::string, Buffer> uncommitted;
+    for (const auto& segment : tiering.committed()->manifest.segments)
+      uncommitted[tiering.records_of(segment)] = tiering.read(tiering.records_of(segment));
+    tiering.remove("/remote/log");
+    tiering.node.reset();
+    tiering.site.world.run_for(std::chrono::seconds(1));
+    tiering.site.run(tiering.local->truncate_fully_and_start_at(Offset(0))).value();
+    tiering.tiers->invalidate();
+    logs::fill_ids(tiering.site, *tiering.local, 0, static_cast<int64_t>(seed));
+    tiering.site.run(tiering.local->roll()).value();
+    logs::fill_ids(tiering.site, *tiering.local, static_cast<int64_t>(seed), 70);
+    tiering.round().value();
+    for (const auto& [path, content] : uncommitted) tiering.write(path, content);
+    tiering.remove(tiering.committed()->committed_path);
+    tiering.restart(async::Crash::kProcess);
+    tiering.audit().value();
+    tiering.round().value();
+    EXPECT_FALSE(tiering.committed()->rebuilt);
+    EXPECT_EQ(tiering.ids().value(), logs::numbers(0, 70));
+    for (const auto& [path, content] : uncommitted) EXPECT_EQ(tiering.read(path), content);
+  }
+}
+
+TEST(RemoteLoss, DirectoryWithoutTheClusterMarkerHasLostNothing) {
+  Tiering tiering(1);
+  logs::fill_ids(tiering.site, *tiering.local, 0, 80);
+  tiering.round().value();
+  tiering.remove("/remote");
+  EXPECT_THAT(tiering.audit().error().message, ::testing::HasSubstr("no cluster marker"));
+  EXPECT_FALSE(tiering.tiers->audit().has_damage());
+  tiering.restart(async::Crash::kProcess);
+  EXPECT_THAT(tiering.audit().error().message, ::testing::HasSubstr("no cluster marker"));
+  EXPECT_FALSE(tiering.tiers->audit().has_damage());
+}
+
+TEST(RemoteLoss, SegmentWhoseEntryIsCorruptIsFoundAgain) {
+  Tiering tiering(1);
+  tiering.write("/remote/.strom_cluster");
+  logs::fill_ids(tiering.site, *tiering.local, 0, 80);
+  tiering.round().value();
+  RemoteLogManifest manifest = tiering.committed()->manifest;
+  manifest.segments[0].id = "flipped";
+  manifest.segments[1].bytes -= 8;
+  const std::string json = manifest.to_json();
+  tiering.write(tiering.committed()->committed_path, Buffer(json.begin(), json.end()));
+  tiering.restart(async::Crash::kProcess);
+  tiering.audit().value();
+  EXPECT_FALSE(tiering.tiers->audit().has_damage());
+  EXPECT_EQ(tiering.ids().value(), logs::numbers(0, 80));
+}
+
+TEST(RemoteLoss, ManifestNameRecordsTheFirstReadableOffset) {
+  RemoteLogManifest manifest;
+  EXPECT_EQ(start_in_manifest_name(manifest_file_name("id", manifest)), std::nullopt);
+  for (const int64_t start : {0, 20, 30})
+    manifest.append({"id", Offset(start), Offset(start + 10), Offset(start), Offset(start + 10)});
+  EXPECT_EQ(start_in_manifest_name("/a.from-1/" + manifest_file_name("id", manifest)), Offset(20));
+  for (const char* name : {"/a.from-1/b.manifest", "a.from-", "a.from--1", "a.from-99999999999999999999"})
+    EXPECT_EQ(start_in_manifest_name(name), std::nullopt) << name;
 }
 
 RemoteLogManifest manifest_of(std::string_view segments) {

@@ -13,10 +13,13 @@ TieringStats TieredLog::stats(const Retention& retention, model::Offset high_wat
       ++stats.backlog_segments;
     }
   }
-  if (remote_ != nullptr && !remote_->manifest.segments.empty()) {
-    stats.remote_start = remote_->manifest.start();
-    stats.remote_end = remote_->manifest.end();
-    stats.remote_bytes = remote_->manifest.bytes();
+  if (remote_ == nullptr) return stats;
+  const model::RemoteLogManifest& manifest = remote_->manifest;
+  stats.remote_bytes = manifest.bytes();
+  // Segments before a gap are not readable.
+  if (!manifest.segments.empty() && manifest.end() >= local_.start_offset()) {
+    stats.remote_start = manifest.contiguous_start(manifest.end());
+    stats.remote_end = manifest.end();
   }
   return stats;
 }

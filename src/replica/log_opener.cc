@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "log/log_salvage.h"
+#include "replica/elect_command.h"
 
 namespace strom::replica {
 
@@ -15,17 +16,6 @@ namespace {
 
 // Below a data directory. No database can have this name.
 constexpr std::string_view kRestoreDirectory = "restore.tmp";
-
-std::string elect_command(const Leadership& order, const model::TableInfo& table) {
-  std::string command = fmt::format("strom cluster elect {} {}", order.path.path, order.bucket.bucket);
-  std::string values = order.path.partition.value_or("");
-  for (const std::string& key : table.partition_keys) {
-    const size_t end = std::min(values.find('$'), values.size());
-    command += fmt::format(" --partition {}={}", key, values.substr(0, end));
-    values.erase(0, end + 1);
-  }
-  return command + " --accept-loss";
-}
 
 // The shorter of the two TTLs decides when a segment may leave the disk.
 model::Timestamp expired_before(const model::TableInfo& table, model::Timestamp now) {
@@ -44,7 +34,7 @@ Error incomplete_log(const Leadership& order, const model::TableInfo& table, std
   return make_error(ErrorCode::kIneligibleReplica,
                     "the log is incomplete: {}. Start a server with an intact replica, restore the log's "
                     "files, or accept the loss with `{}`",
-                    reason, elect_command(order, table));
+                    reason, elect_command(order.path, order.bucket.bucket, table));
 }
 
 LogOpener::LogOpener(log::DataDirectories& directories, const kv::TabletSurroundings& states, Request request)

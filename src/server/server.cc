@@ -15,6 +15,7 @@
 #include "server/metadata/metadata_reader.h"
 #include "server/status/status_service.h"
 #include "server/storage/remote_storage.h"
+#include "server/tablet/accept_remote_loss.h"
 
 namespace strom::server {
 
@@ -203,6 +204,7 @@ void Server::make_shards() {
     if (tablet_ != nullptr) {
       tablet_->connect(shard, scope);
       serve_tablet_apis(shard.dispatcher, *shard.services);
+      serve_accept_remote_loss(shard.dispatcher, *shard.services, *tablet_);
     }
     serve_admin_apis(shard.dispatcher, *shard.services);
     if (i == 0) {

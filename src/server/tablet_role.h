@@ -63,6 +63,11 @@ class TabletRole {
   LogTiering::RootHealth remote_health() const {
     return tiering_ != nullptr ? tiering_->root_health() : LogTiering::RootHealth();
   }
+  std::vector<KvSnapshots::Lost> lost_kv_snapshots() const {
+    return kv_snapshots_ != nullptr ? kv_snapshots_->lost() : std::vector<KvSnapshots::Lost>();
+  }
+  // Null before start_work().
+  LogTiering* log_tiering() { return tiering_.get(); }
 
  private:
   void directory_failed();

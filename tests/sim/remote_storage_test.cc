@@ -105,7 +105,7 @@ class CrashAtStep {
 // deletion of the replaced manifest, and the reads that precede local deletion.
 TEST(RemoteSimulation, CrashAtEachStepLosesNoOffsetAndLeavesNoOrphan) {
   set_up_logging();
-  constexpr uint64_t kSteps = 42;
+  constexpr uint64_t kSteps = 48;
   constexpr uint64_t kStride = 3;  // six seeds cover each step, with and without the request's effect
   for (const uint64_t seed : seeds(1, 18)) {
     for (uint64_t step = seed % kStride; step < kSteps; step += kStride) {

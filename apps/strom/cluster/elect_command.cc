@@ -3,6 +3,7 @@
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
+#include "client/remote_loss.h"
 #include "model/lake_recovery_phrases.h"
 #include "model/partition.h"
 #include "strom/commands.h"
@@ -81,6 +82,19 @@ async::Task<Status> await_lake_recovery(client::Connection& connection, ElectedB
   }
 }
 
+void report_remote_loss(const client::AcceptedRemoteLoss& loss, Report& report) {
+  if (!loss.unchecked_reason.empty())
+    fmt::print(stderr, "warning: the remote log was not checked: {}\n", loss.unchecked_reason);
+  if (loss.ranges.empty()) return;
+  report.fact("log_start", loss.ranges.back().last.value + 1);
+  report.begin_list("given_up", {"first_offset", "last_offset", "count", "state"});
+  for (const client::GivenUpRange& range : loss.ranges) {
+    report.entry({range.first.value, range.last.value, range.last - range.first + 1,
+                  range.is_intact ? "intact" : "lost"});
+  }
+  report.end_list();
+}
+
 Status elect(const Arguments& arguments, Session& session) {
   const ElectedBucket bucket = STROM_TRY(find_bucket(arguments, session));
   client::ElectLeader options{.accept_loss = arguments.accept_loss};
@@ -91,8 +105,20 @@ Status elect(const Arguments& arguments, Session& session) {
     STROM_TRY(session.run(
         [&](Deadline until) { return await_lake_recovery(session.connection(), bucket, until); }));
   if (!leader.ok()) return leader.error();
+  Result<client::AcceptedRemoteLoss> loss = client::AcceptedRemoteLoss();
+  if (arguments.accept_loss) {
+    loss = session.run([&](Deadline until) {
+      return client::accept_remote_loss(session.connection(), bucket.id, *leader, until);
+    });
+  }
+  // Servers of an earlier version do not check the remote log.
+  if (!loss.ok() && loss.code() != ErrorCode::kUnsupportedVersion) {
+    return make_error(loss.code(), "server {} is elected, but its remote log is not repaired yet: {}",
+                      *leader, loss.error().message);
+  }
   Report report(arguments.output, stdout);
   report.fact("leader", leader->value);
+  if (loss.ok()) report_remote_loss(*loss, report);
   report.finish();
   return {};
 }
@@ -114,7 +140,8 @@ std::pair<CLI::App*, Command> add_elect_command(CLI::App& cluster) {
                    "Server ID of the new leader. Default: the most up-to-date live replica.")
       ->check(CLI::NonNegativeNumber);
   command->add_flag("--accept-loss", arguments->accept_loss,
-                    "Allow unclean leader election: acknowledged rows that the new leader lacks are lost.");
+                    "Allow unclean leader election: acknowledged rows that the new leader lacks are lost. "
+                    "Also moves the start of the log past offsets that remote storage has lost.");
   add_server_options(*command, arguments->server);
   add_output_option(*command, arguments->output);
   return with_session(command, arguments, elect);

@@ -20,7 +20,7 @@ struct IssueRemedy {
   std::string_view remedy;
 };
 // Full disks and remote storage have rules of their own.
-constexpr std::array<IssueRemedy, 11> kIssueRemedies = {{
+constexpr std::array<IssueRemedy, 13> kIssueRemedies = {{
     {"no_coordinator", "Start a coordinator, and check that it reaches ZooKeeper."},
     {"leaderless_buckets",
      "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
@@ -39,6 +39,10 @@ constexpr std::array<IssueRemedy, 11> kIssueRemedies = {{
     {"server_unreachable",
      "Check that the process runs, and that the coordinator reaches its internal listener."},
     {"directory_offline", "Repair or replace the disk, then restart the server."},
+    {"remote_log_lost",
+     "Put the files back, or export the rows that are still readable and run that command. Find out what "
+     "changed the files, such as a lifecycle rule."},
+    {"kv_snapshot_lost", "Correct the cause; the server then uploads a new snapshot by itself."},
     {"lake_tiering_failing",
      "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},
     {"lake_unverified", "Make the lake reachable, or run `strom lake repair TABLE` for a diagnosis."},

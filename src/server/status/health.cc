@@ -85,6 +85,7 @@ void add_server_issues(proto::GetClusterStatusResponse& response) {
     add_directory_issues(server, response);
     add_remote_issue(server, response);
     add_token_issue(server, response);
+    response.mutable_issues()->MergeFrom(server.status().issues());
   }
   add_coordinator_remote_issue(response);
 }

@@ -6,6 +6,7 @@
 #include "base/options_known.h"
 #include "s3/s3_file_system.h"
 #include "server/metadata/dynamic_options.h"
+#include "server/status/remote_loss.h"
 #include "server/status/sample.h"
 #include "server/storage/remote_storage.h"
 #include "server/tablet_role.h"
@@ -194,6 +195,7 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
   status.mutable_remote()->set_state("disabled");
   if (uploads_log_segments(home_.options->current()))
     write_remote_status(tablet_->remote_health(), sample.totals, *status.mutable_remote());
+  co_await add_remote_loss_issues(services_, tablet_->lost_kv_snapshots(), status);
   co_return Status();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "server/cluster/cluster_id.h"
 
 namespace strom::server {
 
@@ -137,6 +138,15 @@ Task<Status> KvSnapshots::look_at(BucketRef bucket, Occasion occasion) {
     log_warn("server", "snapshot failed bucket={} table={} reason={}", bucket->id, bucket->path,
              done.error().message);
   }
+  bool is_lost = bucket->failing && bucket->latest_is_lost && !fs::is_transient(done.error());
+  if (is_lost) {  // An unreachable or unmounted store has lost nothing.
+    const Status reached =
+        co_await services_.home([remote = services_.facts().remote, root = bucket->root](Home& home) {
+          return check_remote_root(*remote, home.metastore, home.loop, root);
+        });
+    is_lost = reached.ok();
+  }
+  bucket->error = is_lost ? done.error().message : "";
   if (bucket->failing) bucket->widening_retry = scope_.loop().now() + kWideningRetry;
   if (occasion == Occasion::kInterval) {
     bucket->last = scope_.loop().now();
@@ -146,6 +156,14 @@ Task<Status> KvSnapshots::look_at(BucketRef bucket, Occasion occasion) {
   --running_;
   finished_.notify_all();
   co_return done;
+}
+
+std::vector<KvSnapshots::Lost> KvSnapshots::lost() const {
+  std::vector<Lost> found;
+  for (const auto& [id, bucket] : buckets_) {
+    if (!bucket->error.empty()) found.push_back({id, bucket->path, bucket->error});
+  }
+  return found;
 }
 
 Task<void> KvSnapshots::look_at_due(BucketRef bucket, Occasion occasion) {

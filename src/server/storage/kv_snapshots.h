@@ -60,6 +60,14 @@ class KvSnapshots {
   // Uploads it, and commits it as the bucket's newest snapshot.
   async::Task<Status> import_checkpoint(Imported imported);
 
+  // A bucket whose latest snapshot cannot be restored, and whose replacement has failed.
+  struct Lost {
+    model::TableBucket bucket;
+    model::PhysicalTablePath path;
+    std::string reason;
+  };
+  std::vector<Lost> lost() const;
+
  private:
   // What is remembered of a bucket.
   struct Bucket {
@@ -71,6 +79,8 @@ class KvSnapshots {
     bool looked_at = false;
     bool busy = false;
     bool failing = false;
+    bool latest_is_lost = false;  // until a snapshot is committed, or the files come back
+    std::string error = {};       // why replacing it has failed, unless the store was unreachable
     // The leader epoch in which its remote directory was looked at: other leaders may have been there before.
     std::optional<model::LeaderEpoch> tidy_in;
     std::optional<model::KvSnapshot> base;  // the last one that was committed

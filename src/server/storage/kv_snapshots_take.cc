@@ -179,6 +179,11 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   bucket.store = checkpoint.store;
   bucket.swept_rows = checkpoint.swept_rows;
   bucket.snapshot_widened_to = checkpoint.mark.widened_to;
+  bucket.latest_is_lost = false;
+  // The coordinator's notification is not repeated, and an idle bucket takes no further snapshot.
+  const auto retained = co_await services_.home(
+      [id = bucket.id](Home& home) { return coordinator::read_kv_snapshots(home.metastore, id); });
+  if (retained.ok() && !retained->empty()) co_await keep_log_from(bucket.id, retained->back().log_offset);
   co_return Status();
 }
 
@@ -223,8 +228,10 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
       [id = bucket.id, epoch](Home& home) { return check_still_leads(home.metastore, id, epoch); }));
   // The log is kept for each of them: the newest may turn out to be damaged, and clients read the others.
   if (!committed.empty()) co_await keep_log_from(bucket.id, committed.back().log_offset);
+  const int64_t latest = committed.empty() ? -1 : committed.front().id;
   auto base = co_await remote::tidy_directory(*services_.facts().remote, scope_.loop(), bucket.id,
                                               std::move(there), std::move(committed));
+  bucket.latest_is_lost = latest != (base ? base->id : -1);
   if (!base || !bucket.base || base->id != bucket.base->id) bucket.store.reset();
   if (base) {
     std::erase_if(base->shared, [&](const model::KvSnapshotFile& file) {

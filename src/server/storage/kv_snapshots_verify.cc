@@ -33,7 +33,11 @@ Task<Status> KvSnapshots::check_base(const Bucket& bucket) {
 }
 
 Task<Result<bool>> KvSnapshots::base_needs_replacing(Bucket& bucket, model::LeaderEpoch epoch) {
-  if (!bucket.base) co_return false;
+  if (bucket.latest_is_lost) {  // Its files may have come back.
+    bucket.tidy_in.reset();
+    STROM_CO_TRY(co_await tidy(bucket, epoch));
+  }
+  if (bucket.latest_is_lost || !bucket.base) co_return bucket.latest_is_lost;
   const Status intact = co_await check_base(bucket);
   if (intact.ok()) co_return false;
   if (intact.code() != ErrorCode::kCorruptRecord) co_return intact.error();
@@ -42,6 +46,7 @@ Task<Result<bool>> KvSnapshots::base_needs_replacing(Bucket& bucket, model::Lead
   STROM_CO_TRY(co_await tidy(bucket, epoch));  // drops the files that can't be reused
   log_warn("server", "replacing a corrupt snapshot bucket={} table={} snapshot={} reason={}", bucket.id,
            bucket.path, id, intact.error().message);
+  bucket.latest_is_lost = true;
   co_return true;
 }
 

@@ -68,12 +68,16 @@ LogTiering::LogTiering(const Services& services, rpc::Channel& coordinator, repl
       interval_(options.get(option::kRemoteLogTaskInterval)),
       max_segments_(static_cast<size_t>(options.get(option::kRemoteLogMaxUploadSegments))),
       enabled_(uploads_log_segments(options)),
+      scrub_interval_(options.get(option::kScrubInterval)),
+      scrub_bytes_per_second_(options.get(option::kScrubRate).bytes),
       metrics_(server),
       scope_(services.loop()),
       home_({this}, {&scope_}) {}
 
 void LogTiering::start() {
-  if (enabled_) scope_.spawn(run());
+  if (!enabled_) return;
+  scope_.spawn(run());
+  scope_.spawn(watch());
 }
 
 Task<void> LogTiering::stop() {
@@ -118,6 +122,7 @@ Task<bool> LogTiering::run_round() {
   }
   metrics_.backlog.set(static_cast<double>(backlog));
   metrics_.size.set(static_cast<double>(size));
+  metrics_.lost.set(static_cast<double>(std::ranges::count_if(buckets, &Bucket::has_loss)));
   co_return std::ranges::any_of(buckets, &Bucket::has_more);
 }
 
@@ -149,7 +154,8 @@ Task<Status> LogTiering::check_root_of(remote::TieredLog& log, const Roots& root
   // Checked before the manifest is loaded, too, so that no bucket waits for a store that is known to be down.
   STROM_CO_TRY(status_of(STROM_CO_TRY(co_await log.root())));
   if (log.last_remote() != nullptr) co_return Status();
-  STROM_CO_TRY(co_await log.remote());
+  const auto loaded = co_await log.remote();
+  if (!loaded.ok()) co_return log.audit().is_manifest_lost() ? Status() : Status(loaded.error());
   co_return status_of(STROM_CO_TRY(co_await log.root()));
 }
 
@@ -172,6 +178,7 @@ Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
   bucket.backlog_bytes = replica->is_leader() ? stats.backlog_bytes : 0;
   bucket.remote_bytes = replica->is_leader() ? stats.remote_bytes : 0;
   bucket.has_more = bucket.has_more && bucket.backlog_bytes > 0;
+  bucket.has_loss = replica->is_leader() && replica->tiers().audit().loss();
   record_round(replica->tiers().activity(), done);
   const auto is_reported = [&](const auto& root) {  // by check_roots()
     return !root.second.ok() && root.second.error().message == done.error().message;
@@ -185,29 +192,39 @@ Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
   co_return bucket;
 }
 
+remote::LogUploader::Round LogTiering::round_of(replica::Replica& replica) {
+  const Leader leader{replica.leader_epoch(), replica.replicas()};
+  return {.retention = replica.retention(services_.now()),
+          .high_watermark = replica.high_watermark(),
+          .max_segments = max_segments_,
+          .cancelled =
+              [this, &replica, epoch = leader.epoch] {
+                return stopping_ || !replica.is_leader() || replica.leader_epoch() != epoch;
+              },
+          .commit =
+              [this, &loop = replica.loop(), leader](ManifestCommit manifest) {
+                return home_.on(
+                    loop, 0,
+                    [manifest = std::move(manifest), leader](LogTiering& home) {
+                      return home.commit(manifest, leader);
+                    },
+                    CommitResult{CommitResult::Outcome::kRejected, "the server is shutting down"});
+              }};
+}
+
 Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket) {
-  const Leader leader{replica->leader_epoch(), replica->replicas()};
-  async::EventLoop& loop = replica->tiers().store()->loop();
-  remote::LogUploader::Round round{
-      .retention = replica->retention(services_.now()),
-      .high_watermark = replica->high_watermark(),
-      .max_segments = max_segments_,
-      .cancelled =
-          [&] { return stopping_ || !replica->is_leader() || replica->leader_epoch() != leader.epoch; },
-      .commit =
-          [&](ManifestCommit manifest) {
-            return home_.on(
-                loop, 0,
-                [manifest = std::move(manifest), leader](LogTiering& home) {
-                  return home.commit(manifest, leader);
-                },
-                CommitResult{CommitResult::Outcome::kRejected, "the server is shutting down"});
-          }};
-  remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, std::move(round));
-  const Status done = co_await uploader.run(bucket.clean_in != leader.epoch);
-  bucket.clean_in = done.ok() ? std::optional(leader.epoch) : std::nullopt;
+  const auto turn = co_await replica->tiers().audit().take_turn();
+  const Status audited = co_await audit(*replica, remote::LogAudit::Depth::kRound);
+  if (!audited.ok()) bucket.clean_in.reset();
+  if (!replica->is_leader() || (!audited.ok() && fs::is_transient(audited.error()))) co_return audited;
+  const model::LeaderEpoch epoch = replica->leader_epoch();
+  // What looks like an orphan may be needed for a repair.
+  const bool may_clean = audited.ok() && !replica->tiers().audit().has_damage();
+  remote::LogUploader uploader(services_.runtime(), replica->tiers(), metrics_.upload, round_of(*replica));
+  const Status done = co_await uploader.run(may_clean && bucket.clean_in != epoch);
+  bucket.clean_in = done.ok() && may_clean ? std::optional(epoch) : std::nullopt;
   bucket.has_more = done.ok() && uploader.changed();
-  co_return done;
+  co_return audited.ok() ? done : audited;
 }
 
 Task<CommitResult> LogTiering::commit(ManifestCommit manifest, Leader leader) {

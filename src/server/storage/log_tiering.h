@@ -9,6 +9,7 @@
 
 #include "base/metrics.h"
 #include "base/options.h"
+#include "remote/log_audit.h"
 #include "remote/log_uploader.h"
 #include "server/context.h"
 
@@ -30,14 +31,21 @@ struct TieringMetrics {
         size(server.gauge("remoteLogSizeBytes", "Size of the remote logs of the buckets this server leads.")),
         unshared(server.gauge("remoteLogUnsharedServerCount",
                               "Number of tablet servers that do not share this server's remote directory. "
-                              "Uploads pause while it is not 0.")) {}
+                              "Uploads pause while it is not 0.")),
+        lost(server.gauge("remoteLogLostBucketCount",
+                          "Number of buckets this server leads that have lost offsets in remote storage.")) {}
 
   remote::UploadMetrics upload;
   Counter errors;
   Gauge backlog;
   Gauge size;
   Gauge unshared;
+  Gauge lost;
 };
+
+// Returns one line with the lost offsets of the replica's remote log and the command that gives them up, or
+// nothing if none is known. On the bucket's shard.
+std::optional<std::string> describe_remote_loss(replica::Replica& replica);
 
 class LogTiering {
  public:
@@ -56,6 +64,15 @@ class LogTiering {
   };
   const RootHealth& root_health() const { return root_health_; }
 
+  struct Acceptance {
+    std::optional<remote::RemoteLoss> loss = std::nullopt;
+    std::string unchecked_reason = {};  // set if no loss is known, but the check failed
+  };
+  // Checks the whole remote log of a bucket that this server leads, and gives up what cannot be repaired. A
+  // repetition of `request` returns the same. Errors are retriable.
+  async::Task<Result<Acceptance>> accept_loss(model::TableBucket bucket, int64_t request);
+  rpc::Channel& peer(model::ServerId server) { return peers_.tablet_server(server); }
+
  private:
   struct Bucket {
     model::TableBucket id;
@@ -63,6 +80,7 @@ class LogTiering {
     std::optional<model::LeaderEpoch> clean_in;
     uint64_t backlog_bytes = 0;
     uint64_t remote_bytes = 0;
+    bool has_loss = false;
     bool has_more = false;  // it made progress, and more segments are waiting
   };
   // Whether each configured root directory may receive uploads. kInvalidConfig: it is not shared.
@@ -82,6 +100,18 @@ class LogTiering {
   async::Task<Bucket> tier(TabletShard& shard, Bucket bucket, std::shared_ptr<const Roots> roots);
   async::Task<Status> check_root_of(remote::TieredLog& log, const Roots& roots) const;
   async::Task<Status> upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket);
+  // The replica must lead, and outlive the round.
+  remote::LogUploader::Round round_of(replica::Replica& replica);
+
+  // log_tiering_audit.cc
+  async::Task<void> watch();
+  async::Task<void> scrub(std::vector<model::TableBucket> buckets, async::Instant until);
+  // These run on the bucket's shard.
+  async::Task<Status> audit(replica::Replica& replica, remote::LogAudit::Depth depth);
+  async::Task<bool> audit_on_request(TabletShard& shard, model::TableBucket bucket,
+                                     std::shared_ptr<const Roots> roots);
+  async::Task<Result<Acceptance>> accept_on_owner(TabletShard& shard, model::TableBucket bucket,
+                                                  int64_t request, std::shared_ptr<const Roots> roots);
 
   const Services& services_;
   rpc::Channel& coordinator_;
@@ -89,6 +119,8 @@ class LogTiering {
   const async::Duration interval_;
   const size_t max_segments_;
   const bool enabled_;
+  const async::Duration scrub_interval_;
+  const int64_t scrub_bytes_per_second_;
   const TieringMetrics metrics_;
   std::map<model::TableBucket, Bucket> buckets_;
   std::map<std::string, std::string> root_errors_;  // the last one logged

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "remote/log_audit.h"
+
 namespace strom::server {
 
 namespace {
@@ -19,6 +21,8 @@ async::Task<Result<bool>> clients_download(remote::TieredLog& log, model::Offset
   const auto committed = STROM_CO_TRY(co_await log.remote());
   const model::RemoteSegment* segment = committed->manifest.find(from);
   if (segment != nullptr && may_predate(*segment, schema)) co_return false;
+  // The server can name the lost offsets, and serve the intact batches.
+  if (segment != nullptr && log.audit().damage().contains(segment->id)) co_return false;
   co_return !log.store()->reads_through(committed->directory);
 }
 

@@ -1,0 +1,100 @@
+#include "remote/segment_files.h"
+
+#include <algorithm>
+
+#include "fs/uri.h"
+#include "model/cluster_marker.h"
+#include "remote/segment_reader.h"
+
+namespace strom::remote {
+
+using async::Task;
+using model::Offset;
+using model::RemoteSegment;
+using model::local_paths::LogFileKind;
+
+namespace {
+
+constexpr size_t kScanReadBytes = 4 << 20;
+// The levels of log/{database}/{table}/{bucket}, to which a partition adds one.
+constexpr size_t kBucketDirectoryDepth = 4;
+
+Task<Status> check_local_records(log::Log& local, OffsetRange range) {
+  while (range.from < range.to) {
+    const log::ReadResult read = STROM_CO_TRY(co_await local.read(
+        {.from = range.from, .upper_bound = range.to, .max_bytes = kScanReadBytes, .check_crc = true}));
+    if (read.next_offset <= range.from)
+      co_return make_error(ErrorCode::kLogStorage, "the local log was truncated to {}", range.from);
+    range.from = read.next_offset;
+  }
+  co_return Status();
+}
+
+}  // namespace
+
+const fs::FileEntry* find_entry(const std::vector<fs::FileEntry>& entries, std::string_view name) {
+  const auto found = std::ranges::find(entries, name, &fs::FileEntry::name);
+  return found == entries.end() ? nullptr : &*found;
+}
+
+Task<Status> check_reachable(LogStore& store, std::string directory) {
+  const bool is_mount = fs::local_path(directory).ok();
+  std::string above = directory;
+  for (size_t depth = 1; depth <= kBucketDirectoryDepth + 1; ++depth) {
+    above = async::parent_path(above);
+    // This fails for a level that is not a directory, or that the server may not read.
+    if (is_mount) STROM_CO_TRY(co_await store.files().list(store.loop(), above));
+    if (depth < kBucketDirectoryDepth || !directory.substr(above.size()).starts_with("/log/")) continue;
+    const std::string marker = async::join_path(above, model::ClusterMarker::kFile);
+    if (STROM_CO_TRY(co_await store.files().read(store.loop(), marker))) co_return Status();
+  }
+  co_return make_error(ErrorCode::kStorage,
+                       "{} lacks files, and its root has no cluster marker; mount it, or if its contents are "
+                       "lost, copy {} there from a data directory",
+                       directory, model::ClusterMarker::kFile);
+}
+
+Task<Result<std::optional<SegmentDamage>>> scan_segment(LogStore& store, std::string directory,
+                                                        RemoteSegment segment) {
+  SegmentReader reader(store.loop(), store.files(), nullptr, directory, segment);
+  std::optional<SegmentDamage> damage;
+  for (Offset from = segment.logical_start; from < segment.logical_end;) {
+    const auto checked = co_await reader.check(from, kScanReadBytes);
+    if (checked.ok()) {
+      from = checked->next;
+      continue;
+    }
+    if (checked.code() != ErrorCode::kCorruptRecord) co_return checked.error();
+    const Offset next = STROM_CO_TRY(co_await reader.skip_corrupt(from));
+    if (!damage) damage = SegmentDamage{{{from, from}}, checked.error().message};
+    if (damage->ranges.back().to != from) damage->ranges.push_back({from, from});
+    damage->ranges.back().to = next;
+    from = next;
+  }
+  co_return damage;
+}
+
+Task<Result<bool>> restore_segment(LogStore& store, log::Log& local, std::string directory,
+                                   RemoteSegment segment, bool with_records) {
+  const auto is_same = [&segment](const log::SegmentInfo& one) {
+    return !one.active && one.base_offset == segment.start && one.end_offset == segment.end &&
+           one.bytes == segment.bytes && one.max_timestamp == segment.max_timestamp;
+  };
+  if (std::ranges::none_of(local.segments(), is_same)) co_return false;
+  STROM_CO_TRY(co_await local.flush());
+  const auto paths = log::segment_paths(local.path(), segment.start);
+  const auto upload = [&](const std::string& path, LogFileKind kind) {
+    return store.files().upload(store.loop(), {path, segment_file(directory, segment, kind)});
+  };
+  if (with_records) {
+    STROM_CO_TRY(co_await check_local_records(local, {segment.start, segment.end}));
+    STROM_CO_TRY(co_await upload(paths->log, LogFileKind::kLog));
+  }
+  STROM_CO_TRY(co_await upload(paths->offset_index, LogFileKind::kIndex));
+  STROM_CO_TRY(co_await upload(paths->time_index, LogFileKind::kTimeIndex));
+  // A crash right after a roll leaves no writer snapshot.
+  (void)co_await upload(log::snapshot_path(local.path(), segment.end), LogFileKind::kWriterSnapshot);
+  co_return true;
+}
+
+}  // namespace strom::remote

@@ -1,0 +1,68 @@
+#include "server/status/remote_loss.h"
+
+#include <algorithm>
+#include <iterator>
+
+#include "server/convert/names.h"
+#include "server/storage/log_tiering.h"
+
+namespace strom::server {
+
+namespace {
+
+constexpr size_t kNamedLostBuckets = 20;
+
+struct BucketLossText {
+  model::TablePath table;
+  std::string message;
+};
+
+std::vector<BucketLossText> remote_log_losses(TabletShard& shard) {
+  std::vector<BucketLossText> losses;
+  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+    if (auto message = describe_remote_loss(*replica))
+      losses.push_back({replica->path().path, *std::move(message)});
+  }
+  return losses;
+}
+
+void add_bucket_losses(std::string_view code, const std::vector<BucketLossText>& losses,
+                       model::ServerId server, proto::PbServerStatus& status) {
+  for (size_t i = 0; i < std::min(losses.size(), kNamedLostBuckets + 1); ++i) {
+    proto::PbHealthIssue& issue = *status.add_issues();
+    issue.set_code(std::string(code));
+    issue.set_severity("yellow");
+    issue.set_server_id(server.value);
+    if (i < kNamedLostBuckets) {
+      issue.set_message(losses[i].message);
+      issue.set_count(1);
+      write(losses[i].table, *issue.mutable_table());
+    } else {
+      issue.set_message(
+          fmt::format("{} more buckets of tablet server {} have lost files in remote storage; see its log",
+                      losses.size() - i, server));
+      issue.set_count(static_cast<int64_t>(losses.size() - i));
+    }
+  }
+}
+
+}  // namespace
+
+async::Task<void> add_remote_loss_issues(const Services& services, std::vector<KvSnapshots::Lost> snapshots,
+                                         proto::PbServerStatus& status) {
+  std::vector<BucketLossText> losses;
+  for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
+    std::ranges::move(co_await services.tablet(shard, remote_log_losses, std::vector<BucketLossText>()),
+                      std::back_inserter(losses));
+  }
+  add_bucket_losses("remote_log_lost", losses, services.facts().server, status);
+  losses.clear();
+  for (const KvSnapshots::Lost& lost : snapshots) {
+    losses.push_back(
+        {lost.path.path, fmt::format("the latest KV snapshot of {} bucket {} cannot be read or replaced: {}",
+                                     lost.path, lost.bucket.bucket, lost.reason)});
+  }
+  add_bucket_losses("kv_snapshot_lost", losses, services.facts().server, status);
+}
+
+}  // namespace strom::server
