@@ -37,7 +37,8 @@ std::vector<std::string> repair_steps(const tier::RepairPlan& plan, const model:
   std::vector<std::string> steps;
   if (plan.creates_table) steps.emplace_back("create the lake table");
   if (plan.restores_columns)
-    steps.emplace_back("restore the lake table's columns, and then compare the rows");
+    steps.emplace_back(
+        "restore the lake table's columns with the values that its files have, then compare the rows");
   if (plan.rebuilds) steps.emplace_back("write all rows again; columns that other engines added become null");
   if (!plan.differences) return steps;
   const tier::Differences& found = *plan.differences;

@@ -1,7 +1,9 @@
 // Leaders that are named, not elected: by the operator, or because they have the longest log.
 #include "base/contains.h"
 #include "coordinator/election.h"
+#include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
+#include "model/node_paths.h"
 
 namespace strom::coordinator {
 
@@ -69,11 +71,23 @@ BucketState after_loss(const State& state, const TableBucket& name, BucketState 
   return bucket;
 }
 
+// An entry without a file makes every round that began before the loss fail.
+void record_lake_loss(const TableState& table, Plan& plan) {
+  model::LakeTableNode node = table.lake.value_or(model::LakeTableNode());
+  node.prepared.push_back({.losses = lake_losses(table) + 1});
+  if (node.prepared.size() > model::LakeTableNode::kMaxPrepared) node.prepared.erase(node.prepared.begin());
+  // First, because the writes may be committed in parts.
+  plan.writes.insert(plan.writes.begin(), metastore::Operation::put(model::node_paths::lake_table(table.id()),
+                                                                    to_buffer(node.to_json())));
+  plan.changes.push_back(PutLakeTable{table.path, std::move(node)});
+}
+
 }  // namespace
 
 Plan plan_elect_leaders(const State& state, const Settings& settings, const ElectLeaders& event) {
   Plan plan;
   std::vector<BucketLeadership> news;
+  std::set<TableId> lake_tables;
   for (const auto& [bucket, named] : event.leaders) {
     const auto place = state.find_bucket(bucket);
     auto leader = place ? choose(state, bucket, *place->bucket, named, event.accept_loss)
@@ -91,6 +105,11 @@ Plan plan_elect_leaders(const State& state, const Settings& settings, const Elec
     // operator's acceptance always starts a loss epoch, in which the leader checks both.
     const bool accepted = event.accept_loss && !event.automatic;
     if (*leader == before.leader && !loses && !accepted) continue;
+    // After a power loss, a complete log still has what the lake may cover: PREPARE has fsynced it.
+    const bool may_lack_lake_rows =
+        accepted || (loses && (!event.automatic || state.is_incomplete(*leader, bucket)));
+    if (may_lack_lake_rows && (place->table->lake || is_lake_table(*place->table)))
+      lake_tables.insert(bucket.table);
     const BucketState from =
         loses || accepted ? after_loss(state, bucket, *place->bucket, plan) : *place->bucket;
     LeaderAndIsr next = with_standby(*place->table, place->bucket->replicas,
@@ -100,6 +119,7 @@ Plan plan_elect_leaders(const State& state, const Settings& settings, const Elec
     news.back().accept_loss = accepted && (loses || *leader == before.leader);
     put_leadership(*place, bucket, std::move(next), plan);
   }
+  for (const TableId table : lake_tables) record_lake_loss(*state.find_table(table), plan);
   plan.in_parts = true;
   if (!news.empty()) tell_leaders(state, std::move(news), {}, plan);
   return plan;

@@ -154,7 +154,7 @@ class Planner {
     // After an accepted loss, a KV store may have gone on without the lake's rows.
     const auto& prepared = snapshot_->node.prepared;
     const int64_t losses = snapshot_->losses.value_or(prepared.empty() ? 0 : prepared.back().losses);
-    if (table_.has_primary_key() && losses > 0) return false;
+    if (losses > 0 && (table_.has_primary_key() || !snapshot_->offsets_error.empty())) return false;
     if (table_.is_partitioned() && (!snapshot_->has_names || !snapshot_->offsets_error.empty())) return false;
     // The scan's own listing leaves out the partitions that it does not need.
     std::map<model::TableBucket, SourceBucket> buckets;
@@ -280,7 +280,8 @@ class Planner {
       if (!tiered && parts_.keeps_expired_rows()) tiered = Offset(0);
       Offset& end = plan_->ends[bucket.id] = std::max(bucket.end, tiered.value_or(bucket.end));
       if (tiered && *tiered >= bucket.end) continue;
-      const bool state_suffices = !parts_.keeps_expired_rows() && (splits.empty() || !has_lake_only_rows());
+      const bool has_more = has_lake_only_rows() || !lake_end(bucket);
+      const bool state_suffices = !parts_.keeps_expired_rows() && (splits.empty() || !has_more);
       if (!tiered || *tiered < bucket.start) {
         if (!state_suffices && !splits.empty()) {
           return make_error(

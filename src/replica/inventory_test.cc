@@ -52,7 +52,7 @@ TEST(LogRecord, DetectsEachMissingSegment) {
 // An upgrade must not make every leader read the lake's offsets.
 TEST(LogRecord, ARecordWithoutALeaderEpochHasServed) {
   const auto page = InventoryPage::parse_json(R"({"logs":[[7,3,70,9,9,0,-1,0,0,5,0,0]]})").value();
-  EXPECT_EQ(page.records.at(kRecordedBucket).served_in, model::LeaderEpoch(0));
+  EXPECT_EQ(page.records.at(kRecordedBucket).served_in, LogRecord::kUnrecordedEpoch);
 }
 
 TEST(LogRecord, RejectsMalformedPages) {

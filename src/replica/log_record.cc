@@ -16,7 +16,7 @@ using model::Offset;
 namespace {
 
 using RecordRow = std::array<int64_t, 13>;
-// Earlier versions did not write the leader epoch, which is then 0.
+// Earlier releases did not write the leader epoch.
 constexpr size_t kRequiredRecordFields = 12;
 
 RecordRow row_of(const model::TableBucket& bucket, const LogRecord& record) {
@@ -38,6 +38,7 @@ RecordRow row_of(const model::TableBucket& bucket, const LogRecord& record) {
 std::optional<std::pair<model::TableBucket, LogRecord>> parse_record_row(const model::Json& json) {
   RecordRow row{};
   if (!json.is_array() || json.size() < kRequiredRecordFields) return std::nullopt;
+  row.back() = LogRecord::kUnrecordedEpoch.value;
   for (size_t i = 0; i < std::min(row.size(), json.size()); ++i) {
     if (!json[i].is_number_integer()) return std::nullopt;
     row[i] = json[i].get<int64_t>();

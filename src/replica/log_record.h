@@ -35,6 +35,7 @@ struct LogRecord {
   bool stale = false;   // the log was found in a data directory with an older stamp
   // The last leader epoch in which the replica led, or followed with a confirmed log; -1: none yet.
   model::LeaderEpoch served_in{-1};
+  static constexpr model::LeaderEpoch kUnrecordedEpoch{-2};  // by an earlier release
 
   friend bool operator==(const LogRecord&, const LogRecord&) = default;
 };

@@ -70,7 +70,7 @@ bool Replica::seal_for(async::Duration duration) {
 }
 
 Status Replica::check_not_sealed() const {
-  if (table_->options.lake_enabled && (lake_holds_writes_ || lake_.end() > log_->next_offset())) {
+  if (lake_holds_writes_ || lake_.end() > log_->next_offset()) {
     return make_error(ErrorCode::kInvalidTable,
                       "{} refuses writes because its lake is ahead of its log, as after a restore; {}", path_,
                       model::lake_repair_advice(path_.path));

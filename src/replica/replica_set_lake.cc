@@ -1,6 +1,7 @@
 // How a ReplicaSet keeps a leader from reusing offsets that the registered lake snapshot covers.
 #include <algorithm>
 
+#include "base/logging.h"
 #include "model/historical.h"
 #include "model/lake_recovery_phrases.h"
 #include "replica/log_opener.h"
@@ -17,6 +18,9 @@ bool ReplicaSet::may_end_before_lake(const Replica& replica, const Leadership& o
   if (lake_ == nullptr || next.leader != server_ || next.leader_epoch <= replica.leader_epoch()) return false;
   const bool is_new = next.leader_epoch == model::LeaderEpoch(0) && next.loss_epoch < next.leader_epoch;
   model::LeaderEpoch served = config_.inventory->find(order.bucket).value_or(LogRecord()).served_in;
+  // An earlier release may have reused offsets since its last loss. A repair keeps those rows; a restart
+  // would not.
+  if (served == LogRecord::kUnrecordedEpoch) return next.loss_epoch == next.leader_epoch;
   if (replica.trusts_watermark()) served = std::max(served, replica.leader_epoch());
   return !is_new && served < std::max(next.loss_epoch, model::LeaderEpoch(0));
 }
@@ -25,6 +29,11 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
                                                                   Leadership order) {
   const auto lake = co_await lake_->registered_end(order.path.path, order.bucket);
   if (lake.ok() && (!*lake || (*lake)->offset <= replica->log().end_offset())) co_return replica;
+  if (!lake.ok() && order.accept_loss && !replica->table().options.lake_enabled) {
+    log_warn("replica", "leading without the offsets of a disabled lake bucket={} table={} reason={}",
+             order.bucket, order.path, lake.error().message);
+    co_return replica;
+  }
   // As an incomplete log it takes part in the operator's elections, and a failure is retried within seconds.
   incomplete_[order.bucket].end = replica->log().end_offset();
   offline_[order.bucket] = make_error(ErrorCode::kLeaderNotAvailable, "bucket {} {}; retry", order.bucket,

@@ -65,6 +65,7 @@ lake::Evolution evolution_of(const model::TableInfo& table, lake::Evolution::Mod
                             .schema_id = table.schema_id,
                             .descriptor = table.descriptor()};
   evolution.owner = std::move(owner);
+  evolution.name = table.path.to_string();
   return evolution;
 }
 

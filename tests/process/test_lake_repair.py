@@ -1,9 +1,12 @@
 """`strom lake repair` brings back every row that still exists, and gives up none without --accept-loss."""
 
+import shutil
+
 import pytest
 
 import cli
 import wire
+from harness import poll
 from lake import FORMATS
 from lake_site import FULL_KEYED, FULL_LOG, KEYED, LOG, started_site
 
@@ -161,3 +164,45 @@ def test_an_undecodable_batch_is_set_aside(site, tmp_path):
     assert [row["b"] for row in cli.scan(site.server, "t")] == ["before", "after"]
     assert [b"\xff" * 8 in file.read_bytes() for file in (tmp_path / "aside").iterdir()] == [True]
     assert not site.plan()["needed"]
+
+
+@pytest.mark.full
+def test_a_backfilled_row_that_is_newer_than_the_backup_wins(site, tmp_path):
+    site.create(True).round([0], "old")
+    site.back_up(tmp_path / "backup")
+    site.write([0], "new")
+    site.repair("--rebuild")
+    site.restore(tmp_path / "backup")
+    site.repair()
+    assert values(site) == values(site, "--no-lake") == {0: "new"}
+
+
+@pytest.mark.full
+def test_a_restored_table_takes_writes_without_its_lake_and_is_merged_later(site, tmp_path):
+    site.create().round([0])
+    site.back_up(tmp_path / "backup")
+    site.round([1, 2, 3])
+    site.restore(tmp_path / "backup")
+    site.alter("table.datalake.enabled=false")
+    site.write([10])
+    cli.strom(site.server, "lake", "repair", "t", "--yes")
+    site.write([11])
+    site.alter("table.datalake.enabled=true")
+    site.sync()
+    assert site.keys() == site.lake_keys() == [0, 1, 2, 3, 10, 11]
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("keyed", [False, True])
+def test_the_lake_survives_the_loss_of_the_log_and_the_offsets_file(site, keyed):
+    site.create(keyed).round(range(3))
+    site.server.stop()
+    for directory in (*site.data.glob("fluss/t-*/*-0"), site.data / "remote.data/lake", *site.data.glob("remote.data/kv")):
+        shutil.rmtree(directory)
+    site.server.start()
+    site.alter("table.datalake.enabled=false")
+    poll(lambda: cli.run(site.server, "cluster", "elect", "t", "0", "--accept-loss").returncode == 0, "no leader is elected")
+    cli.strom(site.server, "lake", "repair", "t", "--yes")
+    site.alter("table.datalake.enabled=true")
+    site.round([3])
+    assert site.keys() == site.lake_keys() == [0, 1, 2, 3]

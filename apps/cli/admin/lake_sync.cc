@@ -48,6 +48,7 @@ class LakeSync {
   Result<LakeTargets> lag() {
     return session_.run([this](Deadline until) { return lake_.lag(path_, until); });
   }
+  Status check_logs(const LakeTableStatus& table);
   Status verify(model::TableId table);
   bool awaits_round(const LakeStatus& status) const;
   Status request_round(int64_t left);
@@ -92,6 +93,19 @@ Status LakeSync::check_progress(const LakeStatus& status, int64_t left) {
   return request_round(left);
 }
 
+// The lag of such a bucket is 0, although its rows may have reused offsets and never be tiered.
+Status LakeSync::check_logs(const LakeTableStatus& table) {
+  for (const auto& [bucket, log] : STROM_TRY(lag())) {
+    const auto tiered = table.offsets.find(bucket);
+    if (tiered == table.offsets.end() || tiered->second <= log.high_watermark) continue;
+    return make_error(ErrorCode::kLogOffsetOutOfRange,
+                      "the lake has bucket {} of table {} up to offset {}, but its log ends at {}; {}",
+                      bucket.bucket, path_, tiered->second, log.high_watermark,
+                      model::lake_repair_advice(path_));
+  }
+  return {};
+}
+
 // Earlier releases of the server cannot.
 Status LakeSync::verify(model::TableId table) {
   const Status verified = session_.run([&](Deadline until) { return lake_.verify(path_, table, until); });
@@ -128,6 +142,7 @@ Result<LakeTableStatus> LakeSync::run() {
       return make_error(ErrorCode::kTableNotExist, "table {} was dropped during the sync", path_);
     const int64_t left = rows_not_in_lake(targets_, now.tables.front().offsets);
     if (left == 0 && !awaits_round(now)) {
+      STROM_TRY(check_logs(now.tables.front()));
       STROM_TRY(verify(id));
       return now.tables.front();
     }

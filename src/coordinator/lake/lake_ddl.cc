@@ -50,8 +50,16 @@ Task<Status> Lake::apply_ddl(LakeOperation operation, async::Deadline deadline) 
 }
 
 Task<Status> Lake::submit_ddl(Event event, std::string client) {
-  if (!std::holds_alternative<LakeDdl>(STROM_CO_TRY(co_await coordinator_.decide(event, client))))
+  const auto* alter = std::get_if<AlterTable>(&event);
+  const TableState* held = alter != nullptr ? coordinator_.state().find_table(alter->path) : nullptr;
+  const bool was_held = held != nullptr && is_lake_table(*held) && held->lake && held->lake->holds_writes;
+  const TableId held_id = was_held ? held->id() : TableId();
+  if (!std::holds_alternative<LakeDdl>(STROM_CO_TRY(co_await coordinator_.decide(event, client)))) {
+    // Disabling the lake is the operator's way to take writes again without a repair.
+    const TableState* now = was_held ? coordinator_.state().find_table(held_id) : nullptr;
+    if (now != nullptr && !is_lake_table(*now)) co_return co_await registry_.hold_writes(held_id, false);
     co_return Status();
+  }
   const auto deadline = catalog_deadline();
   const auto turn = co_await catalog_.next();
   auto* create = std::get_if<CreateTable>(&event);

@@ -70,13 +70,7 @@ bool has_deletion_vectors(const TableState& table) {
 }
 
 int64_t lake_losses(const TableState& table) {
-  int64_t losses = 0;
-  const auto add = [&losses](const Buckets& buckets) {
-    for (const auto& [id, bucket] : buckets) losses += int64_t{bucket.leadership.loss_epoch.value} + 1;
-  };
-  add(table.buckets);
-  for (const auto& [name, partition] : table.partitions) add(partition.buckets);
-  return losses;
+  return table.lake && !table.lake->prepared.empty() ? table.lake->prepared.back().losses : 0;
 }
 
 Status complete_new_lake_table(const LakeConfig& config, TableDescriptor& table) {

@@ -40,7 +40,7 @@ Task<LakeTablePaths> refresh_lake_lags(TabletShard& shard, model::Timestamp now,
   if (shard.historical != nullptr) shard.historical->release();
   std::vector<std::shared_ptr<replica::Replica>> leaders;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (!replica->table().options.lake_enabled) continue;
+    if (!replica->table().options.lake_enabled && !replica->holds_writes_for_lake()) continue;
     if (reload || !replica->lake_end() || replica->holds_writes_for_lake())
       tables.emplace(bucket.table, replica->table().path);
     if (replica->is_leader()) leaders.push_back(replica);

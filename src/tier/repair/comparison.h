@@ -27,6 +27,7 @@ struct Comparison {
   bool match_servers = false;  // delete the keys of live partitions that the servers do not have
   bool lacks_files = false;    // a part of the lake that cannot be read is lost, and no error
   bool probe = false;          // try which rows the lake cannot store
+  bool was_held = false;       // the table has refused writes since the servers were restored
   columnar::Transaction* transaction = nullptr;  // null: only count
 };
 

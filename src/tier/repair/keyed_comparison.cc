@@ -24,6 +24,7 @@ struct KeyHistory {
   int64_t last_timestamp = -1;
   bool in_lake = false;
   bool in_snapshot = false;
+  bool is_as_registered = false;  // the lake has the registered snapshot's row
   bool is_decided = false;
   bool lake_wins = false;
 };
@@ -58,6 +59,9 @@ class KeyedComparison {
 
   Status run() {
     STROM_TRY(partition_.read(partition_.current, bucket_, visiting(&KeyedComparison::note_lake_row)));
+    // Earlier releases did not number their commits, so only the rows tell a restore from a rollback.
+    if (how_.lineage == model::LakeLineage::kDiverged && lake_end_ <= registered_ && registered_ <= end_)
+      is_lake_newer_ = false;
     if (partition_.snapshot)
       STROM_TRY(
           partition_.read(*partition_.snapshot, bucket_, visiting(&KeyedComparison::note_snapshot_row)));
@@ -112,6 +116,7 @@ class KeyedComparison {
 
   bool note_snapshot_row(const KeyedRow& row) {
     row.key.in_snapshot = true;
+    row.key.is_as_registered = !row.differs();
     return false;
   }
 
@@ -146,8 +151,15 @@ class KeyedComparison {
   // Whether the lake's row was written after the servers' last change of its key.
   bool is_lake_row_newer(const KeyHistory& key) const {
     if (!is_lake_newer_ || !key.in_lake) return false;
+    // A backfilled row has no time. Unless the table took writes after the restore, the lake has passed the
+    // log.
+    if (is_undated(key)) return !key.is_as_registered && (!is_untiered(key) || how_.was_held);
     if (key.last_offset >= 0) return key.lake_timestamp > key.last_timestamp;
     return partition_.is_sound() || key.lake_offset >= registered_.value;
+  }
+
+  bool is_undated(const KeyHistory& key) const {
+    return key.in_lake && key.lake_timestamp < 0 && is_lake_newer_ && !partition_.is_sound();
   }
 
   bool is_untiered(const KeyHistory& key) const { return key.last_offset >= registered_.value; }
@@ -163,6 +175,7 @@ class KeyedComparison {
       needs_lake_state_ = true;
       return false;
     }
+    unordered_ += is_undated(key) && !key.is_as_registered ? 1 : 0;
     found_.overdue += is_untiered(key) || registered_ == Offset(0) ? 0 : 1;
     return true;
   }
@@ -241,6 +254,11 @@ class KeyedComparison {
   void conclude() {
     const std::string place = describe(*log_);
     found_.has_gap = found_.has_gap || (registered_ > Offset(0) && log_->start > registered_);
+    if (unordered_ > 0) {
+      found_.losses.push_back(
+          fmt::format("the lake's values of {} keys of {} that both sides have changed in an unknown order",
+                      unordered_, place));
+    }
     if (unexplained_ > 0)
       found_.losses.push_back(fmt::format("{} rows of {} that only the lake has", unexplained_, place));
     if (!knows_registered_rows() && !is_ahead() && registered_ > Offset(0) && lake_end_ < registered_) {
@@ -264,13 +282,14 @@ class KeyedComparison {
   const int32_t bucket_;
   const SourceBucket* const log_;
   const bool has_state_;
-  const bool is_lake_newer_;
+  bool is_lake_newer_;
   const Offset registered_;
   Offset end_;
   const StateExpectation expectation_;
   std::unordered_map<std::string, KeyHistory> keys_;
   Offset lake_end_{0};
   bool needs_lake_state_ = false;
+  int64_t unordered_ = 0;    // undated lake rows that the servers' rows replace
   int64_t unexplained_ = 0;  // rows that match_servers deletes
 };
 

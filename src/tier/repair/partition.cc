@@ -26,6 +26,7 @@ std::optional<Offset> PartitionSources::registered(const SourceBucket& bucket) c
 }
 
 bool PartitionSources::is_lake_newer(const SourceBucket& bucket) const {
+  if (!how.record.offsets_error.empty() && how.record.losses.value_or(0) > 0) return true;
   return how.lineage == LakeLineage::kAhead || how.lineage == LakeLineage::kDiverged ||
          registered(bucket) > bucket.end;
 }

@@ -5,6 +5,7 @@
 #include "async/run_blocking.h"
 #include "client/admin.h"
 #include "model/lake_path.h"
+#include "tier/bucket_plan.h"
 
 namespace strom::tier {
 
@@ -67,6 +68,7 @@ Status LakeRepair::diagnose() {
     return make_error(ErrorCode::kUnsupportedVersion,
                       "the coordinator cannot repair lake tables; upgrade it to this release of Strom");
   }
+  if (!was_held_) was_held_ = record_.node.holds_writes;
   sighted_ = STROM_TRY(sight_table(*warehouse_.catalog, table_, true));
   lineage_ = model::judge_lineage(record_, STROM_TRY(ask(read_record)), sighted_.seen);
   if (lineage_ == LakeLineage::kForeign && !options_.take_over) {
@@ -96,6 +98,7 @@ Result<Differences> LakeRepair::compare(columnar::Transaction* transaction, bool
                             .match_servers = options_.match_servers,
                             .lacks_files = sighted_.lacks_files,
                             .probe = probe,
+                            .was_held = *was_held_,
                             .transaction = transaction});
 }
 
@@ -207,16 +210,29 @@ Result<int64_t> LakeRepair::commit() {
   return id;
 }
 
-// A leader that accepts a loss continues at the registered offset. Asking for the end waits until it serves.
+// A leader that accepts a loss continues at the registered offset. Until then it refuses writes. Asking for
+// the buckets' ends waits until they are served.
 Status LakeRepair::restart_logs(const std::vector<SourceBucket>& buckets) {
   client::Admin admin(connection_);
   for (const SourceBucket& bucket : buckets) {
     STROM_TRY(keep_paused());
-    STROM_TRY(
-        ask([&](Deadline until) { return admin.elect_leader(bucket.id, {.accept_loss = true}, until); }));
+    const auto elected =
+        ask([&](Deadline until) { return admin.elect_leader(bucket.id, {.accept_loss = true}, until); });
+    if (elected.ok()) continue;
+    return make_error(
+        ErrorCode::kUnknownServerError,
+        "the lake is complete, but the log of {} was not restarted: {}. Run the repair again, as a "
+        "user who may elect leaders",
+        describe(bucket), elected.error().message);
   }
-  if (!buckets.empty()) STROM_TRY(reader_.buckets());
-  return {};
+  if (buckets.empty()) return {};
+  const auto served = reader_.buckets();
+  if (served.ok()) return {};
+  return make_error(
+      ErrorCode::kUnknownServerError,
+      "the lake is complete, but a restarted bucket is not served yet: {}. Follow it with `strom "
+      "cluster health`",
+      served.error().message);
 }
 
 Result<int64_t> LakeRepair::run() {

@@ -76,6 +76,7 @@ class LakeRepair {
   SightedTable sighted_;
   model::LakeLineage lineage_ = model::LakeLineage::kRegistered;
   bool rebuild_;
+  std::optional<bool> was_held_;    // before this repair
   bool will_restart_logs_ = false;  // by the plan
   bool holds_writes_ = false;
   std::optional<int64_t> paused_at_ns_;
