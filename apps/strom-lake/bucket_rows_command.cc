@@ -1,5 +1,5 @@
 // strom-lake bucket-rows: streams one bucket of a registered lake snapshot to a tablet server, one page for
-// each line of input. src/tier/README.md has the protocol.
+// each line of input. docs/formats/lake-children.md has the protocol.
 #include <cstdio>
 #include <iostream>
 

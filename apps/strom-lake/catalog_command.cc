@@ -1,5 +1,5 @@
-// strom-lake catalog: creates, alters or evolves one lake table for the coordinator. src/tier/README.md has
-// the protocol.
+// strom-lake catalog: creates, alters or evolves one lake table for the coordinator.
+// docs/formats/lake-children.md has the protocol.
 #include <iostream>
 
 #include <nlohmann/json.hpp>

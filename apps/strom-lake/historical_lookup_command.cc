@@ -1,5 +1,5 @@
 // strom-lake historical-lookup: finds keys in lake tables for a tablet server, one request per line, until
-// its input ends or is idle. src/tier/README.md has the protocol.
+// its input ends or is idle. docs/formats/lake-children.md has the protocol.
 #include <cstdio>
 #include <iostream>
 #include <map>

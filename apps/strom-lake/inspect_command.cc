@@ -1,4 +1,5 @@
-// strom-lake inspect: tells the coordinator what a lake table shows. src/tier/README.md has the protocol.
+// strom-lake inspect: tells the coordinator what a lake table shows. docs/formats/lake-children.md has the
+// protocol.
 #include <iostream>
 
 #include <nlohmann/json.hpp>

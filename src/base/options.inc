@@ -265,8 +265,8 @@ STROM_OPTION(kLakeThreads, "strom.lake.threads", int32_t, "0", kCoordinator, bet
 STROM_OPTION(kLakeCatalogTimeout, "strom.lake.catalog-timeout", Duration, "25 s", kCoordinator,
              between(1, 3600000), "Timeout for creating or altering a table in the lake catalog.")
 STROM_OPTION(kLakeVerify, "strom.lake.verify", bool, "true", kCoordinator, {},
-             "Whether rows leave a lake table's log only after the coordinator has verified that the lake has "
-             "them. Turn it off only for a catalog that Strom cannot read.")
+             "Whether rows leave a lake table's log only after the coordinator has verified that the lake "
+             "has them. Turn it off only for a catalog that Strom cannot read.")
 STROM_OPTION(kLakeWorkerTimeout, "strom.lake.worker-timeout", Duration, "15 s", kCoordinator,
              between(100, 3600000),
              "Time without a heartbeat after which a Strom tiering worker loses its table. The Flink tiering "

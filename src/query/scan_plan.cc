@@ -2,18 +2,16 @@
 
 #include <algorithm>
 
-#include "client/lake.h"
 #include "client/table_keys.h"
 #include "query/lake_access.h"
+#include "query/lake_snapshot.h"
 #include "query/pruning.h"
 #include "tier/bucket_plan.h"
-#include "tier/sighting.h"
 
 namespace strom::query {
 
 using client::Position;
 using columnar::Split;
-using model::LakeLineage;
 using model::Offset;
 using tier::SourceBucket;
 
@@ -149,79 +147,6 @@ class Planner {
     return model::has_lake_only_rows(snapshot_->node, table_.is_partitioned());
   }
 
-  Result<bool> servers_hold_everything() const {
-    if (has_lake_only_rows() || parts_.keeps_expired_rows()) return false;
-    // After an accepted loss, a KV store may have gone on without the lake's rows.
-    const auto& prepared = snapshot_->node.prepared;
-    const int64_t losses = snapshot_->losses.value_or(prepared.empty() ? 0 : prepared.back().losses);
-    if (losses > 0 && (table_.has_primary_key() || !snapshot_->offsets_error.empty())) return false;
-    if (table_.is_partitioned() && (!snapshot_->has_names || !snapshot_->offsets_error.empty())) return false;
-    // The scan's own listing leaves out the partitions that it does not need.
-    std::map<model::TableBucket, SourceBucket> buckets;
-    for (SourceBucket& bucket : STROM_TRY(parts_.reader().buckets())) {
-      if (bucket.is_historical() ? bucket.end.value > 0 : !table_.has_primary_key() && bucket.start.value > 0)
-        return false;
-      buckets.emplace(bucket.id, std::move(bucket));
-    }
-    return std::ranges::all_of(snapshot_->offsets, [&](const auto& entry) {
-      const auto found = buckets.find(entry.first);
-      return found != buckets.end() && found->second.end >= entry.second;
-    });
-  }
-
-  // Sets `doubt` if the lake no longer descends from the registered snapshot, whose rows it returns.
-  Result<std::vector<Split>> read_splits(Status& doubt) {
-    if (!snapshot_->offsets_error.empty())
-      return Error{ErrorCode::kUnknownServerError, snapshot_->offsets_error};
-    const Source& source = parts_.source();
-    plan_->warehouse = STROM_TRY(tier::open_warehouse(source.runtime, table_, source.options));
-    tier::SightedTable sighted = STROM_TRY(tier::sight_table(*plan_->warehouse.catalog, table_, false));
-    plan_->lake = std::move(sighted.lake);
-    lineage_ = model::judge_lineage(*snapshot_, *snapshot_, sighted.seen);
-    if (!model::is_sound(lineage_)) {
-      const auto after = STROM_TRY(usable_snapshot(parts_));
-      lineage_ = model::judge_lineage(*snapshot_, after.value_or(*snapshot_), sighted.seen);
-    }
-    // The table may have been altered since the scan began. Splits fail for a column that they cannot
-    // resolve.
-    if (plan_->lake != nullptr && !sighted.seen.damage.empty() && !is_current_schema())
-      sighted.seen.damage.clear();
-    doubt = model::check_lineage(lineage_, *snapshot_, sighted.seen);
-    const bool may_be_intact = lineage_ <= LakeLineage::kBehind && sighted.seen.damage.empty();
-    if (!may_be_intact) return doubt.error();
-    auto splits = tier::plan_registered(*plan_->lake, *snapshot_, column_ranges(table_, request_.filter));
-    return splits.ok() || doubt.ok() ? std::move(splits) : doubt.error();
-  }
-
-  bool is_current_schema() const {
-    const auto now = parts_.source().ask(
-        [this](client::Admin& admin, async::Deadline until) { return admin.table(table_.path, until); });
-    return !now.ok() || now->schema_id == table_.schema_id;
-  }
-
-  void warn(const std::string& text) const {
-    if (parts_.source().warn) parts_.source().warn(text);
-  }
-
-  // Succeeds if the scan can do without the lake.
-  Status fall_back(const Error& error) {
-    const model::LakeSnapshotEntry& entry = *snapshot_->node.latest();
-    const std::string reason =
-        fmt::format("cannot read snapshot {} of lake table {}: {}", entry.id, table_.path, error.message);
-    const auto latest = usable_snapshot(parts_);
-    if (latest.ok() && *latest && *(*latest)->node.latest() != entry)
-      return Error{ErrorCode::kLakeSnapshotNotExist, reason};
-    const bool may_be_ahead = lineage_ == LakeLineage::kAhead || lineage_ == LakeLineage::kDiverged;
-    if (may_be_ahead || !STROM_TRY(servers_hold_everything())) {
-      // kLakeSnapshotNotExist would make the scan try again.
-      return make_error(
-          error.code == ErrorCode::kLakeSnapshotNotExist ? ErrorCode::kInvalidTable : error.code,
-          "{}. Use --no-lake to read only what the servers hold", reason);
-    }
-    warn(reason + ". Reading all rows from the servers instead");
-    return {};
-  }
-
   // A log that ends before the lake does may have reused offsets. The listing is older than the snapshot.
   Status check_logs_reach_lake() const {
     const auto is_short = [this](const SourceBucket& bucket) { return lake_end(bucket) > bucket.end; };
@@ -244,10 +169,8 @@ class Planner {
 
   Status add_lake() {
     STROM_TRY(check_lake_access(parts_.source(), table_.path));
-    Status doubt;
-    auto splits = read_splits(doubt);
-    if (!splits.ok()) return fall_back(splits.error());
-    if (lineage_ == LakeLineage::kBehind) warn(fmt::format("{}: {}", table_.path, doubt.error().message));
+    auto splits = STROM_TRY(open_lake_snapshot(parts_, *snapshot_, *plan_));
+    if (!splits) return {};
     plan_->snapshot = snapshot_->node.latest()->id;
     STROM_TRY(check_logs_reach_lake());
     for (Split& split : *splits) {
@@ -432,7 +355,6 @@ class Planner {
   std::map<int32_t, std::optional<std::set<int32_t>>> candidates_;  // by bucket count
   std::shared_ptr<ScanPlan> plan_ = std::make_shared<ScanPlan>();
   std::optional<model::LakeRecord> snapshot_;
-  LakeLineage lineage_ = LakeLineage::kRegistered;
   std::map<std::string, PartitionContent> partitions_;  // by name; "" for an unpartitioned table
   PartitionContent historical_;
 };
@@ -443,29 +365,6 @@ Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts) { return Pla
 
 Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, const ScanPlan& previous) {
   return Planner(parts).plan_after(previous);
-}
-
-Result<std::optional<model::LakeRecord>> usable_snapshot(const ScanParts& parts) {
-  const Source& source = parts.source();
-  const model::TableInfo& table = parts.request().table;
-  const bool changelog = table.has_primary_key() && parts.request().changelog;
-  if (!source.use_lake || !table.properties.contains(model::kLakeEnabledKey) || changelog)
-    return std::optional<model::LakeRecord>();
-  client::LakeClient lake(source.connection);
-  model::LakeRecord record = STROM_TRY(
-      source.ask([&](client::Admin&, async::Deadline until) { return lake.readable_record(table, until); }));
-  if (table.options.lake_enabled && record.node.holds_writes) {
-    return make_error(ErrorCode::kInvalidTable,
-                      "the lake of {} is ahead of the servers, as after a restore; {}, or use --no-lake to "
-                      "read only what the servers hold",
-                      table.path, model::lake_repair_advice(table.path));
-  }
-  if (record.node.latest() == nullptr) return std::optional<model::LakeRecord>();
-  if (table.options.lake_enabled) return std::optional(std::move(record));
-  if (source.warn)
-    source.warn(fmt::format("the lake of {} is disabled, so rows that are only in the lake are not read",
-                            table.path));
-  return std::optional<model::LakeRecord>();
 }
 
 }  // namespace strom::query

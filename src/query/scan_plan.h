@@ -7,7 +7,7 @@
 #include <optional>
 #include <vector>
 
-#include "model/lake_lineage.h"
+#include "model/lake_snapshot.h"
 #include "query/scan_parts.h"
 #include "tier/warehouse.h"
 
@@ -27,8 +27,5 @@ struct ScanPlan {
 Result<std::shared_ptr<ScanPlan>> plan_scan(const ScanParts& parts);
 // The records that were appended after `previous` was read, in new partitions too.
 Result<std::shared_ptr<ScanPlan>> plan_continuation(const ScanParts& parts, const ScanPlan& previous);
-
-// The registration that a scan would use now, if any. It has a snapshot.
-Result<std::optional<model::LakeRecord>> usable_snapshot(const ScanParts& parts);
 
 }  // namespace strom::query

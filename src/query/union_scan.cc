@@ -3,6 +3,7 @@
 #include <arrow/record_batch.h>
 
 #include "async/thread_worker.h"
+#include "query/lake_snapshot.h"
 #include "query/scan_plan.h"
 
 namespace strom::query {

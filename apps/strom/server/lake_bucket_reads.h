@@ -1,5 +1,6 @@
 // LakeBucketReads: reads whole buckets of lake tables with `strom-lake bucket-rows` child processes, one at a
-// time and page by page. Lives on: the loop of shard 0. The messages are described in src/tier/README.md.
+// time and page by page. Lives on: the loop of shard 0. The messages are described in
+// docs/formats/lake-children.md.
 #pragma once
 
 #include <string>

@@ -1,6 +1,7 @@
 // LakeChildren: the coordinator's LakePort, as `strom-lake` child processes. Each child has a thread that
 // waits for it; without one there is no thread. Options, secrets included, travel only over the child's
-// standard input. Lives on: the coordinator's loop. The messages are described in src/tier/README.md.
+// standard input. Lives on: the coordinator's loop. The messages are described in
+// docs/formats/lake-children.md.
 #pragma once
 
 #include "async/runtime.h"

@@ -1,6 +1,6 @@
 // LakeLookups: a pool of `strom-lake historical-lookup` child processes, which find keys in the lake for
 // historical partitions. A process starts when it is needed and exits when it is idle. Lives on: the loop of
-// shard 0. The messages are described in src/tier/README.md.
+// shard 0. The messages are described in docs/formats/lake-children.md.
 #pragma once
 
 #include <memory>

@@ -1,4 +1,5 @@
-// What the requests to `strom-lake` child processes share. src/tier/README.md describes them. Pure.
+// What the requests to `strom-lake` child processes share. docs/formats/lake-children.md describes them.
+// Pure.
 #pragma once
 
 #include <string>

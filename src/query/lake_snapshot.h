@@ -1,0 +1,23 @@
+// Which lake snapshot a scan reads, and whether it can do without one (LAKE-11). Blocks; any thread except
+// the connection's loop.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "model/lake_lineage.h"
+#include "query/scan_plan.h"
+
+namespace strom::query {
+
+// The registration that a scan would use now, if any. It has a snapshot.
+Result<std::optional<model::LakeRecord>> usable_snapshot(const ScanParts& parts);
+
+// Opens the lake table in `plan`, and returns the splits of the registered snapshot. Nullopt, after a
+// warning, if they cannot be read but the servers have every row. kLakeSnapshotNotExist if a later one was
+// registered.
+Result<std::optional<std::vector<columnar::Split>>> open_lake_snapshot(const ScanParts& parts,
+                                                                       const model::LakeRecord& record,
+                                                                       ScanPlan& plan);
+
+}  // namespace strom::query
