@@ -29,7 +29,9 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
                                                                   Leadership order) {
   const auto lake = co_await lake_->registered_end(order.path.path, order.bucket);
   if (lake.ok() && (!*lake || (*lake)->offset <= replica->log().end_offset())) co_return replica;
-  if (!lake.ok() && order.accept_loss && !replica->table().options.lake_enabled) {
+  // The way out for a lost offsets file: a repair needs a leader.
+  if (!lake.ok() && lake.error().message.contains(model::kLakeOffsetsLost) &&
+      !replica->table().options.lake_enabled) {
     log_warn("replica", "leading without the offsets of a disabled lake bucket={} table={} reason={}",
              order.bucket, order.path, lake.error().message);
     co_return replica;

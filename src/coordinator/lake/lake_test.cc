@@ -67,7 +67,7 @@ class LakeTest : public CoordinatorTest {
     control_.forget();
   }
   Result<std::string> prepare(int64_t offset) {
-    return run(lake_->registry().prepare(TableId(0), {{bucket(0), Offset(offset)}}, true));
+    return run(lake_->registry().prepare(TableId(0), {{bucket(0), Offset(offset)}}, {}));
   }
   Status commit(int64_t id, const std::string& file) {
     return run(lake_->registry().commit(TableId(0), {id, file, file}, std::nullopt));

@@ -3,6 +3,7 @@
 #include "coordinator/read_nodes.h"
 #include "model/cluster_marker.h"
 #include "model/lake_lineage.h"
+#include "model/lake_recovery_phrases.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -67,11 +68,9 @@ Task<Status> LakeOffsetsFiles::remove(const std::string& uri) const {
 }
 
 Error LakeOffsetsFiles::lost(const std::string& uri) const {
-  return make_error(
-      ErrorCode::kUnknownServerError,
-      "lake offsets file {} of table {} not found; check that all servers share remote.data.dir, and "
-      "restore the file or {}",
-      uri, path_, model::lake_repair_advice(path_));
+  return make_error(ErrorCode::kUnknownServerError,
+                    "lake offsets file {} of table {} {}, and restore the file or {}", uri, path_,
+                    model::kLakeOffsetsLost, model::lake_repair_advice(path_));
 }
 
 // A commit deletes the files that it replaces, so a missing one needs a second look at the node.
