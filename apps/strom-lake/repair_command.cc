@@ -39,6 +39,9 @@ std::vector<std::string> repair_steps(const tier::RepairPlan& plan, const model:
   if (plan.restores_columns)
     steps.emplace_back(
         "restore the lake table's columns with the values that its files have, then compare the rows");
+  if (plan.lacks_later_columns)
+    steps.emplace_back(
+        "stop there, so that you can repeat the column changes that were made since the backup");
   if (plan.rebuilds) steps.emplace_back("write all rows again; columns that other engines added become null");
   if (!plan.differences) return steps;
   const tier::Differences& found = *plan.differences;
@@ -49,6 +52,8 @@ std::vector<std::string> repair_steps(const tier::RepairPlan& plan, const model:
     steps.push_back(fmt::format("delete {} that the servers no longer have", counted_rows(found.deleted)));
   if (found.lake_only > 0)
     steps.push_back(fmt::format("keep {} that only the lake has", counted_rows(found.lake_only)));
+  for (const std::string& partition : found.missing_partitions)
+    steps.push_back(fmt::format("create partition {}, and continue it at the lake's end", partition));
   for (const tier::SourceBucket& bucket : found.restarted) {
     steps.push_back(
         fmt::format("restart the log of {} at offset {}{}; its earlier rows are then read from the lake",
@@ -110,6 +115,7 @@ Result<std::string> conclude_repair(Session& session, const model::TableInfo& ta
 Status run_repair(const RepairArguments& arguments, Session& session) {
   const model::TableInfo table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   tier::RepairOptions options = arguments.options;
+  options.will_run = arguments.yes;
   options.timeout = STROM_TRY(parse_timeout(arguments.server));
   if (options.match_servers && !table.has_primary_key())
     return make_error(ErrorCode::kInvalidConfig, "--match-servers needs a primary-key table");
@@ -126,6 +132,13 @@ Status run_repair(const RepairArguments& arguments, Session& session) {
   STROM_TRY(say(repair_plan_text(plan, table)));
   if (arguments.yes && plan.restores_columns) {
     STROM_TRY(repair->restore_columns());
+    if (plan.lacks_later_columns) {
+      return make_error(
+          ErrorCode::kInvalidTable,
+          "the lake table has columns of a later schema. Repeat the column changes since the backup "
+          "with `strom table alter {}`, or their values are not restored. Then repair again",
+          table.path);
+    }
     const std::string problem = plan.problem;
     plan = STROM_TRY(repair->plan());
     if (plan.restores_columns) return Error{ErrorCode::kInvalidTable, plan.problem};
@@ -162,8 +175,9 @@ Command add_repair_command(CLI::App& app) {
   command->add_flag("--yes", arguments->yes, "Carry the plan out.");
   command->add_flag("--accept-loss", options.accept_loss,
                     "Go on without the rows that the plan lists as lost or set aside.");
-  command->add_flag("--rebuild", options.rebuild,
-                    "Write all rows again, also those that another engine deleted or changed.");
+  command->add_flag(
+      "--rebuild", options.rebuild,
+      "Write all rows again, also those of corrupt files and those that another engine changed.");
   command->add_flag("--take-over", options.take_over,
                     "Adopt a lake table of a dropped table or of a cluster that is gone, with its rows.");
   command->add_flag("--match-servers", options.match_servers,

@@ -234,14 +234,15 @@ Result<std::vector<columnar::Split>> plan_detached_scan(TableHandle& handle, con
                       "Iceberg table {} has no snapshot with offsets file {}", handle.path(),
                       offsets_file_name);
   }
-  STROM_TRY(lake::check_snapshot_files(handle.store(), {found->second.manifest_list}));
+  STROM_TRY(lake::check_snapshot_files(handle.store(), {{found->second.manifest_list}}));
   const std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(&found->second));
-  std::vector<std::string> paths(manifests.size());
-  std::ranges::transform(manifests, paths.begin(), &ManifestFile::path);
+  std::vector<lake::SnapshotFile> paths;
+  paths.reserve(manifests.size());
+  for (const ManifestFile& manifest : manifests) paths.push_back({manifest.path});
   STROM_TRY(lake::check_snapshot_files(handle.store(), std::exchange(paths, {})));
   for (const ManifestFile& manifest : manifests) {
     const TableHandle::Files files = STROM_TRY(handle.live_files(manifest));
-    for (const FilePtr& file : *files) paths.push_back(file->path);
+    for (const FilePtr& file : *files) paths.push_back({file->path, file->bytes});
   }
   STROM_TRY(lake::check_snapshot_files(handle.store(), paths));
   return plan_scan(handle, table, found->first, {});

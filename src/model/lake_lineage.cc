@@ -84,8 +84,10 @@ std::string describe_lineage(LakeLineage lineage, const LakeRecord& record, cons
       return seen.has_snapshots
                  ? fmt::format("the lake table does not descend from {}; it was rolled back or replaced",
                                registered)
-                 : fmt::format("the lake table lacks {}; it was emptied or moved, or the warehouse changed",
-                               registered);
+                 : fmt::format(
+                       "the lake table lacks {}; it was emptied or moved, or the warehouse changed, which "
+                       "you may be able to undo",
+                       registered);
     case LakeLineage::kAhead:
       return fmt::format(
           "the lake table has snapshot {} with rows that the servers may lack; they were restored or lost "

@@ -8,8 +8,7 @@ namespace strom::model {
 
 inline constexpr std::string_view kLakeRecoveryRuns = "is recovering up to the lake's end";
 inline constexpr std::string_view kLakeRecoveryFailed = "failed to recover up to the lake's end";
-// In the error for an offsets file that remote storage certainly lacks.
-inline constexpr std::string_view kLakeOffsetsLost =
-    "not found; check that all servers share remote.data.dir";
+// In the error for an unreadable offsets file of a table that refuses writes anyway.
+inline constexpr std::string_view kLakeRepairRuns = "awaits a repair of its lake";
 
 }  // namespace strom::model

@@ -213,12 +213,13 @@ Result<std::vector<columnar::Split>> plan_detached_scan(const std::shared_ptr<Ta
   const Snapshot snapshot = STROM_TRY(find_by_offsets_file(*directory, offsets_file_name));
   const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
   const Manifests manifests = STROM_TRY(directory->manifests(snapshot));
-  std::vector<std::string> paths;
-  for (const Manifest& manifest : manifests) paths.push_back(directory->manifest_path(manifest.name));
+  std::vector<lake::SnapshotFile> paths;
+  for (const Manifest& manifest : manifests) paths.push_back({directory->manifest_path(manifest.name)});
   const auto live = STROM_TRY(directory->live_files(manifests));
   for (const auto& [bucket, files] : *live) {
     for (const DataFilePtr& file : files) {
-      if (!file->is_external()) paths.push_back(STROM_TRY(directory->data_path(*schema, *file)));
+      if (!file->is_external())
+        paths.push_back({STROM_TRY(directory->data_path(*schema, *file)), file->bytes});
     }
   }
   STROM_TRY(lake::check_snapshot_files(directory->store(), paths));

@@ -1,7 +1,6 @@
 // How a ReplicaSet keeps a leader from reusing offsets that the registered lake snapshot covers.
 #include <algorithm>
 
-#include "base/logging.h"
 #include "model/historical.h"
 #include "model/lake_recovery_phrases.h"
 #include "replica/log_opener.h"
@@ -29,11 +28,9 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
                                                                   Leadership order) {
   const auto lake = co_await lake_->registered_end(order.path.path, order.bucket);
   if (lake.ok() && (!*lake || (*lake)->offset <= replica->log().end_offset())) co_return replica;
-  // The way out for a lost offsets file: a repair needs a leader.
-  if (!lake.ok() && lake.error().message.contains(model::kLakeOffsetsLost) &&
-      !replica->table().options.lake_enabled) {
-    log_warn("replica", "leading without the offsets of a disabled lake bucket={} table={} reason={}",
-             order.bucket, order.path, lake.error().message);
+  // A repair replaces a lost offsets file, and needs a leader for that. It takes no writes meanwhile.
+  if (!lake.ok() && lake.error().message.contains(model::kLakeRepairRuns)) {
+    replica->hold_writes_for_lake(true);
     co_return replica;
   }
   // As an incomplete log it takes part in the operator's elections, and a failure is retried within seconds.

@@ -104,14 +104,23 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
                              STROM_TRY(copy.reader.read_log(plan.source, plan.from, plan.source.end))}
                : STROM_TRY(copy.reader.read_state(plan.source));
   Copied copied{.reached = source.offset};
-  while (const Batch batch = STROM_TRY(source.rows())) {
+  for (std::optional<model::Offset> read_to;;) {
+    Result<Batch> next = source.rows();
+    // The rows before a lost segment are safer in the lake. The next round reports the error.
+    if (!next.ok() && read_to && next.code() != ErrorCode::kInvalidColumnProjection) {
+      copied.reached = *read_to;
+      break;
+    }
+    const Batch batch = STROM_TRY(std::move(next));
+    if (batch == nullptr) break;
     if (copy.cancelled) return make_error(ErrorCode::kFencedTieringEpoch, "the round was cancelled");
     if (batch->num_rows() == 0) continue;
     copied.records += batch->num_rows();
     STROM_TRY(chunks.add(batch));
+    if (from_log) read_to = offset_after(*batch);
     // A stream's batch ends where a log batch does, so the two records of an update stay together.
     if (from_log && copy.out_of_time()) {
-      copied.reached = offset_after(*batch);
+      copied.reached = *read_to;
       break;
     }
   }

@@ -6,7 +6,6 @@ import pytest
 
 import cli
 import wire
-from harness import poll
 from lake import FORMATS
 from lake_site import FULL_KEYED, FULL_LOG, KEYED, LOG, started_site
 
@@ -76,6 +75,7 @@ def test_a_restored_server_takes_no_offset_that_the_lake_covers(site, tmp_path, 
     assert "strom lake repair fluss.t" in cli.failure(site.server, command, "t", "--format", "csv", stdin="k,v\n99,a\n")
     assert "refuses writes" in site.issues()["lake_unverified"]
     assert "ahead of the servers" in cli.failure(site.server, "scan", "t")
+    assert not keyed or "refuses lookups" in cli.failure(site.server, "lookup", "t", "5")
     site.repair()
     site.round([8])
     assert site.keys() == site.lake_keys() == list(range(9))
@@ -200,9 +200,33 @@ def test_the_lake_survives_the_loss_of_the_log_and_the_offsets_file(site, keyed)
     for directory in (*site.data.glob("fluss/t-*/*-0"), site.data / "remote.data/lake", *site.data.glob("remote.data/kv")):
         shutil.rmtree(directory)
     site.server.start()
-    site.alter("table.datalake.enabled=false")
-    poll(lambda: cli.run(site.server, "cluster", "elect", "t", "0", "--accept-loss").returncode == 0, "no leader is elected")
-    cli.strom(site.server, "lake", "repair", "t", "--yes")
-    site.alter("table.datalake.enabled=true")
+    cli.run(site.server, "cluster", "elect", "t", "0", "--accept-loss")  # it may fail for the offsets file
+    site.repair()
     site.round([3])
     assert site.keys() == site.lake_keys() == [0, 1, 2, 3]
+
+
+@pytest.mark.full
+def test_a_damaged_data_file_is_replaced(site):
+    site.create().round(range(3))
+    next(site.location.glob("**/*.parquet")).write_bytes(b"")
+    assert "has 0 bytes" in cli.failure(site.server, "lake", "sync", "t")
+    site.repair()
+    file = max(site.location.glob("**/*.parquet"), key=lambda path: path.stat().st_size)
+    file.write_bytes(bytes(file.stat().st_size))
+    assert "--rebuild does without it" in cli.failure(site.server, "lake", "repair", "t")
+    site.repair("--rebuild")
+    assert site.keys() == site.lake_keys() == [0, 1, 2]
+
+
+@pytest.mark.full
+def test_partitions_and_columns_from_after_the_backup_come_back(site, tmp_path):
+    site.create(True, partitioned=True).round([0], p="x")
+    site.back_up(tmp_path / "backup")
+    cli.strom(site.server, "table", "alter", "t", "--add-column", "z INT")
+    site.round([1], p="y", z=7)
+    site.restore(tmp_path / "backup")
+    assert "Repeat the column changes" in cli.failure(site.server, "lake", "repair", "t", "--yes")
+    cli.strom(site.server, "table", "alter", "t", "--add-column", "z INT")
+    site.repair()
+    assert sorted((row["k"], row["z"]) for row in cli.scan(site.server, "t", "--no-lake")) == [(0, None), (1, 7)]

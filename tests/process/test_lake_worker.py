@@ -145,9 +145,7 @@ def test_a_lake_table_that_is_not_the_registered_one_is_not_written(make_server,
     assert scan(server, "t") == [{"id": 1}, {"id": 2}]
     strom(server, "table", "drop", "t")
     strom(server, "table", "create", "t", "--column", "id INT")
-    set_lake(server, "t", "true")
-    write(server, "append", "t", [{"id": 3}])
-    assert "dropped table of this name" in failure(server, "lake", "sync", "t")
+    assert "dropped table of this name" in failure(server, "table", "alter", "t", "--set", "table.datalake.enabled=true")
 
 
 def test_a_copy_of_the_data_directory_leaves_the_original_iceberg_table_alone(make_server):

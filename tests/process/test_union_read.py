@@ -133,12 +133,13 @@ def test_an_unreadable_lake_never_loses_rows_silently(site):
         create_lake_table(site, table, COLUMNS, properties=properties)
         put(site, table, [("a", 1, 1)], "append")
         sync(site, table)
+        if properties:
+            await_empty_log(site, table)
         # The worker may still be writing there, so the directory goes in one step.
         shutil.move(table_location(site.format, site.directory / "warehouse", table), site.directory / f"removed-{table}")
     done = cli.run(site, "sql", "SELECT id FROM whole", "--output", "csv")
     assert done.stdout == "id\n1\n"
     assert "Reading all rows from the servers instead" in done.stderr
-    await_empty_log(site, "trimmed")
     assert "cannot read snapshot" in cli.failure(site, "sql", "FROM trimmed")
     assert "--no-lake" in cli.failure(site, "scan", "trimmed")
 

@@ -2,7 +2,6 @@
 
 #include "coordinator/read_nodes.h"
 #include "model/cluster_marker.h"
-#include "model/lake_lineage.h"
 #include "model/lake_recovery_phrases.h"
 #include "model/node_paths.h"
 
@@ -68,9 +67,11 @@ Task<Status> LakeOffsetsFiles::remove(const std::string& uri) const {
 }
 
 Error LakeOffsetsFiles::lost(const std::string& uri) const {
-  return make_error(ErrorCode::kUnknownServerError,
-                    "lake offsets file {} of table {} {}, and restore the file or {}", uri, path_,
-                    model::kLakeOffsetsLost, model::lake_repair_advice(path_));
+  return make_error(
+      ErrorCode::kUnknownServerError,
+      "lake offsets file {} of table {} not found; check that all servers share remote.data.dir, and "
+      "restore the file or run `strom lake repair {} --yes`",
+      uri, path_, path_);
 }
 
 // A commit deletes the files that it replaces, so a missing one needs a second look at the node.
@@ -102,6 +103,10 @@ Task<Result<RegisteredLakeSnapshot>> LakeOffsetsFiles::read_snapshot(metastore::
   if (read.node.latest() == nullptr) {
     co_return make_error(ErrorCode::kLakeSnapshotNotExist, "table {} has no lake snapshot{}", path_,
                          query.id ? fmt::format(" with ID {}", *query.id) : " yet");
+  }
+  if (!read.offsets.ok() && read.node.holds_writes) {
+    co_return make_error(read.offsets.code(), "table {} {}: {}", path_, model::kLakeRepairRuns,
+                         read.offsets.error().message);
   }
   LakeOffsets offsets = STROM_CO_TRY(std::move(read.offsets));
   co_return RegisteredLakeSnapshot{{table_, read.node.latest()->id, std::move(offsets)},

@@ -113,7 +113,9 @@ Task<void> LakeVerifier::settle_hold(TableId table, const Finding& finding, bool
   if (tiering == schedule_.tables().end() || tiering->second.paused_until > scope_.loop().now()) co_return;
   // If either fails, the next verification of this or the next term tries again.
   if (is_first && finding.lineage == LakeLineage::kAhead) (void)co_await registry_.hold_writes(table, true);
-  if (model::is_sound(finding.lineage)) (void)co_await registry_.hold_writes(table, false);
+  // A leader may have started without the offsets, relying on the hold.
+  if (model::is_sound(finding.lineage) && (co_await registry_.tiered(table)).ok())
+    (void)co_await registry_.hold_writes(table, false);
 }
 
 void LakeVerifier::conclude(TableId table, const Result<Finding>& finding) {

@@ -1,5 +1,7 @@
 #include "server/tablet/keyed.h"
 
+#include "model/lake_lineage.h"
+
 namespace strom::server {
 namespace {
 
@@ -46,6 +48,13 @@ void count_lookup(const replica::Replica& replica, async::Instant began,
   for (const auto& rows : lists) {
     for (const Slice& row : rows) count_found_row(traffic, row);
   }
+}
+
+Status check_not_behind_lake(const replica::Replica& replica) {
+  if (!replica.holds_writes_for_lake()) return {};
+  return make_error(ErrorCode::kInvalidTable,
+                    "{} refuses lookups because its lake is ahead of its KV store; {}", replica.path(),
+                    model::lake_repair_advice(replica.path().path));
 }
 
 }  // namespace strom::server

@@ -18,4 +18,7 @@ void count_lookup(const replica::Replica& replica, async::Instant began, const k
 void count_lookup(const replica::Replica& replica, async::Instant began,
                   const std::vector<std::vector<Slice>>& lists);
 
+// A table whose lake is ahead of its KV store would answer with missing or outdated rows.
+Status check_not_behind_lake(const replica::Replica& replica);
+
 }  // namespace strom::server

@@ -45,6 +45,7 @@ Task<Result<kv::StoredValues>> look_up_keys(TabletShard& shard, LookupPart part)
     values = STROM_CO_TRY(
         co_await replica->lookup_or_insert(std::move(part.keys), part.insert->acks, part.insert->deadline));
   } else {
+    STROM_CO_TRY(check_not_behind_lake(*replica));
     auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
     values = STROM_CO_TRY(co_await tablet->lookup(std::move(part.keys)));
   }

@@ -26,6 +26,7 @@ using ValueLists = std::vector<std::vector<Slice>>;
 Task<Result<ValueLists>> look_up_prefixes(TabletShard& shard, PrefixPart part) {
   auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version, part.routing));
   const async::Instant began = replica->loop().now();
+  STROM_CO_TRY(check_not_behind_lake(*replica));
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
   ValueLists lists = STROM_CO_TRY(co_await tablet->prefix_lookup(std::move(part.prefixes)));
   count_lookup(*replica, began, lists);

@@ -29,6 +29,7 @@ class TableComparison {
     for (auto& [name, sources] : partitions_) {
       STROM_TRY(how_.table.has_primary_key() ? compare_keyed_partition(sources)
                                              : compare_log_partition(sources));
+      if (is_missing(sources)) found_.missing_partitions.push_back(name);
     }
     add_losses_of_dropped_partitions();
     return std::move(found_);
@@ -37,6 +38,16 @@ class TableComparison {
  private:
   PartitionSources& partition(const std::string& name) {
     return partitions_.try_emplace(name, how_, found_, name).first->second;
+  }
+
+  // A partition that was dropped before the last registered commit has no later rows.
+  bool is_missing(const PartitionSources& sources) const {
+    if (!sources.live.empty() || sources.current.empty() || !sources.historical.empty()) return false;
+    if (how_.lineage == LakeLineage::kForeign) return how_.table.has_primary_key();
+    const model::LakeTableNode& node = how_.record.node;
+    const bool is_new = sources.snapshot ? sources.snapshot->empty() : !model::has_lake_only_rows(node, true);
+    return how_.lineage == LakeLineage::kAhead &&
+           (is_new || model::Timestamp(sources.newest_timestamp) > node.commit_time);
   }
 
   Status add_historical(const SourceBucket& bucket) {
@@ -60,7 +71,7 @@ class TableComparison {
     const model::LakeSnapshotEntry* entry = how_.record.node.latest();
     const bool is_current =
         model::is_sound(how_.lineage) && !how_.rebuild && how_.record.offsets_error.empty();
-    if (entry == nullptr || is_current || how_.lacks_files) return std::optional<std::vector<Split>>();
+    if (entry == nullptr || is_current) return std::optional<std::vector<Split>>();
     auto splits = how_.lake->plan_detached(std::string(model::offsets_file_name(entry->tiered_file)));
     if (splits.code() == ErrorCode::kLakeSnapshotNotExist) return std::optional<std::vector<Split>>();
     return std::optional(STROM_TRY(std::move(splits)));
@@ -73,9 +84,9 @@ class TableComparison {
     has_snapshot_ = snapshot.has_value();
     std::vector<Split> all = current;
     if (snapshot) all.insert(all.end(), snapshot->begin(), snapshot->end());
-    auto found = has_offsets(all);
-    if (!found.ok() && how_.lacks_files) found = true;
-    const bool with_offsets = STROM_TRY(std::move(found)) || all.empty();
+    // The comparison reports a file that cannot be read.
+    const auto found = has_offsets(all);
+    const bool with_offsets = !found.ok() || *found || all.empty();
     for (auto& [name, splits] : STROM_TRY(splits_by_partition(how_.table, std::move(current))))
       partition(name).current = std::move(splits);
     for (auto& [name, splits] :

@@ -41,6 +41,10 @@ struct Differences {
   bool has_gap = false;       // a changelog no longer reaches back to the registered offset
   std::vector<std::string> losses;  // rows that are nowhere, or that match_servers deletes
 
+  // The lake has rows of these from after a backup, or of a table that is taken over, but the servers lack
+  // them.
+  std::vector<std::string> missing_partitions;
+
   model::LakeOffsets offsets;  // to register
   // Their logs end before those offsets. A primary-key bucket then takes its state from the lake.
   std::vector<SourceBucket> restarted;

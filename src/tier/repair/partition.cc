@@ -37,12 +37,16 @@ Status PartitionSources::read(const std::vector<columnar::Split>& splits, std::o
     if (bucket && split.bucket != *bucket) continue;
     Status consumed;
     Status outcome = read_lake_rows(how.table, split, [&](const Batch& rows) {
+      newest_timestamp = std::max(newest_timestamp, std::ranges::max(RowPlaces(*rows).timestamps));
       consumed = how.keep_going();
       if (consumed.ok()) consumed = consume(rows);
       return consumed;
     });
     if (outcome.ok()) continue;
-    if (!consumed.ok() || !how.lacks_files || outcome.code() == ErrorCode::kRequestTimeOut) return outcome;
+    if (!consumed.ok() || outcome.code() == ErrorCode::kRequestTimeOut) return outcome;
+    if (!how.lacks_files)
+      return make_error(outcome.code(), "{}; if the file is corrupt, --rebuild does without it",
+                        outcome.error().message);
     const auto has_whole_log = [](const SourceBucket& source) { return source.start == Offset(0); };
     const bool is_on_servers = !live.empty() &&
                                !model::has_lake_only_rows(how.record.node, how.table.is_partitioned()) &&

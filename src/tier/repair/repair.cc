@@ -96,7 +96,7 @@ Result<Differences> LakeRepair::compare(columnar::Transaction* transaction, bool
                             .keep_going = [this] { return keep_paused(); },
                             .rebuild = rebuild_,
                             .match_servers = options_.match_servers,
-                            .lacks_files = sighted_.lacks_files,
+                            .lacks_files = sighted_.lacks_files || options_.rebuild,
                             .probe = probe,
                             .was_held = *was_held_,
                             .transaction = transaction});
@@ -104,6 +104,8 @@ Result<Differences> LakeRepair::compare(columnar::Transaction* transaction, bool
 
 Result<RepairPlan> LakeRepair::plan() {
   STROM_TRY(diagnose());
+  // A leader that has lost rows does not start without the registered offsets, unless it takes no writes.
+  holds_writes_ = options_.will_run && !record_.offsets_error.empty();
   STROM_TRY(keep_paused());
   const model::LakeSighting& seen = sighted_.seen;
   RepairPlan plan{
@@ -113,6 +115,7 @@ Result<RepairPlan> LakeRepair::plan() {
       .rebuilds = rebuild_,
       .holds_writes = record_.node.holds_writes};
   if (plan.problem.empty()) plan.problem = record_.offsets_error;
+  plan.lacks_later_columns = plan.restores_columns && lineage_ == LakeLineage::kAhead;
   if (plan.restores_columns) return plan;
   // Probing writes every missing row once more, so it is left to tables whose rounds fail.
   const auto status = ask([this](Deadline until) { return coordinator_.status(table_.path, until); });
@@ -120,13 +123,17 @@ Result<RepairPlan> LakeRepair::plan() {
   const bool can_probe = sighted_.lake != nullptr && sighted_.lake->begin().ok();
   auto differences = compare(nullptr, can_probe && (is_failing || rebuild_));
   if (!differences.ok() && sighted_.lacks_files) {
-    return make_error(differences.code(),
-                      "{}. Restore the files, or move the lake table away and repair again",
-                      differences.error().message);
+    return make_error(
+        differences.code(),
+        "{}. Restore the files, or roll the lake table back to a readable snapshot with another engine. "
+        "Moving it away gives up the rows that only it has. Then repair again",
+        differences.error().message);
   }
   plan.differences = STROM_TRY(std::move(differences));
   plan.bad_rows = bad_rows_.descriptions();
-  will_restart_logs_ = !plan.differences->restarted.empty();
+  planned_losses_ = plan.differences->losses.size();
+  missing_partitions_ = plan.differences->missing_partitions;
+  will_restart_logs_ = !plan.differences->restarted.empty() || !missing_partitions_.empty();
   return plan;
 }
 
@@ -187,6 +194,10 @@ Result<int64_t> LakeRepair::commit() {
     return make_error(ErrorCode::kLogOffsetOutOfRange,
                       "the repair would lose rows; add --accept-loss to go on");
   }
+  if (found.losses.size() > planned_losses_) {
+    return make_error(ErrorCode::kLogOffsetOutOfRange,
+                      "the repair would lose more than it planned: {}; run it again", found.losses.back());
+  }
   STROM_TRY(check_unchanged(found.restarted));
   STROM_TRY(bad_rows_.save(runtime_.disk(), options_.aside_directory));
   const bool adds_foreign_rows = lineage_ == LakeLineage::kAhead || lineage_ == LakeLineage::kDiverged ||
@@ -208,6 +219,21 @@ Result<int64_t> LakeRepair::commit() {
   STROM_TRY(sighted_.lake->pin(id));
   STROM_TRY(restart_logs(found.restarted));
   return id;
+}
+
+// Their logs then restart at the lake's end, like those that the backup had. An expired one stays in the
+// lake.
+Status LakeRepair::create_partitions() {
+  client::Admin admin(connection_);
+  for (const std::string& name : missing_partitions_) {
+    STROM_TRY(keep_paused());
+    const auto partition = STROM_TRY(model::ResolvedPartition::from_name(table_.partition_keys, name));
+    Status created = ask([&](Deadline until) {
+      return admin.create_partition(table_.path, partition.spec(), client::IfExists::kIgnore, until);
+    });
+    if (created.code() != ErrorCode::kPartitionSpecInvalid) STROM_TRY(std::move(created));
+  }
+  return {};
 }
 
 // A leader that accepts a loss continues at the registered offset. Until then it refuses writes. Asking for
@@ -238,9 +264,10 @@ Status LakeRepair::restart_logs(const std::vector<SourceBucket>& buckets) {
 Result<int64_t> LakeRepair::run() {
   STROM_TRY(prepare_lake_table());
   // Rows that are written from here on would be dropped with the log.
-  holds_writes_ = will_restart_logs_;
+  holds_writes_ = holds_writes_ || will_restart_logs_;
   paused_at_ns_.reset();
   STROM_TRY(keep_paused());
+  STROM_TRY(create_partitions());
   for (int attempt = 1;; ++attempt) {
     Result<int64_t> id = commit();
     const bool raced =

@@ -18,6 +18,7 @@ struct RepairOptions {
   bool match_servers = false;  // likewise
   bool take_over = false;      // the lake table may belong to another table
   bool accept_loss = false;
+  bool will_run = false;        // plan() may already stop writes
   std::string aside_directory;  // for bad rows
   Millis timeout{60'000};       // of one request to the servers
 };
@@ -26,6 +27,7 @@ struct RepairPlan {
   std::string problem;  // empty if the lake table descends from the registered snapshot and is intact
   bool creates_table = false;
   bool restores_columns = false;
+  bool lacks_later_columns = false;  // the servers were restored to before a change of columns
   bool rebuilds = false;
   bool holds_writes = false;
   std::optional<Differences> differences;  // absent until the columns are restored
@@ -62,6 +64,7 @@ class LakeRepair {
   Status check_unchanged(const std::vector<SourceBucket>& restarted) const;
   Result<int64_t> commit();
   Status keep_paused();
+  Status create_partitions();
   Status restart_logs(const std::vector<SourceBucket>& buckets);
 
   async::Runtime& runtime_;
@@ -79,6 +82,8 @@ class LakeRepair {
   std::optional<bool> was_held_;    // before this repair
   bool will_restart_logs_ = false;  // by the plan
   bool holds_writes_ = false;
+  size_t planned_losses_ = 0;
+  std::vector<std::string> missing_partitions_;
   std::optional<int64_t> paused_at_ns_;
 };
 
