@@ -148,11 +148,13 @@ bool StateExpectation::was_tiered(int64_t offset, int64_t timestamp) const {
 }
 
 bool StateExpectation::expects(int64_t offset, int64_t timestamp) const {
-  return was_tiered(offset, timestamp) && timestamp >= oldest_alive_;
+  const bool expected = was_tiered(offset, timestamp) && timestamp >= oldest_alive_;
+  has_expected_ = has_expected_ || expected;
+  return expected;
 }
 
 Status StateExpectation::check_still_valid(int64_t now_ms) const {
-  if (now_ms <= valid_until_) return {};
+  if (!has_expected_ || now_ms <= valid_until_) return {};
   return make_error(ErrorCode::kRequestTimeOut,
                     "reading the KV store took more than half the row TTL; retry");
 }

@@ -62,6 +62,7 @@ class StateExpectation {
   const int64_t tiered_;
   int64_t oldest_alive_ = INT64_MIN;  // the timestamp from which rows outlive the row TTL for long enough
   int64_t valid_until_ = INT64_MAX;
+  mutable bool has_expected_ = false;
 };
 
 }  // namespace strom::tier

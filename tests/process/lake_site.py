@@ -1,4 +1,4 @@
-"""LakeSite: a standalone server whose warehouse another engine and a careless operator share, with one table `t (k INT, v STRING)`."""
+"""LakeSite: a standalone server with a table `t (k INT, v STRING)`, whose lake another engine and an operator share."""
 
 import contextlib
 import functools

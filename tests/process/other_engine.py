@@ -17,7 +17,8 @@ class OtherEngine:
         self.format = lake_format
         tools = ROOT / f"tests/process/{lake_format}_tools"
         python = f"{tool_output(ROOT / 'tools/python_env', tools / 'requirements.txt')}/bin/python"
-        self.process = subprocess.Popen([python, tools / "change.py"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8")
+        self.process = subprocess.Popen([python, tools / "change.py"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                        encoding="utf-8")
 
     def __enter__(self):
         return self

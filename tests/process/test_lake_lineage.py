@@ -167,4 +167,5 @@ def test_a_copy_of_the_server_does_not_continue_from_the_originals_round(site, m
 def test_a_lake_table_without_a_worker_turns_health_yellow(make_server):
     server = make_server({"strom.lake.tiering": "external", "strom.lake.worker-timeout": "100ms"}).start()
     cli.strom(server, "table", "create", "t", "--column", "k INT", "--set", "table.datalake.enabled=true")
-    poll(lambda: "no tiering worker is connected for 1 lake table" in cli.run(server, "cluster", "health").stdout, "health stays green")
+    issue = "no tiering worker is connected for 1 lake table"
+    poll(lambda: issue in cli.run(server, "cluster", "health").stdout, "health stays green")

@@ -100,7 +100,8 @@ class Model:
         offsets = self.site.status()["offsets"]
         self.site.alter("table.log.ttl=1ms")
         self.sync()
-        poll(lambda: not offsets or self.site.log_start() >= offsets[0]["offset"] or self.site.issues(), "retention does nothing", 60)
+        poll(lambda: not offsets or self.site.log_start() >= offsets[0]["offset"] or self.site.issues(),
+             "retention does nothing", 60)
         self.site.alter("table.log.ttl=7d")
 
     def repair(self):
@@ -181,7 +182,7 @@ class Model:
         for directory in find(self.site.data, "fluss/t-*/*-0"):
             shutil.rmtree(directory)
         self.site.server.start()
-        cli.strom(self.site.server, "cluster", "elect", "t", "0", "--accept-loss")
+        poll(lambda: cli.run(self.site.server, "cluster", "elect", "t", "0", "--accept-loss").returncode == 0, "no leader", 60)
 
     def reinstall(self):
         self.site.server.stop()
@@ -207,9 +208,9 @@ class Model:
             self.give_up_destroyed_rows()
 
     def play(self, steps):
-        weights = {self.write: 3, self.round: 8, self.delete: 2, self.expire_log: 2, self.repair: 3, self.insert: 2, self.erase: 1,
-                   self.compact: 2, self.expire: 2, self.branch: 1, self.roll_back: 3, self.change_column: 1, self.restore: 3,
-                   self.lose_log: 1, self.reinstall: 1, self.repoint: 1, self.delete_lake: 1}
+        weights = {self.write: 3, self.round: 8, self.delete: 2, self.expire_log: 2, self.repair: 3, self.insert: 2,
+                   self.erase: 1, self.compact: 2, self.expire: 2, self.branch: 1, self.roll_back: 3, self.change_column: 1,
+                   self.restore: 3, self.lose_log: 1, self.reinstall: 1, self.repoint: 1, self.delete_lake: 1}
         for step in [self.round, *self.random.choices(list(weights), list(weights.values()), k=steps), self.repair]:
             print(step.__name__)
             step()

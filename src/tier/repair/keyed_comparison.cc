@@ -72,6 +72,7 @@ class KeyedComparison {
     }
     STROM_TRY(
         partition_.read(partition_.current, bucket_, [this](const Batch& rows) { return settle(rows); }));
+    STROM_TRY(expectation_.check_still_valid(state_read_ms_));
     STROM_TRY(partition_.finish_writes());
     if (has_state_) conclude();
     return {};
@@ -136,7 +137,7 @@ class KeyedComparison {
       end_ = state.offset;
       STROM_TRY(
           read_all(std::move(state.rows), writing(&KeyedComparison::wants_server_row, found_.from_servers)));
-      if (may_have_missed_deletes()) STROM_TRY(expectation_.check_still_valid(how_.clock.wall_ms()));
+      state_read_ms_ = how_.clock.wall_ms();
     }
     int64_t deletes = 0;
     const RowConsumer upsert = writing(&KeyedComparison::wants_last_upsert, found_.from_servers);
@@ -287,6 +288,7 @@ class KeyedComparison {
   Offset end_;
   const StateExpectation expectation_;
   std::unordered_map<std::string, KeyHistory> keys_;
+  int64_t state_read_ms_ = 0;
   Offset lake_end_{0};
   bool needs_lake_state_ = false;
   int64_t unordered_ = 0;    // undated lake rows that the servers' rows replace

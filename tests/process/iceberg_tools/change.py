@@ -85,7 +85,8 @@ def expire(table, pins):
     if pins and "strom-registered" in table.refs():
         table.manage_snapshots().remove_tag("strom-registered").commit()
     kept = {ref.snapshot_id for ref in table.refs().values()}
-    table.maintenance.expire_snapshots().by_ids([one.snapshot_id for one in table.snapshots() if one.snapshot_id not in kept]).commit()
+    expired = [one.snapshot_id for one in table.snapshots() if one.snapshot_id not in kept]
+    table.maintenance.expire_snapshots().by_ids(expired).commit()
 
 
 def replace_column(table, name):

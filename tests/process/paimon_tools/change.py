@@ -41,7 +41,8 @@ class Table:
         return sorted(int(file.name.split("-")[1]) for file in self.location.glob("snapshot/snapshot-*"))
 
     def insert(self, rows):
-        self._write(pa.Table.from_pylist([SYSTEM | row for row in rows], PyarrowFieldParser.from_paimon_schema(self.table.fields)))
+        schema = PyarrowFieldParser.from_paimon_schema(self.table.fields)
+        self._write(pa.Table.from_pylist([SYSTEM | row for row in rows], schema))
 
     def delete(self, column, value):
         self._write(self._scan().filter(pc.field(column) != value), overwrite=True)
