@@ -153,7 +153,7 @@ TEST_F(Faults, TokensAreTemporaryReadOnlyAndOutliveAnOutageOfSts) {
 
 TEST_F(Faults, AwsWithoutARoleGetsASessionToken) {
   Config config = SimulatedStore::config();
-  config.sts_endpoint.host = "sts.test-1.amazonaws.com";  // only a name: the store is simulated
+  config.sts_endpoint.host = "sts.us-test-1.amazonaws.com";  // only a name: the store is simulated
   open_simulated(config);
   EXPECT_TRUE(token().ok());
   EXPECT_THAT(last_body(), HasSubstr("Action=GetSessionToken"));
@@ -161,7 +161,7 @@ TEST_F(Faults, AwsWithoutARoleGetsASessionToken) {
 
 TEST_F(Faults, AwsWithoutARoleGetsAFederationTokenForAScope) {
   Config config = SimulatedStore::config();
-  config.sts_endpoint.host = "sts.test-1.amazonaws.com";  // only a name: the store is simulated
+  config.sts_endpoint.host = "sts.us-test-1.amazonaws.com";  // only a name: the store is simulated
   open_simulated(config);
   EXPECT_TRUE(run(files_->scoped_token(loop(), {"al ice", {path("log/db/t-1")}, {}})).ok());
   EXPECT_THAT(last_body(), AllOf(HasSubstr("Action=GetFederationToken&Name=strom-al-ice&Policy="),
