@@ -53,6 +53,7 @@ TEST(LogRecord, DetectsEachMissingSegment) {
 TEST(LogRecord, ARecordWithoutALeaderEpochHasServed) {
   const auto page = InventoryPage::parse_json(R"({"logs":[[7,3,70,9,9,0,-1,0,0,5,0,0]]})").value();
   EXPECT_EQ(page.records.at(kRecordedBucket).served_in, LogRecord::kUnrecordedEpoch);
+  EXPECT_EQ(InventoryPage::parse_json(page.to_json()).value(), page);
 }
 
 TEST(LogRecord, RejectsMalformedPages) {

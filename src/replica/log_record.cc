@@ -42,7 +42,8 @@ std::optional<std::pair<model::TableBucket, LogRecord>> parse_record_row(const m
   for (size_t i = 0; i < std::min(row.size(), json.size()); ++i) {
     if (!json[i].is_number_integer()) return std::nullopt;
     row[i] = json[i].get<int64_t>();
-    if (row[i] < -1 || row[i] == INT64_MAX) return std::nullopt;
+    const int64_t lowest = i < kRequiredRecordFields ? -1 : LogRecord::kUnrecordedEpoch.value;
+    if (row[i] < lowest || row[i] == INT64_MAX) return std::nullopt;
   }
   if (row[0] < 0 || row[2] < 0 || row[2] > INT32_MAX || row[12] > INT32_MAX) return std::nullopt;
   model::TableBucket bucket{model::TableId(row[0]), std::nullopt,
