@@ -41,6 +41,7 @@ struct FieldTree {
     if (id > last_written || (id > 0 && (id + row) % 5 == 0)) return "null";
     if (shape == Shape::kNumber) return std::to_string(id * 1000 + row);
     std::vector<std::string> items;
+    items.reserve(children.size() + 1);
     for (const FieldTree& child : children) items.push_back(child.json(row, last_written));
     if (shape == Shape::kList) items.push_back(children[0].json(row + 1, last_written));
     return shape == Shape::kMap ? fmt::format(R"([["k", {}]])", items[0])
@@ -49,6 +50,7 @@ struct FieldTree {
 
   Batch rows(const std::shared_ptr<arrow::Field>& root, int32_t last_written) const {
     std::vector<std::string> items;
+    items.reserve(7);
     for (int32_t row = 0; row < 7; ++row) items.push_back(json(row, last_written));
     const auto array =
         arrow::json::ArrayFromJSONString(root->type(), fmt::format("[{}]", fmt::join(items, ", ")));

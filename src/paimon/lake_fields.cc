@@ -16,7 +16,7 @@ std::string comparable_type(std::string name) { return name.starts_with("TIME(")
 lake::LakeField lake_field_of_json(Json members, bool with_ids) {
   Status ignored;
   const JsonFields in(members, ignored);
-  const Json type = in["type"];
+  const Json& type = in["type"];
   const JsonFields nested(type, ignored);
   lake::LakeField field{.id = !in.has("id") ? 0
                               : with_ids    ? in.int32("id")

@@ -37,6 +37,7 @@ Task<Status> record_for_lake(Services& services, std::vector<TableBucket> bucket
   std::map<size_t, std::vector<TableBucket>> by_shard;
   for (const TableBucket& bucket : buckets) by_shard[services.owner(bucket)].push_back(bucket);
   std::vector<size_t> shards;
+  shards.reserve(by_shard.size());
   for (const auto& [shard, own] : by_shard) shards.push_back(shard);
   const auto persist = [&](size_t shard) {
     return services.tablet(
