@@ -2,7 +2,6 @@
 
 #include "coordinator/read_nodes.h"
 #include "model/cluster_marker.h"
-#include "model/lake_recovery_phrases.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -103,10 +102,6 @@ Task<Result<RegisteredLakeSnapshot>> LakeOffsetsFiles::read_snapshot(metastore::
   if (read.node.latest() == nullptr) {
     co_return make_error(ErrorCode::kLakeSnapshotNotExist, "table {} has no lake snapshot{}", path_,
                          query.id ? fmt::format(" with ID {}", *query.id) : " yet");
-  }
-  if (!read.offsets.ok() && read.node.holds_writes) {
-    co_return make_error(read.offsets.code(), "table {} {}: {}", path_, model::kLakeRepairRuns,
-                         read.offsets.error().message);
   }
   LakeOffsets offsets = STROM_CO_TRY(std::move(read.offsets));
   co_return RegisteredLakeSnapshot{{table_, read.node.latest()->id, std::move(offsets)},

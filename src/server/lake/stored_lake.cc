@@ -5,6 +5,7 @@
 #include "coordinator/lake/snapshot_reader.h"
 #include "coordinator/read_nodes.h"
 #include "kv/store_loader.h"
+#include "model/lake_recovery_phrases.h"
 #include "model/node_paths.h"
 #include "server/context.h"
 #include "server/metadata/dynamic_options.h"
@@ -115,9 +116,11 @@ Task<Result<std::optional<replica::LakeEnd>>> StoredLake::registered_end(model::
     std::shared_ptr<const model::LakeOffsets> stored;
     if (!uri.empty()) {
       if (uri == missing) {
-        co_return coordinator::LakeOffsetsFiles(services_->loop(), *services_->facts().remote, path,
-                                                bucket.table)
-            .lost(uri);
+        const coordinator::LakeOffsetsFiles files(services_->loop(), *services_->facts().remote, path,
+                                                  bucket.table);
+        const Error lost = files.lost(uri);
+        if (!node.holds_writes) co_return lost;
+        co_return make_error(lost.code, "table {} {}: {}", path, model::kLakeRepairRuns, lost.message);
       }
       stored = STROM_CO_TRY(co_await read_offsets(path, bucket.table, uri));
       missing = uri;
