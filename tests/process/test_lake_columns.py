@@ -68,6 +68,8 @@ def test_a_file_without_field_ids_follows_a_change_through_compaction(site, chan
     name = f"imported_{change}"
     create_lake_table(site, name, COLUMNS, properties=COMPACTED)
     site.round(name, {"id": 1, "v": "first"})
+    # One snapshot for each import, the next round and the compaction, which any round from here on may run.
+    snapshots = len(site.other("history", name)) + 6 + 2
     for row in range(100, 106):
         site.other("import", name, rows=[{"id": row, "v": "old"}])
     if change == "rename":
@@ -76,10 +78,9 @@ def test_a_file_without_field_ids_follows_a_change_through_compaction(site, chan
         cli.strom(site, "table", "alter", name, "--drop-column", "v")
         cli.strom(site, "table", "alter", name, "--add-column", "v STRING")
     column, expected = ("note", "old") if change == "rename" else ("v", None)
-    history = len(site.other("history", name))
     site.round(name, {"id": 2, column: "new"})
     assert sql.values(site, f"SELECT {column} FROM {name} WHERE id >= 100") == [(expected,)] * 6
-    poll(lambda: len(site.other("history", name)) >= history + 2, "no compaction was committed")
+    poll(lambda: len(site.other("history", name)) >= snapshots, "no compaction was committed")
     assert [row[column] for row in site.other("read", name) if row["id"] >= 100] == [expected] * 6
     assert sql.values(site, f"SELECT {column} FROM {name} WHERE id >= 100") == [(expected,)] * 6
 
