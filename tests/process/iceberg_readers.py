@@ -8,18 +8,13 @@ of their fields, and maps lists of pairs.
 import json
 import os
 import pathlib
-import select
 import subprocess
 
+from json_tool import JsonTool, tool_output
 from server import ROOT
 
 TOOLS = ROOT / "tests/process/iceberg_tools"
 SPARK_RUNTIME = "org.apache.iceberg:iceberg-spark-runtime-4.0_2.13:1.10.1"
-RESPONSE_LIMIT_S = 120
-
-
-def tool_output(*command):
-    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
 
 def python_in(requirements):
@@ -32,31 +27,17 @@ def metadata_file(location):
     return directory / f"v{(directory / 'version-hint.text').read_text()}.metadata.json"
 
 
-class Reader:
+class Reader(JsonTool):
     def __init__(self, name):
-        self.name = name
         if name == "java":
             class_path = tool_output(ROOT / "tools/java_program", f"{TOOLS}/pom.xml:iceberg", TOOLS / "java")
             command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", class_path, "IcebergTool"]
         else:
             command = [python_in("requirements.txt"), TOOLS / "read.py", name]
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8",
-                                        env={**os.environ, "POLARS_ICEBERG_PLANNER": "pyiceberg"})
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.communicate()
+        super().__init__(name, command, env={**os.environ, "POLARS_ICEBERG_PLANNER": "pyiceberg"})
 
     def ask(self, **request):
-        self.process.stdin.write(json.dumps(request, default=str) + "\n")
-        self.process.stdin.flush()
-        assert select.select([self.process.stdout], [], [], RESPONSE_LIMIT_S)[0], f"{self.name} does not respond"
-        response = json.loads(self.process.stdout.readline())
-        assert "error" not in response, f"{self.name} failed on {request}: {response['error']}"
-        return response["result"]
+        return self.send(request)
 
     def read(self, location, row_filter=None):
         """The rows of a table in a local Hadoop catalog, with the system columns."""

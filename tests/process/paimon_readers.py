@@ -5,45 +5,24 @@ times milliseconds, timestamps nanoseconds, decimals and non-finite numbers stri
 fields, and maps lists of pairs.
 """
 
-import json
-import select
-import subprocess
-
+from json_tool import JsonTool, tool_output
 from server import ROOT
 
 TOOLS = ROOT / "tests/process/paimon_tools"
-RESPONSE_LIMIT_S = 120
 
 
-def tool_output(*command):
-    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
-
-
-class Reader:
+class Reader(JsonTool):
     def __init__(self, name):
-        self.name = name
         if name == "java":
             class_path = tool_output(ROOT / "tools/java_program", f"{TOOLS}/pom.xml:paimon-1.3", TOOLS / "java")
             flags = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.timezone=UTC", "-Dsun.jnu.encoding=UTF-8"]
             command = ["env", "LC_ALL=C.UTF-8", "java", *flags, "-cp", class_path, "PaimonTool"]
         else:
             command = [f"{tool_output(ROOT / 'tools/python_env', TOOLS / 'requirements.txt')}/bin/python", TOOLS / "read.py"]
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.communicate()
+        super().__init__(name, command)
 
     def ask(self, op, location, **request):
-        self.process.stdin.write(json.dumps({"op": op, "location": str(location), **request}) + "\n")
-        self.process.stdin.flush()
-        assert select.select([self.process.stdout], [], [], RESPONSE_LIMIT_S)[0], f"{self.name} does not respond"
-        response = json.loads(self.process.stdout.readline())
-        assert "error" not in response, f"{self.name} failed to {op} {location} {request}: {response['error']}"
-        return response["result"]
+        return self.send({"op": op, "location": location, **request})
 
     def read(self, location, row_filter=None):
         """The rows of a table in a local warehouse, with the system columns."""
