@@ -198,12 +198,16 @@ def handles(server):
     return len(os.listdir(f"/proc/{server.process.pid}/fd"))
 
 
-def sockets(server):
-    count = 0
+def handle_targets(server):
+    targets = []
     for file in pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir():
         with contextlib.suppress(FileNotFoundError):  # closed since it was listed
-            count += os.readlink(file).startswith("socket:")
-    return count
+            targets.append(os.readlink(file))
+    return targets
+
+
+def sockets(server):
+    return sum(target.startswith("socket:") for target in handle_targets(server))
 
 
 @case()
@@ -231,7 +235,9 @@ def few_file_handles(directory):
                 server.wait_for(lambda: "connection refused" in server.text(), "takes any number of connections")
                 assert use(client, 10) == [10] * 60
             server.wait_for(lambda: sockets(server) < 10, "keeps connections that have ended")
-            resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (handles(server) - 20, 256))
+            # The burst of connections may have shrunk the cache already, so the limit counts from the other handles.
+            others = sum("/db/t-" not in target for target in handle_targets(server))
+            resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (others + 40, 256))
             assert use(client, 10) == [20] * 60
             expect(server.text(), "out of file descriptors, shrinking the segment file cache")
         assert "offline" not in server.text()
