@@ -106,7 +106,8 @@ Result<std::unique_ptr<Session>> Session::open(const ServerArguments& arguments)
                                     {.servers = std::move(servers),
                                      .software_version = STROM_VERSION,
                                      .file_systems = s3::TokenFileSystems(),
-                                     .security = security},
+                                     .security = security,
+                                     .pin_cluster = true},
                                     deadline);
   });
   if (!connection.ok()) {

@@ -10,8 +10,16 @@ using async::Task;
 namespace {
 
 ChannelPool::Options pool_options(const ConnectionOptions& options) {
-  return {.channel = {.software_version = options.software_version, .security = options.security},
-          .connect_timeout = options.connect_timeout};
+  ChannelPool::Options pool{
+      .channel = {.software_version = options.software_version, .security = options.security},
+      .connect_timeout = options.connect_timeout};
+  if (options.pin_cluster && options.security.cluster_id.empty()) {
+    pool.channel.check_identity = [pinned = std::make_shared<std::string>()](const rpc::PeerIdentity& peer) {
+      if (pinned->empty()) *pinned = peer.cluster_id;
+      return pinned->empty() ? Status() : rpc::check_cluster(peer, *pinned);
+    };
+  }
+  return pool;
 }
 
 std::string list(const std::vector<async::Address>& servers) {
@@ -92,6 +100,9 @@ Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payl
       if (answer.ok()) co_return std::move(answer).value();
       failure = std::move(answer).error();
       sent = outcome_unknown(failure.code);
+      // The name may have led to a standby coordinator. A new connection resolves it again.
+      if (failure.code == ErrorCode::kNotCoordinatorLeader && !(*channel)->has_open_requests())
+        (*channel)->fail(Error{ErrorCode::kNetwork, failure.message});
     } else {
       failure = std::move(channel).error();
     }

@@ -41,6 +41,9 @@ struct ConnectionOptions {
   FileSystemFactory file_systems = nullptr;
   // TLS and login. rpc::parse_client_security() makes it from Fluss's client.security.* keys.
   rpc::ClientSecurity security = {};
+  // Stay with the cluster of the first Strom server that is reached, unless security.cluster_id names one. A
+  // server of another cluster, as behind a stale DNS answer, then counts as unreachable.
+  bool pin_cluster = false;
 };
 
 // What to do when it is not known whether a request was executed.

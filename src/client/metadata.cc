@@ -14,6 +14,18 @@ constexpr async::Duration kFirstConnectWait = std::chrono::milliseconds(500);
 
 async::Address address_of(const proto::PbServerNode& node) { return {node.host(), node.port()}; }
 
+// Closes a connection that has reached another server, so that the next one resolves the name again. It stays
+// open if that server has the same address in the metadata, and thus a use for it.
+Error wrong_server(const Channel& channel, const async::Address& address, const Error& found,
+                   const std::map<model::ServerId, async::Address>& servers) {
+  const Error error = make_error(ErrorCode::kNetwork, "the address {} leads to the wrong server: {}",
+                                 address.to_string(), found.message);
+  const std::optional<int32_t> reached = channel->identity()->tablet_server;
+  const auto listed = reached ? servers.find(model::ServerId(*reached)) : servers.end();
+  if (listed == servers.end() || listed->second != address) channel->fail(error);
+  return error;
+}
+
 template <class Buckets>
 std::vector<std::optional<model::ServerId>> leaders_of(const Buckets& buckets) {
   std::vector<std::optional<model::ServerId>> leaders(static_cast<size_t>(buckets.size()));
@@ -140,7 +152,11 @@ Task<Result<Channel>> Metadata::coordinator(Deadline deadline) {
   if (!coordinator_) {
     co_return make_error(ErrorCode::kLeaderNotAvailable, "the cluster has no active coordinator");
   }
-  co_return co_await channels_.get(*coordinator_, deadline);
+  const async::Address address = *coordinator_;
+  Channel channel = STROM_CO_TRY(co_await channels_.get(address, deadline));
+  const Status right = channel->identity() ? rpc::check_coordinator(*channel->identity()) : Status();
+  if (!right.ok()) co_return wrong_server(channel, address, right.error(), servers_);
+  co_return channel;
 }
 
 Task<Result<Channel>> Metadata::any_tablet_server(Deadline deadline) {
@@ -190,7 +206,12 @@ Task<Result<Channel>> Metadata::server(model::ServerId id, Deadline deadline) {
     co_return make_error(ErrorCode::kLeaderNotAvailable, "server {} is not a live member of the cluster", id);
   }
   watch_for_stalls();
-  co_return co_await channels_.get(found->second, deadline);
+  const async::Address address = found->second;
+  Channel channel = STROM_CO_TRY(co_await channels_.get(address, deadline));
+  const Status right =
+      channel->identity() ? rpc::check_tablet_server(*channel->identity(), id.value) : Status();
+  if (!right.ok()) co_return wrong_server(channel, address, right.error(), servers_);
+  co_return channel;
 }
 
 }  // namespace strom::client

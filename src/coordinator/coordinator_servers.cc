@@ -3,13 +3,12 @@
 
 #include "base/logging.h"
 #include "coordinator/coordinator.h"
-#include "model/node_paths.h"
+#include "coordinator/registrations.h"
 
 namespace strom::coordinator {
 
 using async::Task;
 using namespace std::chrono_literals;
-namespace node_paths = model::node_paths;
 
 namespace {
 
@@ -55,20 +54,11 @@ Task<void> Coordinator::await_server_changes() {
 
 Task<Result<Coordinator::Servers>> Coordinator::registered_servers() {
   servers_changed_ = false;
-  watch_ = store_.watch(std::string(node_paths::kTabletServerIds), [this] {
+  watch_ = watch_registrations(store_, [this] {
     servers_changed_ = true;
     servers_changed_signal_.notify_all();
   });
-  auto names = STROM_CO_TRY(co_await store_.children(std::string(node_paths::kTabletServerIds)));
-  Servers found;
-  for (const std::string& name : names) {
-    const std::string path = std::string(node_paths::kTabletServerIds) + "/" + name;
-    auto id = node_paths::parse_tablet_server(path);
-    auto node = STROM_CO_TRY(co_await store_.get(path));
-    if (!id || !node) continue;
-    found[*id] = STROM_CO_TRY(model::TabletServerRegistration::parse_json(as_text(node->data)));
-  }
-  co_return found;
+  co_return STROM_CO_TRY(co_await read_registrations(store_)).admitted;
 }
 
 // When a whole cluster starts, its servers register one after the other. Those that led buckets get a moment

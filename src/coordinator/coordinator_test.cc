@@ -334,7 +334,7 @@ TEST_F(CoordinatorTest, ARestartedServerGetsNoOldOrders) {
   const std::string path = node_paths::tablet_server(ServerId(0));
   model::TabletServerRegistration registration{.registered = Timestamp(9)};
   change_at_once(Operation::remove(path));
-  change_at_once(Operation::put(path, to_buffer(registration.to_json())));
+  change_at_once(Operation::put(path, node_of(registration)));
   world_.run_for(3s);
   EXPECT_THAT(control_.arrived(0),
               ElementsAre("lead 0/b0:0 epoch=0", "lead 0/b0:1 epoch=0", "update servers=1 fluss.a epoch=0"));

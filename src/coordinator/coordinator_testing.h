@@ -13,6 +13,7 @@
 #include "coordinator/control_testing.h"
 #include "coordinator/coordinator.h"
 #include "metastore/simulated.h"
+#include "model/features.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -71,6 +72,9 @@ class CoordinatorTest : public ::testing::Test {
   }
   void settle() { world_.run_for(std::chrono::milliseconds(100)); }
 
+  static Buffer node_of(const model::TabletServerRegistration& registration) {
+    return to_buffer(model::with_supported_features(registration.to_json()));
+  }
   // A tablet server registers itself, with a session of its own; again after it went away.
   void server_up(int32_t id, int64_t registered = 0) {
     server_up(id, model::TabletServerRegistration{.registered = Timestamp(registered)});
@@ -79,7 +83,7 @@ class CoordinatorTest : public ::testing::Test {
     auto& session = servers_[id];
     session = service_.connect(loop());
     auto made = run(session->commit({metastore::Operation::create_ephemeral(
-        model::node_paths::tablet_server(ServerId(id)), to_buffer(registration.to_json()))}));
+        model::node_paths::tablet_server(ServerId(id)), node_of(registration))}));
     ASSERT_TRUE(made.ok() && made->committed());
     settle();
   }
@@ -100,8 +104,7 @@ class CoordinatorTest : public ::testing::Test {
   void server_up_during_work(int32_t id) {
     servers_[id] = service_.connect(loop());
     scope_.spawn(keep(servers_[id]->commit({metastore::Operation::create_ephemeral(
-                          model::node_paths::tablet_server(ServerId(id)),
-                          to_buffer(model::TabletServerRegistration{}.to_json()))}),
+                          model::node_paths::tablet_server(ServerId(id)), node_of({}))}),
                       &registered_));
   }
   // What another client of the store does, without the time that it takes.

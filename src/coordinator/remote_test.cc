@@ -9,6 +9,7 @@
 #include "coordinator/control_testing.h"
 #include "coordinator/coordinator_testing.h"
 #include "metastore/simulated.h"
+#include "model/features.h"
 #include "model/node_paths.h"
 #include "model/remote_paths.h"
 
@@ -57,9 +58,9 @@ class RemoteTest : public ::testing::Test {
 
   void create_table() {
     server_ = service_.connect(loop());
-    run(server_->commit(
-            {metastore::Operation::create_ephemeral(model::node_paths::tablet_server(ServerId(0)),
-                                                    to_buffer(model::TabletServerRegistration{}.to_json()))}))
+    run(server_->commit({metastore::Operation::create_ephemeral(
+            model::node_paths::tablet_server(ServerId(0)),
+            to_buffer(model::with_supported_features(model::TabletServerRegistration{}.to_json())))}))
         .value();
     world_.run_for(100ms);
     create_table("t");

@@ -19,6 +19,8 @@ struct ClusterMarker {
   std::string id;
 
   std::string to_json() const;
+  // For kNode once a gated feature is used. Releases before the gate cannot parse it, so they do not start.
+  std::string to_gated_json() const;
   // kStorage if the document is malformed or fails its checksum.
   static Result<ClusterMarker> parse_json(std::string_view text);
   friend bool operator==(const ClusterMarker&, const ClusterMarker&) = default;

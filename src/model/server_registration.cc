@@ -40,6 +40,8 @@ Result<ServerLife> life_from(const JsonObject& server) {
   const Json* own = server.find(kOwnMember);
   if (own == nullptr) return ServerLife();
   JsonObject object(*own, kCode, "tablet server node");
+  STROM_TRY(object.check());
+  if (object.find("incarnation") == nullptr) return ServerLife();
   return ServerLife{Incarnation(STROM_TRY(object.int64("incarnation"))),
                     Incarnation(STROM_TRY(object.int64("intact_since")))};
 }

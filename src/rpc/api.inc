@@ -130,3 +130,4 @@ STROM_API(kActAs, 20030, "STROM_ACT_AS", 0, 0, kBoth, kControl, kInternal, kClus
 STROM_API(kCheckRead, 20031, "STROM_CHECK_READ", 0, 0, kBoth, kAdmin, kRead, kTable, CheckRead)
 STROM_API(kAcceptRemoteLoss, 20045, "STROM_ACCEPT_REMOTE_LOSS", 0, 0, kTablet, kAdmin, kAlter, kCluster,
           AcceptRemoteLoss)
+STROM_API(kIdentify, 20050, "STROM_IDENTIFY", 0, 0, kBoth, kHandshake, kNone, kNone, Identify)

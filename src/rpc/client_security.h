@@ -35,6 +35,9 @@ struct ClientSecurity {
   // The loaded files; see load_tls(). Copies share it.
   std::shared_ptr<tls::Context> tls_context = nullptr;
 
+  // Unless empty, a server of another cluster is refused with kNetwork.
+  std::string cluster_id = {};
+
   bool uses_tls() const {
     return tls || tls_context != nullptr || !ca_file.empty() || !certificate_file.empty() ||
            !key_file.empty();

@@ -48,6 +48,16 @@ void Dispatcher::on(ApiKey key, Handler handler) {
 
 bool Dispatcher::serves(ApiKey key) const { return handlers_[row_index(api_row(key))] != nullptr; }
 
+void Dispatcher::precede(ApiKey key, std::function<Status(const RequestContext&, const Slice& body)> check) {
+  Handler& place = handlers_[row_index(api_row(key))];
+  STROM_CHECK(place != nullptr, "{} is not registered", key);
+  place = [check = std::move(check), handler = std::move(place)](RequestContext context, Slice body) {
+    if (Status passed = check(context, body); !passed.ok())
+      return async::ready<Response>(std::move(passed).error());
+    return handler(std::move(context), std::move(body));
+  };
+}
+
 async::Task<Response> Dispatcher::dispatch(RequestContext context, Slice body) const {
   const ApiRow* row = find_api(static_cast<int16_t>(context.api));
   if (row == nullptr || handlers_[row_index(*row)] == nullptr) {

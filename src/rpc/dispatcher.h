@@ -35,6 +35,8 @@ class Dispatcher {
   // Serves `key` in all versions of the API table. Once per key; not for API_VERSIONS and AUTHENTICATE.
   void on(ApiKey key, Handler handler);
   bool serves(ApiKey key) const;
+  // Runs `check` before the handler that serves `key`; its error is the response.
+  void precede(ApiKey key, std::function<Status(const RequestContext&, const Slice& body)> check);
   // Every request of a served key and version then goes to the guard, which must apply permission.h.
   void set_guard(Guard guard) { guard_ = std::move(guard); }
   // Hears the software name and version of each API_VERSIONS request.

@@ -16,6 +16,7 @@ constexpr auto kLoginFields = std::to_array<std::pair<std::string_view, std::str
     {"login.mechanism", &ClientSecurity::mechanism},
     {"login.user", &ClientSecurity::user},
     {"login.password", &ClientSecurity::password},
+    {"login.cluster-id", &ClientSecurity::cluster_id},
     {"login.act-as", &ClientSecurity::act_as},
     {"login.act-as-address", &ClientSecurity::act_as_address},
 });

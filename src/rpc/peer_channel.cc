@@ -11,6 +11,14 @@ async::Task<Result<Slice>> PeerChannel::call(ApiKey key, ApiVersion version, Pay
   if (channel.ok()) response = co_await (*channel)->call(key, version, std::move(body), deadline);
   if (channel.ok() && response.ok()) co_return response;
   Error error = channel.ok() ? std::move(response).error() : channel.error();
+  // A new connection resolves the name again, which may have led to another process.
+  if (channel.ok() && reached_wrong_process(error)) {
+    error = make_error(ErrorCode::kNetwork, "the process at {} is not the registered {}: {}",
+                       address->to_string(), name_, error.message);
+    (*channel)->fail(error);
+  }
+  if (channel.ok() && error.code == ErrorCode::kNotCoordinatorLeader && !(*channel)->has_open_requests())
+    (*channel)->fail(Error{ErrorCode::kNetwork, error.message});
   // To callers, a peer that rejects this server's login is unreachable until the operator has fixed it.
   if (error.code == ErrorCode::kAuthenticate || error.code == ErrorCode::kRetriableAuthenticate) {
     error = make_error(ErrorCode::kNetwork,

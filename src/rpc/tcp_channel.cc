@@ -6,6 +6,7 @@
 #include "rpc/codec.h"
 #include "rpc/proto/access.pb.h"
 #include "rpc/proto/connection.pb.h"
+#include "rpc/proto/identity.pb.h"
 #include "rpc/yield.h"
 #include "tls/stream.h"
 
@@ -51,10 +52,16 @@ Task<Result<std::unique_ptr<TcpChannel>>> TcpChannel::connect(async::Network& ne
   Status status = co_await channel->learn_versions(deadline);
   if (status.ok()) {
     status = co_await channel->log_in(deadline);
-    if (status.ok()) co_return std::move(channel);
-    const std::string& user = channel->options_.security.user;
-    status = make_error(status.code(), "login to {}{} failed: {}", address.to_string(),
-                        user.empty() ? "" : fmt::format(" as user '{}'", user), status.error().message);
+    if (status.ok()) {
+      status = co_await channel->identify(deadline);
+      if (status.ok()) co_return std::move(channel);
+      status = make_error(ErrorCode::kNetwork, "failed to verify the server at {}: {}", address.to_string(),
+                          status.error().message);
+    } else {
+      const std::string& user = channel->options_.security.user;
+      status = make_error(status.code(), "login to {}{} failed: {}", address.to_string(),
+                          user.empty() ? "" : fmt::format(" as user '{}'", user), status.error().message);
+    }
   } else if (status.code() != ErrorCode::kAuthenticate) {
     status = make_error(status.code(), "{} did not respond as a Fluss server: {}", address.to_string(),
                         status.error().message);
@@ -94,6 +101,28 @@ Task<Status> TcpChannel::log_in(Deadline deadline) {
   if (!options_.security.act_as_address.empty()) request.set_client_address(options_.security.act_as_address);
   STROM_CO_TRY(co_await call(ApiKey::kActAs, 0, serialize_message(request), deadline));
   co_return Status();
+}
+
+Task<Status> TcpChannel::identify(Deadline deadline) {
+  const std::string& cluster_id = options_.security.cluster_id;
+  if (cluster_id.empty() && options_.check_identity == nullptr) co_return Status();
+  PeerIdentity peer;
+  if (versions_.contains(static_cast<int16_t>(ApiKey::kIdentify))) {
+    proto::IdentifyRequest request;
+    if (!cluster_id.empty()) request.set_cluster_id(cluster_id);
+    const Slice body =
+        STROM_CO_TRY(co_await call(ApiKey::kIdentify, 0, serialize_message(request), deadline));
+    const auto response = STROM_CO_TRY(parse_message<proto::IdentifyResponse>(body));
+    peer = {.kind = PeerIdentity::Kind::kIdentified,
+            .cluster_id = response.cluster_id(),
+            .coordinator = response.is_coordinator()};
+    if (response.has_tablet_server_id()) peer.tablet_server = response.tablet_server_id();
+  } else if (versions_.contains(static_cast<int16_t>(ApiKey::kGetServerStatus))) {
+    peer.kind = PeerIdentity::Kind::kUnidentified;  // Every Strom release serves that key in every role.
+  }
+  identity_ = peer;
+  co_return options_.check_identity != nullptr ? options_.check_identity(peer)
+                                               : check_cluster(peer, cluster_id);
 }
 
 Result<ApiVersion> TcpChannel::highest_version(ApiKey key) const {

@@ -3,6 +3,7 @@
 // channel. Lives on: one loop. Upstream counterpart: netty/client/ServerConnection.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "rpc/client_security.h"
 #include "rpc/frame.h"
 #include "rpc/frame_input.h"
+#include "rpc/identity.h"
 #include "rpc/output_queue.h"
 
 namespace strom::rpc {
@@ -27,6 +29,8 @@ class TcpChannel final : public Channel {
     // Within a response, each read must bring something within this time; so must each write go on.
     async::Duration patience = std::chrono::seconds(30);
     ClientSecurity security = {};  // after load_tls()
+    // Decides whether a new connection has reached the right server, in place of security.cluster_id.
+    std::function<Status(const PeerIdentity&)> check_identity = nullptr;
   };
 
   // A connection whose versions are known, and that has logged in. kAuthenticate if the login or a
@@ -47,6 +51,8 @@ class TcpChannel final : public Channel {
   void fail(const Error& error);
   // 1 coordinator, 2 tablet server; nothing for a server that is both.
   std::optional<int32_t> server_type() const { return server_type_; }
+  // Nothing unless the options asked for a check.
+  const std::optional<PeerIdentity>& identity() const { return identity_; }
   // Fails what is open and returns when no call is left.
   async::Task<void> close();
 
@@ -64,6 +70,7 @@ class TcpChannel final : public Channel {
   TcpChannel(async::EventLoop& loop, std::unique_ptr<async::Connection> connection, Options options);
   async::Task<Status> learn_versions(async::Deadline deadline);
   async::Task<Status> log_in(async::Deadline deadline);
+  async::Task<Status> identify(async::Deadline deadline);
   async::Task<Result<Slice>> exchange(ApiKey key, ApiVersion version, Payload body, async::Deadline deadline);
   async::Task<Result<Slice>> wait_for_answer(RequestHeader header, Payload body, async::Deadline deadline);
   async::Task<void> read_responses();
@@ -80,6 +87,7 @@ class TcpChannel final : public Channel {
   std::map<RequestId, Open*> open_;
   std::map<int16_t, Versions> versions_;
   std::optional<int32_t> server_type_;
+  std::optional<PeerIdentity> identity_;
   std::optional<Error> broken_;
   int32_t next_id_ = 0;
   size_t calls_ = 0;

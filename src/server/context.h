@@ -42,6 +42,7 @@ namespace strom::server {
 class AccessStore;
 class DynamicOptions;
 class HistoricalBuckets;
+class Identity;
 class Scanners;
 class ServerTls;
 
@@ -87,6 +88,7 @@ struct ServerFacts {
   bool standalone = false;                // it plays both roles
   coordinator::LakePort* lake = nullptr;  // home shard; may be null
   auth::AccessControl* access = nullptr;  // any thread
+  Identity* identity = nullptr;           // any thread
 };
 
 class Services {

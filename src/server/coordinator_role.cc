@@ -6,6 +6,7 @@
 #include "coordinator/crash_detector.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/plan.h"
+#include "model/features.h"
 #include "model/node_paths.h"
 #include "server/access/own_login.h"
 #include "server/access/server_tls.h"
@@ -64,7 +65,7 @@ struct CoordinatorRole::Term {
       : peers(home.runtime().network(), home.loop(), options.get(option::kInternalListenerName),
               {.tablet_server = [this](model::ServerId server) { return endpoints_of(server); },
                .coordinator = [] { return std::vector<model::Endpoint>(); }},
-              home.facts().tls->peer_security()),
+              {.identity = *home.facts().identity, .security = home.facts().tls->peer_security()}),
         control(
             [this, own, self = home.facts().server](model::ServerId server) {
               return own != nullptr && server == self ? own : &peers.tablet_server(server);
@@ -176,8 +177,9 @@ Task<Status> CoordinatorRole::take_part() {
   STROM_CO_TRY(co_await withdraw());
   // Perhaps it is there already, of this session, or of one before that the store has not ended yet.
   const std::string entry = node_paths::coordinator_id(address_.id);
+  const Buffer registration = to_buffer(model::with_supported_features(address_.to_json()));
   STROM_CO_TRY(co_await place_.metastore.commit(
-      {Operation::remove_tree(entry), Operation::create_ephemeral(entry, to_buffer(address_.to_json()))}));
+      {Operation::remove_tree(entry), Operation::create_ephemeral(entry, registration)}));
   STROM_CO_TRY(co_await election_.win(scope_.stop_source(), [this] {
     log_info("coordinator", "running as standby coordinator id={}", address_.id);
     settle(Status());

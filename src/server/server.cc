@@ -5,11 +5,13 @@
 #include "coordinator/lake/lake.h"
 #include "metastore/follow.h"
 #include "metastore/lasting.h"
+#include "model/cluster_marker.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "rpc/in_process_channel.h"
 #include "server/access/server_access.h"
 #include "server/access/server_tls.h"
+#include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
 #include "server/handlers.h"
 #include "server/metadata/metadata_reader.h"
@@ -109,6 +111,7 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.lake = backends.lake;
+  facts_.identity = &identity_;
   access_ = STROM_CO_TRY(ServerAccess::open(runtime_, options_, roles_.both(), metric_scope()));
   facts_.access = &access_->control();
   tls_ = STROM_CO_TRY(ServerTls::open(options_, metric_scope()));
@@ -117,7 +120,7 @@ Task<Status> Server::start(Backends backends) {
   STROM_CO_TRY(listen());
   make_shards();
   shards_[0]->scope.spawn(tls_->watch(runtime_, shards_[0]->scope));
-  if (uses_s3(options_)) shards_[0]->scope.spawn(watch_s3(*remote_, shards_[0]->scope));
+  if (uses_s3(options_)) shards_[0]->scope.spawn(watch_s3(verified_remote_->inner(), shards_[0]->scope));
   co_return co_await start_roles();
 }
 
@@ -125,37 +128,60 @@ Task<Status> Server::open_storage(Backends backends) {
   remote_ =
       STROM_CO_TRY(uses_s3(options_) ? open_s3(runtime_, options_)
                                      : backends.open_remote(runtime_, options_.get(option::kRemoteDataDir)));
-  facts_.remote = remote_.get();
   facts_.remote_data_dir = remote_->root();
   const Handles handles = share_out(runtime_.disk().max_handles());
   max_connections_ = handles.connections;
   // The cluster ID is checked before the data directories are opened, because opening modifies them.
   ClusterStorage storage{.runtime = runtime_, .remote = *remote_};
   if (roles_.tablet_server) storage.data_dirs = STROM_CO_TRY(data_dirs(options_));
-  STROM_CO_TRY(co_await open_metastore(std::move(backends.open_metastore)));
-  STROM_CO_TRY(co_await verify_s3(*remote_, options_, *metastore_, runtime_.loop(0)));
-  const std::string cluster = STROM_CO_TRY(co_await check_cluster_id(storage, *metastore_));
+  STROM_CO_TRY(co_await open_metastore(std::move(backends.open_metastore), storage));
+  auto verified = std::make_unique<VerifiedRemote>(std::move(remote_), identity_);
+  facts_.remote = verified_remote_ = verified.get();
+  remote_ = std::move(verified);
   if (!roles_.tablet_server) co_return Status();
   tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
   STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
   facts_.life = tablet_->life();
   STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
-  co_await record_cluster_id(storage, *metastore_, cluster);
+  co_await record_cluster_id(storage, *metastore_, identity_.cluster_id());
   co_return Status();
 }
 
-Task<Status> Server::open_metastore(OpenMetastore open) {
+Task<Status> Server::open_metastore(OpenMetastore open, const ClusterStorage& storage) {
   const std::string& data_dir = options_.get(option::kDataDir);
   std::unique_ptr<async::DirectoryLock> lock;  // an embedded store is in the data directory
   if (roles_.both()) {
     STROM_CO_TRY(runtime_.disk().create_directories(data_dir));
     lock = STROM_CO_TRY(runtime_.disk().lock(async::join_path(data_dir, model::local_paths::kLockFile)));
   }
+  if (!roles_.both()) store_check_ = std::make_unique<StoreCheck>(runtime_.loop(0), identity_, facts_.server);
   metastore_ = STROM_CO_TRY(co_await metastore::open_lasting(
-      runtime_.loop(0), [open = std::move(open), &runtime = runtime_,
-                         directory = async::join_path(data_dir, model::local_paths::kMetadataStore)] {
-        return open(runtime, runtime.loop(0), directory);
+      runtime_.loop(0),
+      [this, open = std::move(open), first = &storage,
+       directory = async::join_path(data_dir, model::local_paths::kMetadataStore)]() mutable {
+        return admit_session(open(runtime_, runtime_.loop(0), directory), std::exchange(first, nullptr));
       }));
+  co_return Status();
+}
+
+// `first` is the storage that the first session is compared with. Later ones are compared with the first.
+Task<Result<std::unique_ptr<metastore::Metastore>>> Server::admit_session(
+    Task<Result<std::unique_ptr<metastore::Metastore>>> opening, const ClusterStorage* first) {
+  auto session = STROM_CO_TRY(co_await std::move(opening));
+  if (first != nullptr) {
+    if (const Status joined = co_await join_cluster(*first, *session); !joined.ok()) {
+      (void)co_await session->close();  // The reason for the refusal matters more.
+      co_return joined.error();
+    }
+  }
+  if (store_check_ == nullptr) co_return session;
+  co_return co_await store_check_->admit(std::move(session));
+}
+
+Task<Status> Server::join_cluster(const ClusterStorage& storage, metastore::Metastore& store) {
+  STROM_CO_TRY(co_await check_used_features(store, identity_));
+  STROM_CO_TRY(co_await verify_s3(storage.remote, options_, store, runtime_.loop(0)));
+  identity_.set_cluster_id(STROM_CO_TRY(co_await check_cluster_id(storage, store)));
   co_return Status();
 }
 
@@ -184,8 +210,9 @@ void Server::make_shards() {
   std::vector<TabletShard*> tablets;
   std::vector<async::TaskScope*> tablet_scopes;
   for (size_t i = 0; i < runtime_.shards(); ++i) {
-    shards_.push_back(std::make_unique<Shard>(runtime_, i, options_.get(option::kInternalListenerName),
-                                              server_type(roles_), tls_->peer_security()));
+    shards_.push_back(
+        std::make_unique<Shard>(runtime_, i, options_.get(option::kInternalListenerName), server_type(roles_),
+                                Peers::Config{.identity = identity_, .security = tls_->peer_security()}));
     if (tablet_ == nullptr) continue;
     tablet_->add_parts(*shards_.back(), i, facts_.server);
     tablets.push_back(&shards_.back()->tablet->shared);
@@ -213,6 +240,7 @@ void Server::make_shards() {
     }
     status_->serve(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
+    serve_identity(shard.dispatcher, *shard.services, roles_.coordinator);
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
     access_->protect(shard, limits.max_connections);
   }
@@ -223,7 +251,8 @@ Task<Status> Server::start_roles() {
   own_channel_ = std::make_unique<rpc::InProcessChannel>(
       shards_[0]->dispatcher, rpc::ConnectionInfo{.peer = "this process",
                                                   .listener = options_.get(option::kInternalListenerName),
-                                                  .session = {.internal = true}});
+                                                  .session = {.internal = true},
+                                                  .client_software = std::string(rpc::kMemberSoftware)});
   const Services& home = *shards_[0]->services;
   if (roles_.coordinator) {
     coordinator_ = std::make_unique<CoordinatorRole>(home, *home_, options_, metrics_,
@@ -237,6 +266,7 @@ Task<Status> Server::start_roles() {
   home_->options = dynamic_options_.get();
   STROM_CO_TRY(co_await dynamic_options_->refresh());
   follow(node_paths::kDynamicConfig, [this] { return dynamic_options_->refresh(); });
+  watch_identity();
   STROM_CO_TRY(co_await home_->access->start(dynamic_options_->current()));
   if (access_->is_secured()) follow(auth::kAccessChangesPath, [this] { return home_->access->refresh(); });
   if (!roles_.coordinator)
@@ -263,6 +293,21 @@ Task<Status> Server::start_roles() {
     accept();
   }
   co_return Status();
+}
+
+void Server::watch_identity() {
+  async::TaskScope& scope = shards_[0]->scope;
+  verified_remote_->configure(dynamic_options_->current());
+  for (const std::string_view path : {node_paths::kDynamicConfig, model::ClusterMarker::kRemoteRootsNode})
+    follow(path, [this] { return refresh_remote_roots(); });
+  scope.spawn(verified_remote_->keep_checking(scope));
+  if (!roles_.tablet_server) scope.spawn(report_refused_servers(*metastore_, identity_, scope));
+}
+
+Task<Status> Server::refresh_remote_roots() {
+  STROM_CO_TRY(co_await dynamic_options_->refresh());
+  verified_remote_->configure(dynamic_options_->current());
+  co_return co_await verified_remote_->refresh(*metastore_, shards_[0]->scope);
 }
 
 void Server::follow(std::string_view path, std::function<Task<Status>()> take) {

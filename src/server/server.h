@@ -13,9 +13,11 @@
 #include "base/metrics.h"
 #include "base/options.h"
 #include "rpc/channel.h"
+#include "server/cluster/store_check.h"
 #include "server/coordinator_role.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/shard.h"
+#include "server/storage/verified_remote.h"
 #include "server/tablet_role.h"
 #include "server/test_port.h"
 
@@ -23,6 +25,7 @@ namespace strom::server {
 
 class ServerAccess;
 class StatusService;
+struct ClusterStorage;
 
 // What a process does. Both: `strom server`, which needs nobody else.
 struct Roles {
@@ -75,7 +78,12 @@ class Server {
   Server(async::Runtime& runtime, const Options& options, MetricRegistry& metrics, Roles roles);
   async::Task<Status> start(Backends backends);
   async::Task<Status> open_storage(Backends backends);
-  async::Task<Status> open_metastore(OpenMetastore open);
+  async::Task<Status> open_metastore(OpenMetastore open, const ClusterStorage& storage);
+  async::Task<Result<std::unique_ptr<metastore::Metastore>>> admit_session(
+      async::Task<Result<std::unique_ptr<metastore::Metastore>>> opening, const ClusterStorage* first);
+  async::Task<Status> join_cluster(const ClusterStorage& storage, metastore::Metastore& store);
+  void watch_identity();
+  async::Task<Status> refresh_remote_roots();
   Status listen();
   MetricScope metric_scope() const;
   void make_shards();
@@ -91,10 +99,13 @@ class Server {
   MetricRegistry& metrics_;
   const Roles roles_;
   ServerFacts facts_;
+  Identity identity_;
+  std::unique_ptr<StoreCheck> store_check_;  // null if the store is embedded
   std::unique_ptr<ServerTls> tls_;
   std::unique_ptr<ServerAccess> access_;
   size_t max_connections_ = 0;
   std::unique_ptr<fs::FileSystem> remote_;
+  VerifiedRemote* verified_remote_ = nullptr;  // remote_, once the cluster ID is known
   std::unique_ptr<metastore::Metastore> metastore_;
   std::unique_ptr<TabletRole> tablet_;  // null on a pure coordinator
   std::vector<std::pair<std::string, std::unique_ptr<async::Listener>>>

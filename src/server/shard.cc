@@ -39,10 +39,10 @@ TabletParts::TabletParts(async::Runtime& runtime, size_t index, Shard& home, Sto
       shared{home.metadata, replicas, waits, scanners, model::CoordinatorEpoch()} {}
 
 Shard::Shard(async::Runtime& runtime, size_t index, const std::string& internal_listener,
-             std::optional<rpc::ServerType> type, const rpc::ClientSecurity& peer_security)
+             std::optional<rpc::ServerType> type, Peers::Config peer_config)
     : loop(runtime.loop(index)),
       scope(loop),
-      peers(runtime.network(), loop, internal_listener, directory_of(metadata), peer_security),
+      peers(runtime.network(), loop, internal_listener, directory_of(metadata), std::move(peer_config)),
       dispatcher(type) {}
 
 }  // namespace strom::server

@@ -49,7 +49,7 @@ struct TabletParts {
 struct Shard {
   // `type`: nothing for a server that plays both roles.
   Shard(async::Runtime& runtime, size_t index, const std::string& internal_listener,
-        std::optional<rpc::ServerType> type, const rpc::ClientSecurity& peer_security = {});
+        std::optional<rpc::ServerType> type, Peers::Config peer_config);
 
   async::EventLoop& loop;
   async::TaskScope scope;  // calls from other shards

@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/logging.h"
+#include "coordinator/feature_gate.h"
 
 namespace strom::server {
 
@@ -69,6 +70,14 @@ Task<std::string> roll(TabletShard& shard, TableBucket bucket) {
   co_return rolled.ok() ? "ok" : "error " + rolled.error().message;
 }
 
+// feature NAME
+Task<Status> use_feature(std::shared_ptr<coordinator::Coordinator> coordinator, std::string name) {
+  if (coordinator == nullptr) co_return make_error(ErrorCode::kNotCoordinatorLeader, "not the coordinator");
+  if (!model::supported_features().contains(name))
+    co_return make_error(ErrorCode::kUnsupportedVersion, "unknown feature '{}'", name);
+  co_return co_await coordinator::require_feature(*coordinator, name);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<TestPort>> TestPort::open(const Services& services, KvSnapshots* snapshots, int port) {
@@ -119,6 +128,11 @@ Task<std::string> TestPort::answer(std::string request) {
   const std::vector<std::string> words = words_of(request);
   const std::string verb = words.empty() ? "" : words[0];
   if (verb == "replicas") co_return co_await count_replicas();
+  if (verb == "feature" && words.size() == 2) {
+    const Status used = co_await services_.home(
+        [name = words[1]](Home& home) { return use_feature(home.coordinator, name); });
+    co_return used.ok() ? "ok" : "error " + used.error().message;
+  }
   const bool known = verb == "replica" || verb == "roll" || verb == "snapshot";
   if (!known || services_.tablet_shards() == 0) co_return "unsupported";
   const auto bucket = bucket_of(words);

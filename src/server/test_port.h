@@ -5,6 +5,7 @@
 //     replicas                          ok online=6 leaders=2
 //     roll TABLE PARTITION BUCKET       ok: the active segment is closed and a new one begun
 //     snapshot TABLE PARTITION BUCKET   ok 7: the id of a new snapshot | ok none: nothing has changed
+//     feature NAME                      ok: the active coordinator has passed the feature gate
 // PARTITION is an id, or - for a table without partitions.
 // Everything else is answered `unsupported`, a failure `error TEXT`. Lives on: the home shard.
 #pragma once

@@ -12,7 +12,7 @@ from server import BINARY, Server, free_port
 
 class ZooKeeper:
     def __init__(self, directory):
-        self.port = free_port()
+        self.directory, self.port = directory, free_port()
         self.address = f"127.0.0.1:{self.port}"
         config = directory / "zoo.cfg"
         config.write_text(
@@ -55,8 +55,11 @@ class ZooKeeper:
     def exists(self, path):
         return self._call(3, path, b"\0") == 0
 
-    def create(self, path):
-        assert self._call(1, path, sized(b"") + world_acl(31) + struct.pack(">i", 0)) == 0
+    def create(self, path, data=b""):
+        assert self._call(1, path, sized(data) + world_acl(31) + struct.pack(">i", 0)) == 0
+
+    def delete(self, path):
+        assert self._call(2, path, struct.pack(">i", -1)) == 0
 
     def make_read_only(self, path):
         assert self._call(7, path, world_acl(1) + struct.pack(">i", -1)) == 0
@@ -76,14 +79,14 @@ class Role(Server):
     def __init__(self, directory, role, options):
         directory.mkdir()
         super().__init__(directory)
-        self.role, self.environment = role, {}
+        self.role, self.environment, self.binary = role, {}, BINARY
         self.with_options({"remote.data.dir": str(directory.parent / "remote"), **options})
 
     def launch(self):
         self.starts += 1
         self.log = self.directory / f"server-{self.starts}.log"
         with open(self.log, "wb") as out:
-            command = [BINARY, self.role, *self.arguments()]
+            command = [self.binary, self.role, *self.arguments()]
             self.process = subprocess.Popen(command, stdout=out, stderr=out, env={**os.environ, **self.environment})
         return self
 

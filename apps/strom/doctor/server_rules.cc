@@ -20,7 +20,7 @@ struct IssueRemedy {
   std::string_view remedy;
 };
 // Full disks and remote storage have rules of their own.
-constexpr std::array<IssueRemedy, 13> kIssueRemedies = {{
+constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"no_coordinator", "Start a coordinator, and check that it reaches ZooKeeper."},
     {"leaderless_buckets",
      "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
@@ -38,6 +38,13 @@ constexpr std::array<IssueRemedy, 13> kIssueRemedies = {{
      "rebalance`."},
     {"server_unreachable",
      "Check that the process runs, and that the coordinator reaches its internal listener."},
+    {"metadata_store_mismatch",
+     "Check zookeeper.address and its DNS name. Servers resume by themselves once the original store is "
+     "back."},
+    {"remote_storage_mismatch",
+     "Mount the cluster's own remote directory again. Uploads and deletions resume by themselves."},
+    {"peer_mismatch", "Check DNS and advertised.listeners. Servers reconnect by themselves."},
+    {"server_refused", "Stop that server, and start the current release of Strom in its place."},
     {"directory_offline", "Repair or replace the disk, then restart the server."},
     {"remote_log_lost",
      "Put the files back, or export the rows that are still readable and run that command. Find out what "
@@ -47,7 +54,7 @@ constexpr std::array<IssueRemedy, 13> kIssueRemedies = {{
      "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},
     {"lake_unverified", "Make the lake reachable, or run `strom lake repair TABLE` for a diagnosis."},
     {"lake_worker_missing", "Start `strom tier`, or set strom.lake.tiering=builtin."},
-}};
+});
 
 bool is_loopback_host(std::string_view host) {
   return host == "localhost" || host == "::1" || host.starts_with("127.");

@@ -63,8 +63,10 @@ Status check_cluster_options(const Arguments& arguments, const Options& options)
 server::OpenMetastore metastore_of(const Arguments& arguments, const Options& options) {
   if (arguments.roles.both()) return metastore::open_embedded;
   return [config = metastore::ZooKeeperConfig::from(options)](async::Runtime& runtime, async::EventLoop& loop,
-                                                              std::string) {
-    return metastore::open_zookeeper(runtime, loop, config);
+                                                              std::string) mutable {
+    auto opening = metastore::open_zookeeper(runtime, loop, config);
+    config.create_root = false;  // A later session that finds no root has reached the wrong store.
+    return opening;
   };
 }
 

@@ -4,6 +4,7 @@
 
 #include "auth/access_control.h"
 #include "server/access/server_tls.h"
+#include "server/cluster/identity.h"
 #include "server/context.h"
 
 namespace strom::server {
@@ -11,6 +12,7 @@ namespace strom::server {
 // A standalone server needs no configured login: it accepts random credentials of its own.
 inline rpc::ClientSecurity own_login(const ServerFacts& facts) {
   rpc::ClientSecurity login = facts.tls->peer_security();
+  login.cluster_id = facts.identity->cluster_id();
   const auth::SecurityConfig& config = facts.access->config();
   if (facts.standalone && config.protocol(config.internal_listener) != auth::Protocol::kPlaintext) {
     login.mechanism = "PLAIN";

@@ -1,6 +1,7 @@
 #include "server/cluster/membership.h"
 
 #include "base/logging.h"
+#include "model/features.h"
 #include "model/node_paths.h"
 
 namespace strom::server {
@@ -61,7 +62,7 @@ Task<Status> Membership::take_place() {
     const auto found = STROM_CO_TRY(co_await store_.get(path_));
     if (!found || is_of_this_directory(*found)) {
       registration_.registered = model::Timestamp(runtime_.clock().wall_ms());
-      const std::string document = registration_.to_json();
+      const std::string document = model::with_supported_features(registration_.to_json());
       std::vector<Operation> writes;
       if (found) writes.push_back(Operation::remove(path_, found->version));
       writes.push_back(Operation::create_ephemeral(path_, Buffer(document.begin(), document.end())));

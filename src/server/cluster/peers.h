@@ -1,16 +1,19 @@
 // Peers: the ways from one loop to the other servers of the cluster, at their internal listeners. Connections
-// are made when they are needed, and anew when a server is back or somewhere else. Lives on: one loop.
+// are made when they are needed, and anew when a server is back or somewhere else. A connection is used only
+// after the server has shown that it is the intended one of this cluster. Lives on: one loop.
 // Upstream counterparts: coordinator/CoordinatorChannelManager, rpc/GatewayClientProxy.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "model/endpoint.h"
 #include "replica/ports.h"
 #include "rpc/peer_channel.h"
+#include "server/cluster/identity.h"
 
 namespace strom::server {
 
@@ -22,23 +25,42 @@ class Peers final : public replica::Peers {
     std::function<std::vector<model::Endpoint>()> coordinator;
   };
 
+  struct Config {
+    Identity& identity;  // outlives the peers; mismatches are reported to it
+    rpc::ClientSecurity security = {};
+    async::Duration connect_timeout = std::chrono::seconds(15);
+  };
+
   // `listener`: internal.listener.name.
   Peers(async::Network& network, async::EventLoop& loop, std::string listener, Directory directory,
-        const rpc::ClientSecurity& security = {});
+        Config config);
 
-  rpc::Channel& tablet_server(model::ServerId server) override;
-  rpc::Channel& coordinator() { return coordinator_; }
+  rpc::Channel& tablet_server(model::ServerId server) override { return peer(server).channel; }
+  rpc::Channel& coordinator() { return peer(std::nullopt).channel; }
   // Ends all connections. No other call afterwards.
-  async::Task<void> close() { return pool_.close(); }
+  async::Task<void> close();
 
  private:
-  std::optional<async::Address> internal(const std::vector<model::Endpoint>& endpoints) const;
+  using Target = std::optional<model::ServerId>;  // nothing for the coordinator
+  // Two servers may be listed at one address for a while, so each has a pool of its own.
+  struct Peer {
+    Peer(Peers& peers, Target target);
+    rpc::ChannelPool pool;
+    rpc::PeerChannel channel;
+  };
 
+  Peer& peer(Target target);
+  std::optional<async::Address> locate(Target target) const;
+  rpc::ChannelPool::Options pool_options(Target target);
+  Status check(Target target, const rpc::PeerIdentity& found);
+
+  async::Network& network_;
+  async::EventLoop& loop_;
   const std::string listener_;
   Directory directory_;
-  rpc::ChannelPool pool_;
-  rpc::PeerChannel coordinator_;
-  std::map<model::ServerId, rpc::PeerChannel> tablet_servers_;
+  const Config config_;
+  std::map<Target, Peer> peers_;
+  bool closed_ = false;
 };
 
 }  // namespace strom::server

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "coordinator/read_nodes.h"
+#include "coordinator/registrations.h"
 #include "model/node_paths.h"
 
 namespace strom::server {
@@ -145,15 +146,7 @@ Task<Result<std::optional<model::CoordinatorAddress>>> read_coordinator(Metastor
 Task<Result<RegisteredServers>> read_servers(Metastore& store) {
   RegisteredServers servers;
   servers.coordinator = STROM_CO_TRY(co_await read_coordinator(store));
-  const std::string parent(node_paths::kTabletServerIds);
-  auto names = STROM_CO_TRY(co_await store.children(parent));
-  for (const std::string& name : names) {
-    const std::string path = parent + "/" + name;
-    const auto id = node_paths::parse_tablet_server(path);
-    auto text = STROM_CO_TRY(co_await read_node(store, path));
-    if (!id || text.empty()) continue;
-    servers.tablet_servers[*id] = STROM_CO_TRY(model::TabletServerRegistration::parse_json(text));
-  }
+  servers.tablet_servers = STROM_CO_TRY(co_await coordinator::read_registrations(store)).admitted;
   co_return servers;
 }
 

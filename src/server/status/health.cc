@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "server/cluster/identity.h"
+
 namespace strom::server {
 
 namespace {
@@ -59,6 +61,19 @@ void add_coordinator_remote_issue(proto::GetClusterStatusResponse& response) {
 
 }  // namespace
 
+void add_identity_issues(const proto::PbServerStatus& status, proto::GetClusterStatusResponse& response) {
+  for (const proto::PbHealthIssue& found : status.identity_issues()) {
+    // Log tiering has then reported the same directory.
+    if (found.code() == identity_issue::kRemoteStorage && status.remote().state() == "unshared") continue;
+    proto::PbHealthIssue& issue = *response.add_issues();
+    issue = found;
+    if (status.is_tablet_server()) issue.set_server_id(status.id());
+    issue.set_message(fmt::format(
+        "{}: {}", status.is_tablet_server() ? fmt::format("tablet server {}", status.id()) : "coordinator",
+        found.message()));
+  }
+}
+
 proto::PbHealthIssue& add_issue(proto::GetClusterStatusResponse& response, Severity severity,
                                 std::string code, std::string message) {
   proto::PbHealthIssue& issue = *response.add_issues();
@@ -86,8 +101,10 @@ void add_server_issues(proto::GetClusterStatusResponse& response) {
     add_remote_issue(server, response);
     add_token_issue(server, response);
     response.mutable_issues()->MergeFrom(server.status().issues());
+    add_identity_issues(server.status(), response);
   }
   add_coordinator_remote_issue(response);
+  add_identity_issues(response.coordinator().status(), response);
 }
 
 void add_lake_issues(const proto::LakeStatusResponse& lake, proto::GetClusterStatusResponse& response) {

@@ -21,4 +21,7 @@ void add_lake_issues(const proto::LakeStatusResponse& lake, proto::GetClusterSta
 // Sorts the issues and sets the colour.
 void conclude_health(proto::GetClusterStatusResponse& response);
 
+// Adds the mismatches that one process reports. add_server_issues() does so for those in the response.
+void add_identity_issues(const proto::PbServerStatus& status, proto::GetClusterStatusResponse& response);
+
 }  // namespace strom::server

@@ -5,6 +5,7 @@
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
 #include "s3/s3_file_system.h"
+#include "server/cluster/identity.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
@@ -73,7 +74,8 @@ std::optional<std::string> option_to_check(std::string_view error) {
 
 // A tiering round also reads the metadata store, whose errors say nothing about remote storage.
 bool is_zookeeper_error(std::string_view error) {
-  return error.contains("the ZooKeeper session has ended") || error.contains("ZooKeeper at ");
+  return error.contains("the ZooKeeper session has ended") || error.contains("ZooKeeper at ") ||
+         error.contains("the metadata store ");
 }
 
 void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals& totals,
@@ -123,6 +125,15 @@ void write_s3_checks(const s3::S3FileSystem& store, proto::PbServerStatus& statu
   if (key) remote.set_config_key(*key);
 }
 
+void write_identity_issues(const Services& services, proto::PbServerStatus& status) {
+  for (const Identity::Issue& found : services.facts().identity->issues(services.loop().now())) {
+    proto::PbHealthIssue& issue = *status.add_identity_issues();
+    issue.set_code(std::string(found.code));
+    issue.set_severity(found.code == identity_issue::kMetadataStore ? "red" : "yellow");
+    issue.set_message(found.message);
+  }
+}
+
 // Blocks briefly.
 proto::PbServerStatus process_status() {
   const async::ProcessUsage usage = async::read_process_usage();
@@ -159,6 +170,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
   status.set_bind_listeners(model::to_string(bound));
   status.set_internal_listener(options.get(option::kInternalListenerName));
   clients_.write_to(status);
+  write_identity_issues(services_, status);
   if (with_config) write_effective_config(options, status);
   co_return status;
 }

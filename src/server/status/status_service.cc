@@ -1,6 +1,7 @@
 #include "server/status/status_service.h"
 
 #include "async/join.h"
+#include "auth/access_control.h"
 #include "server/access/server_tls.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
@@ -70,9 +71,13 @@ StatusService::StatusService(const Services& services, Home& home, const rpc::Di
       home_(home),
       local_(services, home, tablet, is_coordinator),
       own_(dispatcher, {.peer = "this process", .session = {.internal = true}}),
-      pool_(services.runtime().network(), services.loop(),
-            {.channel = {.security = services.facts().tls->peer_security()},
-             .connect_timeout = kServerStatusTimeout}) {}
+      peers_(services.runtime().network(), services.loop(),
+             services.facts().access->config().internal_listener,
+             {.tablet_server = [this](model::ServerId server) { return endpoints_of(server); },
+              .coordinator = [this] { return coordinator_; }},
+             {.identity = *services.facts().identity,
+              .security = services.facts().tls->peer_security(),
+              .connect_timeout = kServerStatusTimeout}) {}
 
 void StatusService::serve(rpc::Dispatcher& dispatcher, Services& services) {
   dispatcher.observe_handshakes([this, &services](const rpc::ConnectionInfo& connection,
@@ -115,32 +120,24 @@ Task<Result<std::vector<model::Endpoint>>> StatusService::locate_coordinator() {
 }
 
 template <ApiKey Key>
-StatusService::Reply<Key> StatusService::call(std::vector<model::Endpoint> endpoints, Request<Key> request,
+StatusService::Reply<Key> StatusService::call(rpc::Channel& channel, Request<Key> request,
                                               async::Duration timeout) {
-  const std::string listener = home_.options->current().get(option::kInternalListenerName);
-  const model::Endpoint* endpoint = model::find_endpoint(endpoints, listener);
-  if (endpoint == nullptr)
-    co_return make_error(ErrorCode::kNetwork, "no address is known for its listener {}", listener);
-  const async::Deadline deadline = async::Deadline::after(services_.loop(), timeout, &stop_);
-  const rpc::SharedChannel channel =
-      STROM_CO_TRY(co_await pool_.get({endpoint->host, endpoint->port}, deadline));
-  co_return co_await rpc::call<Key>(*channel, std::move(request), deadline);
+  return rpc::call<Key>(channel, std::move(request),
+                        async::Deadline::after(services_.loop(), timeout, &stop_));
 }
 
 template <ApiKey Key>
 StatusService::Reply<Key> StatusService::ask_server(model::ServerId server, Request<Key> request) {
-  if (server != services_.facts().server)
-    return call<Key>(endpoints_of(server), std::move(request), kServerStatusTimeout);
-  return rpc::call<Key>(own_, std::move(request),
-                        async::Deadline::after(services_.loop(), kServerStatusTimeout, &stop_));
+  rpc::Channel& channel = server == services_.facts().server ? own_ : peers_.tablet_server(server);
+  return call<Key>(channel, std::move(request), kServerStatusTimeout);
 }
 
 template <ApiKey Key>
 StatusService::Reply<Key> StatusService::forward(Request<Key> request) {
   if (request.forwarded()) co_return no_coordinator();
   request.set_forwarded(true);
-  auto endpoints = STROM_CO_TRY(co_await locate_coordinator());
-  co_return co_await call<Key>(std::move(endpoints), std::move(request), kForwardedStatusTimeout);
+  coordinator_ = STROM_CO_TRY(co_await locate_coordinator());
+  co_return co_await call<Key>(peers_.coordinator(), std::move(request), kForwardedStatusTimeout);
 }
 
 Task<std::vector<proto::GetReplicaStatusResponse>> StatusService::ask_replicas(
@@ -226,6 +223,10 @@ Task<Result<proto::GetClusterStatusResponse>> StatusService::answer(proto::GetCl
     if (forwarded.ok() || request.forwarded() || forwarded.code() == ErrorCode::kUnsupportedVersion)
       co_return forwarded;
     response = view_without_coordinator(forwarded.error());
+    // A tablet server is among the listed servers, unless it has never heard from a coordinator.
+    if (!services_.metadata().servers().contains(services_.facts().server)) {
+      if (const auto own = co_await local_.read(false); own.ok()) add_identity_issues(*own, response);
+    }
   }
   co_await add_server_statuses(response);
   add_server_issues(response);

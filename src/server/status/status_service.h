@@ -3,9 +3,9 @@
 // reported, and never fails a request. Lives on: the home shard. Messages: rpc/proto/status.proto.
 #pragma once
 
-#include "rpc/channel_pool.h"
 #include "rpc/in_process_channel.h"
 #include "rpc/typed.h"
+#include "server/cluster/peers.h"
 #include "server/status/local_status.h"
 
 namespace strom::server {
@@ -21,7 +21,7 @@ class StatusService {
   // Ends all waits for other servers.
   void request_stop() { stop_.request_stop(); }
   // After the last request.
-  async::Task<void> close() { return pool_.close(); }
+  async::Task<void> close() { return peers_.close(); }
 
   async::Task<Result<proto::GetClusterStatusResponse>> answer(proto::GetClusterStatusRequest request);
   async::Task<Result<proto::GetServerStatusResponse>> answer(proto::GetServerStatusRequest request);
@@ -39,7 +39,7 @@ class StatusService {
   std::vector<model::Endpoint> endpoints_of(model::ServerId server) const;
   async::Task<Result<std::vector<model::Endpoint>>> locate_coordinator();
   template <rpc::ApiKey Key>
-  Reply<Key> call(std::vector<model::Endpoint> endpoints, Request<Key> request, async::Duration timeout);
+  Reply<Key> call(rpc::Channel& channel, Request<Key> request, async::Duration timeout);
   template <rpc::ApiKey Key>
   Reply<Key> ask_server(model::ServerId server, Request<Key> request);
   template <rpc::ApiKey Key>
@@ -56,7 +56,8 @@ class StatusService {
   Home& home_;
   LocalStatus local_;
   rpc::InProcessChannel own_;
-  rpc::ChannelPool pool_;
+  std::vector<model::Endpoint> coordinator_;  // where the last forwarded request went
+  Peers peers_;
   async::StopSource stop_;
 };
 

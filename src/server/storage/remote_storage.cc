@@ -1,5 +1,6 @@
 #include "server/storage/remote_storage.h"
 
+#include "server/storage/verified_remote.h"
 #include <algorithm>
 
 #include "base/contains.h"
@@ -78,7 +79,8 @@ Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const O
 }
 
 s3::S3FileSystem* s3_store(const Services& services) {
-  return dynamic_cast<s3::S3FileSystem*>(services.facts().remote);
+  const auto* verified = dynamic_cast<const VerifiedRemote*>(services.facts().remote);
+  return verified == nullptr ? nullptr : dynamic_cast<s3::S3FileSystem*>(&verified->inner());
 }
 
 Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,

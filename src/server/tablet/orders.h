@@ -14,7 +14,7 @@ namespace strom::server {
 using BucketErrorMap = std::map<model::TableBucket, Error>;
 
 // kInvalidCoordinator: the order is of a coordinator that was replaced, or meant for the process before this
-// one. Its leadership ended with it (INV-4).
+// one. Its leadership ended with it (INV-4). rpc::reached_wrong_process() relies on the text of the latter.
 template <class Request>
 async::Task<Status> check_order(const Services& services, const Request& request) {
   const model::Incarnation own = services.facts().life.incarnation;

@@ -1,0 +1,37 @@
+#include "model/features.h"
+
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "model/json.h"
+
+namespace strom::model {
+
+const Features& supported_features() {
+  static const Features features{std::string(feature::kPeerIdentity)};
+  return features;
+}
+
+std::string FeatureList::added_to(std::string_view registration) const {
+  Json json = parse_json_object(registration, ErrorCode::kUnknownServerError).value();
+  if (names) json[kOwnMember]["features"] = json_of(std::vector<std::string>(names->begin(), names->end()));
+  return dump_json(json);
+}
+
+Result<FeatureList> FeatureList::parse_json(std::string_view registration) {
+  constexpr ErrorCode kMalformed = ErrorCode::kUnknownServerError;
+  const Json json = STROM_TRY(parse_json_object(registration, kMalformed));
+  const Json* own = JsonObject(json, kMalformed, "server node").find(kOwnMember);
+  if (own == nullptr) return FeatureList();
+  const JsonObject object(*own, kMalformed, "server node");
+  STROM_TRY(object.check());
+  const std::vector<std::string> listed = STROM_TRY(object.texts_or_none("features"));
+  return FeatureList{Features(listed.begin(), listed.end())};
+}
+
+std::string with_supported_features(std::string_view registration) {
+  return FeatureList{supported_features()}.added_to(registration);
+}
+
+}  // namespace strom::model

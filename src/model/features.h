@@ -1,0 +1,47 @@
+// Gated features: what all servers of a cluster must support before it is first used. Each process lists its
+// features in its registration, and the used ones are the children of /strom/features. Pure; any thread.
+// The gate is coordinator/feature_gate.h. Format: docs/formats/features.md.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace strom::model {
+
+// To add a feature, name it here and in supported_features(). A name is stored, so it never changes.
+namespace feature {
+// Servers accept no peer that does not identify itself. Using any other feature has this effect too.
+inline constexpr std::string_view kPeerIdentity = "peer-identity";
+}  // namespace feature
+
+inline constexpr std::string_view kFeaturesNode = "/strom/features";
+
+using Features = std::set<std::string, std::less<>>;
+
+// The features of this build.
+const Features& supported_features();
+
+// The features in the registration of a tablet server or coordinator.
+struct FeatureList {
+  // Nothing if the registration has no `strom` member. Empty for a Strom release that predates the gate.
+  std::optional<Features> names;
+
+  // Returns `registration`, which must be a JSON object, with this list.
+  std::string added_to(std::string_view registration) const;
+  std::string to_json() const { return added_to("{}"); }
+  // kUnknownServerError.
+  static Result<FeatureList> parse_json(std::string_view registration);
+
+  bool lists(std::string_view feature) const { return names && names->contains(feature); }
+  friend bool operator==(const FeatureList&, const FeatureList&) = default;
+};
+
+// Returns `registration` with the features of this build.
+std::string with_supported_features(std::string_view registration);
+
+}  // namespace strom::model

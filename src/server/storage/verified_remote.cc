@@ -1,0 +1,181 @@
+#include "server/storage/verified_remote.h"
+
+#include <set>
+
+#include "base/remote_dirs.h"
+#include "model/cluster_marker.h"
+
+namespace strom::server {
+
+using async::Deadline;
+using async::EventLoop;
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kMatchingRootInterval = std::chrono::seconds(10);
+constexpr async::Duration kMismatchedRootInterval = std::chrono::seconds(1);
+constexpr async::Duration kRootInspectionTimeout = std::chrono::seconds(30);
+
+bool is_below_root(std::string_view path, std::string_view root) {
+  return path.starts_with(root) && (path.size() == root.size() || path[root.size()] == '/');
+}
+
+}  // namespace
+
+VerifiedRemote::VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& identity)
+    : inner_(std::move(inner)), identity_(identity) {
+  roots_[inner_->root()].configured = true;
+}
+
+void VerifiedRemote::configure(const Options& options) {
+  std::set<std::string> configured{inner_->root()};
+  if (const auto listed = remote_dirs(options); listed.ok()) {
+    for (const RemoteDir& directory : *listed) {
+      if (auto resolved = inner_->resolve_root(directory.path); resolved.ok()) configured.insert(*resolved);
+    }
+  }
+  const std::scoped_lock lock(mutex_);
+  for (const std::string& path : configured) roots_.try_emplace(path);
+  for (auto& [path, state] : roots_) {
+    state.configured = configured.contains(path);
+    if (!state.configured) identity_.resolve(identity_issue::kRemoteStorage, path);
+  }
+}
+
+Task<Status> VerifiedRemote::refresh(metastore::Metastore& store, async::TaskScope& scope) {
+  const std::string parent(model::ClusterMarker::kRemoteRootsNode);
+  const auto names = STROM_CO_TRY(co_await store.children(parent));
+  for (const std::string& name : names) {
+    const auto node = STROM_CO_TRY(co_await store.get(fmt::format("{}/{}", parent, name)));
+    if (!node || node->data.empty()) continue;
+    const std::scoped_lock lock(mutex_);
+    roots_.try_emplace(std::string(as_text(node->data)));
+  }
+  co_await inspect_configured(scope);
+  co_return Status();
+}
+
+Task<void> VerifiedRemote::keep_checking(async::TaskScope& scope) {
+  bool mismatched = false;
+  while (co_await async::sleep_for(scope.loop(), mismatched ? kMismatchedRootInterval : kMatchingRootInterval,
+                                   &scope.stop_source()) == async::WaitResult::kTimeout) {
+    mismatched = co_await inspect_configured(scope);
+  }
+}
+
+Task<bool> VerifiedRemote::inspect_configured(async::TaskScope& scope) {
+  std::vector<std::string> configured;
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [path, state] : roots_) {
+      if (state.configured) configured.push_back(path);
+    }
+  }
+  bool mismatched = false;
+  for (const std::string& path : configured) {
+    // Log tiering reports a store that cannot be read.
+    const auto finding = co_await inspect(scope.loop(), path, scope.deadline_after(kRootInspectionTimeout));
+    mismatched |= finding.ok() && finding->has_value();
+  }
+  co_return mismatched;
+}
+
+// Stored paths may spell a root differently, as Fluss's do. The innermost root counts.
+std::optional<std::string> VerifiedRemote::root_of(const std::string& path) const {
+  if (path.ends_with(model::ClusterMarker::kFile)) return std::nullopt;
+  const Result<std::string> resolved = inner_->resolve_root(path);
+  std::optional<std::string> found;
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [candidate, state] : roots_) {
+    if (is_below_root(path, candidate) || (resolved.ok() && is_below_root(*resolved, candidate)))
+      found = candidate;
+  }
+  return found;
+}
+
+Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect(EventLoop& loop, std::string root,
+                                                              Deadline deadline) {
+  const std::string path = async::join_path(root, model::ClusterMarker::kFile);
+  bool was_marked = false;  // It is taken before the read, during which the marker may be created.
+  {
+    const std::scoped_lock lock(mutex_);
+    was_marked = roots_.at(root).marked;
+  }
+  const auto content = STROM_CO_TRY(co_await inner_->read(loop, path, deadline));
+  const std::scoped_lock lock(mutex_);
+  Root& state = roots_.at(root);
+  Finding finding;
+  if (content) {
+    // A corrupt marker identifies no cluster, and a tablet server rewrites it.
+    const auto marker = model::ClusterMarker::parse_json(as_text(*content));
+    state.marked |= marker.ok() && marker->id == identity_.cluster_id();
+    if (marker.ok() && marker->id != identity_.cluster_id()) {
+      finding = Mismatch{true, fmt::format("the remote directory {} belongs to cluster {:.64}, expected "
+                                           "cluster {}; bring back the original directory",
+                                           root, marker->id, identity_.cluster_id())};
+    }
+  } else if (was_marked && state.configured) {
+    finding = Mismatch{false, fmt::format("the cluster marker {} is missing: mount the remote directory. If "
+                                          "its contents are lost permanently, copy {} there from a data "
+                                          "directory",
+                                          path, model::ClusterMarker::kFile)};
+  }
+  if (finding && state.configured) {
+    identity_.report({identity_issue::kRemoteStorage, root, finding->message}, loop.now());
+  } else {
+    identity_.resolve(identity_issue::kRemoteStorage, root);
+  }
+  co_return finding;
+}
+
+Task<Status> VerifiedRemote::check_change(EventLoop& loop, std::string path, Deadline deadline) {
+  const std::optional<std::string> found = root_of(path);
+  if (!found) co_return Status();
+  const Finding finding = STROM_CO_TRY(co_await inspect(loop, *found, deadline));
+  co_return finding ? Status(Error{ErrorCode::kStorage, finding->message}) : Status();
+}
+
+// Manifests and other documents are written last, and then committed to the metadata store. The second check
+// keeps that commit from naming files in a root that was replaced during the write.
+Task<Status> VerifiedRemote::write(EventLoop& loop, std::string path, Buffer content, Deadline deadline) {
+  STROM_CO_TRY(co_await check_change(loop, path, deadline));
+  STROM_CO_TRY(co_await inner_->write(loop, path, std::move(content), deadline));
+  co_return co_await check_change(loop, path, deadline);
+}
+
+Task<Result<bool>> VerifiedRemote::create(EventLoop& loop, std::string path, Buffer content,
+                                          Deadline deadline) {
+  STROM_CO_TRY(co_await check_change(loop, path, deadline));
+  const bool created = STROM_CO_TRY(co_await inner_->create(loop, path, std::move(content), deadline));
+  STROM_CO_TRY(co_await check_change(loop, path, deadline));
+  co_return created;
+}
+
+Task<Result<fs::Content>> VerifiedRemote::upload(EventLoop& loop, fs::Copy copy, Deadline deadline) {
+  STROM_CO_TRY(co_await check_change(loop, copy.to, deadline));
+  co_return co_await inner_->upload(loop, std::move(copy), deadline);
+}
+
+Task<Status> VerifiedRemote::remove(EventLoop& loop, std::string path, Deadline deadline) {
+  STROM_CO_TRY(co_await check_change(loop, path, deadline));
+  co_return co_await inner_->remove(loop, std::move(path), deadline);
+}
+
+Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, Deadline deadline) {
+  STROM_CO_TRY(co_await check_change(loop, directory, deadline));
+  co_return co_await inner_->remove_all(loop, std::move(directory), deadline);
+}
+
+// The error is transient so that callers wait for the right root, and do not take their file for corrupt.
+Task<Result<std::optional<Buffer>>> VerifiedRemote::read(EventLoop& loop, std::string path,
+                                                         Deadline deadline) {
+  auto content = STROM_CO_TRY(co_await inner_->read(loop, path, deadline));
+  const std::optional<std::string> found = root_of(path);
+  if (!found) co_return content;
+  const Finding finding = STROM_CO_TRY(co_await inspect(loop, *found, deadline));
+  if (finding && finding->foreign) co_return Error{ErrorCode::kRequestTimeOut, finding->message};
+  co_return content;
+}
+
+}  // namespace strom::server

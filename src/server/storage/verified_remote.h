@@ -1,0 +1,105 @@
+// VerifiedRemote: remote storage that reads the cluster marker of a root directory before each change in it.
+// A mount or bucket can be replaced while the server runs, and another cluster's files have the same paths.
+// Any loop, except where noted. Format: docs/formats/cluster-id.md.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "async/scope.h"
+#include "base/options.h"
+#include "fs/file_system.h"
+#include "metastore/metastore.h"
+#include "server/cluster/identity.h"
+
+namespace strom::server {
+
+// A change fails with kStorage if its root has another cluster's marker, or is configured and has lost the
+// marker that this process saw there. read() fails in another cluster's root as it does in an outage. Markers
+// themselves, and paths outside all roots, are not checked.
+class VerifiedRemote final : public fs::FileSystem {
+ public:
+  // `identity` has the cluster ID, and outlives this object.
+  VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& identity);
+
+  // Sets the configured roots: root() and the entries of remote.data.dirs.
+  void configure(const Options& options);
+  // Adds the roots that the cluster has ever marked, and checks the configured ones. On the store's loop.
+  async::Task<Status> refresh(metastore::Metastore& store, async::TaskScope& scope);
+  // Checks the configured roots until `scope` stops, so that health is current without any change.
+  async::Task<void> keep_checking(async::TaskScope& scope);
+
+  // The store without the checks, for what only its own type offers.
+  fs::FileSystem& inner() const { return *inner_; }
+
+  const std::string& root() const override { return inner_->root(); }
+  Result<std::string> resolve_root(const std::string& uri) const override {
+    return inner_->resolve_root(uri);
+  }
+  async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
+                            async::Deadline deadline) override;
+  async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
+                                   async::Deadline deadline) override;
+  async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,
+                                          async::Deadline deadline) override;
+  async::Task<Status> remove(async::EventLoop& loop, std::string path, async::Deadline deadline) override;
+  async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
+                                 async::Deadline deadline) override;
+  async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
+                                                  async::Deadline deadline) override;
+
+  // Data files have random names or checksums, which come from documents that read() has returned.
+  async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
+                                            async::Deadline deadline) override {
+    return inner_->download(loop, std::move(copy), deadline);
+  }
+  async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                         uint64_t length, async::Deadline deadline) override {
+    return inner_->read_range(loop, std::move(path), offset, length, deadline);
+  }
+  async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
+                                                       async::Deadline deadline) override {
+    return inner_->list(loop, std::move(directory), deadline);
+  }
+  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
+    return inner_->free_bytes(loop, std::move(directory));
+  }
+  async::Task<Status> verify(async::EventLoop& loop) override { return inner_->verify(loop); }
+  async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
+                                                    std::vector<std::string> directories) override {
+    return inner_->access_token(loop, std::move(directories));
+  }
+  bool can_scope(const fs::TokenScope& scope) const override { return inner_->can_scope(scope); }
+  async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope) override {
+    return inner_->scoped_token(loop, std::move(scope));
+  }
+  void shutdown() override { inner_->shutdown(); }
+
+ private:
+  struct Root {
+    bool configured = false;
+    bool marked = false;  // this process has seen the cluster's marker there
+  };
+  struct Mismatch {
+    bool foreign = false;  // otherwise the marker has disappeared
+    std::string message;
+  };
+  using Finding = std::optional<Mismatch>;
+
+  std::optional<std::string> root_of(const std::string& path) const;
+  async::Task<Result<Finding>> inspect(async::EventLoop& loop, std::string root, async::Deadline deadline);
+  async::Task<Status> check_change(async::EventLoop& loop, std::string path, async::Deadline deadline);
+  // Returns whether a configured root has a mismatch.
+  async::Task<bool> inspect_configured(async::TaskScope& scope);
+
+  const std::unique_ptr<fs::FileSystem> inner_;
+  Identity& identity_;
+  mutable std::mutex mutex_;
+  std::map<std::string, Root> roots_;
+};
+
+}  // namespace strom::server
