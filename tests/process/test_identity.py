@@ -190,6 +190,7 @@ def test_replaced_remote_directory_is_left_alone(make_server, tmp_path, replacem
     server.wait_for(lambda: "failed to delete remote files" in server.text(), "does not refuse the deletion")
     await_issue(server, "remote_storage_mismatch", cluster_id(own) if replacement == "foreign" else "is missing")
     assert files(own) == before
+    assert replacement != "foreign" or "corrupt" not in server.text()
 
     own.rename(other)
     away.rename(own)

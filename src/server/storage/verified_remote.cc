@@ -168,14 +168,26 @@ Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, 
 }
 
 // The error is transient so that callers wait for the right root, and do not take their file for corrupt.
+Task<Status> VerifiedRemote::check_read(EventLoop& loop, std::string path, Deadline deadline) {
+  const std::optional<std::string> found = root_of(path);
+  if (!found) co_return Status();
+  const Finding finding = STROM_CO_TRY(co_await inspect(loop, *found, deadline));
+  if (finding && finding->foreign) co_return Error{ErrorCode::kRequestTimeOut, finding->message};
+  co_return Status();
+}
+
 Task<Result<std::optional<Buffer>>> VerifiedRemote::read(EventLoop& loop, std::string path,
                                                          Deadline deadline) {
   auto content = STROM_CO_TRY(co_await inner_->read(loop, path, deadline));
-  const std::optional<std::string> found = root_of(path);
-  if (!found) co_return content;
-  const Finding finding = STROM_CO_TRY(co_await inspect(loop, *found, deadline));
-  if (finding && finding->foreign) co_return Error{ErrorCode::kRequestTimeOut, finding->message};
+  STROM_CO_TRY(co_await check_read(loop, path, deadline));
   co_return content;
+}
+
+Task<Result<std::vector<fs::FileEntry>>> VerifiedRemote::list(EventLoop& loop, std::string directory,
+                                                              Deadline deadline) {
+  auto entries = STROM_CO_TRY(co_await inner_->list(loop, directory, deadline));
+  STROM_CO_TRY(co_await check_read(loop, directory, deadline));
+  co_return entries;
 }
 
 }  // namespace strom::server

@@ -19,8 +19,8 @@
 namespace strom::server {
 
 // A change fails with kStorage if its root has another cluster's marker, or is configured and has lost the
-// marker that this process saw there. read() fails in another cluster's root as it does in an outage. Markers
-// themselves, and paths outside all roots, are not checked.
+// marker that this process saw there. read() and list() fail in another cluster's root as in an outage.
+// Markers themselves, and paths outside all roots, are not checked.
 class VerifiedRemote final : public fs::FileSystem {
  public:
   // `identity` has the cluster ID, and outlives this object.
@@ -51,6 +51,8 @@ class VerifiedRemote final : public fs::FileSystem {
                                  async::Deadline deadline) override;
   async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
                                                   async::Deadline deadline) override;
+  async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
+                                                       async::Deadline deadline) override;
 
   // Data files have random names or checksums, which come from documents that read() has returned.
   async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
@@ -60,10 +62,6 @@ class VerifiedRemote final : public fs::FileSystem {
   async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
                                          uint64_t length, async::Deadline deadline) override {
     return inner_->read_range(loop, std::move(path), offset, length, deadline);
-  }
-  async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
-                                                       async::Deadline deadline) override {
-    return inner_->list(loop, std::move(directory), deadline);
   }
   async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
     return inner_->free_bytes(loop, std::move(directory));
@@ -93,6 +91,7 @@ class VerifiedRemote final : public fs::FileSystem {
   std::optional<std::string> root_of(const std::string& path) const;
   async::Task<Result<Finding>> inspect(async::EventLoop& loop, std::string root, async::Deadline deadline);
   async::Task<Status> check_change(async::EventLoop& loop, std::string path, async::Deadline deadline);
+  async::Task<Status> check_read(async::EventLoop& loop, std::string path, async::Deadline deadline);
   // Returns whether a configured root has a mismatch.
   async::Task<bool> inspect_configured(async::TaskScope& scope);
 
