@@ -26,6 +26,8 @@ constexpr ErrorCode kConfig = ErrorCode::kInvalidConfig;
 constexpr int64_t kMostReservedIds =
     1'000'000'000'000;  // at once: millions of reservations fit into a BIGINT
 
+constexpr model::Timestamp kSampleTime(1'893'456'000'000);  // 2030-01-01T00:00Z, the start of every time unit
+
 // Columns that readers add to the rows of a table.
 constexpr auto kSystemColumns = std::to_array<std::string_view>(
     {"__offset", "__timestamp", "__bucket", "_change_type", "_log_offset", "_commit_timestamp"});
@@ -112,6 +114,57 @@ Status check_date_key(const AutoPartitionOptions& options, const TableDescriptor
                       model::kAutoPartitionTimeFormatKey, key, options.format());
   }
   return {};
+}
+
+// Whether a column of this type can hold a value that gives the partition value `text`.
+bool can_hold_time(const model::DataType& type, const std::string& text) {
+  const bool digits = text.find_first_not_of("0123456789") == std::string::npos;
+  const bool number = digits && !text.starts_with('0');
+  const bool hex = text.size() % 2 == 0 && text.find_first_not_of("0123456789abcdef") == std::string::npos;
+  const auto fits = [&](int64_t most) {
+    const std::string limit = std::to_string(most);
+    return number && std::pair(text.size(), text) <= std::pair(limit.size(), limit);
+  };
+  switch (type.root) {
+    case TypeRoot::kString:
+    case TypeRoot::kDate:  // check_date_key() has its rules
+      return true;
+    case TypeRoot::kChar:
+      return std::ssize(text) <= type.length;
+    case TypeRoot::kSmallInt:
+      return fits(INT16_MAX);
+    case TypeRoot::kInteger:
+      return fits(INT32_MAX);
+    case TypeRoot::kBigInt:
+      return fits(INT64_MAX);
+    case TypeRoot::kBytes:
+      return hex;
+    case TypeRoot::kBinary:
+      return hex && std::ssize(text) / 2 == type.length;
+    case TypeRoot::kTimestamp:
+    case TypeRoot::kTimestampLtz:
+      return text == model::partition_value_of_timestamp(kSampleTime.value, 0);
+    default:
+      return false;
+  }
+}
+
+// The coordinator creates only partitions in the time format, so rows must be able to name one.
+Status check_time_key(const AutoPartitionOptions& options, const TableDescriptor& table) {
+  const std::string& key = options.time_key(table.partition_keys);
+  if (!model::contains(table.partition_keys, key)) {
+    if (!options.enabled) return {};
+    return make_error(kTable, "'{}' names '{}', which is not a partition key; valid values: {}",
+                      model::kAutoPartitionKeyKey, key, model::print_names(table.partition_keys));
+  }
+  const model::DataType& type = table.schema.find(key)->type;
+  const std::string sample = model::auto_partition_value(options, model::TimeZone(), kSampleTime, 0);
+  if (can_hold_time(type, sample)) return {};
+  return make_error(kTable,
+                    "partition key '{}' of type {} cannot hold values in the time format '{}', such as {}; "
+                    "partition by a STRING or DATE column, or set neither '{}' nor '{}'",
+                    key, type, options.format(), sample, model::kAutoPartitionEnabledKey,
+                    model::kAutoPartitionTimeFormatKey);
 }
 
 }  // namespace
@@ -236,8 +289,9 @@ Status check_partitioning(const TableOptions& options, const TableDescriptor& ta
       return make_error(kTable, "'{}': {}", model::kAutoPartitionTimeFormatKey, format.error().message);
     }
   }
-  if (!automatic.enabled) return {};
+  if (!automatic.enabled) return automatic.time_format ? check_time_key(automatic, table) : Status();
   if (table.partition_keys.size() > 1) STROM_TRY(check_several_keys(automatic, table.partition_keys));
+  STROM_TRY(check_time_key(automatic, table));
   STROM_TRY(check_date_key(automatic, table));
   Result<model::TimeZone> zone = automatic.zone();
   if (!zone.ok())

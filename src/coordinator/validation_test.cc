@@ -238,6 +238,29 @@ TEST(ValidateTable, Partitioning) {
   EXPECT_EQ(create({.properties = dated, .partition_keys = {"day"}}), ErrorCode::kNone);
 }
 
+// Rows could not name any partition that the coordinator agrees to create.
+TEST(ValidateTable, ThePartitionKeyMustHoldTheTimeFormat) {
+  const auto check = [](const DataType& type, const std::string& key, const std::string& value) {
+    TableDescriptor table{
+        .schema = SchemaBuilder().column("a", DataType::integer()).column("t", type).build().value()};
+    table.partition_keys = {"t"};
+    table.properties.set("table.auto-partition.enabled", "true");
+    table.properties.set("table.auto-partition." + key, value);
+    return validate_table(apply_system_defaults(table, {1, 1}).value(), {.max_buckets = 1}).code();
+  };
+  for (const DataType& type :
+       {DataType::string(), DataType::integer(), DataType::big_int(), DataType::character(10)})
+    EXPECT_EQ(check(type, "time-unit", "HOUR"), ErrorCode::kNone);
+  for (const DataType& type :
+       {DataType::timestamp(3), DataType::timestamp_ltz(3), DataType::time(0), DataType::boolean(),
+        DataType::float64(), DataType::small_int(), DataType::character(7)})
+    EXPECT_EQ(check(type, "time-unit", "DAY"), ErrorCode::kInvalidTable);
+  EXPECT_EQ(check(DataType::small_int(), "time-unit", "YEAR"), ErrorCode::kNone);
+  EXPECT_EQ(check(DataType::integer(), "time-format", "yyyy-MM-dd"), ErrorCode::kInvalidTable);
+  EXPECT_EQ(check(DataType::timestamp(3), "time-format", "yyyy-MM-dd-00-00-00_"), ErrorCode::kNone);
+  EXPECT_EQ(check(DataType::string(), "key", "a"), ErrorCode::kInvalidTable);
+}
+
 // Names that readers use for the columns they add, and aggregation functions, are refused.
 TEST(ValidateTable, Columns) {
   for (const char* name :
