@@ -171,7 +171,7 @@ ScanParts::ScanParts(const Source& source, ScanRequest request, std::vector<mode
     : source_(source),
       request_(std::move(request)),
       read_(std::move(read)),
-      reader_(source.connection, request_.table, read_),
+      reader_(source.connection, request_.table, read_, source.timeout),
       schema_(std::move(schema)),
       cancelled_(cancelled) {}
 
@@ -232,8 +232,9 @@ Result<BatchStream> ScanParts::read_changes(const tier::SourceBucket& bucket, Of
   const std::string& key = table.partition_keys.front();
   std::vector<model::Column> columns = read_;
   if (std::ranges::count(columns, key, &model::Column::name) == 0) columns.push_back(*table.schema.find(key));
-  BatchStream changes = STROM_TRY(
-      tier::TableReader(source_.connection, table, std::move(columns)).read_log(bucket, from, bucket.end));
+  BatchStream changes =
+      STROM_TRY(tier::TableReader(source_.connection, table, std::move(columns), source_.timeout)
+                    .read_log(bucket, from, bucket.end));
   const std::string* wanted = request_.partitions.find(key);
   if (wanted == nullptr) return changes;
   return transformed(std::move(changes), [&table, wanted](const Batch& batch) -> Result<Batch> {

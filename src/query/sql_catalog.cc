@@ -76,7 +76,7 @@ Result<std::optional<TableInfo>> SqlCatalog::find(const TablePath& path) {
 
 Result<std::optional<int64_t>> SqlCatalog::estimate_rows(const TableInfo& table) {
   if (const std::lock_guard lock(mutex_); tables_.size() < 2) return std::optional<int64_t>();
-  const tier::TableReader reader(source_.connection, table, table.schema.columns());
+  const tier::TableReader reader(source_.connection, table, table.schema.columns(), source_.timeout);
   const auto buckets = reader.buckets();
   if (!buckets.ok()) return std::optional<int64_t>();  // the scan reports it, unless it prunes that partition
   int64_t records = 0;

@@ -1,5 +1,6 @@
 #include "tier/table_reader.h"
 
+#include <algorithm>
 #include <deque>
 
 #include <arrow/record_batch.h>
@@ -37,9 +38,10 @@ std::vector<std::string> names_of(const std::vector<model::Column>& columns) {
 // Empty for a partition that was dropped since it was listed.
 Task<Result<std::vector<SourceBucket>>> buckets_of(client::Connection& connection, model::TableId table,
                                                    model::PhysicalTablePath path,
-                                                   std::optional<model::PartitionId> partition) {
+                                                   std::optional<model::PartitionId> partition,
+                                                   async::Duration patience) {
   client::Admin admin(connection);
-  const Deadline deadline = Deadline::after(connection.loop(), kPatience);
+  const Deadline deadline = Deadline::after(connection.loop(), patience);
   std::vector<SourceBucket> buckets;
   const auto starts = co_await admin.offsets(path, client::Position::earliest(), deadline);
   const auto ends = starts.ok() ? co_await admin.offsets(path, client::Position::latest(), deadline) : starts;
@@ -118,23 +120,24 @@ columnar::BatchStream stream_of(std::unique_ptr<ScannerHandle<Scanner, Rows>> sc
 }  // namespace
 
 TableReader::TableReader(client::Connection& connection, model::TableInfo table,
-                         std::vector<model::Column> columns)
+                         std::vector<model::Column> columns, std::optional<Millis> timeout)
     : connection_(connection),
       table_(std::move(table)),
       columns_(std::move(columns)),
-      schema_(columnar::change_schema(columns_)) {}
+      schema_(columnar::change_schema(columns_)),
+      patience_(timeout ? std::min<async::Duration>(*timeout, kPatience) : kPatience) {}
 
 Result<std::vector<SourceBucket>> TableReader::buckets(
     const std::function<bool(const std::string&)>& wanted) const {
   async::EventLoop& loop = connection_.loop();
   if (!table_.is_partitioned()) {
     return async::run_blocking(loop, [&] {
-      return buckets_of(connection_, table_.table_id, {table_.path, std::nullopt}, std::nullopt);
+      return buckets_of(connection_, table_.table_id, {table_.path, std::nullopt}, std::nullopt, patience_);
     });
   }
   client::Admin admin(connection_);
   auto partitions = STROM_TRY(async::run_blocking(
-      loop, [&] { return admin.list_all_partitions(table_.path, Deadline::after(loop, kPatience)); }));
+      loop, [&] { return admin.list_all_partitions(table_.path, Deadline::after(loop, patience_)); }));
   if (wanted)
     std::erase_if(partitions,
                   [&](const client::PartitionInfo& info) { return !wanted(info.partition.name()); });
@@ -146,19 +149,20 @@ Result<std::vector<SourceBucket>> TableReader::buckets(
     // In this order, no partition is listed for which the historical one has rows.
     all = STROM_TRY(async::run_blocking(loop, [&] {
       return buckets_of(connection_, table_.table_id, {table_.path, historical->partition.name()},
-                        historical->id);
+                        historical->id, patience_);
     }));
     partitions = STROM_TRY(async::run_blocking(
-        loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, kPatience)); }));
+        loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, patience_)); }));
     std::erase_if(partitions, [&](const client::PartitionInfo& info) {
       return wanted && !wanted(info.partition.name());
     });
   }
   auto lists = async::run_blocking(loop, [&] {
-    return async::for_each(
-        loop, std::move(partitions), kPartitionsAtOnce, [this](const client::PartitionInfo& info) {
-          return buckets_of(connection_, table_.table_id, {table_.path, info.partition.name()}, info.id);
-        });
+    return async::for_each(loop, std::move(partitions), kPartitionsAtOnce,
+                           [this](const client::PartitionInfo& info) {
+                             return buckets_of(connection_, table_.table_id,
+                                               {table_.path, info.partition.name()}, info.id, patience_);
+                           });
   });
   for (auto& list : lists) std::ranges::move(STROM_TRY(std::move(list)), std::back_inserter(all));
   return all;
@@ -172,12 +176,12 @@ Result<columnar::BatchStream> TableReader::read_log(const SourceBucket& bucket, 
                               .follow = !to.has_value(),
                               .request_bytes = 2 * kFetchBytes,
                               .bucket_bytes = kFetchBytes,
-                              .patience = kPatience};
+                              .patience = patience_};
   auto scanner = STROM_TRY(async::run_blocking(loop, [&] {
     return client::LogScanner::open_range(
         connection_, table_, std::move(options),
         {bucket.id, bucket.partition, from, to.value_or(model::Offset(INT64_MAX))},
-        Deadline::after(loop, kPatience));
+        Deadline::after(loop, patience_));
   }));
   return stream_of(
       std::make_unique<ScannerHandle<client::LogScanner, client::LogRows>>(loop, std::move(scanner)), {},
@@ -201,14 +205,14 @@ Result<BucketState> TableReader::read_state(const SourceBucket& bucket) const {
                                 .buckets = {bucket.id.bucket},
                                 .page_bytes = kFetchBytes,
                                 .at_once = 1,
-                                .patience = kPatience};
+                                .patience = patience_};
   if (bucket.partition) {
     options.partitions =
         STROM_TRY(model::ResolvedPartition::from_name(table_.partition_keys, *bucket.partition)).spec();
   }
   auto opened = STROM_TRY(async::run_blocking(loop, [&] {
     return client::KvScanner::open(connection_, table_.path, std::move(options),
-                                   Deadline::after(loop, kPatience));
+                                   Deadline::after(loop, patience_));
   }));
   const client::KvScanner& source = *opened;
   auto scanner = std::make_unique<ScannerHandle<client::KvScanner, client::KvRows>>(loop, std::move(opened));

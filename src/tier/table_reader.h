@@ -39,8 +39,10 @@ struct BucketState {
 class TableReader {
  public:
   // `columns` are columns of `table`, at least one, in the order of the batches; a column that older records
-  // lack is null. The connection outlives the reader and its streams.
-  TableReader(client::Connection& connection, model::TableInfo table, std::vector<model::Column> columns);
+  // lack is null. The connection outlives the reader and its streams. A call waits for an unavailable bucket
+  // for `timeout`, and 30 s at most.
+  TableReader(client::Connection& connection, model::TableInfo table, std::vector<model::Column> columns,
+              std::optional<Millis> timeout = std::nullopt);
 
   const columnar::SchemaPtr& schema() const { return schema_; }
 
@@ -60,6 +62,7 @@ class TableReader {
   model::TableInfo table_;
   std::vector<model::Column> columns_;
   columnar::SchemaPtr schema_;
+  async::Duration patience_;
 };
 
 // kInvalidColumnProjection unless the columns that a client found by name in the newest schema are `wanted`.
