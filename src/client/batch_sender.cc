@@ -3,6 +3,7 @@
 #include "client/admin.h"
 #include "client/batch_sender_target.h"
 #include "client/call.h"
+#include "model/historical.h"
 #include "rpc/proto/log.pb.h"
 
 namespace strom::client {
@@ -109,6 +110,7 @@ Task<Status> BatchSender::room(Deadline deadline) {
 // later was dropped, and its rows with it.
 Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::PhysicalTablePath path,
                                                                   Deadline deadline) {
+  constexpr async::Duration kExpiredPartitionPatience = std::chrono::seconds(2);
   Backoff backoff(connection_.options().retry);
   const bool create = options_.create_partitions && path.partition &&
                       path.partition != model::kHistoricalPartition && !targets_.contains(*path.partition);
@@ -119,8 +121,19 @@ Task<Result<std::shared_ptr<const Placement>>> BatchSender::place(model::Physica
     if (placement.code() == ErrorCode::kPartitionNotExists && create) {
       auto partition =
           STROM_CO_TRY(model::ResolvedPartition::from_name(table_.partition_keys, *path.partition));
-      STROM_CO_TRY(co_await Admin(connection_)
-                       .create_partition(table_.path, partition.spec(), IfExists::kIgnore, deadline));
+      // The coordinator would refuse an expired partition, so its absence must not hold up historical writes.
+      const bool expired =
+          table_.options.lake_historical_partition &&
+          model::is_expired_partition(table_, *path.partition,
+                                      model::Timestamp(connection_.runtime().clock().wall_ms()));
+      const Status created =
+          co_await Admin(connection_)
+              .create_partition(table_.path, partition.spec(), IfExists::kIgnore,
+                                expired
+                                    ? deadline.earlier(connection_.loop().now() + kExpiredPartitionPatience)
+                                    : deadline);
+      if (expired && !created.ok() && may_pass(created.code())) co_return placement;
+      STROM_CO_TRY(Status(created));
     } else if (!may_pass(placement.code())) {
       co_return placement;
     }

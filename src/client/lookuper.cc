@@ -1,6 +1,7 @@
 #include "client/lookuper.h"
 
 #include <algorithm>
+#include <map>
 
 #include "client/admin.h"
 #include "model/historical.h"
@@ -211,18 +212,30 @@ Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSende
 // others.
 Task<Status> Lookuper::ask(const TableKeys* keys, LookupSender* sender, const std::vector<RowValue>* rows,
                            std::shared_ptr<LookupRound> round, Deadline deadline, Routing routing) {
+  std::map<std::string, Error> missing;  // for this call only: the next may find the partition created
+  const auto known_place = [&](const std::string& name) {
+    std::optional<Result<std::shared_ptr<const Placement>>> known;
+    if (const auto absent = missing.find(name); absent != missing.end()) known.emplace(absent->second);
+    if (const auto found = places_.find(name); found != places_.end()) known.emplace(found->second);
+    return known;
+  };
   for (size_t i = 0; i < rows->size(); ++i) {
     if (round->values[i]) continue;
     const RowValue& row = (*rows)[i];
     const std::string partition = STROM_CO_TRY(keys->partition(row));
-    const auto known = places_.find(partition);
-    auto place_found = known != places_.end() ? Result<std::shared_ptr<const Placement>>(known->second)
-                                              : co_await place(partition, deadline);
+    auto known = known_place(partition);
+    auto place_found = known ? *std::move(known) : co_await place(partition, deadline);
+    if (place_found.code() == ErrorCode::kPartitionNotExists)
+      missing.try_emplace(partition, place_found.error());
     std::optional<std::string> original;
     if (place_found.code() == ErrorCode::kPartitionNotExists && sender == &whole_ && routing == nullptr &&
         may_be_in_lake(partition)) {
       original = partition;
-      place_found = co_await place(std::string(model::kHistoricalPartition), deadline);
+      const std::string historical(model::kHistoricalPartition);
+      known = known_place(historical);
+      place_found = known ? *std::move(known) : co_await place(historical, deadline);
+      if (place_found.code() == ErrorCode::kPartitionNotExists)
+        missing.try_emplace(historical, place_found.error());
     }
     if (place_found.code() == ErrorCode::kPartitionNotExists) {
       round->values[i].emplace();

@@ -113,12 +113,17 @@ Task<Result<std::shared_ptr<const Placement>>> Metadata::placement(model::Physic
 }
 
 Task<Status> Metadata::ask(std::optional<model::PhysicalTablePath> path, Deadline deadline) {
-  // A bootstrap server may die after the handshake. Later requests are retried by their callers.
+  // A bootstrap server may die or hang after the handshake. Later requests are retried by their callers.
   size_t attempts = servers_.empty() ? bootstrap_.size() : 1;
   while (true) {
     Channel channel = STROM_CO_TRY(co_await any_server(deadline));
-    Status asked = co_await ask_on(std::move(channel), path, deadline);
-    if (asked.code() != ErrorCode::kNetwork || --attempts == 0) co_return asked;
+    const async::Instant now = asked_.loop().now();
+    const bool shares = attempts > 1 && deadline.at != async::Instant::never();
+    const Deadline own =
+        shares ? deadline.earlier(now + (deadline.at - now) / static_cast<int64_t>(attempts)) : deadline;
+    Status asked = co_await ask_on(std::move(channel), path, own);
+    const bool silent = asked.code() == ErrorCode::kNetwork || asked.code() == ErrorCode::kRequestTimeOut;
+    if (!silent || --attempts == 0) co_return asked;
   }
 }
 
