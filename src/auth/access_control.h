@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string_view>
 
 #include "auth/acl_index.h"
@@ -72,6 +73,9 @@ class AccessControl {
                               const std::function<bool(const Verifier&)>& proves);
   // A login that failed before any password was checked.
   void record_rejected_login(const LoginAttempt& attempt, std::string_view reason);
+  // The IP addresses of the registered servers. From these, and from addresses where a server has logged in,
+  // internal principals are never locked out of the internal listener.
+  void set_server_hosts(std::set<std::string> hosts);
   // Random credentials that only this process accepts, with PLAIN, whatever mechanisms are enabled. They are
   // internal on its internal listener.
   const ClientLogin& process_login() const { return process_login_; }
@@ -103,6 +107,8 @@ class AccessControl {
  private:
   std::string_view users_listener(const Users& users, const LoginAttempt& attempt) const;
   bool is_locked_out(const std::string& host, std::string_view user);
+  bool is_server_host(const std::string& host) const;
+  void add_proven_host(const std::string& host);
   void count_failure(const std::string& host, std::string_view user);
   bool matches_password(std::string_view user, const Verifier& verifier, std::string_view password);
 
@@ -120,6 +126,8 @@ class AccessControl {
   std::shared_ptr<const AclIndex> acls_;
   EventCounts failures_by_user_;  // and host
   EventCounts failures_by_host_;
+  std::set<std::string> server_hosts_;
+  std::set<std::string> proven_hosts_;  // behind NAT, a server's connections come from another address
   std::map<std::string, std::string, std::less<>>
       accepted_;  // by user: a keyed hash of verifier and password
 };

@@ -10,6 +10,7 @@ namespace {
 
 // An address is locked out after so many times the failures that lock out one user.
 constexpr int64_t kHostFailureFactor = 10;
+constexpr size_t kMaxProvenHosts = 4096;
 
 std::string failure_key(const std::string& host, std::string_view user) {
   return fmt::format("{} {}", host, user.substr(0, kMaxUserNameBytes + 1));
@@ -34,7 +35,7 @@ Result<Session> AccessControl::log_in_with(const LoginAttempt& attempt, Hash has
   // listener by guessing its password on another one.
   const bool server = is_internal(attempt.listener, {.principal_name = std::string(attempt.user)});
   const std::string source = server ? host + " internal" : host;
-  if (is_locked_out(source, attempt.user)) {
+  if (!(server && is_server_host(host)) && is_locked_out(source, attempt.user)) {
     metrics_.locked_out_logins.add();
     record_rejected_login(attempt, "locked out");
     const std::scoped_lock lock(mutex_);
@@ -55,8 +56,25 @@ Result<Session> AccessControl::log_in_with(const LoginAttempt& attempt, Hash has
     return make_error(ErrorCode::kAuthenticate, "authentication failed: invalid user name or password");
   }
   metrics_.logins.add();
+  if (server) add_proven_host(host);
   return Session{
       .principal_name = std::string(attempt.user), .host = std::move(host), .account = account->id};
+}
+
+void AccessControl::set_server_hosts(std::set<std::string> hosts) {
+  const std::scoped_lock lock(mutex_);
+  server_hosts_ = std::move(hosts);
+}
+
+bool AccessControl::is_server_host(const std::string& host) const {
+  const std::scoped_lock lock(mutex_);
+  return server_hosts_.contains(host) || proven_hosts_.contains(host);
+}
+
+void AccessControl::add_proven_host(const std::string& host) {
+  const std::scoped_lock lock(mutex_);
+  if (proven_hosts_.size() >= kMaxProvenHosts) proven_hosts_.clear();
+  proven_hosts_.insert(host);
 }
 
 // The listener whose users apply to the attempt.

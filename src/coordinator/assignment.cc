@@ -47,16 +47,40 @@ std::vector<ServerId> follow(const std::vector<ServerId>& order, size_t first, s
   return replicas;
 }
 
+// Servers that were part of the cluster and are expected back, those with the most replicas first.
+std::vector<ServerId> absent_servers(const State& state) {
+  std::map<ServerId, int64_t> replicas;
+  state.each_bucket([&](const BucketPlace& place, const TableBucket&) {
+    for (const ServerId server : place.bucket->replicas) ++replicas[server];
+  });
+  std::vector<ServerId> absent;
+  for (const auto& [server, incarnation] : state.known_servers.incarnations) {
+    const auto tag = state.server_tags.tags.find(server);
+    const bool removed =
+        tag != state.server_tags.tags.end() && tag->second == model::ServerTag::kPermanentOffline;
+    if (!removed && !state.servers.contains(server)) absent.push_back(server);
+  }
+  std::ranges::sort(absent, {}, [&](ServerId server) { return std::pair(-replicas[server], server); });
+  return absent;
+}
+
 }  // namespace
 
-Servers servers_for_replicas(const State& state, int32_t wanted) {
+Servers servers_for_replicas(const State& state, int32_t wanted, size_t min_in_sync) {
   Servers servers = state.servers;
   for (const auto& [server, tag] : state.server_tags.tags) {
     if (tag == model::ServerTag::kPermanentOffline) servers.erase(server);
   }
   Servers reachable = servers;
   for (const ServerId server : state.crashed) reachable.erase(server);
-  return std::ssize(reachable) >= wanted ? reachable : servers;
+  if (std::ssize(reachable) >= wanted) return reachable;
+  if (std::ssize(servers) >= wanted || reachable.size() < std::max<size_t>(min_in_sync, 1)) return servers;
+  // Their racks do not matter: every bucket gets all of these servers.
+  Servers padded = servers;
+  for (const ServerId server : absent_servers(state)) {
+    if (std::ssize(padded) < wanted) padded.try_emplace(server);
+  }
+  return std::ssize(padded) == wanted ? padded : servers;
 }
 
 Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(int32_t bucket_count,

@@ -10,9 +10,10 @@
 namespace strom::coordinator {
 
 // The tablet servers that may get new replicas: those that are alive and not about to go for good.
-// Crashed ones are among them only if fewer than `wanted` others remain.
-std::map<ServerId, model::TabletServerRegistration> servers_for_replicas(const State& state,
-                                                                         int32_t wanted = 1);
+// Crashed ones are among them only if fewer than `wanted` others remain. So are known servers that are away,
+// those with the most replicas first, provided that the reachable ones make up an ISR of `min_in_sync`.
+std::map<ServerId, model::TabletServerRegistration> servers_for_replicas(const State& state, int32_t wanted,
+                                                                         size_t min_in_sync);
 
 // Spreads `bucket_count` buckets over the servers: the first replicas take turns from a start that
 // `random` chooses, the others follow at a shift that grows with each turn. With racks on all servers,

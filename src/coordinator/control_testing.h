@@ -29,6 +29,8 @@ class RecordingControl final : public ControlClient {
     for (const auto& bucket : buckets) {
       if (damaged.contains({to.server, bucket.bucket}))
         refused.emplace_back(bucket.bucket, make_error(ErrorCode::kStorage, "damaged"));
+      if (ahead.contains({to.server, bucket.bucket}))
+        refused.emplace_back(bucket.bucket, make_error(ErrorCode::kInvalidUpdateVersion, "outdated"));
     }
     co_return refused;
   }
@@ -61,6 +63,10 @@ class RecordingControl final : public ControlClient {
     }
     co_return found;
   }
+  async::Task<Result<ReplicaReports>> report_replicas(Receiver to, std::vector<TableBucket>,  // not recorded
+                                                      async::Deadline) override {
+    co_return reports[to.server];
+  }
   async::Task<Status> notify_snapshot(Receiver to, CoordinatorEpoch epoch, TableBucket bucket,
                                       model::Offset min_retained, async::Deadline deadline) override {
     co_return co_await arrive(to.server, epoch, fmt::format("snapshot {}:{}", bucket, min_retained),
@@ -82,6 +88,8 @@ class RecordingControl final : public ControlClient {
   std::vector<TableBucket> keeps;                     // replicas that can't be deleted
   std::set<Replica> damaged;                          // can't lead or follow
   std::map<ServerId, LogEnd> ends;                    // of all logs of a server
+  std::map<ServerId, ReplicaReports> reports;
+  std::set<Replica> ahead;  // have changed their ISR before a notice arrives
 
  private:
   async::Task<Status> arrive(ServerId server, CoordinatorEpoch epoch, std::string text,

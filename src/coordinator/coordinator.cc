@@ -108,7 +108,9 @@ Coordinator::Coordinator(async::Runtime& runtime, async::EventLoop& loop, metast
             queue_.push_back(std::make_shared<Pending>(loop_, std::move(answer)));
             queued_.notify_all();
           },
-          [this](const BucketLeadership& told) { pending_leaders_.confirm(told); }) {}
+          [this](const BucketLeadership& told) {
+            confirm_leader(told.bucket, told.leadership.leader_epoch);
+          }) {}
 
 Task<Status> Coordinator::take_leadership() {
   const std::string path(node_paths::kCoordinatorEpoch);

@@ -71,6 +71,9 @@ class Coordinator {
   ClusterHealth health() const { return cluster_health(state_, pending_leaders_); }
   size_t pending_leaders() const { return pending_leaders_.size(); }
   bool is_activating(const TableBucket& bucket) const { return pending_leaders_.contains(bucket); }
+  void confirm_leader(const TableBucket& bucket, LeaderEpoch epoch) {
+    pending_leaders_.confirm(bucket, epoch);
+  }
   // The last registration of each server that left while this coordinator was active.
   const std::map<ServerId, model::TabletServerRegistration>& departed() const { return departed_; }
   size_t waiting_events() const { return queue_.size(); }
@@ -107,6 +110,7 @@ class Coordinator {
   async::Task<void> keep_auto_partitions();
   async::Task<void> retry_replicas();
   async::Task<void> keep_rebalancing();
+  async::Task<ContinueRebalance> ask_next_leaders();
   // A table that was created or altered gets its partitions at once.
   void queue_auto_partitions(const Event& event);
   async::Task<void> handle(std::shared_ptr<Pending> pending);

@@ -1,8 +1,10 @@
 // The part of the Coordinator that acts without being asked: partitions that are due, replicas that failed,
 // and a rebalance that goes on.
+#include "base/contains.h"
 #include "base/logging.h"
 #include "coordinator/auto_partition.h"
 #include "coordinator/coordinator.h"
+#include "coordinator/replica_reports.h"
 
 namespace strom::coordinator {
 
@@ -12,6 +14,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr async::Duration kRetryCheckInterval = 1s;
+constexpr async::Duration kRebalanceCheckInterval = 250ms;  // nothing announces that a KV store is ready
 
 // What the clock asks for; nobody waits for the answers.
 Task<void> submit_due(Coordinator& coordinator, std::vector<Event> due) {
@@ -59,13 +62,32 @@ Task<void> Coordinator::retry_replicas() {
   }
 }
 
+Task<ContinueRebalance> Coordinator::ask_next_leaders() {
+  ReportQuestions questions;
+  for (const auto& [bucket, move] : state_.rebalance->task.moves) {
+    const model::RebalanceStatus status = state_.rebalance->progress.at(bucket).status;
+    if (status != model::RebalanceStatus::kRunning && status != model::RebalanceStatus::kTimedOut) continue;
+    const auto place = state_.find_bucket(bucket);
+    if (place && place->table->schema.has_primary_key() &&
+        contains(place->bucket->leadership.isr, move.new_leader))
+      questions[move.new_leader].push_back(bucket);
+  }
+  const auto reports =
+      co_await ask_replicas(loop_, control_, state_, std::move(questions), scope_.stop_source());
+  ContinueRebalance event;
+  for (const auto& [bucket, of_next_leader] : reports) {
+    if (is_ready_for_rebalance(of_next_leader.begin()->second)) event.ready.insert(bucket);
+  }
+  co_return event;
+}
+
 Task<void> Coordinator::keep_rebalancing() {
   while (!scope_.stopping()) {
     const uint64_t seen = changes_;
     // Answered when the servers have heard: what was moved then counts as done in the next round (D-28).
-    if (state_.is_rebalancing()) (void)co_await submit(ContinueRebalance{});
+    if (state_.is_rebalancing()) (void)co_await submit(co_await ask_next_leaders());
     if (seen != changes_) continue;
-    co_await changed_.wait(state_.is_rebalancing() ? scope_.deadline_after(kRetryCheckInterval)
+    co_await changed_.wait(state_.is_rebalancing() ? scope_.deadline_after(kRebalanceCheckInterval)
                                                    : scope_.until_stopped());
   }
 }

@@ -10,10 +10,14 @@ namespace strom::coordinator {
 
 class CrashDetector {
  public:
-  // `network` and `coordinator` outlive it. `listener`: internal.listener.name.
+  // `network`, `coordinator` and `control` outlive it. `listener`: internal.listener.name.
   CrashDetector(async::Network& network, async::EventLoop& loop, Coordinator& coordinator,
-                std::string listener)
-      : network_(network), coordinator_(coordinator), listener_(std::move(listener)), scope_(loop) {}
+                ControlClient& control, std::string listener)
+      : network_(network),
+        coordinator_(coordinator),
+        control_(control),
+        listener_(std::move(listener)),
+        scope_(loop) {}
 
   // May precede Coordinator::start(), which waits for servers that may have crashed.
   void start() { scope_.spawn(run()); }
@@ -33,9 +37,13 @@ class CrashDetector {
   async::Task<void> run();
   void update_watches();
   async::Task<void> probe(std::shared_ptr<Watch> watch, async::Address address);
+  // Whether the server responds on the control connection, which may predate its refusals.
+  async::Task<bool> responds(std::shared_ptr<Watch> watch);
+  async::Task<void> keep_connected(std::shared_ptr<Watch> watch);
 
   async::Network& network_;
   Coordinator& coordinator_;
+  ControlClient& control_;
   const std::string listener_;
   std::map<ServerId, std::shared_ptr<Watch>> watches_;
   async::TaskScope scope_;

@@ -125,7 +125,9 @@ LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas) {
     // INV-13: those that remain may yet find their logs incomplete.
     // Once there are eligible replicas, only the leader's AdjustIsr shows that they are not needed.
     // A crash is detected sooner than a power loss, so those that remain may have been down for longer.
-    const bool unproven = !next.eligible.empty() || among(in_sync, replicas.restarted) == in_sync ||
+    // A new leader may be unable to open its KV store, and then no replica could join the ISR again.
+    const bool unproven = !next.eligible.empty() || (replicas.needs_store && next.leader != before.leader) ||
+                          among(in_sync, replicas.restarted) == in_sync ||
                           !among(before.isr, replicas.incomplete).empty() ||
                           !among(before.isr, replicas.crashed).empty();
     set_in_sync(next, std::move(in_sync), unproven ? SIZE_MAX : replicas.min_in_sync);

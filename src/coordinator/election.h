@@ -37,6 +37,7 @@ struct Electorate {
   std::vector<ServerId> unclean;     // came back without all that they had. INV-12
   std::vector<ServerId> incomplete;  // reported a log that lacks committed rows. INV-13
   std::vector<ServerId> crashed;     // of the unfit: registered, but refusing connections
+  bool needs_store = false;          // a new leader must open a KV store first
   size_t min_in_sync = 1;
   CoordinatorEpoch epoch;
 };
@@ -47,8 +48,9 @@ struct Electorate {
 //                (a standby first; those that just restarted last), else one
 //                that is usable and eligible. Without any there is no leader until one comes back, but for
 //                one that is unfit: its server tells clients what is wrong.
-//   eligible     those that leave the ISR while no remaining member has proven its log, or because they
-//                crashed: the leader clears them once it serves
+//   eligible     those that leave the ISR while no remaining member has proven its log, because they
+//                crashed, or while a new leader has yet to open its KV store: the leader clears them once it
+//                serves
 // A bucket with a single replica is led by it, whatever it has: nobody has more. That begins a loss epoch.
 LeaderAndIsr settle(const BucketState& bucket, const Electorate& replicas);
 

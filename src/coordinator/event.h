@@ -119,6 +119,22 @@ struct ElectLeaders {
   bool accept_loss = false;  // of acknowledged rows, where nobody who is alive has them all
   bool automatic = false;    // not by the operator: covers rows that were not fsynced, not an incomplete log
 };
+// What the LeaderMonitor has concluded from the replicas' reports. A move is skipped if its bucket has
+// changed since the reports were requested.
+struct MoveLeaders {
+  enum class Kind : uint8_t {
+    kPrepare,    // the server becomes an additional standby; kNoServer removes those
+    kPreferred,  // the preferred replica is ready to lead again
+    kYield,      // the leader waits for remote storage, which the server does not need
+    kComplete,   // the server is outside the ISR, but has every committed row
+  };
+  struct Move {
+    Kind kind = Kind::kPrepare;
+    ServerId server;
+    BucketEpoch bucket_epoch;
+  };
+  std::map<TableBucket, Move> moves;
+};
 // A tablet server leads a bucket of a primary-key table and has a snapshot of it. The files are there
 // already, the document among them.
 struct CommitKvSnapshot {
@@ -177,7 +193,9 @@ struct CancelRebalance {
   std::optional<std::string> id;  // nothing: whichever runs
 };
 // Something may have changed that a rebalance waits for.
-struct ContinueRebalance {};
+struct ContinueRebalance {
+  std::set<TableBucket> ready = {};  // primary-key buckets whose next leader can open its KV store
+};
 // The operator marks tablet servers, by their ids or those that are alive in some racks, or takes the mark
 // away.
 struct TagServers {
@@ -218,7 +236,7 @@ using Event = std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTa
                            CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease,
                            DropLease, RegisterProducer, DropProducer, GarbageDeleted, ServersChanged,
                            StartRebalance, CancelRebalance, ContinueRebalance, TagServers, StopServer,
-                           CrashVerdict, ReplicasFailed, RetryReplicas, ReplicasStopped>;
+                           CrashVerdict, MoveLeaders, ReplicasFailed, RetryReplicas, ReplicasStopped>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

@@ -20,6 +20,11 @@ void PendingLeaders::note(const State& before, const Plan& plan) {
     for (const auto& [bucket, server] : dropped->deletion.remaining) epochs_.erase(bucket);
   }
   for (const Send& send : plan.sends) {
+    // Only a leader that has taken its role changes the ISR.
+    if (const auto* news = std::get_if<UpdateMetadata>(&send); news != nullptr && news->only_isr) {
+      for (const BucketLeadership& changed : news->update.buckets)
+        confirm(changed.bucket, changed.leadership.leader_epoch);
+    }
     const auto* notice = std::get_if<NotifyLeaders>(&send);
     if (notice == nullptr) continue;
     for (const BucketLeadership& told : notice->buckets) {
@@ -29,9 +34,9 @@ void PendingLeaders::note(const State& before, const Plan& plan) {
   }
 }
 
-void PendingLeaders::confirm(const BucketLeadership& told) {
-  auto found = epochs_.find(told.bucket);
-  if (found != epochs_.end() && found->second == told.leadership.leader_epoch) epochs_.erase(found);
+void PendingLeaders::confirm(const TableBucket& bucket, LeaderEpoch epoch) {
+  auto found = epochs_.find(bucket);
+  if (found != epochs_.end() && found->second == epoch) epochs_.erase(found);
 }
 
 HealthStatus ClusterHealth::status() const {

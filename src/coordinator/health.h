@@ -15,8 +15,8 @@ class PendingLeaders {
  public:
   // Before a plan's changes are applied and its sends go out.
   void note(const State& before, const Plan& plan);
-  // The server leads in the epoch that `told` says.
-  void confirm(const BucketLeadership& told);
+  // The bucket's leader has taken its role in this epoch.
+  void confirm(const TableBucket& bucket, LeaderEpoch epoch);
   bool contains(const TableBucket& bucket) const { return epochs_.contains(bucket); }
   size_t size() const { return epochs_.size(); }
 

@@ -32,6 +32,7 @@ struct Planner {
   }
   Plan operator()(const AdjustIsr& event) const { return plan_adjust_isr(state, settings, event); }
   Plan operator()(const ElectLeaders& event) const { return plan_elect_leaders(state, settings, event); }
+  Plan operator()(const MoveLeaders& event) const { return plan_move_leaders(state, event); }
   Plan operator()(const CommitKvSnapshot& event) const {
     return plan_commit_kv_snapshot(state, settings, event);
   }
@@ -50,8 +51,8 @@ struct Planner {
   Plan operator()(const CancelRebalance& event) const {
     return plan_cancel_rebalance(state, settings, event);
   }
-  Plan operator()(const ContinueRebalance&) const {
-    return plan_continue_rebalance(state, settings, input.now);
+  Plan operator()(const ContinueRebalance& event) const {
+    return plan_continue_rebalance(state, settings, event, input.now);
   }
   Plan operator()(const TagServers& event) const { return plan_tag_servers(state, event); }
   Plan operator()(const StopServer& event) const { return plan_stop_server(state, settings, event); }
@@ -75,6 +76,7 @@ struct Name {
   std::string_view operator()(const AlterClusterConfigs&) const { return "alter cluster configs"; }
   std::string_view operator()(const AdjustIsr&) const { return "adjust in-sync replicas"; }
   std::string_view operator()(const ElectLeaders&) const { return "elect leaders"; }
+  std::string_view operator()(const MoveLeaders&) const { return "move leaders"; }
   std::string_view operator()(const CommitKvSnapshot&) const { return "commit snapshot"; }
   std::string_view operator()(const CommitRemoteLog&) const { return "commit remote log manifest"; }
   std::string_view operator()(const CommitLakeSnapshot&) const { return "commit lake snapshot"; }

@@ -78,6 +78,7 @@ Plan plan_alter_cluster_configs(const State& state, const Settings& settings,
                                 const AlterClusterConfigs& event);
 Plan plan_adjust_isr(const State& state, const Settings& settings, const AdjustIsr& event);
 Plan plan_elect_leaders(const State& state, const Settings& settings, const ElectLeaders& event);
+Plan plan_move_leaders(const State& state, const MoveLeaders& event);
 Plan plan_commit_kv_snapshot(const State& state, const Settings& settings, const CommitKvSnapshot& event);
 Plan plan_commit_remote_log(const State& state, const CommitRemoteLog& event);
 Plan plan_commit_lake_snapshot(const State& state, const CommitLakeSnapshot& event);
@@ -90,7 +91,8 @@ Plan plan_garbage_deleted(const State& state, const GarbageDeleted& event);
 Plan plan_servers_changed(const State& state, const Settings& settings, const ServersChanged& event);
 Plan plan_start_rebalance(const State& state, const StartRebalance& event, const Input& input);
 Plan plan_cancel_rebalance(const State& state, const Settings& settings, const CancelRebalance& event);
-Plan plan_continue_rebalance(const State& state, const Settings& settings, Timestamp now);
+Plan plan_continue_rebalance(const State& state, const Settings& settings, const ContinueRebalance& event,
+                             Timestamp now);
 Plan plan_tag_servers(const State& state, const TagServers& event);
 Plan plan_stop_server(const State& state, const Settings& settings, const StopServer& event);
 Plan plan_crash_verdict(const State& state, const Settings& settings, const CrashVerdict& event);
@@ -115,6 +117,10 @@ void put_leadership(const BucketPlace& place, const TableBucket& bucket, LeaderA
 void tell_standbys(const State& state, const LeaderAndIsr& before, const BucketLeadership& now, Plan& plan);
 // Adds to `plan` that the buckets of `altered` get or lose their standby, as its properties say.
 void reassign_standbys(const State& state, const TableState& altered, Plan& plan);
+// Adds to `plan` that an ISR member keeps a KV store beside the regular standby, until the ISR or the leader
+// changes. kNoServer leaves only the regular standby.
+void add_standby(const State& state, const BucketPlace& place, const TableBucket& bucket, ServerId server,
+                 Plan& plan);
 // The table as the metadata caches get it.
 model::TableInfo table_info(const TableState& table);
 // Adds to `plan` the sends that tell all servers of `buckets`' leaders: their replicas first, then all

@@ -35,6 +35,16 @@ Layout layout_of(const State& state) {
   return layout;
 }
 
+// The balance counts on the leaders that stay, so they must not return to another preferred replica later.
+void prefer_current_leaders(const Layout& layout, std::map<TableBucket, Placement>& placements) {
+  for (auto [bucket, placement] : layout.buckets) {
+    const auto leader = std::ranges::find(placement.replicas, placement.leader);
+    if (leader == placement.replicas.begin() || leader == placement.replicas.end()) continue;
+    std::rotate(placement.replicas.begin(), leader, leader + 1);
+    placements.try_emplace(bucket, std::move(placement));
+  }
+}
+
 void put_rebalance(model::Rebalance task, Plan& plan) {
   plan.writes.push_back(
       metastore::Operation::put(std::string(model::node_paths::kRebalance), to_buffer(task.to_json())));
@@ -86,9 +96,9 @@ bool undo(const State& state, const BucketPlace& place, const TableBucket& name,
   return true;
 }
 
-// What comes next for one bucket.
+// What comes next for one bucket. `has_store`: the next leader can open its KV store.
 Progress advance(const State& state, const TableBucket& name, const BucketMove& move, Progress progress,
-                 Timestamp now, size_t min_in_sync, Moves& moves) {
+                 bool has_store, Timestamp now, size_t min_in_sync, Moves& moves) {
   const auto place = state.find_bucket(name);
   if (!place) return {RebalanceStatus::kFailed, now};  // dropped
   const BucketState& bucket = *place->bucket;
@@ -97,7 +107,12 @@ Progress advance(const State& state, const TableBucket& name, const BucketMove& 
   if (!has_all(bucket.replicas, move.new_replicas)) {
     moves.add(*place, name, move.new_replicas);
   } else if (is_ready(state, name, bucket, move)) {
-    moves.assign(*place, name, move.new_replicas, move.new_leader);
+    if (has_store || !place->table->schema.has_primary_key() || bucket.leadership.leader == move.new_leader) {
+      moves.assign(*place, name, move.new_replicas, move.new_leader);
+    } else {
+      moves.prepare(*place, name, move.new_leader);
+      if (now - progress.since >= kMoveTimeoutMs) progress.status = RebalanceStatus::kTimedOut;
+    }
   } else if (now - progress.since >= kMoveTimeoutMs) {
     const bool may_come = std::ranges::all_of(move.new_replicas,
                                               [&](ServerId server) { return state.is_usable(server, name); });
@@ -133,6 +148,7 @@ Plan plan_start_rebalance(const State& state, const StartRebalance& event, const
     plan.reply = std::move(placements).error();
     return plan;
   }
+  if (contains(event.goals, Goal::kLeaders)) prefer_current_leaders(layout, *placements);
   model::Rebalance task{.id = make_uuid(input.random, static_cast<uint64_t>(input.now.value))};
   for (auto& [bucket, placement] : *placements) {
     if (task.moves.size() == kMaxMoves) break;
@@ -167,7 +183,8 @@ Plan plan_cancel_rebalance(const State& state, const Settings& settings, const C
   return plan;
 }
 
-Plan plan_continue_rebalance(const State& state, const Settings& settings, Timestamp now) {
+Plan plan_continue_rebalance(const State& state, const Settings& settings, const ContinueRebalance& event,
+                             Timestamp now) {
   Plan plan;
   if (!state.is_rebalancing()) return plan;
   const RebalanceState& rebalance = *state.rebalance;
@@ -182,7 +199,8 @@ Plan plan_continue_rebalance(const State& state, const Settings& settings, Times
     if (!is_open(before.status)) continue;
     any_open = true;
     if (before.status == RebalanceStatus::kNotStarted && running++ >= kMovesAtOnce) continue;
-    const Progress after = advance(state, bucket, move, before, now, minimum, moves);
+    const Progress after =
+        advance(state, bucket, move, before, event.ready.contains(bucket), now, minimum, moves);
     if (after != before) plan.changes.push_back(PutProgress{bucket, after});
   }
   moves.finish();

@@ -16,10 +16,14 @@ void add_to_notice(ServerId server, const BucketLeadership& bucket, Plan& plan) 
   plan.sends.emplace_back(NotifyLeaders{server, {bucket}});
 }
 
-void reassign_standby(const State& state, const BucketPlace& place, const TableBucket& bucket, Plan& plan) {
+void reassign_standby(const State& state, const BucketPlace& place, const TableBucket& bucket, Plan& plan,
+                      ServerId additional = model::kNoServer) {
   const LeaderAndIsr& before = place.bucket->leadership;
   BucketLeadership now{place.path(), bucket, place.bucket->replicas,
                        with_standby(*place.table, place.bucket->replicas, before)};
+  std::vector<ServerId>& standbys = now.leadership.standby_replicas;
+  if (contains(before.isr, additional) && additional != before.leader && !contains(standbys, additional))
+    standbys.push_back(additional);
   if (now.leadership == before) return;
   now.leadership.bucket_epoch = before.bucket_epoch.next();
   now.leadership.coordinator_epoch = state.epoch;
@@ -37,6 +41,11 @@ void tell_standbys(const State& state, const LeaderAndIsr& before, const BucketL
         contains(before.standby_replicas, server) != contains(now.leadership.standby_replicas, server);
     if (changed && state.serves(server, now.bucket)) add_to_notice(server, now, plan);
   }
+}
+
+void add_standby(const State& state, const BucketPlace& place, const TableBucket& bucket, ServerId server,
+                 Plan& plan) {
+  if (place.table->schema.has_primary_key()) reassign_standby(state, place, bucket, plan, server);
 }
 
 void reassign_standbys(const State& state, const TableState& altered, Plan& plan) {

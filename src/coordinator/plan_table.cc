@@ -87,8 +87,9 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
     auto options = model::TableOptions::parse(descriptor->properties);
     if (!options.ok()) return refuse(options.error());
     const int32_t factor = options->replication_factor.value_or(1);
-    auto assigned = assign_replicas(registration->bucket_count, factor, servers_for_replicas(state, factor),
-                                    input.random);
+    auto assigned =
+        assign_replicas(registration->bucket_count, factor,
+                        servers_for_replicas(state, factor, min_in_sync(state, settings)), input.random);
     if (!assigned.ok()) return refuse(assigned.error());
     assignment = std::move(*assigned);
     const Status fits = check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",

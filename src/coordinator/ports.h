@@ -60,6 +60,29 @@ struct LogEnd {
 };
 using LogEnds = std::map<TableBucket, LogEnd>;
 
+// What a replica must do before it can serve as leader, from most to least.
+enum class StoreReadiness : uint8_t {
+  kRemote,  // download a KV snapshot or a remote changelog
+  kLocal,   // replay its local changelog
+  kWarm,    // next to nothing; always so in a log table
+};
+
+// A replica as its server describes it. docs/decisions/0049-self-healing.md.
+struct ReplicaReport {
+  // kUnknown: the server's release does not report. All other fields are then unset.
+  enum class Role : uint8_t { kUnknown, kOffline, kFollower, kLeader };
+  Role role = Role::kUnknown;
+  // Of its role. If it is offline: an epoch in which it will never lead.
+  LeaderEpoch epoch{-1};
+  model::Offset log_end{0};
+  std::optional<model::Offset> committed = std::nullopt;   // the high watermark, if that can be trusted
+  std::optional<model::Offset> sealed_end = std::nullopt;  // of a log not opened since a graceful shutdown
+  StoreReadiness store = StoreReadiness::kRemote;
+  bool keeps_standbys = false;    // strom.kv.standby.enabled
+  bool remote_available = false;  // remote storage has just answered, or the store is warm
+};
+using ReplicaReports = std::map<TableBucket, ReplicaReport>;
+
 // For the replicas of a lake table: a new snapshot, or one of two requests, which ignore the offsets.
 struct LakeNotice {
   int64_t snapshot_id = -1;
@@ -88,6 +111,9 @@ class ControlClient {
   // Where the logs of the server's replicas end; those that it can't tell are missing.
   virtual async::Task<Result<LogEnds>> log_ends(Receiver to, std::vector<TableBucket> buckets,
                                                 async::Deadline deadline) = 0;
+  // Replicas that the server has not opened yet are missing. Without buckets, it checks the connection.
+  virtual async::Task<Result<ReplicaReports>> report_replicas(Receiver to, std::vector<TableBucket> buckets,
+                                                              async::Deadline deadline) = 0;
   // All snapshots of a bucket have what its changelog says before `min_retained`.
   virtual async::Task<Status> notify_snapshot(Receiver to, CoordinatorEpoch epoch, TableBucket bucket,
                                               model::Offset min_retained, async::Deadline deadline) = 0;

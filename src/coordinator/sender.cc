@@ -26,9 +26,7 @@ struct ReceiverOf {
 };
 
 // The server knows of a newer order.
-bool is_outdated(ErrorCode code) {
-  return code == ErrorCode::kFencedLeaderEpoch || code == ErrorCode::kInvalidUpdateVersion;
-}
+bool is_outdated(ErrorCode code) { return code == ErrorCode::kFencedLeaderEpoch; }
 
 // Appends the ISR changes of `next` to `queued`, if both are nothing else. The receiver applies them in
 // order.
@@ -219,7 +217,9 @@ async::Task<Status> Sender::deliver_notice(Receiver to, const NotifyLeaders& not
   ReplicasFailed failed{notice.server, to.incarnation, {}};
   for (const BucketLeadership& told : notice.buckets) {
     const auto error = errors.find(told.bucket);
-    if (error == errors.end()) {
+    // A newer bucket epoch in the same leader epoch: the replica has taken this role, and changed the ISR
+    // since.
+    if (error == errors.end() || error->second.code == ErrorCode::kInvalidUpdateVersion) {
       if (told.leadership.leader == notice.server) leads_(told);
       continue;
     }

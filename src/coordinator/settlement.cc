@@ -66,7 +66,9 @@ bool Settlement::is_usable(const Replica& replica) const {
 }
 
 Electorate Settlement::electorate(const BucketPlace& place, const TableBucket& bucket) const {
-  Electorate replicas{.min_in_sync = min_in_sync_, .epoch = state_.epoch};
+  Electorate replicas{.needs_store = place.table->schema.has_primary_key(),
+                      .min_in_sync = min_in_sync_,
+                      .epoch = state_.epoch};
   for (ServerId server : place.bucket->replicas) {
     const Replica replica{server, bucket};
     if (is_usable(replica)) {

@@ -36,6 +36,8 @@ struct Host {
   std::function<Status()> health;
   // `options` with the cluster's dynamic configuration. The argument is the caller's loop.
   std::function<async::Task<Result<Options>>(async::EventLoop&)> current_options;
+  // Whether the cluster counts on this server. The argument is the caller's loop.
+  std::function<async::Task<Status>(async::EventLoop&)> membership;
 
   bool standalone() const { return coordinator && tablet_server; }
 };

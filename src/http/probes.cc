@@ -12,7 +12,7 @@ using async::Task;
 
 namespace {
 
-constexpr async::Duration kReadinessTimeout = std::chrono::seconds(2);
+constexpr async::Duration kReadinessTimeout = std::chrono::seconds(3);
 
 // A reason may name directories and addresses, and these routes need no login.
 Response probe_response(const Host& host, const Status& status, std::string_view success) {
@@ -24,8 +24,10 @@ Response probe_response(const Host& host, const Status& status, std::string_view
   return response;
 }
 
-Task<Status> check_ready(const Host& host, Session& session, async::Deadline deadline) {
+Task<Status> check_ready(const Host& host, async::EventLoop& loop, Session& session,
+                         async::Deadline deadline) {
   STROM_CO_TRY(host.health());
+  if (host.membership) STROM_CO_TRY(co_await host.membership(loop));
   const auto servers = STROM_CO_TRY(co_await session.tablet_servers(deadline));
   if (!host.tablet_server || servers.contains(*host.tablet_server)) co_return Status();
   co_return make_error(ErrorCode::kServerNotExist, "tablet server {} is not a live member of the cluster",
@@ -35,7 +37,7 @@ Task<Status> check_ready(const Host& host, Session& session, async::Deadline dea
 Task<Response> get_ready(const Host& host, async::EventLoop& loop, async::StopSource& stop) {
   Session session(host, loop, host.login);
   const Status ready =
-      co_await check_ready(host, session, async::Deadline::after(loop, kReadinessTimeout, &stop));
+      co_await check_ready(host, loop, session, async::Deadline::after(loop, kReadinessTimeout, &stop));
   co_await session.close();
   co_return probe_response(host, ready, "ready");
 }

@@ -36,6 +36,13 @@ struct StandbyLimits;
 // How many replicas must have a batch before its writer hears of it. The numbers are those of the wire.
 enum class Acks : int32_t { kAll = -1, kNone = 0, kLeader = 1 };
 
+// What a replica must do before it can serve as leader.
+enum class StoreReadiness : uint8_t {
+  kRemote,  // download a KV snapshot or a remote changelog
+  kLocal,   // replay its local changelog
+  kWarm,    // next to nothing; always so in a log table
+};
+
 struct AppendAnswer {
   model::Offset base_offset;
 };
@@ -173,6 +180,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   const kv::KvTablet* state_if_open() const { return kv_.get(); }
   // Up to where the KV store of a standby has the changelog; nothing unless such a store is open.
   std::optional<model::Offset> standby_offset() const;
+  // May read the store's mark file.
+  async::Task<StoreReadiness> store_readiness();
   // Opens a state whose store has failed. Not while lead_or_follow() runs; errors and `stop` as there.
   async::Task<Status> reopen_state(async::StopSource& stop);
   // Whether the state does not know the table's newest options and schema; refresh_state() tells it.
@@ -275,6 +284,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // replica_standby.cc
   bool is_standby() const;
   void update_standby();
+  // From where retention keeps the changelog of a primary-key table.
+  model::Offset changelog_needed_from() const;
+  void release_changelog();
   async::Task<Result<kv::KvTablet::Spec>> standby_spec();
   async::Task<void> close_standby(bool flush);
   async::Task<Status> discard_state_above(model::Offset committed);

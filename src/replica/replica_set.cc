@@ -113,20 +113,7 @@ Task<BucketErrors> ReplicaSet::lead_or_follow(std::vector<Leadership> orders) {
   co_return errors;
 }
 
-Task<Status> ReplicaSet::lead_or_follow_one(Leadership order) {
-  const TableBucket bucket = order.bucket;
-  co_await begin(bucket);
-  Status done;
-  if (closed_) {
-    done = stopping();
-  } else {
-    done = co_await carry_out(std::move(order));
-  }
-  end(bucket);
-  co_return done;
-}
-
-Task<Status> ReplicaSet::carry_out(Leadership order) {
+Task<Status> ReplicaSet::carry_out(Leadership order, async::StopSource& stop) {
   if (!contains(order.replicas, server_)) {
     co_return make_error(ErrorCode::kUnknownTableOrBucket, "server {} has no replica of bucket {}", server_,
                          order.bucket);
@@ -134,7 +121,7 @@ Task<Status> ReplicaSet::carry_out(Leadership order) {
   co_await close_for_repair(order);
   auto found = replicas_.find(order.bucket);
   if (found == replicas_.end()) {
-    auto opened = co_await open(order);
+    Status opened = co_await open_unless_refused(order);
     if (!opened.ok()) {
       take_offline(order.bucket, order.path, order.state.leader, opened.error());
       co_return std::move(opened).error();
@@ -144,16 +131,19 @@ Task<Status> ReplicaSet::carry_out(Leadership order) {
   auto replica = found->second;
   Status done = co_await prepare_role(*replica, order);
   if (done.ok() && may_end_before_lake(*replica, order)) {
-    replica = STROM_CO_TRY(co_await reach_lake_end(replica, order));
+    replica = STROM_CO_TRY(co_await reach_lake_end(replica, order, stop));
     done = co_await prepare_role(*replica, order);
   }
-  if (done.ok()) done = co_await replica->lead_or_follow(order, stop_);
+  if (done.ok()) done = co_await replica->lead_or_follow(order, stop);
   if (done.ok()) {
     fetcher_.add(replica);
     check_log(replica);
     // It leads, but the bucket is not healthy.
     if (replica->is_leader() && replica->log().damaged_segments() > 0)
       done = incomplete_log(order, replica->table(), replica->log().error()->message);
+  } else if (!is_old_order(done.code()) && stop.stop_requested() && !stop_.stop_requested()) {
+    co_await close_replica(replica);  // the order that interrupted this one opens it again
+    done = deposed(order.bucket);
   } else if (!is_old_order(done.code())) {
     co_await give_up(replica, order.state.leader, done.error());
   }
@@ -236,6 +226,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
     offline_.erase(stop.bucket);
     if (!stop.delete_data) co_return Status();
     incomplete_.erase(stop.bucket);
+    refusals_.erase(stop.bucket);
     config_.inventory->erase(stop.bucket);
     co_return co_await remove_left_over(stop.bucket);
   }

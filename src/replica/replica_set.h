@@ -112,6 +112,11 @@ class ReplicaSet {
   Result<std::shared_ptr<Replica>> find_existing(const model::TableBucket& bucket) const;
   // Where the log ends, if the replica is offline because its log is incomplete.
   std::optional<model::Offset> incomplete_end(const model::TableBucket& bucket) const;
+  // Where the log ended, if it was sealed at a graceful shutdown and has not been opened since.
+  std::optional<model::Offset> sealed_end(const model::TableBucket& bucket) const;
+  // The last epoch in which such a log failed to open as leader. It will never lead in that epoch.
+  std::optional<model::LeaderEpoch> refused_epoch(const model::TableBucket& bucket) const;
+  bool keeps_standbys() const { return config_.standby_stores; }
   ReplicaCounts counts() const;
   // See kv::RowCache::rebalance().
   void rebalance_row_cache() { states_.rows.rebalance(); }
@@ -149,8 +154,7 @@ class ReplicaSet {
   // again while the first one may still be opening the log.
   async::Task<void> begin(model::TableBucket bucket);
   void end(const model::TableBucket& bucket);
-  async::Task<Status> lead_or_follow_one(Leadership order);
-  async::Task<Status> carry_out(Leadership order);
+  async::Task<Status> carry_out(Leadership order, async::StopSource& stop);
   async::Task<Result<std::shared_ptr<Replica>>> open(const Leadership& order);
   async::Task<Status> stop_one(ReplicaStop stop);
   async::Task<Status> carry_out(ReplicaStop stop);
@@ -161,6 +165,22 @@ class ReplicaSet {
   };
   async::Task<Status> remove_left_over(model::TableBucket bucket);
   std::shared_ptr<TableSchemas> schemas_of(const model::TableInfo& table);
+  // replica_set_activation.cc
+  // The orders for one bucket that run or wait.
+  struct Activation {
+    size_t orders = 0;
+    model::LeaderEpoch deposed_in{-1};  // the newest epoch in which one of them names another leader
+    model::LeaderEpoch running{-1};
+    async::StopSource* stop = nullptr;  // of the one that runs
+  };
+  struct Refusal {
+    model::LeaderEpoch epoch;
+    Error reason;
+  };
+  async::Task<Status> lead_or_follow_one(Leadership order);
+  async::Task<Status> activate(Leadership order, Activation& activation);
+  async::Task<Status> open_unless_refused(const Leadership& order);
+  Error deposed(const model::TableBucket& bucket) const;
   // replica_set_failures.cc
   // The bucket answers with this reason until the next order. `leader`: who should lead it now.
   void take_offline(const model::TableBucket& bucket, const model::PhysicalTablePath& path,
@@ -193,8 +213,8 @@ class ReplicaSet {
   // Returns the replica, or its successor with a log that continues at the lake's end. After an error the
   // bucket is offline.
   async::Task<Result<std::shared_ptr<Replica>>> reach_lake_end(std::shared_ptr<Replica> replica,
-                                                               Leadership order);
-  async::Task<Status> continue_at_lake(const Leadership& order, const LakeEnd& lake);
+                                                               Leadership order, async::StopSource& stop);
+  async::Task<Status> continue_at_lake(const Leadership& order, const LakeEnd& lake, async::StopSource& stop);
 
   async::EventLoop& loop_;
   log::DataDirectories& directories_;
@@ -209,6 +229,8 @@ class ReplicaSet {
   std::unordered_map<model::TableBucket, std::shared_ptr<Replica>> replicas_;
   std::map<model::TableBucket, Error> offline_;  // could not be opened, and why
   std::map<model::TableBucket, IncompleteLog> incomplete_;
+  std::map<model::TableBucket, Activation> activations_;
+  std::map<model::TableBucket, Refusal> refusals_;
   std::set<model::TableBucket> unrecorded_;           // their inventory record is not durable yet
   std::map<model::TableBucket, LeftOver> left_over_;  // logs whose deletion failed
   std::set<std::pair<model::TableId, std::optional<model::PartitionId>>> dropped_;  // the newest kMaxDropped

@@ -25,7 +25,7 @@ bool ReplicaSet::may_end_before_lake(const Replica& replica, const Leadership& o
 }
 
 Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_ptr<Replica> replica,
-                                                                  Leadership order) {
+                                                                  Leadership order, async::StopSource& stop) {
   const auto lake = co_await lake_->registered_end(order.path.path, order.bucket);
   if (lake.ok() && (!*lake || (*lake)->offset <= replica->log().end_offset())) co_return replica;
   // A repair replaces a lost offsets file, and needs a leader for that. It takes no writes meanwhile.
@@ -38,7 +38,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
   offline_[order.bucket] = make_error(ErrorCode::kLeaderNotAvailable, "bucket {} {}; retry", order.bucket,
                                       model::kLakeRecoveryRuns);
   co_await close_replica(std::move(replica));
-  const Status done = lake.ok() ? co_await continue_at_lake(order, **lake) : Status(lake.error());
+  const Status done = lake.ok() ? co_await continue_at_lake(order, **lake, stop) : Status(lake.error());
   if (!done.ok()) {
     const Error refusal =
         make_error(ErrorCode::kIneligibleReplica, "{}, whose offsets must not be reused: {}",
@@ -52,7 +52,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
   co_return opened;
 }
 
-Task<Status> ReplicaSet::continue_at_lake(const Leadership& order, const LakeEnd& lake) {
+Task<Status> ReplicaSet::continue_at_lake(const Leadership& order, const LakeEnd& lake, async::StopSource& stop) {
   auto table = STROM_CO_TRY(co_await tables_.table(order.path.path, order.bucket.table));
   table = model::table_as_stored(order.path, std::move(table));
   std::shared_ptr<kv::Table> keyed;
@@ -65,7 +65,7 @@ Task<Status> ReplicaSet::continue_at_lake(const Leadership& order, const LakeEnd
                     .spec = {.bucket = order.bucket, .config = config_.log},
                     .remote_logs = remote_logs_,
                     .lake = lake_});
-  STROM_CO_TRY(co_await opener.continue_at_lake(lake, std::move(keyed), stop_));
+  STROM_CO_TRY(co_await opener.continue_at_lake(lake, std::move(keyed), stop));
   if (!opener.was_incomplete()) co_return Status();
   incomplete_[order.bucket].damage.reset();
   config_.inventory->reset(order.bucket);

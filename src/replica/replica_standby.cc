@@ -1,4 +1,6 @@
 // What a follower of a primary-key table does with its KV store: see standby.h.
+#include <algorithm>
+
 #include "base/contains.h"
 #include "kv/store_directory.h"
 #include "replica/replica.h"
@@ -25,6 +27,32 @@ void Replica::update_standby() {
     standby_ = std::make_shared<Standby>(*config_.states, *config_.standby_limits, *log_,
                                          [this] { return standby_spec(); });
   standby_->follow(high_watermark_);
+  release_changelog();
+}
+
+void Replica::release_changelog() {
+  if (standby_ != nullptr) standby_->release(min_retain_);
+}
+
+// A standby that crashes must be able to continue from its files, because remote storage may be unavailable.
+Offset Replica::changelog_needed_from() const {
+  const std::optional<Offset> durable = standby_ != nullptr ? standby_->durable_offset() : std::nullopt;
+  return std::min({high_watermark_, min_retain_, durable.value_or(high_watermark_)});
+}
+
+Task<StoreReadiness> Replica::store_readiness() {
+  auto self = shared_from_this();
+  if (!table_->has_primary_key() || kv_ != nullptr || high_watermark_ == Offset(0) ||
+      (standby_ != nullptr && standby_->is_warm()))
+    co_return StoreReadiness::kWarm;
+  const Offset start = log_->start_offset();
+  const Offset end = log_->end_offset();
+  if (start == Offset(0)) co_return StoreReadiness::kLocal;
+  async::Runtime& runtime = config_.states->runtime;
+  const auto marks = co_await async::run_on(
+      runtime.pool(), loop_, [&] { return kv::MarkFile(runtime.disk(), config_.state_directory).read(); });
+  const bool usable = marks.ok() && marks->holds.applied >= start && marks->may_hold <= end;
+  co_return usable ? StoreReadiness::kLocal : StoreReadiness::kRemote;
 }
 
 // Without the remote log: the local one reaches back to the snapshots.

@@ -11,10 +11,7 @@ using model::Offset;
 
 remote::Retention Replica::retention(model::Timestamp now) const {
   // INV-7: a KV store is rebuilt from a snapshot and the changelog after it.
-  const Offset keep_from =
-      table_->has_primary_key()
-          ? std::min({high_watermark_, min_retain_, standby_offset().value_or(high_watermark_)})
-          : high_watermark_;
+  const Offset keep_from = table_->has_primary_key() ? changelog_needed_from() : high_watermark_;
   const model::TableOptions& options = table_->options;
   remote::Retention retention{.ttl = options.log_ttl,
                               .local_ttl = options.log_local_ttl.value_or(options.log_ttl),
@@ -32,6 +29,7 @@ remote::Retention Replica::retention(model::Timestamp now) const {
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   auto self = shared_from_this();
   if (closed_) co_return Status();
+  release_changelog();
   const log::SegmentInfo active = log_->segments().back();
   const remote::Retention rule = retention(now);
   // Only closed segments are deleted, so released rows must not stay in the active one.

@@ -39,6 +39,10 @@ void Standby::follow(Offset high_watermark) {
   if (std::exchange(target_, high_watermark) != high_watermark) changed_.notify_all();
 }
 
+void Standby::release(Offset offset) {
+  if (std::exchange(released_, offset) != offset) changed_.notify_all();
+}
+
 void Standby::retire() {
   target_.reset();
   interrupt();
@@ -56,11 +60,13 @@ Task<void> Standby::run() {
       co_await close_store(true);
       continue;
     }
-    if (!target_ || (*target_ <= offset_.value_or(Offset(0)) && states_.loop.now() < purge_at_)) {
+    if (!target_ ||
+        (*target_ <= offset_.value_or(Offset(0)) && states_.loop.now() < purge_at_ && !needs_flush())) {
       co_await changed_.wait({target_ ? purge_at_ : async::Instant::never(), &scope_.stop_source()});
       continue;
     }
-    const Status done = co_await catch_up();
+    Status done = co_await catch_up();
+    if (done.ok() && needs_flush() && !scope_.stopping()) done = co_await flush();
     if (done.ok()) {
       failures_ = 0;
       backoff.reset();
@@ -88,11 +94,20 @@ Task<Status> Standby::catch_up() {
     if (round_->stop_requested()) done = Status();
     round_.reset();
     offset_ = state_.store != nullptr ? std::optional(state_.applied.applied) : std::nullopt;
+    if (offset_ && rebuilds) durable_ = state_.store->opened_at().applied;
+    tailing_ = !rebuilds;
   }
   if (slots.free > 0) slots.freed.notify_one();
   if (rebuilds && done.ok() && offset_ && target_)
     log_info("replica", "standby KV store opened bucket={} offset={}", log_.bucket(), *offset_);
   co_return done;
+}
+
+Task<Status> Standby::flush() {
+  STROM_CO_TRY(
+      co_await async::run_on(states_.runtime.pool(), states_.loop, [this] { return state_.store->flush(); }));
+  durable_ = state_.applied.applied;
+  co_return Status();
 }
 
 // Expiry is not in the changelog. A sweep advances between replays, by about twice as many rows as they add.

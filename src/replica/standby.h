@@ -37,10 +37,19 @@ class Standby {
 
   // The log is committed below `high_watermark`. An empty log needs no store.
   void follow(model::Offset high_watermark);
+  // A snapshot has the rows below `offset`. The store is flushed, so that retention may delete their
+  // changelog.
+  void release(model::Offset offset);
   // Closes the store in the background, until the next follow(). Its files stay.
   void retire();
   // Nothing while no store is open.
   std::optional<model::Offset> offset() const { return offset_; }
+  // The same of its files: after a crash, the changelog is needed from here on.
+  std::optional<model::Offset> durable_offset() const {
+    return offset_ ? std::optional(durable_) : std::nullopt;
+  }
+  // The store is open and keeps up with the log.
+  bool is_warm() const { return offset_ && target_ && failures_ == 0 && (tailing_ || offset_ >= target_); }
 
   // Ends the background task after the work in progress, or sooner with `stop`. Then state() is for
   // KvTablet::open(); it has no store unless that is healthy.
@@ -52,6 +61,8 @@ class Standby {
  private:
   async::Task<void> run();
   async::Task<Status> catch_up();
+  bool needs_flush() const { return offset_ && durable_ < released_ && released_ <= *offset_; }
+  async::Task<Status> flush();
   async::Task<Status> purge(std::shared_ptr<kv::Table> table, int64_t replayed);
   async::Task<void> note_failure(Error error);
   async::Task<void> close_store(bool flush);
@@ -63,6 +74,9 @@ class Standby {
   const MakeSpec make_spec_;
   kv::RecoveredState state_;  // lent to the recovery during catch_up()
   std::optional<model::Offset> offset_;
+  model::Offset durable_{0};
+  model::Offset released_{0};
+  bool tailing_ = false;                    // the last catch_up() was no rebuild
   std::optional<model::Offset> target_;     // nothing: retired
   int failures_ = 0;                        // in a row
   std::optional<async::StopSource> round_;  // of the catch_up() in progress

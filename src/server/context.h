@@ -19,6 +19,7 @@
 #include "coordinator/salvage.h"
 #include "fs/file_system.h"
 #include "metastore/metastore.h"
+#include "model/lake_table_node.h"
 #include "model/endpoint.h"
 #include "replica/fetch_wait.h"
 #include "replica/replica_set.h"
@@ -43,7 +44,9 @@ class AccessStore;
 class DynamicOptions;
 class HistoricalBuckets;
 class Identity;
+class Readiness;
 class Scanners;
+class ServerList;
 class ServerTls;
 
 struct Home {
@@ -57,6 +60,10 @@ struct Home {
   DynamicOptions* options = nullptr;                                 // set before requests come
   AccessStore* access = nullptr;                                     // likewise
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()
+  ServerList* servers = nullptr;                                     // of a pure coordinator
+  Readiness* readiness = nullptr;                                    // null on a standalone server
+  // As last read, for outages of the metadata store.
+  std::map<model::TableId, model::LakeTableNode> lake_registrations = {};
 };
 
 struct TabletShard {
@@ -75,6 +82,7 @@ struct TabletShard {
   StaleWrites stale_writes = {};
   bool read_through = true;                                 // strom.remote.read-through
   std::shared_ptr<HistoricalBuckets> historical = nullptr;  // created by the first request for one
+  bool has_roles = false;  // a coordinator has sent this process its roles and all metadata
 };
 
 // Facts about this process that don't change while it runs.

@@ -5,6 +5,7 @@
 #include "base/uuid.h"
 #include "coordinator/crash_detector.h"
 #include "coordinator/lake/lake.h"
+#include "coordinator/leader_monitor.h"
 #include "coordinator/plan.h"
 #include "model/features.h"
 #include "model/node_paths.h"
@@ -12,6 +13,7 @@
 #include "server/access/server_tls.h"
 #include "server/cluster/peers.h"
 #include "server/coordinator/control_client.h"
+#include "server/storage/sealed_logs.h"
 
 namespace strom::server {
 
@@ -77,7 +79,10 @@ struct CoordinatorRole::Term {
                      coordinator::EventMetrics(metrics.child("event"))}),
         remote(home.runtime(), home.loop(), *home.facts().remote, coordinator, remote_config(options)),
         salvage(home.loop(), coordinator, control),
-        crashes(home.runtime().network(), home.loop(), coordinator,
+        leaders(home.loop(), coordinator, control,
+                {options.get(option::kPreferredLeaderDelay),
+                 [&place](model::ServerId server) { return read_sealed_ends(place.metastore, server); }}),
+        crashes(home.runtime().network(), home.loop(), coordinator, control,
                 options.get(option::kInternalListenerName)),
         lake(home.runtime(), home.loop(),
              {*home.facts().remote, coordinator, control, home.facts().lake,
@@ -92,6 +97,7 @@ struct CoordinatorRole::Term {
   Task<void> stop() {
     co_await lake.stop();
     co_await salvage.stop();
+    co_await leaders.stop();
     co_await remote.stop();
     co_await coordinator.stop();
     co_await crashes.stop();
@@ -103,6 +109,7 @@ struct CoordinatorRole::Term {
   coordinator::Coordinator coordinator;
   coordinator::Remote remote;
   coordinator::Salvage salvage;
+  coordinator::LeaderMonitor leaders;
   coordinator::CrashDetector crashes;
   coordinator::Lake lake;
 };
@@ -212,6 +219,7 @@ Task<Status> CoordinatorRole::lead() {
     if (lost_sessions != lost_sessions_) session_expired();
     term->remote.start();
     term->salvage.start();
+    term->leaders.start();
     if (home_.facts().lake != nullptr) home_.facts().lake->set_login(own_login(home_.facts()));
     term->lake.start();
     settle(Status());

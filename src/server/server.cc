@@ -10,11 +10,14 @@
 #include "model/node_paths.h"
 #include "rpc/in_process_channel.h"
 #include "server/access/server_access.h"
+#include "server/access/server_addresses.h"
 #include "server/access/server_tls.h"
 #include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
+#include "server/cluster/readiness.h"
 #include "server/handlers.h"
 #include "server/metadata/metadata_reader.h"
+#include "server/metadata/server_list.h"
 #include "server/status/status_service.h"
 #include "server/storage/remote_storage.h"
 #include "server/tablet/accept_remote_loss.h"
@@ -261,6 +264,7 @@ Task<Status> Server::start_roles() {
   metastore_->on_session_expired([this] {
     if (tablet_ != nullptr) tablet_->session_expired();
     if (coordinator_ != nullptr) coordinator_->session_expired();
+    if (readiness_ != nullptr) readiness_->session_expired();
   });
   dynamic_options_ = std::make_unique<DynamicOptions>(options_, home);
   home_->options = dynamic_options_.get();
@@ -271,6 +275,7 @@ Task<Status> Server::start_roles() {
   if (access_->is_secured()) follow(auth::kAccessChangesPath, [this] { return home_->access->refresh(); });
   if (!roles_.coordinator)
     follow(node_paths::kActiveCoordinator, [&home] { return learn_coordinator(home); });
+  if (!roles_.both()) watch_cluster();
   // Orders of a coordinator elsewhere come through the door; alone, it opens when the replicas have their
   // roles.
   if (!roles_.both()) accept();
@@ -308,6 +313,24 @@ Task<Status> Server::refresh_remote_roots() {
   STROM_CO_TRY(co_await dynamic_options_->refresh());
   verified_remote_->configure(dynamic_options_->current());
   co_return co_await verified_remote_->refresh(*metastore_, shards_[0]->scope);
+}
+
+void Server::watch_cluster() {
+  const std::string& listener = options_.get(option::kInternalListenerName);
+  if (!roles_.tablet_server) {
+    server_list_ = std::make_unique<ServerList>(*metastore_, shards_[0]->scope);
+    home_->servers = server_list_.get();
+    for (const std::string_view path : {node_paths::kTabletServerIds, node_paths::kActiveCoordinator})
+      follow(path, [this] { return server_list_->refresh(); });
+  }
+  readiness_ = std::make_unique<Readiness>(services(), *home_, listener);
+  home_->readiness = readiness_.get();
+  follow_server_addresses(runtime_, *metastore_, access_->control(), shards_[0]->scope);
+}
+
+Task<Status> Server::check_ready(async::EventLoop& caller) const {
+  if (readiness_ == nullptr) co_return Status();
+  co_return co_await services().home_from(caller, [](Home& home) { return home.readiness->check(); });
 }
 
 void Server::follow(std::string_view path, std::function<Task<Status>()> take) {

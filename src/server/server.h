@@ -67,6 +67,8 @@ class Server {
   // An error, with its reason, when the server runs but can't do its work: no data directory takes writes.
   // Any thread.
   Status health() const { return tablet_ != nullptr ? tablet_->health() : Status(); }
+  // An error, with its reason, unless the cluster counts on this server. From any loop.
+  async::Task<Status> check_ready(async::EventLoop& caller) const;
   size_t shards() const { return shards_.size(); }
   // For the HTTP and test ports; used on the home shard's loop.
   const Services& services() const { return *shards_[0]->services; }
@@ -88,6 +90,8 @@ class Server {
   MetricScope metric_scope() const;
   void make_shards();
   async::Task<Status> start_roles();
+  // What a process does that is one of several.
+  void watch_cluster();
   // Reads what stands at `path` now and whenever it changes.
   void follow(std::string_view path, std::function<async::Task<Status>()> take);
   void accept();
@@ -116,6 +120,8 @@ class Server {
   std::unique_ptr<async::Sharded<Home>> homes_;
   std::unique_ptr<DynamicOptions> dynamic_options_;
   std::unique_ptr<StatusService> status_;
+  std::unique_ptr<ServerList> server_list_;       // of a pure coordinator
+  std::unique_ptr<Readiness> readiness_;          // null on a standalone server
   std::unique_ptr<rpc::Channel> own_channel_;     // from this process to itself
   std::unique_ptr<CoordinatorRole> coordinator_;  // null on a pure tablet server
   std::vector<std::unique_ptr<rpc::Acceptor>> acceptors_;

@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "coordinator/lake/lake.h"
+#include "server/cluster/readiness.h"
 #include "server/server.h"
 #include "server/status/status_service.h"
 
@@ -98,6 +99,7 @@ Task<Status> Server::stop() {
   co_await work.join();
   co_await on_each_shard(stop_calls);
   if (status_ != nullptr) co_await status_->close();
+  if (readiness_ != nullptr) co_await readiness_->stop();
   co_await on_each_shard(close_replicas);
   Status closed;
   if (tablet_ != nullptr) closed = co_await tablet_->close_directories();

@@ -7,7 +7,7 @@ import pytest
 import access
 import wire
 from access import NOT_AUTHORIZED, Shell, acl, code_of, log_in
-from harness import poll
+from harness import error_of, poll
 from roles import Role, ZooKeeper
 
 
@@ -89,3 +89,11 @@ def test_server_without_a_login_of_its_own_does_not_start(tmp_path):
     options = {"security.protocol.map": "FLUSS:SASL", "zookeeper.address": "127.0.0.1:1"}
     with Role(tmp_path / "coordinator", "coordinator", options) as coordinator:
         assert "no principal counts as a server" in coordinator.refusal()
+
+
+@pytest.mark.full
+def test_wrong_passwords_from_a_servers_address_do_not_lock_it_out(roles):
+    for server in roles:
+        for _ in range(12):
+            assert "invalid user name or password" in error_of(log_in, server.port, "peer", "guess").message
+        assert code_of(log_in, server.port, "peer") is None

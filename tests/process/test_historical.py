@@ -445,3 +445,17 @@ def test_a_new_leader_knows_the_changes_that_are_not_tiered(make_cluster, tmp_pa
         cluster.wait_until_in_sync()
     lake.sync(cluster, "t")
     assert scan(cluster, "t") == ordered(rows)
+
+
+@pytest.mark.full
+def test_expired_partitions_are_read_while_zookeeper_is_away(make_cluster, tmp_path):
+    options = {**QUICK, **lake.lake_options("paimon", tmp_path / "warehouse"), "strom.lake.tiering": "builtin"}
+    cluster = make_cluster(options, servers=1)
+    rows = create_expired(cluster)
+    wanted = [(n, day) for n in range(50) for day in (OLD, OLDER, days_ago(1))]
+    assert lookup(cluster, "t", wanted) == ordered(rows)
+    cluster.kill("zookeeper")
+    assert lookup(cluster, "t", wanted) == ordered(rows)
+    late = rows_of(OLD, [20])
+    write(cluster, "upsert", "t", late)
+    assert lookup(cluster, "t", wanted) == ordered(rows + late)

@@ -35,7 +35,7 @@ def test_a_killed_server_appears_and_recovers(make_cluster):
     fill(cluster)
     for name in ["coordinator", "tablet-0", "tablet-1"]:
         api = Api(cluster, name)
-        assert api.get("/ready") == {"status": "ready"}
+        poll(lambda api=api: api.call("GET", "/ready") == (200, {"status": "ready"}), f"{name} is not ready")
         assert (api.get("cluster")["health"]["status"], states(api)) == ("green", ["up"] * 3)
         assert sorted(row["values"][0] for row in api.get("tables/fluss/single/rows")["rows"]) == ["0", "1", "2"]
     assert [api.get("config", server=number)["answered_by"] for number in (-1, 2)] == ["coordinator", "tablet server 2"]

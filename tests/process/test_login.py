@@ -103,14 +103,23 @@ def test_failed_logins_lock_out_the_user(make_server):
     assert code_of(log_in, server.port, "root") is None
 
 
-def test_guesses_on_a_client_listener_do_not_lock_out_servers(make_server):
+def test_guesses_from_a_servers_address_do_not_lock_out_servers(make_server):
     options = {"strom.security.login.max-failures": "2", "strom.security.login.failure-window": "1h"}
     server = access.secure(make_server(), options=options)
     for port in (server.port, server.internal_port):
         assert code_of(log_in, port, "peer") is None
         for _ in range(2):
             assert "invalid user name or password" in error_of(log_in, port, "peer", "guess").message
-        assert "too many failed logins" in error_of(log_in, port, "peer").message
+    assert "too many failed logins" in error_of(log_in, server.port, "peer").message
+    assert code_of(log_in, server.internal_port, "peer") is None
+
+
+def test_the_servers_user_is_locked_out_where_no_server_is_known(make_server):
+    options = {"strom.security.login.max-failures": "2", "strom.security.login.failure-window": "1h"}
+    server = access.secure(make_server(), options=options)
+    for _ in range(2):
+        assert "invalid user name or password" in error_of(log_in, server.internal_port, "peer", "guess").message
+    assert "too many failed logins" in error_of(log_in, server.internal_port, "peer").message
 
 
 def test_first_user_and_changes_without_restart(make_server, tmp_path):

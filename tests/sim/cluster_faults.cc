@@ -170,6 +170,11 @@ void ClusterFaults::isolate(const std::string& machine) {
 void ClusterFaults::refuse_probes(const std::string& machine) {
   for (size_t i = 0; i < kCoordinators; ++i) {
     const std::string prober = processes_[i].server->machine().name();
+    if (!world_.fabric().is_cut(prober,
+                                machine)) {  // a response on an open connection would avert the verdict
+      world_.fabric().cut(prober, machine);
+      world_.fabric().heal(prober, machine);
+    }
     world_.fabric().refuse(prober, machine);
     after(250ms, 5s, [this, prober, machine] { world_.fabric().admit(prober, machine); });
   }

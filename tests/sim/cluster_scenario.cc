@@ -28,7 +28,8 @@ ServerSettings server_settings(const ClusterSettings& settings, SimObjectStore* 
           .max_lag = "3 s",
           .fetch_bytes = settings.seed % 5 == 0 ? "200b" : "1mb",
           .object_store = store,
-          .fast_failover = settings.session_time > 2s || settings.seed % 7 != 0};
+          .fast_failover = settings.session_time > 2s || settings.seed % 7 != 0,
+          .preferred_leader_delay = settings.seed % 2 == 0 ? "1 s" : "0 s"};
 }
 
 }  // namespace

@@ -93,7 +93,7 @@ TEST(FastFailover, ALeaderWithoutASuccessorStays) {
   KeyedCluster site(1, {}, 1);
   const model::LeaderAndIsr before = site.state();
   const int32_t leader = site.leader();
-  site.world().fabric().refuse("coordinator", tablet_machine(leader));
+  site.feign_crash(leader);
   ASSERT_TRUE(site.eventually([&] { return is_considered_crashed(site, leader); }));
   site.write(3);
   EXPECT_EQ(site.state(), before);
@@ -133,7 +133,7 @@ TEST(FastFailover, WrongVerdictsHealAndBackOff) {
   async::SimFabric& fabric = site.world().fabric();
   for (const async::Duration patience : {0s, 2s, 4s}) {
     const async::Instant began = site.world().now();
-    fabric.refuse("coordinator", tablet_machine(victim));
+    site.feign_crash(victim);
     ASSERT_TRUE(site.eventually([&] { return is_considered_crashed(site, victim); }));
     EXPECT_GE(site.world().now() - began, patience);
     EXPECT_LT(site.world().now() - began, patience + 1s);
@@ -143,6 +143,19 @@ TEST(FastFailover, WrongVerdictsHealAndBackOff) {
     ASSERT_TRUE(site.eventually([&] { return site.is_in_sync(); }));
   }
   site.expect_rows();
+}
+
+// Listeners that refuse only new connections must not shrink the ISR, let alone below its minimum.
+TEST(FastFailover, AServerThatStillRespondsIsNotCrashed) {
+  KeyedCluster site(1, {.min_in_sync = 2});
+  site.write(3);
+  const model::LeaderAndIsr before = site.state();
+  for (int32_t id = 0; id < 3; ++id) site.world().fabric().refuse("coordinator", tablet_machine(id));
+  site.world().run_for(8s);
+  site.write(3);
+  EXPECT_EQ(site.state(), before);
+  site.server(before.leader.value).crash(Crash::kProcess);
+  EXPECT_TRUE(site.eventually([&] { return site.leader() != before.leader.value; }, 1s));
 }
 
 TEST(FastFailover, CoordinatorsThatRefuseEachOtherBackOff) {

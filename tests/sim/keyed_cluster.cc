@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "async/sim_net.h"
 #include "model/node_paths.h"
 #include "tests/sim/seeds.h"
 
@@ -46,6 +47,13 @@ KeyedCluster::~KeyedCluster() {
 
 bool KeyedCluster::is_registered(int32_t id) {
   return cluster_.metadata().tree().find(model::node_paths::tablet_server(model::ServerId(id))) != nullptr;
+}
+
+void KeyedCluster::feign_crash(int32_t id) {
+  const std::string machine = fmt::format("server-{}", id);
+  world_.fabric().cut("coordinator", machine);
+  world_.fabric().heal("coordinator", machine);
+  world_.fabric().refuse("coordinator", machine);
 }
 
 Status KeyedCluster::submit(coordinator::Event event) {

@@ -28,6 +28,9 @@ class KeyedCluster {
   int32_t leader() { return state().leader.value; }
   int32_t standby() { return state().standby_replicas.at(0).value; }
   bool is_registered(int32_t id);
+  // The first coordinator loses its connections to this server and gets no new ones, until
+  // SimFabric::admit().
+  void feign_crash(int32_t id);
   // Submits an event to the first coordinator.
   Status submit(coordinator::Event event);
 

@@ -27,6 +27,7 @@ Options options_of(const ServerSettings& settings) {
       {"server.data-disk.write-limit-ratio", "0.5", "test"},
       {"server.data-disk.write-recover-ratio", "0.4", "test"},
       {"strom.fast-failover.enabled", settings.fast_failover ? "true" : "false", "test"},
+      {"strom.preferred-leader.delay", settings.preferred_leader_delay, "test"},
       {"strom.scrub.interval", "700 ms", "test"},
       {"strom.log.sync-before-ack", settings.sync_before_ack ? "true" : "false", "test"}};
   if (!settings.snapshot_interval.empty()) {

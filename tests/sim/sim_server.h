@@ -31,7 +31,8 @@ struct ServerSettings {
   SimObjectStore* object_store = nullptr;  // if set, log segments and KV snapshots go there
   bool read_through = true;
   bool fast_failover = true;
-  coordinator::LakePort* lake = nullptr;  // if set, tables can enable the lake
+  std::string preferred_leader_delay = "0 s";  // tests find leaders where they left them
+  coordinator::LakePort* lake = nullptr;       // if set, tables can enable the lake
 };
 
 // How often the server syncs its logs and writes the recovery points down, unless told otherwise.

@@ -136,7 +136,7 @@ void disturb_keyed_cluster(KeyedCluster& site) {
     // A wrong verdict: the server runs on, and only the coordinator finds its port closed.
     const std::string machine = fmt::format("server-{}", victim);
     const auto& crashed = site.cluster().coordinator().server().coordinator().state().crashed;
-    world.fabric().refuse("coordinator", machine);
+    site.feign_crash(victim);
     EXPECT_TRUE(site.eventually(
         [&] {
           site.write(1);

@@ -118,24 +118,25 @@ Result<std::unique_ptr<http::Service>> open_http(server::Roles roles, const serv
                                                  const async::ResourceLimits& limits) {
   const model::ServerId id(options.get(option::kTabletServerId));
   const server::ServerFacts& facts = server.services().facts();
-  return http::Service::open({.runtime = server.services().runtime(),
-                              .options = options,
-                              .metrics = metrics,
-                              .access = *facts.access,
-                              .login = server::own_login(facts),
-                              .certificate = facts.tls->http_context(),
-                              .version = STROM_VERSION,
-                              .coordinator = roles.coordinator,
-                              .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
-                              .endpoints = server.endpoints(),
-                              .memory_bytes = limits.memory_bytes,
-                              .health = [&server] { return server.health(); },
-                              .current_options =
-                                  [&server](async::EventLoop& loop) {
-                                    return server.services().home_from(loop, [](server::Home& home) {
-                                      return Result<Options>(home.options->current());
-                                    });
-                                  }});
+  return http::Service::open(
+      {.runtime = server.services().runtime(),
+       .options = options,
+       .metrics = metrics,
+       .access = *facts.access,
+       .login = server::own_login(facts),
+       .certificate = facts.tls->http_context(),
+       .version = STROM_VERSION,
+       .coordinator = roles.coordinator,
+       .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
+       .endpoints = server.endpoints(),
+       .memory_bytes = limits.memory_bytes,
+       .health = [&server] { return server.health(); },
+       .current_options =
+           [&server](async::EventLoop& loop) {
+             return server.services().home_from(
+                 loop, [](server::Home& home) { return Result<Options>(home.options->current()); });
+           },
+       .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); }});
 }
 
 int fail(const Arguments& arguments, const Error& error) {

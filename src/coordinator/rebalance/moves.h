@@ -20,6 +20,10 @@ class Moves {
   // The bucket's replicas from now on; the others are deleted. `leader` is one of them, and in sync.
   void assign(const BucketPlace& place, const TableBucket& bucket, const std::vector<ServerId>& replicas,
               ServerId leader);
+  // Lets the next leader of a primary-key bucket build its KV store, as a standby.
+  void prepare(const BucketPlace& place, const TableBucket& bucket, ServerId leader) {
+    add_standby(state_, place, bucket, leader, plan_);
+  }
   // Adds the assignments and the orders.
   void finish();
 

@@ -3,14 +3,17 @@
 #include <set>
 
 #include "async/wait_list.h"
+#include "model/historical.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/typed.h"
 #include "server/admin/locations.h"
+#include "server/cluster/readiness.h"
 #include "server/convert/metadata.h"
 #include "server/convert/names.h"
 #include "server/convert/servers.h"
 #include "server/handlers.h"
 #include "server/metadata/metadata_reader.h"
+#include "server/metadata/server_list.h"
 
 namespace strom::server {
 
@@ -23,12 +26,22 @@ namespace {
 constexpr async::Duration kStartupHold = std::chrono::seconds(10);
 constexpr async::Duration kStartupPollInterval = std::chrono::milliseconds(50);
 
+Task<Result<RegisteredServers>> servers_at_home(Home& home) {
+  return home.servers != nullptr ? home.servers->read() : read_servers(home.metastore);
+}
+
+// Whether the cache has to stand in for the metadata store, and can: no server knows more during an outage.
+Task<Result<bool>> is_store_outage(Home& home) {
+  if (home.metastore.connected() || home.readiness == nullptr) co_return false;
+  co_return (co_await home.readiness->check()).ok();
+}
+
 // Java clients fail on metadata without a coordinator or a tablet server, and do not ask again. While the
 // cluster starts, the request waits until there is a coordinator and this tablet server has registered.
 Task<void> wait_for_cluster(Services& services, async::Deadline deadline) {
   while (!deadline.passed(services.loop()) && !deadline.stopped()) {
     if (services.metadata().coordinator() && !services.metadata().servers().empty()) co_return;
-    const auto registered = co_await services.home([](Home& home) { return read_servers(home.metastore); });
+    const auto registered = co_await services.home([](Home& home) { return servers_at_home(home); });
     if (!registered.ok()) co_return;
     if (registered->coordinator && (services.tablet_shards() == 0 || !registered->tablet_servers.empty()))
       co_return;
@@ -43,7 +56,7 @@ Task<Status> write_servers(Services& services, std::string listener, proto::Meta
   std::map<model::ServerId, ServerAddress> servers = services.metadata().servers();
   if (servers.empty()) {
     const auto registered =
-        STROM_CO_TRY(co_await services.home([](Home& home) { return read_servers(home.metastore); }));
+        STROM_CO_TRY(co_await services.home([](Home& home) { return servers_at_home(home); }));
     if (registered.coordinator) coordinator = ServerAddress{registered.coordinator->endpoints, std::nullopt};
     for (const auto& [id, server] : registered.tablet_servers) servers[id] = {server.endpoints, server.rack};
   }
@@ -103,6 +116,17 @@ Task<Status> add_partition(Services& services, PhysicalTablePath path, proto::Me
       write_partition(*cached->info, partition->first, partition->second.id, partition->second.buckets,
                       response);
       co_return Status();
+    }
+    if (partition == cached->partitions.end() && cached->info->is_partitioned() && path.partition) {
+      // If the cache is wrong about a historical partition, the leader rejects the requests for it.
+      bool absent = cached->info->options.lake_historical_partition &&
+                    model::is_expired_partition(*cached->info, *path.partition, services.now());
+      if (!absent)
+        absent = STROM_CO_TRY(co_await services.home([](Home& home) { return is_store_outage(home); }));
+      if (absent) {
+        co_return make_error(ErrorCode::kPartitionNotExists, "partition {:.200} of table {} does not exist",
+                             *path.partition, path.path);
+      }
     }
   }
   auto located = STROM_CO_TRY(co_await services.home(

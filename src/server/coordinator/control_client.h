@@ -37,6 +37,10 @@ class RpcControlClient final : public coordinator::ControlClient {
   async::Task<Status> notify_snapshot(coordinator::Receiver to, model::CoordinatorEpoch epoch,
                                       model::TableBucket bucket, model::Offset min_retained,
                                       async::Deadline deadline) override;
+  // In report_replicas.cc.
+  async::Task<Result<coordinator::ReplicaReports>> report_replicas(coordinator::Receiver to,
+                                                                   std::vector<model::TableBucket> buckets,
+                                                                   async::Deadline deadline) override;
   // In lake/notify_lake_table_offset.cc.
   async::Task<Result<std::vector<model::TableBucket>>> notify_lake(coordinator::Receiver to,
                                                                    model::CoordinatorEpoch epoch,

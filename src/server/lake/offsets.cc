@@ -19,7 +19,9 @@ using LakeTablePaths = std::map<model::TableId, model::TablePath>;
 Task<Result<LakeRegistration>> read_readable_registration(Home& home, fs::FileSystem& remote,
                                                           model::TablePath path, model::TableId table) {
   const coordinator::LakeOffsetsFiles files(home.loop, remote, path, table);
-  co_return co_await files.read_registration(home.metastore, {.readable = true});
+  auto read = co_await files.read_registration(home.metastore, {.readable = true});
+  if (read.ok()) home.lake_registrations.insert_or_assign(table, read->node);
+  co_return read;
 }
 
 bool apply_lake_registration(TabletShard& shard, model::TableId table, const LakeRegistration& read,

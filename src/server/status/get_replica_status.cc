@@ -4,6 +4,7 @@
 #include "server/convert/names.h"
 #include "server/handlers.h"
 #include "server/status/cluster_view.h"
+#include "server/status/replica_readiness.h"
 #include "server/status/sample.h"
 
 namespace strom::server {
@@ -89,6 +90,12 @@ async::Task<Result<proto::GetReplicaStatusResponse>> get_replica_status(
     by_shard[services.owner(bucket)].push_back(bucket);
   }
   proto::GetReplicaStatusResponse response;
+  if (request.readiness()) {
+    proto::PbServerReadiness readiness =
+        STROM_CO_TRY(co_await report_readiness(services, std::move(by_shard)));
+    *response.mutable_readiness() = std::move(readiness);
+    co_return response;
+  }
   for (auto& [shard, buckets] : by_shard) {
     auto read = [buckets = std::move(buckets), now = services.now()](TabletShard& tablet) {
       return replica_statuses(tablet, buckets, now);

@@ -48,17 +48,24 @@ Result<const MetadataCache::Table*> historical_table(const TabletShard& shard,
                     target.partition, table->info->path);
 }
 
+// While the metadata store is unreachable, returns the last one that was read.
+Task<Result<model::LakeTableNode>> lake_registration(Home& home, model::TableId table) {
+  const bool known = home.lake_registrations.contains(table);
+  if (known && !home.metastore.connected()) co_return home.lake_registrations.at(table);
+  const auto node = co_await coordinator::read_node(home.metastore, model::node_paths::lake_table(table));
+  if (!node.ok() && known) co_return home.lake_registrations.at(table);
+  if (!node.ok()) co_return Error{ErrorCode::kHistoricalPartitionThrottled, node.error().message};
+  model::LakeTableNode lake;
+  if (!node->empty()) lake = STROM_CO_TRY(model::LakeTableNode::parse_json(*node));
+  co_return home.lake_registrations[table] = std::move(lake);
+}
+
 Task<Result<kv::StoredValues>> look_up_at_home(Home& home, const ServerFacts* facts,
                                                coordinator::LakeLookup lookup, async::Instant deadline) {
   if (facts->lake == nullptr)
     co_return make_error(ErrorCode::kLakeStorageNotConfigured,
                          "this server was built without a lake catalog");
-  const auto node =
-      co_await coordinator::read_node(home.metastore, model::node_paths::lake_table(lookup.table->table_id));
-  if (!node.ok()) co_return Error{ErrorCode::kHistoricalPartitionThrottled, node.error().message};
-  if (!node->empty()) {
-    lookup.registered = STROM_CO_TRY(model::LakeTableNode::parse_json(*node));
-  }
+  lookup.registered = STROM_CO_TRY(co_await lake_registration(home, lookup.table->table_id));
   const Options& options = home.options->current();
   const coordinator::LakeConfig config(options, facts->remote_data_dir, facts->standalone);
   deadline = std::min(deadline, home.loop.now() + options.get(option::kLakeLookupTimeout));

@@ -14,6 +14,7 @@ namespace {
 
 Task<Status> apply_news(TabletShard& shard, std::shared_ptr<const MetadataNews> news) {
   shard.metadata.apply(*news);
+  if (news->is_complete) shard.has_roles = true;  // it follows the NotifyLeaderAndIsr for all replicas
   for (const auto& table : news->tables) shard.replicas.update_table(table);
   if (!news->tables.empty()) co_await shard.replicas.refresh_states();
   co_return Status();
