@@ -33,17 +33,25 @@ std::optional<std::string_view> config_value(std::string_view text) {
   return value;
 }
 
+// Whether the line is `key:`. In `key: #text`, the comment is more likely a password that needs quotes.
+bool lacks_value(std::string_view line) {
+  const std::string_view content = without_comment(line);
+  const std::string_view comment = trim(line.substr(content.size()));
+  return content.find(':') == content.size() - 1 && (comment.size() <= 1 || comment[1] == ' ');
+}
+
 Result<OptionSetting> parse_config_line(std::string_view line, std::string origin) {
   const std::string_view content = without_comment(line);
   const auto malformed = [&](std::string_view expected) {
     return make_error(ErrorCode::kInvalidConfig, "{}: expected {}, found '{}'", origin, expected,
                       without_secret(content).substr(0, kMaxExcerptBytes));
   };
-  const size_t colon = std::min(content.find(": "), content.find(":\t"));
+  const size_t colon =
+      lacks_value(line) ? content.size() - 1 : std::min(content.find(": "), content.find(":\t"));
   if (colon == 0 || colon == std::string_view::npos)
     return malformed("'key: value' with a space after the colon");
   const auto key = config_value(trim(line.substr(0, colon)));
-  const auto value = config_value(trim(line.substr(colon + 2)));
+  const auto value = config_value(trim(line.substr(colon + 1)));
   if (!key || !value) return malformed("a closing quote at the end of the value, and no escapes");
   if (value->starts_with('[') && value->ends_with(']'))
     return malformed("a comma-separated list without brackets");
@@ -62,10 +70,20 @@ Result<std::vector<OptionSetting>> parse_option_lines(std::string_view text, std
   }
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   std::vector<OptionSetting> settings;
+  size_t section_indent = std::string_view::npos;  // of the previous setting, if it had no value
   for (int number = 1; !text.empty(); ++number) {
-    const std::string_view line = trim(take_line(text));
+    const std::string_view indented = take_line(text);
+    const std::string_view line = trim(indented);
     const std::string_view content = without_comment(line);
     if (content.empty() || content == "---" || content == "...") continue;
+    const size_t indent = indented.find_first_not_of(" \t");
+    if (indent > section_indent) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "{}: expected 'key: value' with the full key, found the section '{}:'; nested keys "
+                        "are not supported",
+                        settings.back().origin, settings.back().key);
+    }
+    section_indent = lacks_value(line) ? indent : std::string_view::npos;
     settings.push_back(STROM_TRY(parse_config_line(line, fmt::format("{}:{}", name, number))));
   }
   return settings;

@@ -51,6 +51,12 @@ Status change_list(Entries& entries, const Settings& settings, const AlterCluste
 Status change(Entries& entries, const Settings& settings, const AlterClusterConfigs::Change& change) {
   using Kind = AlterClusterConfigs::Change::Kind;
   STROM_TRY(check_alterable(change.key));
+  if (change.key == "security.sasl.plain.credentials" && change.kind != Kind::kSubtract &&
+      (change.value.value_or("") + ",").contains(":******,")) {
+    return make_error(ErrorCode::kConfig,
+                      "{} has the placeholder ****** for a password; give each user's real password",
+                      change.key);
+  }
   auto found = find_entry(entries, change.key);
   switch (change.kind) {
     case Kind::kSet:

@@ -1,7 +1,6 @@
 #include "server/test_port.h"
 
 #include <charconv>
-#include <limits>
 
 #include "base/logging.h"
 #include "coordinator/feature_gate.h"
@@ -44,23 +43,29 @@ std::optional<TableBucket> bucket_of(const std::vector<std::string>& words) {
   return TableBucket{*table, partition, *bucket};
 }
 
-// What a server without remote log and lake tables knows of those is said as a Java server says it of a new
-// bucket.
-std::string describe(TabletShard& shard, const TableBucket& bucket) {
+// A replica does not know the lake's snapshot ID or newest timestamp, so those keys are absent.
+Task<std::string> describe(TabletShard& shard, TableBucket bucket) {
   auto found = shard.replicas.find(bucket);
-  if (!found.ok()) return "ok none";
-  const replica::Replica& replica = **found;
+  if (!found.ok()) co_return "ok none";
+  replica::Replica& replica = **found;
+  model::Offset remote_start = model::RemoteLogManifest::kNoStart;
+  model::Offset remote_end = model::RemoteLogManifest::kNoEnd;
+  if (replica.tiers().store() != nullptr) {
+    const auto remote = co_await replica.tiers().remote();
+    if (!remote.ok()) co_return "error " + remote.error().message;
+    remote_start = (*remote)->manifest.start();
+    remote_end = (*remote)->manifest.end();
+  }
   const model::TableOptions& options = replica.table().options;
-  return fmt::format(
+  co_return fmt::format(
       "ok leader={} leader_id={} metadata={} local_log_start_offset={} log_end_offset={} high_watermark={} "
-      "data_lake_enabled={} tiered_log_local_segments={} local_log_ttl_ms={} lake_snapshot_id=-1 "
-      "lake_log_end_offset={} "
-      "lake_max_timestamp=-1 remote_log_start_offset={} remote_log_end_offset=-1",
+      "data_lake_enabled={} tiered_log_local_segments={} local_log_ttl_ms={} lake_log_end_offset={} "
+      "remote_log_start_offset={} remote_log_end_offset={}",
       replica.is_leader(), replica.state().leader, shard.metadata.find(bucket.table) != nullptr,
       replica.log().start_offset(), replica.log().end_offset(), replica.high_watermark(),
       options.lake_enabled, options.tiered_local_segments,
       options.log_local_ttl.value_or(options.log_ttl).count(), replica.lake_end().value_or(model::Offset(-1)),
-      std::numeric_limits<int64_t>::max());
+      remote_start, remote_end);
 }
 
 Task<std::string> roll(TabletShard& shard, TableBucket bucket) {

@@ -79,8 +79,8 @@ def control_port(directory):
         assert ask(port, "replicas") == "ok online=5 leaders=5"
         expect(ask(port, f"replica {table} - 2"),
                r"^ok leader=true leader_id=0 metadata=true local_log_start_offset=0 log_end_offset=2 high_watermark=2 "
-               r"data_lake_enabled=false tiered_log_local_segments=2 local_log_ttl_ms=172800000 lake_snapshot_id=-1 "
-               r"lake_log_end_offset=-1 lake_max_timestamp=-1 remote_log_start_offset=9223372036854775807 "
+               r"data_lake_enabled=false tiered_log_local_segments=2 local_log_ttl_ms=172800000 "
+               r"lake_log_end_offset=-1 remote_log_start_offset=9223372036854775807 "
                r"remote_log_end_offset=-1$")
         expect(ask(port, f"replica {partitioned} {partition} 0"), r"^ok leader=true .*log_end_offset=0 ")
         assert ask(port, f"replica {table} - 4") == "ok none"

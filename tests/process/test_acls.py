@@ -221,7 +221,8 @@ def test_secrets_stay_out_of_properties_configs_logs_and_metrics(server, root, a
     for request in [(wire.GET_TABLE_INFO, path), (wire.GET_METADATA, path), (1035, text(1, "db"))]:
         assert MARKER in repr(root.call(*request))
         assert (MARKER in repr(alice.call(*request)), "owner" in repr(alice.call(*request))) == (False, True)
-    assert root.configs()["security.sasl.plain.credentials"][0] == "******"
+    users = root.configs()["security.sasl.plain.credentials"][0].split(",")
+    assert users[:2] == ["root:******", "peer:******"] and all(user.endswith(":******") for user in users)
     server_status = root.call(20004, number(2, True))
     assert MARKER not in repr(root.configs()) + repr(server_status) + server.text() + access.metrics_page(server)
 

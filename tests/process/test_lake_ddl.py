@@ -33,7 +33,7 @@ def test_one_option_makes_a_lake_table(make_server, lake):
         stamped = {"table.datalake.format": "paimon", "table.datalake.auto-compaction": "true",
                    "table.datalake.auto-expire-snapshot": "true", **ENABLE}
         assert {key: value for key, value in properties(client, "fluss.t").items() if "datalake" in key} == {
-            **stamped, "table.datalake.paimon.metastore": "filesystem", "table.datalake.paimon.warehouse": warehouse,
+            **stamped, "table.datalake.paimon.warehouse": warehouse,
             "table.datalake.paimon.lock.enabled": "false"}
         (call,) = lake.calls()
         assert (call["argv"], call["op"], call["table"], call["allow_data"]) == (["catalog"], "create", "t", False)

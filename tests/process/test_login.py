@@ -201,6 +201,7 @@ def test_dynamic_credentials_cannot_lock_out_servers_or_the_last_super_user(make
     with log_in(server.port, "root") as root:
         for change, message in [
             (["carl:pw"], "login of peer"),
+            ([root.configs()[key][0] + ",carl:pw"], "placeholder"),
             ([f"root:{password('root')},peer:other"], "login of peer"),
             (["peer", subtract], "login of peer"),
             (["root", subtract], "last super user"),

@@ -65,6 +65,9 @@ std::string LakeConfig::location(LakeFormat format) const {
 void LakeConfig::add_catalog_properties(LakeFormat format, Properties& properties) const {
   for (const auto& [key, value] : catalog(format)) {
     const std::string property = fmt::format("table.datalake.{}.{}", to_string(format), key);
+    // Paimon's readers have the same default.
+    if (property == "table.datalake.paimon.metastore" && !settings_.contains("datalake.paimon.metastore"))
+      continue;
     if (!is_secret_setting(property, value)) properties.set(property, value);
   }
 }

@@ -4,6 +4,7 @@
 #include "rpc/typed.h"
 #include "server/handlers.h"
 #include "server/metadata/dynamic_options.h"
+#include "server/storage/reported_roots.h"
 
 namespace strom::server {
 
@@ -12,11 +13,13 @@ namespace {
 async::Task<Result<proto::DescribeClusterConfigsResponse>> describe(Services& services) {
   auto options = STROM_CO_TRY(co_await services.home(
       [](Home& home) { return Result<std::vector<DescribedOption>>(home.options->describe()); }));
+  const ReportedRoots roots = STROM_CO_TRY(co_await reported_roots(services));
   proto::DescribeClusterConfigsResponse response;
   for (const DescribedOption& option : options) {
     auto* config = response.add_configs();
     config->set_config_key(option.key);
-    if (option.value) config->set_config_value(*option.value);
+    if (option.value)
+      config->set_config_value(option.key == "remote.data.dir" ? roots.root(option.value) : *option.value);
     config->set_config_source(option.altered ? "DYNAMIC_SERVER_CONFIG" : "INITIAL_SERVER_CONFIG");
   }
   co_return response;

@@ -9,6 +9,7 @@
 #include "server/metadata/cached_reads.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/metadata/metadata_reader.h"
+#include "server/storage/reported_roots.h"
 
 namespace strom::server {
 
@@ -39,7 +40,8 @@ async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::
   response.set_created_time(table->created.value);
   response.set_modified_time(table->modified.value);
   if (table->is_rescaled()) response.set_bucket_count_epoch(table->bucket_count_epoch);
-  response.set_remote_data_dir(table->remote_data_dir.value_or(services.facts().remote_data_dir));
+  const ReportedRoots roots = STROM_CO_TRY(co_await reported_roots(services));
+  response.set_remote_data_dir(roots.root(table->remote_data_dir));
   co_return response;
 }
 

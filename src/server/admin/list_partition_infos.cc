@@ -6,6 +6,7 @@
 #include "server/handlers.h"
 #include "server/metadata/cached_reads.h"
 #include "server/metadata/metadata_reader.h"
+#include "server/storage/reported_roots.h"
 
 namespace strom::server {
 
@@ -49,6 +50,7 @@ async::Task<Result<proto::ListPartitionInfosResponse>> list(Services& services,
   // Clients know a wrong key here by this code.
   if (!valid.ok()) co_return Error{ErrorCode::kUnknownServerError, valid.error().message};
 
+  const ReportedRoots roots = STROM_CO_TRY(co_await reported_roots(services));
   proto::ListPartitionInfosResponse response;
   if (request.include_system_partitions()) response.set_system_partitions_included(true);
   for (const auto& [name, registration] : listing.partitions) {
@@ -58,9 +60,7 @@ async::Task<Result<proto::ListPartitionInfosResponse>> list(Services& services,
     proto::PbPartitionInfo& message = *response.add_partitions_info();
     message.set_partition_id(registration.partition_id.value);
     write(partition.spec(), *message.mutable_partition_spec());
-    if (!listing.from_cache) {
-      message.set_remote_data_dir(registration.remote_data_dir.value_or(services.facts().remote_data_dir));
-    }
+    if (!listing.from_cache) message.set_remote_data_dir(roots.root(registration.remote_data_dir));
     message.set_bucket_count(table.bucket_count_of(registration));
   }
   co_return response;

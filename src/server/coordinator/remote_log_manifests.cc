@@ -1,11 +1,14 @@
 // COMMIT_REMOTE_LOG_MANIFEST: a leader replaces the manifest of its bucket. `commitSuccess = false` means
 // that this request will never take effect; after an error the outcome is unknown. LIST_REMOTE_LOG_MANIFESTS:
 // the committed manifests of a table or partition.
+#include "model/remote_log_paths.h"
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
 #include "server/handlers.h"
+#include "server/metadata/dynamic_options.h"
+#include "server/storage/reported_roots.h"
 
 namespace strom::server {
 
@@ -32,14 +35,31 @@ async::Task<Result<proto::CommitRemoteLogManifestResponse>> commit_log_manifest(
 }
 
 async::Task<Result<proto::ListRemoteLogManifestsResponse>> list_log_manifests(
-    coordinator::Remote& remote, model::TableId table, std::optional<model::PartitionId> partition) {
-  const coordinator::Buckets* buckets = STROM_CO_TRY(remote.buckets(table, partition));
+    Home& home, fs::FileSystem& files, model::TableId table, std::optional<model::PartitionId> partition) {
+  const auto active = home.coordinator;
+  const auto remote = home.remote;
+  if (active == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await active->until_leads());
+  // A copy, since the state may change while a path is checked.
+  const coordinator::Buckets buckets = *STROM_CO_TRY(remote->buckets(table, partition));
   proto::ListRemoteLogManifestsResponse response;
-  for (const auto& [id, bucket] : *buckets) {
+  if (buckets.empty()) co_return response;
+  const coordinator::BucketPlace place =
+      *active->state().find_bucket({table, partition, buckets.begin()->first});
+  const model::PhysicalTablePath path = place.path();
+  const std::optional<std::string> recorded = place.partition != nullptr
+                                                  ? place.partition->registration.remote_data_dir
+                                                  : place.table->registration.remote_data_dir;
+  const ReportedRoots roots(home.options->current(), files);
+  for (const auto& [id, bucket] : buckets) {
     if (!bucket.remote_log) continue;
+    const model::TableBucket name{table, partition, id};
+    const std::string manifest = STROM_CO_TRY(
+        co_await roots.manifest(home.loop, recorded, model::remote_paths::log_bucket_dir(path, name),
+                                bucket.remote_log->manifest_path));
     proto::PbRemoteLogManifestEntry& entry = *response.add_manifests();
-    write(model::TableBucket{table, partition, id}, *entry.mutable_table_bucket());
-    entry.set_remote_log_manifest_path(bucket.remote_log->manifest_path);
+    write(name, *entry.mutable_table_bucket());
+    entry.set_remote_log_manifest_path(manifest);
     entry.set_remote_log_end_offset(bucket.remote_log->end.value);
   }
   co_return response;
@@ -55,9 +75,9 @@ void serve_remote_log_manifests(rpc::Dispatcher& dispatcher, Services& services)
   rpc::serve<rpc::ApiKey::kListRemoteLogManifests>(
       dispatcher,
       [&services](const rpc::RequestContext&, const proto::ListRemoteLogManifestsRequest& request) {
-        return on_coordinator(services, [table = model::TableId(request.table_id()),
-                                         partition = partition_id(request)](coordinator::Remote& remote) {
-          return list_log_manifests(remote, table, partition);
+        return services.home([files = services.facts().remote, table = model::TableId(request.table_id()),
+                              partition = partition_id(request)](Home& home) {
+          return list_log_manifests(home, *files, table, partition);
         });
       });
 }

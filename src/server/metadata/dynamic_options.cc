@@ -19,6 +19,19 @@ std::string shown(const std::string& key, const std::string& value) {
   return is_secret_setting(key, value) ? std::string(kHidden) : value;
 }
 
+// An operator who edits the list of users has to see who is in it.
+std::string described_value(const std::string& key, const std::string& value) {
+  if (key != "security.sasl.plain.credentials") return shown(key, value);
+  std::string users;
+  for (const std::string_view entry : split(value, ',')) {
+    if (entry.empty()) continue;
+    const size_t colon = entry.find(':');
+    if (colon == std::string_view::npos) return std::string(kHidden);  // it may be part of a password
+    users += fmt::format("{}{}:{}", users.empty() ? "" : ",", trim(entry.substr(0, colon)), kHidden);
+  }
+  return users;
+}
+
 Task<Result<std::optional<metastore::Node>>> read_config(Home& home) {
   co_return co_await home.metastore.get(std::string(model::node_paths::kDynamicConfig));
 }
@@ -81,9 +94,10 @@ void DynamicOptions::apply(const model::DynamicConfig& config) {
 
 std::vector<DescribedOption> DynamicOptions::describe() const {
   std::map<std::string, DescribedOption> all;
-  for (const auto& [key, setting] : initial_.settings()) all[key] = {key, shown(key, setting.value), false};
+  for (const auto& [key, setting] : initial_.settings())
+    all[key] = {key, described_value(key, setting.value), false};
   for (const auto& [key, value] : altered_) {
-    all[key] = {key, value ? std::optional(shown(key, *value)) : std::nullopt, true};
+    all[key] = {key, value ? std::optional(described_value(key, *value)) : std::nullopt, true};
   }
   std::vector<DescribedOption> list;
   for (auto& [key, option] : all) list.push_back(std::move(option));
