@@ -148,11 +148,12 @@ Status check_table_limits(const model::TablePath& path, const model::TableDescri
         check_assignment_estimate(table.bucket_count().value_or(1), options.replication_factor.value_or(1)));
     STROM_TRY(check_auto_partitioning(table, options.auto_partition, nullptr, max_partitions));
   } else {
-    if (table.bucket_count() != previous->bucket_count()) {
+    const auto before = STROM_TRY(model::TableOptions::parse(previous->properties));
+    if (table.bucket_count() != previous->bucket_count() ||
+        options.replication_factor > before.replication_factor) {
       STROM_TRY(check_assignment_estimate(table.bucket_count().value_or(1),
                                           options.replication_factor.value_or(1)));
     }
-    const auto before = STROM_TRY(model::TableOptions::parse(previous->properties));
     STROM_TRY(check_auto_partitioning(table, options.auto_partition, &before.auto_partition, max_partitions));
   }
   STROM_TRY(check_binary_width(table, previous));

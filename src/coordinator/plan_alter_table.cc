@@ -1,9 +1,12 @@
 // Altering a table: its properties or its columns.
+#include <algorithm>
+
 #include "coordinator/admission.h"
 #include "coordinator/lake/historical.h"
 #include "coordinator/lake/locations.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/plan.h"
+#include "coordinator/rebalance/resize.h"
 #include "coordinator/rescale.h"
 #include "coordinator/schema_change.h"
 #include "coordinator/validation.h"
@@ -63,6 +66,10 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   };
   for (const auto& [key, value] : event.set) target(key).set(key, value);
   for (const std::string& key : event.reset) target(key).erase(key);
+  if (std::ranges::find(event.reset, model::kReplicationFactorKey) != event.reset.end()) {
+    return make_error(ErrorCode::kInvalidAlterTable, "'{}' cannot be reset; set it to the number of replicas",
+                      model::kReplicationFactorKey);
+  }
   STROM_TRY(complete_lake_alteration(lake_config(state, settings), table, table_keys,
                                      altered.registration.properties));
   std::erase(table_keys, model::kLakeFormatKey);  // may be set when the lake is first enabled
@@ -85,6 +92,8 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   STROM_TRY(check_options_after_rescale(table, options));
   STROM_TRY(check_historical_alteration(table, options));
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
+  if (options.replication_factor != current.options.replication_factor)
+    STROM_TRY(plan_resize(state, settings, altered, now, plan));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};
   plan.writes.push_back(

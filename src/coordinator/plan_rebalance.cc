@@ -4,6 +4,7 @@
 #include "base/contains.h"
 #include "base/uuid.h"
 #include "coordinator/rebalance/moves.h"
+#include "coordinator/rebalance/resize.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -61,14 +62,26 @@ bool has_all(const std::vector<ServerId>& all, const std::vector<ServerId>& some
   return std::ranges::all_of(some, [&all](ServerId one) { return contains(all, one); });
 }
 
+// A move that only adds replicas, for a higher replication factor.
+bool only_adds(const BucketMove& move) {
+  return move.new_replicas.size() > move.old_replicas.size() && has_all(move.new_replicas, move.old_replicas);
+}
+
+bool awaits_added_replicas(const BucketState& bucket, const BucketMove& move) {
+  return only_adds(move) && std::ranges::any_of(move.new_replicas, [&](ServerId server) {
+           return !contains(move.old_replicas, server) && !contains(bucket.leadership.isr, server);
+         });
+}
+
 bool is_done(const State& state, const TableBucket& name, const BucketState& bucket, const BucketMove& move) {
   // Another may lead since the one that was meant has gone.
-  return bucket.replicas == move.new_replicas &&
+  return bucket.replicas == move.new_replicas && !awaits_added_replicas(bucket, move) &&
          (bucket.leadership.leader == move.new_leader || !state.is_usable(move.new_leader, name));
 }
 
 bool is_ready(const State& state, const TableBucket& name, const BucketState& bucket,
               const BucketMove& move) {
+  if (awaits_added_replicas(bucket, move)) return false;
   const bool only_leader = has_all(move.new_replicas, bucket.replicas);
   return state.is_usable(move.new_leader, name) && contains(bucket.leadership.isr, move.new_leader) &&
          (only_leader || has_all(bucket.leadership.isr, move.new_replicas));
@@ -116,14 +129,81 @@ Progress advance(const State& state, const TableBucket& name, const BucketMove& 
   } else if (now - progress.since >= kMoveTimeoutMs) {
     const bool may_come = std::ranges::all_of(move.new_replicas,
                                               [&](ServerId server) { return state.is_usable(server, name); });
-    if (!may_come && undo(state, *place, name, move, min_in_sync, moves))
+    // Added replicas stay, and catch up when their server returns.
+    if (!may_come && (only_adds(move) || undo(state, *place, name, move, min_in_sync, moves)))
       return {RebalanceStatus::kFailed, now};
     progress.status = RebalanceStatus::kTimedOut;
   }
   return progress;
 }
 
+// Also corrects the number of replicas, which a cancelled or failed move may have left wrong.
+Result<std::map<TableBucket, Placement>> resize_and_balance(const State& state, Layout layout,
+                                                            const std::vector<Goal>& goals) {
+  std::map<TableBucket, Placement> resized;
+  if (contains(goals, Goal::kReplicas)) {
+    for (const auto& [path, table] : state.tables) resized.merge(resize_replicas(table, layout));
+  }
+  auto placements = STROM_TRY(balance(layout, goals));
+  placements.merge(resized);
+  return placements;
+}
+
+Status check_resizable(const State& state, const Settings& settings, const TableState& altered) {
+  const size_t factor = replication_factor_of(altered);
+  const size_t minimum = min_in_sync(state, settings);
+  const size_t before = replication_factor_of(*state.find_table(altered.id()));
+  const auto available =
+      static_cast<size_t>(std::ranges::count_if(state.reachable_servers(), [&state](const auto& server) {
+        return !state.server_tags.tags.contains(server.first);
+      }));
+  std::string obstacle;
+  if (factor > before && factor > available)
+    obstacle = fmt::format("the number of live, untagged tablet servers is {}; start more", available);
+  if (factor < before && factor < minimum) {
+    obstacle = fmt::format(
+        "writes need {} in-sync replicas; lower log.replica.min-in-sync-replicas-number first", minimum);
+  }
+  state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
+    if (bucket.table != altered.id() || !obstacle.empty()) return;
+    if (!state.is_reachable(place.bucket->leadership.leader)) {
+      obstacle =
+          fmt::format("bucket {} of {} has no leader; retry when it has one", bucket.bucket, place.path());
+    } else if (state.is_rebalancing() && state.rebalance->progress.contains(bucket) &&
+               is_open(state.rebalance->progress.at(bucket).status)) {
+      obstacle = "its buckets are being moved; wait with `strom cluster rebalance status --follow`";
+    }
+  });
+  if (obstacle.empty()) return {};
+  return make_error(ErrorCode::kInvalidAlterTable, "cannot change the replication factor of {} to {}: {}",
+                    altered.path, factor, obstacle);
+}
+
 }  // namespace
+
+Status plan_resize(const State& state, const Settings& settings, const TableState& altered, Timestamp now,
+                   Plan& plan) {
+  STROM_TRY(check_resizable(state, settings, altered));
+  Layout layout = layout_of(state);
+  model::Rebalance task{.status = RebalanceStatus::kRunning};
+  if (state.is_rebalancing()) {
+    task = state.rebalance->task;
+  } else {
+    const std::string last = state.rebalance ? state.rebalance->task.id : "";
+    task.id = make_uuid(std::hash<std::string>()(last), static_cast<uint64_t>(now.value));
+  }
+  std::vector<TableBucket> added;
+  for (auto& [bucket, placement] : resize_replicas(altered, layout)) {
+    if (task.moves.size() >= kMaxMoves && !task.moves.contains(bucket)) continue;
+    task.moves[bucket] = {placement.leader, placement.leader, state.find_bucket(bucket)->bucket->replicas,
+                          std::move(placement.replicas)};
+    added.push_back(bucket);
+  }
+  if (added.empty()) return {};
+  put_rebalance(std::move(task), plan);
+  for (const TableBucket& bucket : added) plan.changes.push_back(PutProgress{bucket, {}});
+  return {};
+}
 
 Status check_is_last_rebalance(const State& state, const std::string& id) {
   if (!state.rebalance)
@@ -143,7 +223,7 @@ Plan plan_start_rebalance(const State& state, const StartRebalance& event, const
     return plan;
   }
   const Layout layout = layout_of(state);
-  auto placements = balance(layout, event.goals);
+  auto placements = resize_and_balance(state, layout, event.goals);
   if (!placements.ok()) {
     plan.reply = std::move(placements).error();
     return plan;

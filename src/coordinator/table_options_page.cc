@@ -72,7 +72,8 @@ constexpr auto kDocumentedLogOptions = std::to_array<DocumentedOption>({
      "once they have a remote copy."},
     {model::kReplicationFactorKey, table_default<&TableOptions::replication_factor>,
      "Number of [replicas](operations/durability.md#replication) per bucket, from 1 to the number of live "
-     "tablet servers. The server option `default.replication.factor` sets the default."},
+     "tablet servers. The server option `default.replication.factor` sets the default. Altering it [adds or "
+     "removes replicas](operations/scaling.md#change-the-replication-factor)."},
     {model::kLogFormatKey, table_default<&TableOptions::log_format>,
      "Encoding of the log: `ARROW` is columnar and supports column projection; `INDEXED` and `COMPACTED` "
      "store rows."},

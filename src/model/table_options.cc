@@ -122,7 +122,7 @@ struct Option {
 #define STROM_READ(call) \
   [](std::string_view key, const std::string& value, TableOptions& to) -> Status { return call; }
 constexpr auto kOptions = std::to_array<Option>({
-    {kReplicationFactorKey, false, STROM_READ(read_number(key, value, to.replication_factor))},
+    {kReplicationFactorKey, true, STROM_READ(read_number(key, value, to.replication_factor))},
     {kLogFormatKey, false, STROM_READ(read_enum(key, value, kLogFormats, to.log_format))},
     {"table.log.arrow.compression.type", false,
      STROM_READ(read_enum(key, value, kCompressions, to.arrow_compression))},

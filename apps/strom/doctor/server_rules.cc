@@ -26,7 +26,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
      "BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
     {"under_min_isr_buckets",
-     "Start the missing servers. If a table has fewer replicas than the minimum, recreate it with more, or "
+     "Start the missing servers. If a table has fewer replicas than the minimum, raise "
+     "table.replication.factor, or "
      "lower log.replica.min-in-sync-replicas-number."},
     {"under_replicated_buckets",
      "Start the missing servers. If all are running, look for `replica fetch failed` in the followers' "

@@ -54,7 +54,8 @@ void check_min_isr(const Evidence& evidence, int32_t lowest, int32_t highest, Fi
       {Level::kError, "replication",
        fmt::format("the minimum ISR of {} is above the replication factor, so writes with acks=-1 fail",
                    highest),
-       "Lower log.replica.min-in-sync-replicas-number, or recreate the tables with more replicas."},
+       "Lower log.replica.min-in-sync-replicas-number, or raise table.replication.factor with `strom table "
+       "alter`."},
       [&](const TableStatus& table) { return table.replication_factor < highest; }, findings);
   if (highest <= 1) return;
   report_tables(
@@ -62,7 +63,7 @@ void check_min_isr(const Evidence& evidence, int32_t lowest, int32_t highest, Fi
       {Level::kWarning, "replication",
        fmt::format("the minimum ISR of {} equals the replication factor, so one stopped server stops writes",
                    highest),
-       "Recreate the tables with a replication factor above the minimum ISR."},
+       "Raise table.replication.factor above the minimum ISR with `strom table alter`."},
       [&](const TableStatus& table) { return table.replication_factor == highest; }, findings);
 }
 
@@ -126,12 +127,20 @@ void check_replication(const Evidence& evidence, Findings& findings) {
     check_min_isr(evidence, std::ranges::min(min_isrs), std::ranges::max(min_isrs), findings);
   const auto unreplicated = [](const TableStatus& table) { return table.replication_factor == 1; };
   if (evidence.cluster.tablet_servers.size() > 1) {
-    report_tables(
-        evidence,
-        {Level::kWarning, "replication", "tables with one replica lose their rows with one disk",
-         "Set default.replication.factor to 3, and recreate the tables: their factor cannot be altered."},
-        unreplicated, findings);
+    report_tables(evidence,
+                  {Level::kWarning, "replication", "tables with one replica lose their rows with one disk",
+                   "Set default.replication.factor to 3, and run `strom table alter TABLE --set "
+                   "table.replication.factor=3` for each table."},
+                  unreplicated, findings);
   }
+  report_tables(
+      evidence,
+      {Level::kWarning, "replication", "buckets have fewer replicas than their table's replication factor",
+       "Wait for the running rebalance, or run `strom cluster rebalance`."},
+      [](const TableStatus& table) {
+        return table.counts.replicas < int64_t{table.counts.buckets} * table.replication_factor;
+      },
+      findings);
   if (fsyncs) return;
   report_tables(
       evidence,
