@@ -171,8 +171,8 @@ def test_hung_bootstrap_server_is_skipped_and_dead_member_is_named(make_cluster)
     assert "tablet server 0 is registered but does not respond" in done.stdout, done.stderr
 
     cluster.kill("coordinator")
-    for message in (drill(cluster).communicate(timeout=60)[1], cluster.start(status=1)):
-        expect(message, "but coordinator exited; run `strom cluster stop .* and then `strom cluster start`")
+    expect(drill(cluster).communicate(timeout=60)[1], "but coordinator exited; run `strom cluster start 2 ")
+    assert cluster.start().startswith("restarted coordinator\n")
 
 
 def test_wrong_directory_and_url_are_explained(tmp_path):

@@ -51,6 +51,7 @@ class Cluster:
         self.home, self.servers = pathlib.Path(directory) / "cluster", servers
         self.port = free_ports(servers + 2)  # of the coordinator
         self.options = {"server.data-disk.write-limit-ratio": "1", "zookeeper.client.session-timeout": "2s", "strom.http.listen": "",
+                        "default.replication.factor": "1", "strom.lake.tiering": "external",  # the defaults of a production cluster
                         **{key.replace("__", "."): value for key, value in options.items()}}
         self.commands = {}  # of those that were killed
         self.paused = set()

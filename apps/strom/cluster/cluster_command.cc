@@ -97,16 +97,20 @@ Command add_cluster_command(CLI::App& app) {
       ->allow_extra_args(false);
 
   auto cluster = std::make_shared<LocalCluster>();
-  CLI::App* start_app =
-      group->add_subcommand("start", "Start a local cluster: tablet servers, a coordinator and ZooKeeper.");
+  CLI::App* start_app = group->add_subcommand("start",
+                                              "Start a local cluster: tablet servers, a coordinator and "
+                                              "ZooKeeper. In a running one, restart those that have exited.");
   start_app->add_option("SERVERS", cluster->tablet_servers, "Number of tablet servers.")
       ->required()
       ->check(CLI::Range(1, 100));
   start_app
       ->add_option("--port", cluster->port,
-                   "Coordinator port. The tablet servers and ZooKeeper use the following ports.")
-      ->capture_default_str();
-  start_app->add_option("-D", cluster->options, "Set an option (key=value) on all servers; may be repeated.")
+                   "Coordinator port. The tablet servers and ZooKeeper use the following ports. Default: "
+                   "that of the previous start, or 9123.")
+      ->check(CLI::Range(1, 65535));
+  start_app
+      ->add_option("-D", cluster->options,
+                   "Set an option (key=value) on all servers, for later starts too; may be repeated.")
       ->allow_extra_args(false);
   start_app
       ->add_option("--config", cluster->config,

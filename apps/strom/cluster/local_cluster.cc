@@ -23,6 +23,7 @@
 #include "metastore/zookeeper.h"
 #include "process/child.h"
 #include "strom/cluster/local_http.h"
+#include "strom/cluster/local_options.h"
 #include "strom/cluster/local_security.h"
 
 namespace strom::app {
@@ -32,6 +33,7 @@ namespace {
 namespace fs = std::filesystem;
 using CommandLine = std::vector<std::string>;
 
+constexpr int kDefaultLocalPort = 9123;
 constexpr std::chrono::seconds kStartLimit{60};
 constexpr std::chrono::seconds kStopLimit{30};
 
@@ -141,13 +143,7 @@ Result<std::vector<OptionSetting>> common_settings(const LocalCluster& cluster, 
   const bool secured_before = STROM_TRY(was_secured(directory));
   if (cluster.secure || secured_before || is_secured_cluster(directory))
     settings = STROM_TRY(secure_cluster(directory, fmt::format("localhost:{}", cluster.port)));
-  if (!cluster.config.empty()) {
-    const std::vector<OptionSetting> lines = STROM_TRY(read_option_file(cluster.config));
-    std::vector<std::string> given;
-    given.reserve(lines.size());
-    for (const OptionSetting& line : lines) given.push_back(line.key + "=" + line.value);
-    options.insert(options.begin(), given.begin(), given.end());
-  }
+  std::ranges::move(local_defaults(cluster.tablet_servers), std::back_inserter(settings));
   std::ranges::move(STROM_TRY(take_security_options(options)), std::back_inserter(settings));
   return settings;
 }
@@ -177,10 +173,10 @@ std::vector<Server> servers_of(const LocalCluster& cluster, const fs::path& dire
   return servers;
 }
 
-// Whether the coordinator tells of all tablet servers.
-Result<bool> is_complete(const LocalCluster& cluster, const rpc::ClientSecurity& login) {
+// Whether the server at `port` tells of all tablet servers.
+Result<bool> is_complete(const LocalCluster& cluster, int port, const rpc::ClientSecurity& login) {
   auto session = Session::open(
-      {.servers = fmt::format("localhost:{}", cluster.port), .timeout = "5 s", .login = {.resolved = login}});
+      {.servers = fmt::format("localhost:{}", port), .timeout = "5 s", .login = {.resolved = login}});
   if (session.code() == ErrorCode::kAuthenticate) {
     return make_error(
         session.code(),
@@ -194,10 +190,10 @@ Result<bool> is_complete(const LocalCluster& cluster, const rpc::ClientSecurity&
          servers->tablet_servers.size() == static_cast<size_t>(cluster.tablet_servers);
 }
 
-Status wait_until_complete(const LocalCluster& cluster, const std::vector<fs::path>& homes,
+Status wait_until_complete(const LocalCluster& cluster, int port, const std::vector<fs::path>& homes,
                            const rpc::ClientSecurity& login) {
   const auto end = std::chrono::steady_clock::now() + kStartLimit;
-  while (!STROM_TRY(is_complete(cluster, login))) {
+  while (!STROM_TRY(is_complete(cluster, port, login))) {
     for (const fs::path& home : homes) {
       if (!process_in(home)) return failure("exited", home);
     }
@@ -223,6 +219,20 @@ std::vector<fs::path> homes_in(const fs::path& directory) {
   return homes;
 }
 
+// The port and the number of tablet servers, from the first server.yaml that the last start wrote.
+Result<LocalCluster> previous_start(const fs::path& directory) {
+  const bool has_coordinator = !read_file(directory / "coordinator/server.yaml").empty();
+  auto settings =
+      STROM_TRY(read_option_file(directory / (has_coordinator ? "coordinator" : "tablet-0") / "server.yaml"));
+  const auto port_in = [&settings](std::string_view key) {
+    const auto found = std::ranges::find(settings, key, &OptionSetting::key);
+    return found == settings.end() ? 0 : std::atoi(found->value.c_str() + (found->value.rfind(':') + 1));
+  };
+  const int port = port_in("bind.listeners") - (has_coordinator ? 0 : 1);
+  return LocalCluster{
+      .directory = directory, .tablet_servers = port_in("zookeeper.address") - port - 1, .port = port};
+}
+
 // Fails if some members of the cluster in `directory` run and others have exited. `given` is the user's
 // spelling.
 Status check_no_dead_member(const fs::path& directory, const std::string& given) {
@@ -232,10 +242,9 @@ Status check_no_dead_member(const fs::path& directory, const std::string& given)
     if (!process_in(home)) dead.push_back(home.filename().string());
   }
   if (dead.empty() || dead.size() == homes.size()) return {};
-  return make_error(ErrorCode::kInvalidConfig,
-                    "a cluster is already running in {}, but {} exited; run `strom cluster stop {}` and then "
-                    "`strom cluster start` again",
-                    directory.string(), fmt::join(dead, ", "), given);
+  return make_error(
+      ErrorCode::kInvalidConfig, "a cluster is running in {}, but {} exited; run `strom cluster start {} {}`",
+      directory.string(), fmt::join(dead, ", "), STROM_TRY(previous_start(directory)).tablet_servers, given);
 }
 
 Status check_is_cluster(const fs::path& directory) {
@@ -246,60 +255,121 @@ Status check_is_cluster(const fs::path& directory) {
                     directory.string());
 }
 
-// Returns the URL of the coordinator's HTTP listener, if it has one.
-Result<std::optional<std::string>> start_all(const LocalCluster& cluster, const fs::path& directory) {
-  std::vector<std::string> options = cluster.options;
-  const bool existed = fs::exists(directory / "zookeeper");
-  const auto common = STROM_TRY(common_settings(cluster, directory, options));
-  const auto http = STROM_TRY(take_http_addresses(options, static_cast<size_t>(cluster.tablet_servers) + 1));
-  const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
-                                            .port = cluster.port + cluster.tablet_servers + 1};
-  CommandLine zookeeper_command = STROM_TRY(zookeeper.prepare());
+Status start_zookeeper(const metastore::LocalZooKeeper& zookeeper) {
+  CommandLine command = STROM_TRY(zookeeper.prepare());
   // ZooKeeper's files hold password verifiers and dynamic options.
   std::error_code not_owner;
   fs::permissions(zookeeper.directory, fs::perms::others_all, fs::perm_options::remove, not_owner);
-  STROM_TRY(start_process(zookeeper.directory, std::move(zookeeper_command)));
-  std::vector<fs::path> homes{zookeeper.directory};
+  return start_process(zookeeper.directory, std::move(command));
+}
+
+// Starts the processes that do not run, and adds their names to `started`. Returns the URL of the
+// coordinator's HTTP listener, if it was started with one.
+Result<std::optional<std::string>> start_missing(const LocalCluster& cluster, const fs::path& directory,
+                                                 const std::vector<OptionSetting>& settings,
+                                                 std::vector<std::string>& started) {
+  std::vector<std::string> options;
+  options.reserve(settings.size());
+  for (const OptionSetting& setting : settings) options.push_back(setting.key + "=" + setting.value);
+  const bool existed = fs::exists(directory / "zookeeper");
+  const auto common = STROM_TRY(common_settings(cluster, directory, options));
+  const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
+                                            .port = cluster.port + cluster.tablet_servers + 1};
   const std::vector<Server> servers = servers_of(cluster, directory, zookeeper.address());
+  std::vector<fs::path> homes{zookeeper.directory};
+  std::vector<bool> running;
+  for (const Server& server : servers) {
+    homes.push_back(server.home);
+    running.push_back(process_in(server.home).has_value());
+  }
+  const bool repairs =
+      std::ranges::any_of(homes, [](const fs::path& home) { return process_in(home).has_value(); });
+  const auto http = STROM_TRY(take_http_addresses(options, running));
+  if (!process_in(zookeeper.directory)) {
+    STROM_TRY(start_zookeeper(zookeeper));
+    started.emplace_back("zookeeper");
+  }
   for (const Server& server : servers) STROM_TRY(write_config(server, common));
   const rpc::ClientSecurity login = STROM_TRY(server_login(servers[0].home / "server.yaml"));
   const fs::path log = servers[0].home / "log";
   const size_t log_start = fs::exists(log) ? fs::file_size(log) : 0;
   for (size_t i = 0; i < servers.size(); ++i) {
-    const Server& server = servers[i];
+    if (running[i]) continue;
     std::vector<std::string> own = options;  // not in server.yaml, from which a standby may be started
     if (const OptionalHostPort& address = http[i])
       own.push_back("strom.http.listen=" + async::Address{address->host, address->port}.to_string());
-    STROM_TRY(start_server(server, own));
-    homes.push_back(server.home);
+    STROM_TRY(start_server(servers[i], own));
+    started.push_back(servers[i].home.filename());
   }
-  STROM_TRY(wait_until_complete(cluster, homes, login));
-  if (cluster.secure && existed) STROM_TRY(secure_existing_znodes(servers[0], options));
-  return http[0] ? wait_for_http(*http[0], log, log_start) : std::nullopt;
+  STROM_TRY(wait_until_complete(cluster, cluster.port, homes, login));
+  // The coordinator still lists a killed server until its session expires.
+  for (size_t i = 1; repairs && i < servers.size(); ++i) {
+    if (!running[i])
+      STROM_TRY(wait_until_complete(cluster, cluster.port + static_cast<int>(i), homes, login));
+  }
+  if (cluster.secure && existed && !repairs) STROM_TRY(secure_existing_znodes(servers[0], options));
+  return http[0] && !running[0] ? wait_for_http(*http[0], log, log_start) : std::nullopt;
+}
+
+Error already_running(const LocalCluster& cluster, const fs::path& directory, std::string_view detail) {
+  return make_error(ErrorCode::kInvalidConfig,
+                    "a cluster is already running in {}{}; stop it with `strom cluster stop {}`",
+                    directory.string(), detail, cluster.directory);
+}
+
+// A process may join the running ones only if it is started as they were.
+Status check_same_cluster(const LocalCluster& cluster, const fs::path& directory) {
+  if (std::error_code none; !fs::exists(kept_options_file(directory), none))
+    return already_running(cluster, directory, ", and its options are unknown");
+  const LocalCluster before = STROM_TRY(previous_start(directory));
+  if (before.tablet_servers != cluster.tablet_servers || before.port != cluster.port) {
+    return already_running(
+        cluster, directory,
+        fmt::format(" with {} tablet servers and --port {}", before.tablet_servers, before.port));
+  }
+  if (cluster.secure && !is_secured_cluster(directory))
+    return already_running(cluster, directory, " without --secure");
+  const auto kept = STROM_TRY(with_given_options(STROM_TRY(open_kept_options(directory)), {}));
+  for (const OptionSetting& setting : STROM_TRY(with_given_options(kept, cluster))) {
+    const auto same = std::ranges::find(kept, setting.key, &OptionSetting::key);
+    if (same == kept.end() || same->value != setting.value)
+      return already_running(cluster, directory, " with another value of " + setting.key);
+  }
+  return {};
+}
+
+int previous_port(const fs::path& directory) {
+  const auto before = previous_start(directory);
+  return before.ok() && before->port > 0 ? before->port : kDefaultLocalPort;
 }
 
 }  // namespace
 
-Status start_cluster(const LocalCluster& cluster) {
+Status start_cluster(const LocalCluster& given) {
   set_log_level(LogLevel::kError);
   std::error_code error;
-  const fs::path directory = fs::absolute(cluster.directory, error).lexically_normal();
-  STROM_TRY(check_no_dead_member(directory, cluster.directory));
-  for (const fs::path& home : homes_in(directory)) {
-    if (!process_in(home)) continue;
-    return make_error(ErrorCode::kInvalidConfig,
-                      "a cluster is already running in {}; stop it with `strom cluster stop {}`",
-                      directory.string(), cluster.directory);
-  }
+  const fs::path directory = fs::absolute(given.directory, error).lexically_normal();
+  LocalCluster cluster = given;
+  if (cluster.port == 0) cluster.port = previous_port(directory);
+  const bool is_running = std::ranges::any_of(
+      homes_in(directory), [](const fs::path& home) { return process_in(home).has_value(); });
+  if (is_running) STROM_TRY(check_same_cluster(cluster, directory));
   fs::create_directories(directory / "remote", error);
   if (error)
     return make_error(ErrorCode::kInvalidConfig, "failed to create {}: {}", directory.string(),
                       error.message());
-  const auto url = start_all(cluster, directory);
-  if (!url.ok()) {
-    (void)stop_cluster(cluster);
-    return url.error();
+  const auto settings = STROM_TRY(with_given_options(STROM_TRY(open_kept_options(directory)), cluster));
+  std::vector<std::string> started;
+  const auto url = start_missing(cluster, directory, settings, started);
+  // Options with which the servers do not start are not kept.
+  Status done = url.ok() ? Status() : Status(url.error());
+  if (done.ok() && !is_running) done = write_server_config(kept_options_file(directory), settings);
+  if (!done.ok()) {
+    if (!is_running) (void)stop_cluster(cluster);
+    return done;
   }
+  if (started.empty()) return already_running(cluster, directory, "");
+  if (is_running) fmt::print("restarted {}\n", fmt::join(started, ", "));
   fmt::print("{} tablet servers and a coordinator: --server localhost:{}\n", cluster.tablet_servers,
              cluster.port);
   if (*url) fmt::print("web console: {}/\n", **url);

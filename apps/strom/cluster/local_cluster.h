@@ -2,6 +2,7 @@
 // servers. They go on when the command has ended. Each has a directory of its own:
 //     DIRECTORY/{zookeeper,coordinator,tablet-0,…}   `log`, `pid`; for Strom's `server.yaml` and `data`
 //     DIRECTORY/remote                               what all servers share
+//     DIRECTORY/options.yaml                         see local_options.h
 #pragma once
 
 #include <string>
@@ -15,14 +16,15 @@ namespace strom::app {
 struct LocalCluster {
   std::string directory;
   int tablet_servers = 3;
-  int port = 9123;                   // of the coordinator; the others follow
+  int port = 0;                      // of the coordinator, and the others follow; 0: as before, or 9123
   std::vector<std::string> options;  // key=value, for all servers
   std::string config;                // a file with further options
   bool secure = false;               // see local_security.h
 };
 
 // Returns when every server is in the cluster, and says where it is. What is there from before goes on with
-// its data. Errors say which process did not start, and where its log is.
+// its data and options. If some of its processes run, only the others are started. Errors say which process
+// did not start, and where its log is.
 Status start_cluster(const LocalCluster& cluster);
 // Ends the processes in order.
 Status stop_cluster(const LocalCluster& cluster);

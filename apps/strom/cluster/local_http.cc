@@ -42,7 +42,8 @@ std::optional<std::string> logged_http_url(const std::string& log, size_t log_st
 }  // namespace
 
 Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::string>& options,
-                                                          size_t processes) {
+                                                          const std::vector<bool>& running) {
+  const size_t processes = running.size();
   std::vector<OptionSetting> settings;
   std::erase_if(options, [&](const std::string& text) {
     const auto setting = parse_option_override(text);
@@ -62,7 +63,7 @@ Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::strin
   }
   for (size_t i = 0; i < processes; ++i) {
     addresses[i] = HostPort{first->host, static_cast<uint16_t>(first->port + i)};
-    const Status free = check_port_is_free(*addresses[i]);
+    const Status free = running[i] ? Status() : check_port_is_free(*addresses[i]);
     if (free.ok()) continue;
     if (!is_default) return make_error(ErrorCode::kNetwork, "strom.http.listen: {}", free.error().message);
     fmt::print(

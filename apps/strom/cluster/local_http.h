@@ -12,9 +12,9 @@ namespace strom::app {
 
 // Removes strom.http.listen from `options` (key=value) and returns an address, or none, for each process.
 // Without that option, the ports start at the default, and a process whose port is in use gets no listener.
-// With it, a port that is in use is an error.
+// With it, a port that is in use is an error. A process that is `running` has its port already.
 Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::string>& options,
-                                                          size_t processes);
+                                                          const std::vector<bool>& running);
 
 // Waits briefly for a process's listener and returns its URL. For port 0 it is read from the file `log`,
 // after its first `log_start` bytes.

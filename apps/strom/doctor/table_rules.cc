@@ -204,6 +204,16 @@ void check_skew(const Evidence& evidence, Findings& findings) {
 }
 
 void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findings& findings) {
+  // Health first gives a worker time to connect.
+  const auto& issues = evidence.cluster.issues;
+  if (evidence.lake && !evidence.lake->builtin && !evidence.lake->worker_seen &&
+      std::ranges::find(issues, "lake_worker_missing", &client::HealthIssue::code) == issues.end()) {
+    report_tables(
+        evidence,
+        {Level::kWarning, "lake-worker", "no tiering worker has connected, so no rows reach the lake",
+         "Start `strom tier` or the Flink tiering job, or set strom.lake.tiering=builtin."},
+        [](const TableStatus& table) { return table.lake_enabled; }, findings);
+  }
   for (const TableStatus& table : evidence.tables) {
     if (evidence.lake) check_lake_lag(*evidence.lake, table, limits.lake_lag, findings);
     if (table.usage.upload_backlog_bytes <= limits.upload_backlog_bytes) continue;

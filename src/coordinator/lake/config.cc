@@ -38,8 +38,9 @@ LakeConfig::LakeConfig(const Options& options, std::string remote_root, bool sta
 
 std::string LakeConfig::unavailable() const {
   if (!enabled_) return "the server option datalake.enabled is false";
-  if (cluster_format_.empty() && !standalone_)
-    return "the cluster has no lake; set datalake.format to paimon or iceberg on all servers";
+  if (cluster_format_.empty() && !standalone_ && !builtin_)
+    return "the cluster has no lake; set strom.lake.tiering to builtin, or datalake.format to paimon or "
+           "iceberg, on all servers";
   return "";
 }
 
