@@ -17,6 +17,10 @@ services:
   tablet-1: *secured
   tablet-2: *secured
 
+  # ACLs do not protect files, so only the group 9123 may read them on the host.
+  remote-directory:
+    environment: { MODE: "750" }
+
   prometheus:
     command: [--config.file=/etc/prometheus/prometheus.secure.yml, --storage.tsdb.path=/prometheus]
     secrets: [prometheus.password, ca.crt]

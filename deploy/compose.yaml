@@ -2,12 +2,17 @@
 # Clients connect to localhost:9123. The console is at http://localhost:9249, and Grafana at http://localhost:3000.
 name: strom
 
+# Clients open KV snapshots and lake files by the path that the servers report, so the host has them at the same path.
+x-remote: &remote /var/lib/strom-remote:/var/lib/strom-remote
+
 x-strom: &strom
   image: strom
   pull_policy: never
   configs:
     - { source: cluster, target: /etc/strom/cluster.yaml }
-  depends_on: [zookeeper]
+  depends_on:
+    zookeeper: { condition: service_started }
+    remote-directory: { condition: service_completed_successfully }
   restart: unless-stopped
   stop_grace_period: 2m
   ulimits:
@@ -19,6 +24,19 @@ services:
     restart: unless-stopped
     volumes: [zookeeper-data:/data, zookeeper-log:/datalog]
 
+  # Gives the directory to the servers' user, and once copies the files of earlier releases from the volume `remote`.
+  remote-directory:
+    image: debian:12-slim
+    environment: { MODE: "755" }
+    command:
+      - sh
+      - -ec
+      - |
+        [ -e /earlier/.copied ] || cp --archive /earlier/. /var/lib/strom-remote
+        touch /earlier/.copied
+        install --directory --mode "$$MODE" --owner 9123 --group 9123 /var/lib/strom-remote
+    volumes: [remote:/earlier, *remote]
+
   coordinator:
     <<: *strom
     build: { context: .., dockerfile: deploy/Dockerfile }
@@ -27,7 +45,7 @@ services:
       - --config=/etc/strom/cluster.yaml
       - -Dadvertised.listeners=INTERNAL://coordinator:9122,CLIENT://localhost:9123
     ports: ["127.0.0.1:9123:9123", "127.0.0.1:9249:9249"]
-    volumes: [coordinator:/var/lib/strom, remote:/var/lib/strom-remote]
+    volumes: [coordinator:/var/lib/strom, *remote]
 
   tablet-0:
     <<: *strom
@@ -37,7 +55,7 @@ services:
       - -Dtablet-server.id=0
       - -Dadvertised.listeners=INTERNAL://tablet-0:9122,CLIENT://localhost:9124
     ports: ["127.0.0.1:9124:9123"]
-    volumes: [tablet-0:/var/lib/strom, remote:/var/lib/strom-remote]
+    volumes: [tablet-0:/var/lib/strom, *remote]
 
   tablet-1:
     <<: *strom
@@ -47,7 +65,7 @@ services:
       - -Dtablet-server.id=1
       - -Dadvertised.listeners=INTERNAL://tablet-1:9122,CLIENT://localhost:9125
     ports: ["127.0.0.1:9125:9123"]
-    volumes: [tablet-1:/var/lib/strom, remote:/var/lib/strom-remote]
+    volumes: [tablet-1:/var/lib/strom, *remote]
 
   tablet-2:
     <<: *strom
@@ -57,7 +75,7 @@ services:
       - -Dtablet-server.id=2
       - -Dadvertised.listeners=INTERNAL://tablet-2:9122,CLIENT://localhost:9126
     ports: ["127.0.0.1:9126:9123"]
-    volumes: [tablet-2:/var/lib/strom, remote:/var/lib/strom-remote]
+    volumes: [tablet-2:/var/lib/strom, *remote]
 
   prometheus:
     image: prom/prometheus:v3.5.0

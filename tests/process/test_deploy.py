@@ -50,6 +50,17 @@ def test_the_compose_file_is_valid():
     services = json.loads(output)["services"]
     scraped = re.findall(r"([\w-]+):9249", (DEPLOY / "prometheus/prometheus.yml").read_text())
     assert set(scraped) == {name for name, service in services.items() if service["image"] == "strom"}
+    remote = re.search(r"^remote\.data\.dir: (.*)", (DEPLOY / "cluster.yaml").read_text(), re.M)[1]
+    for name in scraped:  # clients on the host open snapshots by the servers' path
+        [mount] = [volume for volume in services[name]["volumes"] if volume["target"] == remote]
+        assert (mount["type"], mount["source"]) == ("bind", remote)
+
+
+def test_the_documented_container_shares_its_snapshots_with_the_host():
+    page = (ROOT / "docs/operations/containers.md").read_text().replace("\\\n", "")
+    [line] = re.findall(r"^ +docker run .*", page, re.M)
+    remote = re.search(r"-D remote\.data\.dir=(\S+)", line)[1]
+    assert f"--volume {remote}:{remote} " in line
 
 
 @pytest.mark.full
