@@ -2,6 +2,7 @@
 
 #include "client/batch_sender.h"
 #include "client/batch_sender_target.h"
+#include "model/table_names.h"
 
 namespace strom::client {
 
@@ -186,8 +187,11 @@ void BatchSender::fail(const Error& error) {
   for (const auto& [name, target] : targets_) {
     for (const auto& queue : target->queues) rows += queue == nullptr ? 0 : queue->unacknowledged_rows();
   }
+  // A server that has restarted since a drop knows only the IDs.
+  const Error named = model::with_table_name(error, table_.table_id, table_.path,
+                                             [](model::PartitionId) { return std::optional<std::string>(); });
   failed_ = make_error(error.code, "{} {} of {} {} not acknowledged: {}", rows, rows == 1 ? "row" : "rows",
-                       table_.path, rows == 1 ? "was" : "were", error.message);
+                       table_.path, rows == 1 ? "was" : "were", named.message);
   settled_.notify_all();
   wake();
 }

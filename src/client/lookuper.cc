@@ -5,6 +5,7 @@
 
 #include "client/admin.h"
 #include "model/historical.h"
+#include "model/table_names.h"
 #include "rpc/messages/lookup.h"
 #include "rpc/messages/prefix_lookup.h"
 #include "rpc/typed.h"
@@ -196,7 +197,9 @@ Task<Result<Lookuper::Values>> Lookuper::find(const TableKeys* keys, LookupSende
       co_return make_error(ErrorCode::kRequestTimeOut, "lookup in {} timed out", table_.path);
     }
     if (!round->failure) break;
-    const Error failure = *round->failure;
+    const Error failure =
+        model::with_table_name(*round->failure, table_.table_id, table_.path,
+                               [](model::PartitionId) { return std::optional<std::string>(); });
     if (!may_pass(failure.code)) co_return failure;
     if (means_stale_metadata(failure.code)) forget_places();
     if (!co_await connection_.pause(pause_after(failure.code, backoff, connection_.random()), deadline))

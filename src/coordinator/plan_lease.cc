@@ -3,6 +3,7 @@
 
 #include "coordinator/admission.h"
 #include "coordinator/plan.h"
+#include "coordinator/table_names.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -26,8 +27,9 @@ Plan plan_save_lease(const State& state, const SaveLease& event) {
   auto before = state.leases.find(event.id);
   for (const auto& [bucket, snapshot] : event.lease.snapshots) {
     if (has_snapshot(state, bucket, snapshot)) continue;
-    plan.reply = make_error(ErrorCode::kKvSnapshotNotExist, "snapshot {} of bucket {} no longer exists",
-                            snapshot, bucket);
+    plan.reply = with_table_name(make_error(ErrorCode::kKvSnapshotNotExist,
+                                            "snapshot {} of bucket {} no longer exists", snapshot, bucket),
+                                 bucket.table, state);
     return plan;
   }
   const std::string json = event.lease.node.to_json(NumbersKind::kLease);

@@ -5,6 +5,7 @@
 #include "base/uuid.h"
 #include "coordinator/rebalance/moves.h"
 #include "coordinator/rebalance/resize.h"
+#include "coordinator/table_names.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -144,8 +145,11 @@ Result<std::map<TableBucket, Placement>> resize_and_balance(const State& state, 
   if (contains(goals, Goal::kReplicas)) {
     for (const auto& [path, table] : state.tables) resized.merge(resize_replicas(table, layout));
   }
-  auto placements = STROM_TRY(balance(layout, goals));
-  placements.merge(resized);
+  auto placements = balance(layout, goals);
+  if (placements.ok()) placements->merge(resized);
+  for (const auto& [id, path] : state.paths) {
+    if (!placements.ok()) placements = with_table_name(placements.error(), id, state);
+  }
   return placements;
 }
 

@@ -137,9 +137,10 @@ Task<Status> LakeRegistry::flush_logs(LakeOffsets offsets) {
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
   for (const auto& [bucket, offset] : offsets) {
     if (delivery.reached.contains(bucket) || !state.find_bucket(bucket)) continue;
-    co_return make_error(ErrorCode::kLeaderNotAvailable,
-                         "no in-sync replica of bucket {} has fsynced its log; retry when one is available",
-                         bucket);
+    co_return make_error(
+        ErrorCode::kLeaderNotAvailable,
+        "no in-sync replica of bucket {} of {} has fsynced its log; retry when one is available",
+        bucket.bucket, state.find_bucket(bucket)->path());
   }
   co_return Status();
 }

@@ -34,14 +34,18 @@ Task<Result<proto::GetKvSnapshotMetadataResponse>> get(Services& services, rpc::
   const model::TableBucket bucket = table_bucket(request);
   const auto snapshot = co_await read_snapshot(services, bucket, request.snapshot_id());
   if (!snapshot.ok()) {  // clients know one code here, whatever the reason
-    co_return make_error(ErrorCode::kKvSnapshotNotExist, "failed to read snapshot {} of bucket {}: {}",
-                         request.snapshot_id(), bucket, snapshot.error().message);
+    co_return services.metadata().with_table_name(
+        make_error(ErrorCode::kKvSnapshotNotExist, "failed to read snapshot {} of bucket {}: {}",
+                   request.snapshot_id(), bucket, snapshot.error().message),
+        bucket.table);
   }
   if (snapshot->tagged_values && version == 0) {
-    co_return make_error(ErrorCode::kUnsupportedVersion,
-                         "snapshot {} of bucket {} has the tagged value layout of row TTL, which this client "
-                         "can't read; use a Fluss 1.0 or later client, or read the changelog",
-                         request.snapshot_id(), bucket);
+    co_return services.metadata().with_table_name(
+        make_error(ErrorCode::kUnsupportedVersion,
+                   "snapshot {} of bucket {} has the tagged value layout of row TTL, which this client "
+                   "can't read; use a Fluss 1.0 or later client, or read the changelog",
+                   request.snapshot_id(), bucket),
+        bucket.table);
   }
   proto::GetKvSnapshotMetadataResponse response;
   response.set_log_offset(snapshot->log_offset.value);

@@ -1,4 +1,5 @@
 // STROM_ELECT_LEADER: the operator says who leads a bucket, also when acknowledged rows are lost by it.
+#include "coordinator/table_names.h"
 #include "rpc/proto/replication.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -12,8 +13,11 @@ namespace {
 async::Task<Result<model::ServerId>> elect_at_home(Home& home, model::TableBucket bucket,
                                                    model::ServerId leader, bool accept_loss) {
   const auto salvage = home.salvage;
-  if (salvage == nullptr) co_return no_coordinator();
-  co_return co_await salvage->elect(bucket, leader, accept_loss);
+  const auto active = home.coordinator;
+  if (salvage == nullptr || active == nullptr) co_return no_coordinator();
+  const auto elected = co_await salvage->elect(bucket, leader, accept_loss);
+  if (!elected.ok()) co_return coordinator::with_table_name(elected.error(), bucket.table, active->state());
+  co_return elected;
 }
 
 async::Task<Result<proto::ElectLeaderResponse>> elect(Services& services, proto::ElectLeaderRequest request) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "model/schema_mapping.h"
+#include "model/table_names.h"
 
 namespace strom::server {
 
@@ -121,6 +122,18 @@ void MetadataCache::drop(model::TableId id) {
 const model::TablePath* MetadataCache::find_dropped(model::TableId id) const {
   const auto found = dropped_tables_.find(id);
   return found == dropped_tables_.end() ? nullptr : &found->second;
+}
+
+Error MetadataCache::with_table_name(Error error, model::TableId table) const {
+  const Table* known = find(table);
+  const model::TablePath* path = known != nullptr ? &known->info->path : find_dropped(table);
+  if (path == nullptr) return error;
+  const auto partition_name = [&](model::PartitionId id) -> std::optional<std::string> {
+    // The table of a dropped partition is not remembered, and the caller may have no access to it.
+    const auto live = find_partition(id);
+    return live && live->first == table ? std::optional(live->second) : std::nullopt;
+  };
+  return model::with_table_name(std::move(error), table, *path, partition_name);
 }
 
 void MetadataCache::drop(const MetadataNews::Partition& partition) {

@@ -95,6 +95,8 @@ class MetadataCache {
   bool is_superseded(model::TableId table, model::PartitionId partition) const;
   // Whether this cache saw the partition dropped, and its table has another of the same name.
   bool was_recreated(model::TableId table, model::PartitionId partition) const;
+  // The error with names for the IDs of this table, also if it was dropped recently.
+  Error with_table_name(Error error, model::TableId table) const;
   bool knows(const model::TableBucket& bucket) const;
 
  private:

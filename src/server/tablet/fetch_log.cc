@@ -124,7 +124,7 @@ class FetchLogHandler {
     return count;
   }
 
-  static FetchLogResponse assemble(const FetchLogRequest& request, FetchPartAnswers answers) {
+  FetchLogResponse assemble(const FetchLogRequest& request, FetchPartAnswers answers) const {
     FetchLogResponse response;
     for (const auto& table : request.tables) {
       response.tables.push_back({table.table, std::vector<FetchLogResponse::Bucket>(table.buckets.size())});
@@ -143,10 +143,12 @@ class FetchLogHandler {
     return response;
   }
 
-  static void adapt_errors(FetchLogResponse& response) {
+  void adapt_errors(FetchLogResponse& response) const {
     for (auto& table : response.tables) {
       for (auto& bucket : table.buckets) {
-        if (bucket.error) bucket.error = error_for_scanner(*std::move(bucket.error));
+        if (!bucket.error) continue;
+        bucket.error =
+            error_for_scanner(services_.metadata().with_table_name(*std::move(bucket.error), table.table));
       }
     }
   }

@@ -81,7 +81,8 @@ Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
       answer->MergeFrom(*rows);
     } else {
       answer->set_error_code(static_cast<int32_t>(rows.code()));
-      answer->set_error_message(rows.error().message);
+      answer->set_error_message(
+          services.metadata().with_table_name(rows.error(), model::TableId(request.table_id())).message);
     }
   }
   co_return response;

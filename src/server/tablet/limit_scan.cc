@@ -80,6 +80,8 @@ Task<Result<LimitScanResponse>> limit_scan(Services& services, rpc::RequestConte
                                            proto::LimitScanRequest request) {
   auto rows = co_await rows_in_memory(services, std::move(context), table_bucket(request),
                                       routing_count_of(request), request.limit());
+  if (!rows.ok())
+    rows = services.metadata().with_table_name(rows.error(), model::TableId(request.table_id()));
   if (rows.ok() || rows.code() == ErrorCode::kRecordTooLarge ||
       rows.code() == ErrorCode::kInvalidBucketRouting)
     co_return rows;

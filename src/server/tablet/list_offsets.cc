@@ -91,7 +91,8 @@ Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto:
       answer->set_offset(offset->value);
     } else {
       answer->set_error_code(static_cast<int32_t>(offset.code()));
-      answer->set_error_message(offset.error().message);
+      answer->set_error_message(
+          services.metadata().with_table_name(offset.error(), model::TableId(request.table_id())).message);
       if (request.follower_server_id() < 0 || request.offset_type() != kLatest) continue;
       const model::TableBucket bucket{model::TableId(request.table_id()), partition_id(request),
                                       model::BucketId(request.bucket_id(i))};

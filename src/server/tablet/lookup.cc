@@ -86,7 +86,8 @@ Task<Result<LookupResponse>> lookup(Services& services, rpc::RequestContext cont
       response.buckets[i].values = std::move(*found[i]);
     } else {
       response.buckets[i].error =
-          error_for_lookup(std::move(found[i]).error(), client_kind(context, request.buckets));
+          error_for_lookup(services.metadata().with_table_name(std::move(found[i]).error(), request.table),
+                           client_kind(context, request.buckets));
     }
   }
   co_return response;

@@ -73,7 +73,8 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
     if (answers[i].ok()) {
       response.buckets[i].base_offset = answers[i]->base_offset;
     } else {
-      response.buckets[i].error = error_for_writer(std::move(answers[i]).error(), client);
+      response.buckets[i].error = error_for_writer(
+          services.metadata().with_table_name(std::move(answers[i]).error(), request.table), client);
     }
   }
   co_return response;

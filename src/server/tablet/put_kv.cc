@@ -96,6 +96,8 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
   auto outcomes = co_await on_owners(services, context, std::move(parts), put_rows);
   services.tablet().requests.put_kv.count(outcomes);
   for (size_t i = 0; i < outcomes.size(); ++i) {
+    if (!outcomes[i].ok())
+      outcomes[i] = services.metadata().with_table_name(outcomes[i].error(), request.table);
     write_outcome(std::move(outcomes[i]), context.version, client, response.buckets[i]);
   }
   co_return response;

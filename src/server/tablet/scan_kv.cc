@@ -47,12 +47,14 @@ Task<Result<ScannerPage>> open_scanner(Services& services, proto::PbScanReqForBu
   const model::TableBucket bucket = table_bucket(request);
   std::optional<int64_t> limit;
   if (request.has_limit()) limit = request.limit();
-  co_return co_await services.tablet(
+  auto page = co_await services.tablet(
       services.owner(bucket),
       [bucket, routing = routing_count_of(request), limit, max_bytes](TabletShard& shard) {
         return open_scanner_on(shard, bucket, routing, limit, max_bytes);
       },
       Services::stopping);
+  if (!page.ok()) co_return services.metadata().with_table_name(page.error(), bucket.table);
+  co_return page;
 }
 
 Task<Result<ScannerPage>> next_page(Services& services, std::string scanner, int32_t call, size_t max_bytes) {
