@@ -2,9 +2,9 @@
 
 #include "client/admin.h"
 #include "client/call.h"
+#include "client/election.h"
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/metadata.pb.h"
-#include "rpc/proto/replication.pb.h"
 
 namespace strom::client {
 
@@ -138,16 +138,7 @@ Task<Status> Admin::untag_servers(std::vector<model::ServerId> servers, model::S
 
 Task<Result<model::ServerId>> Admin::elect_leader(model::TableBucket bucket, ElectLeader options,
                                                   Deadline deadline) {
-  proto::ElectLeaderRequest request;
-  auto& name = *request.mutable_table_bucket();
-  name.set_table_id(bucket.table.value);
-  if (bucket.partition) name.set_partition_id(bucket.partition->value);
-  name.set_bucket_id(bucket.bucket.value);
-  if (options.leader) request.set_leader(options.leader->value);
-  request.set_accept_loss(options.accept_loss);
-  const auto response = STROM_CO_TRY(co_await ask_coordinator<ApiKey::kElectLeader>(
-      connection_, std::move(request), Repeat::kAlways, deadline));
-  co_return model::ServerId(response.leader());
+  co_return STROM_CO_TRY(co_await elect(connection_, bucket, options, deadline)).leader;
 }
 
 }  // namespace strom::client

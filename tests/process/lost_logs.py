@@ -83,5 +83,5 @@ def refusal(target, table="t"):
 
 
 def run_remedy(target, message):
-    """Runs the command that an error message recommends."""
-    strom(target, *shlex.split(re.search(r"`strom (cluster elect [^`]*)`", message).group(1)))
+    """Runs the command that an error message recommends, and returns its output."""
+    return strom(target, *shlex.split(re.search(r"`strom (cluster elect [^`]*)`", message).group(1)))

@@ -5,7 +5,7 @@ import shutil
 import pytest
 
 from cli import failure, scan, strom
-from harness import poll
+from harness import expect, poll
 from lost_logs import (
     KEYED,
     SMALL_SEGMENTS,
@@ -64,7 +64,7 @@ def test_offline_until_the_loss_is_accepted(make_server, removed):
     server.start().kill()  # a restart does not make the server forget
     message = refusal(server.start())
     assert "--accept-loss" in failure(server, "cluster", "elect", "t", "0")
-    run_remedy(server, message)
+    expect(run_remedy(server, message), rf"lost_rows +{100 - len(left)}\n")
     assert keys(server, "t") == list(left)
     assert health(server) == "green"
     fill(server, "t", 100, 101)
@@ -123,7 +123,7 @@ def test_accepting_a_loss_that_did_not_happen_loses_nothing(server):
     create(server, "keyed", *KEYED)
     for table, command in (("t", "append"), ("keyed", "upsert")):
         fill(server, table, 0, 10, command=command)
-        strom(server, "cluster", "elect", table, "0", "--accept-loss")
+        expect(strom(server, "cluster", "elect", table, "0", "--accept-loss"), r"lost_rows +0\n")
         server.wait_for(lambda table=table: f"in-sync leader table=fluss.{table} " in server.text(), "no loss epoch")
         fill(server, table, 10, 20, command=command)
         assert keys(server, table) == list(range(20))

@@ -6,7 +6,7 @@ import pytest
 
 from cli import strom
 from cluster import SAFE
-from harness import poll
+from harness import expect, poll
 from lost_logs import (
     KEYED,
     SMALL_SEGMENTS,
@@ -153,5 +153,5 @@ def test_all_replicas_are_incomplete(make_cluster):
     for name in names:
         poll(lambda name=name: f"failed server={name[-1]}" in cluster.log("coordinator"), "a loss goes unnoticed", 30)
     refusal(cluster)
-    strom(cluster, "cluster", "elect", "t", "0", "--accept-loss")
+    expect(strom(cluster, "cluster", "elect", "t", "0", "--accept-loss"), r"lost_rows +40\n")
     wait_until_repaired(cluster, "t", 60)

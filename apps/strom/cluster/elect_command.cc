@@ -1,8 +1,11 @@
 // strom cluster elect: a leader for a bucket that gets none by itself, since all in-sync replicas are gone or
 // have lost rows.
+#include <algorithm>
+
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
+#include "client/election.h"
 #include "client/remote_loss.h"
 #include "model/lake_recovery_phrases.h"
 #include "model/partition.h"
@@ -29,13 +32,15 @@ struct ElectedBucket {
   model::TableBucket id;
   model::PhysicalTablePath path;
   bool has_lake = false;  // now or earlier
+  bool has_primary_key = false;
 };
 
 Result<ElectedBucket> find_bucket(const Arguments& arguments, Session& session) {
   const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   ElectedBucket bucket{{table.table_id, std::nullopt, model::BucketId(arguments.bucket)},
                        {table.path, std::nullopt},
-                       table.options.lake_format.has_value()};
+                       table.options.lake_format.has_value(),
+                       table.has_primary_key()};
   // The coordinator's error would be retried until the timeout.
   const auto among = [&](int32_t count) -> Result<ElectedBucket> {
     if (arguments.bucket >= 0 && arguments.bucket < count) return bucket;
@@ -82,6 +87,26 @@ async::Task<Status> await_lake_recovery(client::Connection& connection, ElectedB
   }
 }
 
+// Counts the recorded rows that the new leader's log lacks, once that log is open.
+async::Task<Result<int64_t>> count_lost_rows(client::Connection& connection, ElectedBucket bucket,
+                                             client::Election election, Deadline until) {
+  constexpr async::Duration kRetryInterval = std::chrono::milliseconds(100);
+  const auto offset = [&](client::LeaderOffset which) {
+    return client::leader_offset(connection, bucket.path, bucket.id.bucket, which, until);
+  };
+  auto end = co_await offset(client::LeaderOffset::kEpochStart);
+  while (!end.ok() && co_await connection.pause(kRetryInterval, until))
+    end = co_await offset(client::LeaderOffset::kEpochStart);
+  if (!end.ok()) co_return end.error();
+  const model::Offset recorded_end = *election.recorded_end;
+  const int64_t newest = std::max<int64_t>(recorded_end - *end, 0);
+  if (bucket.has_primary_key) co_return newest;  // the KV store has the older rows
+  // A remote log that cannot be read is reported by its own check.
+  const auto start = co_await offset(client::LeaderOffset::kLogStart);
+  if (!start.ok()) co_return newest;
+  co_return newest + std::max<int64_t>(std::min(*start, recorded_end) - election.recorded_start, 0);
+}
+
 void report_remote_loss(const client::AcceptedRemoteLoss& loss, Report& report) {
   if (!loss.unchecked_reason.empty())
     fmt::print(stderr, "warning: the remote log was not checked: {}\n", loss.unchecked_reason);
@@ -99,25 +124,40 @@ Status elect(const Arguments& arguments, Session& session) {
   const ElectedBucket bucket = STROM_TRY(find_bucket(arguments, session));
   client::ElectLeader options{.accept_loss = arguments.accept_loss};
   if (arguments.leader) options.leader = model::ServerId(*arguments.leader);
-  const auto leader = session.ask(
-      [&](Admin& admin, Deadline until) { return admin.elect_leader(bucket.id, options, until); });
-  if (bucket.has_lake && (leader.ok() || leader.code() == ErrorCode::kIneligibleReplica))
+  const auto election = session.run(
+      [&](Deadline until) { return client::elect(session.connection(), bucket.id, options, until); });
+  if (bucket.has_lake && (election.ok() || election.code() == ErrorCode::kIneligibleReplica))
     STROM_TRY(session.run(
         [&](Deadline until) { return await_lake_recovery(session.connection(), bucket, until); }));
-  if (!leader.ok()) return leader.error();
+  if (!election.ok()) return election.error();
+  const model::ServerId leader = election->leader;
+  std::optional<int64_t> lost_rows;
+  if (election->recorded_end) {
+    const auto counted = session.run(
+        [&](Deadline until) { return count_lost_rows(session.connection(), bucket, *election, until); });
+    if (counted.ok()) lost_rows = *counted;
+    if (!counted.ok())
+      fmt::print(stderr, "warning: failed to count the lost rows: {}\n", counted.error().message);
+  }
   Result<client::AcceptedRemoteLoss> loss = client::AcceptedRemoteLoss();
   if (arguments.accept_loss) {
     loss = session.run([&](Deadline until) {
-      return client::accept_remote_loss(session.connection(), bucket.id, *leader, until);
+      return client::accept_remote_loss(session.connection(), bucket.id, leader, until);
     });
   }
   // Servers of an earlier version do not check the remote log.
   if (!loss.ok() && loss.code() != ErrorCode::kUnsupportedVersion) {
-    return make_error(loss.code(), "server {} is elected, but its remote log is not repaired yet: {}",
-                      *leader, loss.error().message);
+    return make_error(loss.code(), "server {} is elected, but its remote log is not repaired yet: {}", leader,
+                      loss.error().message);
   }
   Report report(arguments.output, stdout);
-  report.fact("leader", leader->value);
+  report.fact("leader", leader.value);
+  if (lost_rows) {
+    for (const client::GivenUpRange& range : loss.ok() ? loss->ranges : std::vector<client::GivenUpRange>())
+      *lost_rows += bucket.has_primary_key ? 0 : range.last - range.first + 1;
+    report.fact("lost_rows", *lost_rows);
+    report.fact("lost_rows_bound", election->recorded_exactly ? "exact" : "at least");
+  }
   if (loss.ok()) report_remote_loss(*loss, report);
   report.finish();
   return {};

@@ -1,8 +1,10 @@
 // STROM_ELECT_LEADER: the operator says who leads a bucket, also when acknowledged rows are lost by it.
+#include "base/logging.h"
 #include "coordinator/table_names.h"
 #include "rpc/proto/replication.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
+#include "server/coordinator/recorded_log.h"
 #include "server/coordinator/submit.h"
 #include "server/handlers.h"
 
@@ -10,25 +12,35 @@ namespace strom::server {
 
 namespace {
 
-async::Task<Result<model::ServerId>> elect_at_home(Home& home, model::TableBucket bucket,
-                                                   model::ServerId leader, bool accept_loss) {
+async::Task<Result<proto::ElectLeaderResponse>> elect_at_home(Home& home, model::TableBucket bucket,
+                                                              model::ServerId leader, bool accept_loss) {
   const auto salvage = home.salvage;
   const auto active = home.coordinator;
   if (salvage == nullptr || active == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await active->until_leads());
+  proto::ElectLeaderResponse response;
+  // The records are read first, because the election resets them.
+  if (const auto place = active->state().find_bucket(bucket); place && accept_loss) {
+    const auto recorded = co_await read_recorded_log(home.metastore, bucket, *place->bucket);
+    if (!recorded.ok()) {
+      log_warn("coordinator", "failed to read the log inventory bucket={} reason={}", bucket,
+               recorded.error().message);
+    } else if (const std::optional<RecordedLog>& log = *recorded) {
+      response.set_recorded_start(log->start.value);
+      response.set_recorded_end(log->end.value);
+      response.set_recorded_exactly(log->is_exact);
+    }
+  }
   const auto elected = co_await salvage->elect(bucket, leader, accept_loss);
   if (!elected.ok()) co_return coordinator::with_table_name(elected.error(), bucket.table, active->state());
-  co_return elected;
+  response.set_leader(elected->value);
+  co_return response;
 }
 
 async::Task<Result<proto::ElectLeaderResponse>> elect(Services& services, proto::ElectLeaderRequest request) {
   const model::ServerId wanted = request.has_leader() ? model::ServerId(request.leader()) : model::kNoServer;
-  const model::ServerId leader = STROM_CO_TRY(co_await services.home(
-      [bucket = table_bucket(request.table_bucket()), wanted, loss = request.accept_loss()](Home& home) {
-        return elect_at_home(home, bucket, wanted, loss);
-      }));
-  proto::ElectLeaderResponse response;
-  response.set_leader(leader.value);
-  co_return response;
+  return services.home([bucket = table_bucket(request.table_bucket()), wanted, loss = request.accept_loss()](
+                           Home& home) { return elect_at_home(home, bucket, wanted, loss); });
 }
 
 }  // namespace

@@ -1,0 +1,55 @@
+#include "server/coordinator/recorded_log.h"
+
+#include <algorithm>
+#include <map>
+
+#include "base/contains.h"
+#include "replica/log_record.h"
+
+namespace strom::server {
+
+namespace {
+
+async::Task<Result<std::optional<replica::LogRecord>>> read_inventory_record(metastore::Metastore& store,
+                                                                             model::ServerId server,
+                                                                             model::TableBucket bucket) {
+  const std::string path = fmt::format("/strom/inventory/{}", server);
+  for (const std::string& name : STROM_CO_TRY(co_await store.children(path))) {
+    const auto node = STROM_CO_TRY(co_await store.get(fmt::format("{}/{}", path, name)));
+    if (!node) continue;
+    const auto page = STROM_CO_TRY(replica::InventoryPage::parse_json(as_text(node->data)));
+    if (const auto found = page.records.find(bucket); found != page.records.end())
+      co_return std::optional(found->second);
+  }
+  co_return std::optional<replica::LogRecord>();
+}
+
+}  // namespace
+
+async::Task<Result<std::optional<RecordedLog>>> read_recorded_log(metastore::Metastore& store,
+                                                                  model::TableBucket bucket,
+                                                                  coordinator::BucketState state) {
+  const model::LeaderAndIsr& leadership = state.leadership;
+  std::map<model::ServerId, replica::LogRecord> records;
+  for (const model::ServerId server : state.replicas) {
+    if (const auto record = STROM_CO_TRY(co_await read_inventory_record(store, server, bucket)))
+      records.emplace(server, *record);
+  }
+  if (records.empty()) co_return std::optional<RecordedLog>();
+  // What a replica recorded before the last unclean election has been given up already.
+  const auto is_outdated = [&](const auto& entry) { return entry.second.served_in < leadership.loss_epoch; };
+  if (!std::ranges::all_of(records, is_outdated)) std::erase_if(records, is_outdated);
+  RecordedLog log;
+  for (const auto& [server, record] : records) {
+    log.start = std::max(log.start, record.start);
+    log.end = std::max(log.end, record.committed);
+    // No row was committed without these replicas.
+    const bool had_all =
+        contains(leadership.isr, server) || contains(leadership.eligible, server) ||
+        (leadership.isr.empty() && !leadership.unclean.empty() && leadership.unclean.back() == server);
+    log.is_exact = log.is_exact || (record.sealed && (had_all || state.replicas.size() == 1));
+  }
+  co_return std::optional(log);
+}
+
+}  // namespace strom::server
