@@ -47,6 +47,8 @@ ServerStatus from_status_message(const proto::PbServerStatus& message) {
   }
   for (const proto::PbClientSoftware& one : message.clients())
     status.clients.push_back({one.name(), one.version(), one.last_address()});
+  for (const proto::PbCertificate& one : message.certificates())
+    status.certificates[one.path()] = Millis(one.expires_ms() - message.now_ms());
   for (const proto::PbEffectiveOption& one : message.config())
     status.config[one.key()] = {one.value(), one.source()};
   return status;

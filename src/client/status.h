@@ -63,6 +63,8 @@ struct ServerStatus {
   std::vector<ClientSoftware> clients;
   TrafficTotals traffic;
   std::map<std::string, EffectiveOption> config;  // only from StatusClient::server()
+  // Likewise: the time until the certificates in each PEM file expire, by the server's clock.
+  std::map<std::string, Millis> certificates = {};
 };
 
 struct ClusterMember {

@@ -172,4 +172,17 @@ std::optional<int64_t> Context::expiry() const {
   return expiry_;
 }
 
+std::optional<int64_t> Context::authority_expiry() const {
+  if (settings_.ca.value.empty()) return std::nullopt;
+  std::unique_lock lock(mutex_);
+  const std::string ca = files_.ca;
+  const std::string certificate = files_.certificate;
+  lock.unlock();
+  const auto authorities = parse_certificates(ca, settings_.ca);
+  if (!authorities.ok()) return std::nullopt;
+  const auto chain = parse_certificates(certificate, settings_.certificate);
+  const std::vector<Owned<X509>> none;
+  return tls::authority_expiry(*authorities, chain.ok() ? *chain : none);
+}
+
 }  // namespace strom::tls

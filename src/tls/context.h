@@ -29,6 +29,8 @@ class Context {
   std::shared_ptr<ssl_ctx_st> native() const;
   // When the first certificate of the chain expires, in seconds since the epoch; nothing without one.
   std::optional<int64_t> expiry() const;
+  // The same for the CA file: of the CA that issued the chain or, if none did, of the one that lasts longest.
+  std::optional<int64_t> authority_expiry() const;
   const Settings& settings() const { return settings_; }
 
  private:

@@ -136,6 +136,17 @@ Result<Owned<EVP_PKEY>> parse_private_key(const std::string& pem, const Setting&
                                     password.value.empty() ? "not set" : "wrong"));
 }
 
+int64_t authority_expiry(const std::vector<Owned<X509>>& authorities, const std::vector<Owned<X509>>& chain) {
+  std::pair<bool, int64_t> best(false, 0);
+  for (const Owned<X509>& authority : authorities) {
+    const bool issued = std::ranges::any_of(chain, [&authority](const Owned<X509>& certificate) {
+      return X509_check_issued(authority.get(), certificate.get()) == X509_V_OK;
+    });
+    best = std::max(best, std::pair<bool, int64_t>(issued, seconds_of(X509_get0_notAfter(authority.get()))));
+  }
+  return best.second;
+}
+
 Result<int64_t> check_validity(const std::vector<Owned<X509>>& chain, const Setting& file) {
   const std::time_t now = std::time(nullptr);
   int64_t expiry = INT64_MAX;

@@ -22,6 +22,10 @@ Result<Owned<EVP_PKEY>> parse_private_key(const std::string& pem, const Setting&
 // The earliest expiry in seconds since the epoch, or an error if a certificate is not valid now.
 Result<int64_t> check_validity(const std::vector<Owned<X509>>& chain, const Setting& file);
 
+// The latest expiry of the authorities that issued a certificate of `chain`, or of all if none did. A CA
+// that is being replaced thus counts only while it is needed.
+int64_t authority_expiry(const std::vector<Owned<X509>>& authorities, const std::vector<Owned<X509>>& chain);
+
 // The DNS names, IP addresses and URIs among the subject alternative names.
 std::vector<std::string> alternative_names(const X509& certificate);
 // The subject's common name or, without one, the first alternative name. Empty if that is ambiguous, too long

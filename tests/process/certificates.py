@@ -49,7 +49,7 @@ def alternative_name(host):
 class Authority:
     """A CA in its own directory below `directory`; with `parent`, an intermediate one. `path` is its certificate."""
 
-    def __init__(self, directory, name="ca", parent=None):
+    def __init__(self, directory, name="ca", parent=None, days=400):
         self.home = pathlib.Path(directory) / name
         self.home.mkdir()
         (self.home / "index.txt").touch()
@@ -57,7 +57,7 @@ class Authority:
         self.path, self.numbers, self.chain = self.home / "ca.pem", itertools.count(), ""
         request = ["req", "-config", "config", *NEW_KEY, *CA_EXTENSIONS, "-subj", f"/CN=test {name}", "-keyout", "ca.key"]
         if parent is None:
-            self.openssl(*request, "-x509", "-days", "400", "-addext", "subjectKeyIdentifier=hash", "-out", self.path)
+            self.openssl(*request, "-x509", "-days", days, "-addext", "subjectKeyIdentifier=hash", "-out", self.path)
         else:
             self.openssl(*request, "-out", "ca.csr")
             parent.sign(self.home / "ca.csr", self.path, ["-days", "300"])

@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 import wire
+from certificates import Authority, start_secured
 from cli import failure, run, strom, write
 from fake_lake import LAKE, FakeLake, heartbeat, request_sync, take, tier
 from harness import expect, poll
@@ -37,6 +38,21 @@ def test_sound_server_has_no_findings(make_server):
     write(server, "upsert", "t", [{"k": number} for number in range(12_000)])
     found = json.loads(run(server, "doctor", "--output", "json").stdout)["findings"]
     assert [one for one in found if one["check"] not in ("disk-space", "file-descriptors")] == []  # those are the machine's
+
+
+def test_expiring_certificates(make_server, tmp_path):
+    old, new = Authority(tmp_path, "old", days=10), Authority(tmp_path, "new")
+    live, trusted = old.issue("server", days=3), tmp_path / "trusted.pem"
+    trusted.write_text(new.path.read_text() + old.path.read_text())
+    options = {**old.server_options(live), "security.ssl.ca.path": str(trusted), "security.ssl.reload.interval": "50ms"}
+    server = start_secured(make_server(options))
+    found = findings(server, "certificate", "--tls-ca", trusted)
+    expect(found, f"warning .* {live.certificate} expires in 2 days", f"warning .* {trusted} expires in 9 days")
+    assert len(found.splitlines()) == 2
+    renewed = new.issue("server")
+    renewed.key.replace(live.key)
+    renewed.certificate.replace(live.certificate)
+    poll(lambda: findings(server, "certificate", "--tls-ca", trusted) == "", "a CA that is no longer needed is reported")
 
 
 def test_low_disk_space(make_server):

@@ -1,4 +1,6 @@
 // strom doctor: collects the evidence from a running cluster, applies the rules and prints the findings.
+#include <functional>
+
 #include "async/join.h"
 #include "base/quantity.h"
 #include "cli/admin/health_report.h"
@@ -114,7 +116,11 @@ Result<doctor::Findings> examine_cluster(Session& session, const doctor::Thresho
     return Error{cluster.code(), "this server lacks Strom's status APIs; expected a current Strom server"};
   doctor::Evidence evidence{.cluster = STROM_TRY(std::move(cluster))};
   doctor::Findings skipped;
-  for (client::ClusterMember& server : evidence.cluster.tablet_servers) {
+  std::vector<std::reference_wrapper<client::ClusterMember>> members(evidence.cluster.tablet_servers.begin(),
+                                                                     evidence.cluster.tablet_servers.end());
+  if (evidence.cluster.coordinator && !evidence.cluster.standalone)
+    members.emplace_back(*evidence.cluster.coordinator);
+  for (client::ClusterMember& server : members) {
     if (!server.status) continue;
     auto status = ask_status(
         session, [&](StatusClient& client, Deadline until) { return client.server(server.id, until); });

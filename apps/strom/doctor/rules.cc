@@ -47,6 +47,7 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   check_addresses(evidence, found);
   check_open_listeners(evidence, found);
   check_authorizer(evidence, found);
+  check_certificates(evidence, found);
   check_replication(evidence, found);
   check_bucket_counts(evidence, limits, found);
   check_skew(evidence, found);

@@ -13,7 +13,7 @@
 namespace strom::app::doctor {
 
 struct Evidence {
-  client::ClusterOverview cluster;  // the statuses of tablet servers include their configuration
+  client::ClusterOverview cluster;  // the statuses include their configuration
   std::vector<client::TableStatus> tables;
   // Rows by bucket ID, summed over partitions, of the tables for which may_be_skewed() holds.
   std::map<model::TablePath, std::vector<int64_t>> bucket_rows;
@@ -51,6 +51,7 @@ void check_remote_storage(const Evidence& evidence, Findings& findings);
 void check_addresses(const Evidence& evidence, Findings& findings);
 void check_open_listeners(const Evidence& evidence, Findings& findings);
 void check_authorizer(const Evidence& evidence, Findings& findings);
+void check_certificates(const Evidence& evidence, Findings& findings);
 bool is_wildcard_host(std::string_view host);
 
 // table_rules.cc

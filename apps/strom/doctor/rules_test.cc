@@ -30,6 +30,13 @@ std::string summary(const Evidence& evidence) {
   return text;
 }
 
+TEST(DoctorRules, CertificatesThatExpire) {
+  Evidence evidence = sound_cluster();
+  evidence.cluster.tablet_servers[1].status->certificates = {
+      {"a.pem", std::chrono::days(15)}, {"b.pem", std::chrono::days(13)}, {"c.pem", Millis(-1)}};
+  EXPECT_EQ(summary(evidence), "error certificate;warning certificate;");
+}
+
 // The findings that no test on loopback can provoke, and their order.
 TEST(DoctorRules, SettingsOfOtherMachines) {
   Evidence evidence = sound_cluster();

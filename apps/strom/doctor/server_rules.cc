@@ -14,6 +14,7 @@ namespace {
 constexpr double kDiskWarningMargin = 0.10;
 // Half of the descriptors are for log and KV files, of which a server keeps up to 8,192 open.
 constexpr int64_t kAdvisedFileDescriptors = 16'384;
+constexpr std::chrono::days kCertificateWarningTime{14};  // as in the alert rules
 
 struct IssueRemedy {
   std::string_view code;
@@ -233,6 +234,24 @@ void check_authorizer(const Evidence& evidence, Findings& findings) {
          fmt::format("{} requires logins but applies no ACLs, so every user has full access",
                      member_name(*member)),
          "Set authorizer.enabled and super.users, restart, and grant rights with `strom acl grant`."});
+  }
+}
+
+void check_certificates(const Evidence& evidence, Findings& findings) {
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    for (const auto& [path, left] : member->status->certificates) {
+      if (left >= kCertificateWarningTime) continue;
+      const bool expired = left <= Millis(0);
+      const int64_t hours = std::chrono::floor<std::chrono::hours>(left).count();
+      const std::string when = expired      ? "has expired"
+                               : hours < 48 ? fmt::format("expires in {} h", hours)
+                                            : fmt::format("expires in {} days", hours / 24);
+      findings.push_back(
+          {expired ? Level::kError : Level::kWarning, "certificate",
+           fmt::format("a certificate that {} loaded from {} {}", member_name(*member), path, when),
+           "Replace the file; servers reload it without a restart. If you have, look for "
+           "`certificate reload failed` in the server's log."});
+    }
   }
 }
 

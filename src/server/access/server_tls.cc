@@ -103,6 +103,21 @@ Result<std::unique_ptr<ServerTls>> ServerTls::open(const Options& options, const
   return made;
 }
 
+std::map<std::string, int64_t> ServerTls::expiries() const {
+  std::map<std::string, int64_t> found;
+  const auto add = [&found](const tls::Setting& file, std::optional<int64_t> expiry) {
+    if (!expiry) return;
+    int64_t& earliest = found.try_emplace(file.value, *expiry).first->second;
+    earliest = std::min(earliest, *expiry);
+  };
+  for (const auto& context : {server_, client_.tls_context}) {
+    if (context == nullptr) continue;
+    add(context->settings().certificate, context->expiry());
+    add(context->settings().ca, context->authority_expiry());
+  }
+  return found;
+}
+
 Status ServerTls::open_listeners(const Options& options, const MetricScope& metrics) {
   const std::set<std::string> enabled = STROM_TRY(listeners_named_by(options, option::kSslEnabledListeners));
   const auto client_auth = STROM_TRY(client_auth_listeners(options));

@@ -30,6 +30,10 @@ class ServerTls {
   // TLS alone, for connections to a listener of this server.
   rpc::ClientSecurity security_for(const std::string& listener) const;
 
+  // When the certificates and CAs in use expire, in seconds since the epoch, by the path of their file.
+  // Parses the CA files, so it blocks briefly.
+  std::map<std::string, int64_t> expiries() const;
+
   // Reloads changed files until `scope` stops. On the loop of `scope`.
   async::Task<void> watch(async::Runtime& runtime, async::TaskScope& scope);
 

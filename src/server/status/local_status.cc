@@ -5,6 +5,7 @@
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
 #include "s3/s3_file_system.h"
+#include "server/access/server_tls.h"
 #include "server/cluster/identity.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/status/remote_loss.h"
@@ -156,6 +157,15 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
       co_await async::run_on(services_.runtime().pool(), services_.loop(), [] { return process_status(); });
   if (tablet_ != nullptr) STROM_CO_TRY(co_await add_storage(status));
   if (const s3::S3FileSystem* store = s3_store(services_)) write_s3_checks(*store, status);
+  if (with_config) {
+    const auto expiries = co_await async::run_on(services_.runtime().pool(), services_.loop(),
+                                                 [tls = services_.facts().tls] { return tls->expiries(); });
+    for (const auto& [path, seconds] : expiries) {
+      proto::PbCertificate& certificate = *status.add_certificates();
+      certificate.set_path(path);
+      certificate.set_expires_ms(seconds * 1000);
+    }
+  }
   const Options& options = home_.options->current();
   std::vector<model::Endpoint> bound;
   for (const Listener& listener : options.get(option::kBindListeners))
