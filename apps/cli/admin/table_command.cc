@@ -10,6 +10,7 @@
 #include "cli/commands.h"
 #include "cli/load/load_file.h"
 #include "cli/output/listing.h"
+#include "cli/output/row_sink.h"
 #include "cli/session.h"
 #include "model/schema_mapping.h"
 #include "model/type_text.h"
