@@ -7,6 +7,7 @@
 #include "cli/crash_report.h"
 #include "cli/lake_process.h"
 #include "cli/stop_signals.h"
+#include "strom/backup/commands.h"
 #include "strom/commands.h"
 
 // Read by jemalloc when the process starts: one arena for each processor instead of four. Free memory goes
@@ -28,6 +29,7 @@ int main(int argc, char** argv) {
       {"tablet", add_tablet_command(app)},
       {"config", add_config_command(app)},
       {"cluster", add_cluster_command(app)},
+      {"backup", add_backup_command(app)},
       {"doctor", add_doctor_command(app)},
       {"demo", add_demo_command(app)},
       {"database", add_database_command(app)},

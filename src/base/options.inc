@@ -461,6 +461,15 @@ STROM_OPTION(kTestClockFile, "strom.test.clock-file", std::string, "", kServer, 
              "For tests: file from which the server reads the current time.")
 STROM_OPTION(kTestControlPort, "strom.test.control-port", int32_t, "0", kServer, between(0, 65535),
              "For tests: loopback port for inspecting replicas; 0 disables it.")
-STROM_OPTION(kPreferredLeaderDelay, "strom.preferred-leader.delay", Duration, "5 min", kCoordinator, at_least(0),
+STROM_OPTION(kPreferredLeaderDelay, "strom.preferred-leader.delay", Duration, "5 min", kCoordinator,
+             at_least(0),
              "Time for which a bucket's preferred replica must be in sync before leadership returns to it; 0 "
              "disables the return.")
+STROM_OPTION(kBackupDir, "strom.backup.dir", std::string, "", kServer, {},
+             "Directory for the metadata checkpoints of online backups: a path or s3://bucket/prefix outside "
+             "remote.data.dir, the same on all servers. Empty disables backups.")
+STROM_OPTION(kBackupInterval, "strom.backup.interval", Duration, "1 min", kServer, at_least(10),
+             "Interval between metadata checkpoints. Remote files are deleted up to two intervals late.")
+STROM_OPTION(kBackupMaxLag, "strom.backup.max-lag", Duration, "5 min", kServer, at_least(10),
+             "Interval at which active log segments are rolled and uploaded, which advances the recovery "
+             "point of the backup.")

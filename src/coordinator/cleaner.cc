@@ -1,5 +1,7 @@
 #include "coordinator/cleaner.h"
 
+#include <algorithm>
+
 #include "async/join.h"
 #include "base/logging.h"
 #include "model/kv_snapshot.h"
@@ -50,6 +52,7 @@ Task<void> Cleaner::end_surplus() {
 }
 
 bool Cleaner::is_due(const std::string& name, const model::Garbage& garbage) const {
+  if (queued_.contains(name)) return false;
   auto failure = failures_.find(name);
   if (failure != failures_.end() && loop_.now() < failure->second.again_at) return false;
   const auto* table = std::get_if<model::TableGarbage>(&garbage);
@@ -72,9 +75,34 @@ Task<bool> Cleaner::delete_some() {
   for (size_t i = 0; i < std::min(kAtOnce, round.left.size()); ++i) workers.push_back(work(round));
   co_await async::when_all(loop_, std::move(workers));
   if (round.deleted.empty()) co_return false;
+  if (await_deletions_) {
+    // The files of leases and producers are deleted at once, and their garbage names are reused.
+    const auto is_deferred = [this](const std::string& name) {
+      const auto garbage = coordinator_.state().garbage.find(name);
+      return garbage != coordinator_.state().garbage.end() &&
+             !std::holds_alternative<model::NumbersGarbage>(garbage->second);
+    };
+    std::vector<std::string> deferred;
+    std::ranges::copy_if(round.deleted, std::back_inserter(deferred), is_deferred);
+    std::erase_if(round.deleted, is_deferred);
+    if (!deferred.empty()) scope_.spawn(forget_when_deleted(std::move(deferred)));
+    if (round.deleted.empty()) co_return true;
+  }
   for (const std::string& name : round.deleted) failures_.erase(name);
   const Status forgotten = co_await coordinator_.submit(GarbageDeleted{std::move(round.deleted)});
   co_return forgotten.ok();
+}
+
+// The garbage nodes stay until then, so that a restart does not forget the files.
+Task<void> Cleaner::forget_when_deleted(std::vector<std::string> names) {
+  queued_.insert(names.begin(), names.end());
+  Status deleted = co_await await_deletions_(scope_.until_stopped());
+  if (deleted.ok()) deleted = co_await coordinator_.submit(GarbageDeleted{names});
+  for (const std::string& name : names) {
+    queued_.erase(name);
+    if (deleted.ok()) failures_.erase(name);
+    if (!deleted.ok() && !scope_.stopping()) note_failure(name, deleted.error());
+  }
 }
 
 Task<bool> Cleaner::work(Round& round) {

@@ -4,6 +4,8 @@
 // kv/snapshot/{SharedKvFileRegistry, SnapshotsCleaner}, coordinator/remote.
 #pragma once
 
+#include <set>
+
 #include "coordinator/coordinator.h"
 #include "coordinator/numbers_files.h"
 
@@ -11,9 +13,18 @@ namespace strom::coordinator {
 
 class Cleaner {
  public:
-  // All outlive it. `files` is the remote directory.
-  Cleaner(async::EventLoop& loop, Coordinator& coordinator, fs::FileSystem& files, NumbersFiles& numbers)
-      : loop_(loop), coordinator_(coordinator), files_(files), numbers_(numbers), scope_(loop) {}
+  // For a file system that only queues deletions: returns when those that were requested so far are done.
+  using AwaitDeletions = std::function<async::Task<Status>(async::Deadline)>;
+
+  // All outlive it. `files` is the remote directory. `await_deletions` is null if it deletes at once.
+  Cleaner(async::EventLoop& loop, Coordinator& coordinator, fs::FileSystem& files, NumbersFiles& numbers,
+          AwaitDeletions await_deletions)
+      : loop_(loop),
+        coordinator_(coordinator),
+        files_(files),
+        numbers_(numbers),
+        await_deletions_(std::move(await_deletions)),
+        scope_(loop) {}
 
   void start() { scope_.spawn(run()); }
   async::Task<void> stop() { return scope_.stop(); }
@@ -34,6 +45,7 @@ class Cleaner {
   async::Task<void> end_surplus();
   // Whether there may be more to do at once.
   async::Task<bool> delete_some();
+  async::Task<void> forget_when_deleted(std::vector<std::string> names);
   bool is_due(const std::string& name, const model::Garbage& garbage) const;
   async::Task<bool> work(Round& round);
   void note_failure(const std::string& name, const Error& error);
@@ -47,6 +59,8 @@ class Cleaner {
   Coordinator& coordinator_;
   fs::FileSystem& files_;
   NumbersFiles& numbers_;
+  const AwaitDeletions await_deletions_;
+  std::set<std::string> queued_;  // garbage whose files wait for a backup checkpoint
   bool look_for_surplus_ = true;  // the last coordinator may have stopped before it looked
   std::map<std::string, Failure> failures_;
   async::TaskScope scope_;

@@ -7,6 +7,7 @@
 #include "coordinator/event_subject.h"
 #include "coordinator/load.h"
 #include "coordinator/removal_commit.h"
+#include "coordinator/restore_election.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -68,7 +69,7 @@ void log_loss(const State& before, const Change& change) {
   const Buckets& buckets =
       news->partition_name.empty() ? table.buckets : table.partitions.at(news->partition_name).buckets;
   const LeaderAndIsr& was = buckets.at(news->bucket).leadership;
-  if (was.loss_epoch == news->leadership.loss_epoch) return;
+  if (was.loss_epoch == news->leadership.loss_epoch || awaits_restore_election(was)) return;
   const ServerId leader = news->leadership.leader;
   std::optional<model::PartitionId> partition;
   if (!news->partition_name.empty())
@@ -206,6 +207,7 @@ Task<Status> Coordinator::outcome_of(std::shared_ptr<Pending> pending) {
 Task<Result<Answer>> Coordinator::answer_of(std::shared_ptr<Pending> pending) {
   const bool adjusts_isr = std::holds_alternative<AdjustIsr>(pending->event);
   STROM_CO_TRY(co_await outcome_of(pending));
+  if (pending->awaits_copies) co_await config_.await_copies();
   if (may_change_layout(pending->event)) {
     co_await pending->told->wait(scope_.deadline_after(kLayoutConfirmedWithin));
     if (pending->told->finished()) co_return std::move(pending->answer);
@@ -275,6 +277,7 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
     co_return;
   }
   pending->answer = std::move(made.answer);
+  const std::vector<Operation> writes = config_.on_commit ? made.writes : std::vector<Operation>();
   Status committed = co_await (made.removes_in_steps ? remove_in_steps(std::move(made.writes))
                                                      : commit(std::move(made.writes), made.in_parts));
   if (!committed.ok()) {
@@ -289,6 +292,7 @@ Task<void> Coordinator::handle(std::shared_ptr<Pending> pending) {
       departed_[left->id] = state_.servers.at(left->id);
     apply(state_, change);
   }
+  pending->awaits_copies = !writes.empty() && config_.on_commit(writes);
   queue_auto_partitions(pending->event);
   if (!made.changes.empty()) {
     const bool routine = is_routine(pending->event);

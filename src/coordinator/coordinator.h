@@ -25,6 +25,10 @@ class Coordinator {
     model::CoordinatorAddress address;
     async::Duration auto_partition_interval = std::chrono::minutes(10);  // auto-partition.check.interval
     EventMetrics metrics = {};
+    // Called with the writes of each event once it is applied. If it returns true, the event's response waits
+    // for await_copies(). Both may be null.
+    std::function<bool(const std::vector<metastore::Operation>&)> on_commit = nullptr;
+    std::function<async::Task<void>()> await_copies = nullptr;
   };
   // All outlive the coordinator. `files` is the remote directory.
   Coordinator(async::Runtime& runtime, async::EventLoop& loop, metastore::Metastore& store,
@@ -88,6 +92,7 @@ class Coordinator {
     std::optional<Status> reply;
     Answer answer;                   // once the reply is there
     std::shared_ptr<Delivery> told;  // likewise: to the servers
+    bool awaits_copies = false;
     async::WaitList answered;
   };
 

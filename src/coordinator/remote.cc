@@ -13,11 +13,11 @@ Remote::Remote(async::Runtime& runtime, async::EventLoop& loop, fs::FileSystem& 
     : loop_(loop),
       files_(files),
       coordinator_(coordinator),
-      config_(config),
+      config_(std::move(config)),
       numbers_(runtime, loop, files),
-      cleaner_(loop, coordinator, files, numbers_),
+      cleaner_(loop, coordinator, files, numbers_, config_.await_deletions),
       leases_(runtime, coordinator, numbers_, [this] { cleaner_.look_for_surplus(); }),
-      producers_(runtime, coordinator, numbers_, config.producers_kept_for),
+      producers_(runtime, coordinator, numbers_, config_.producers_kept_for),
       scope_(loop) {}
 
 void Remote::start() {

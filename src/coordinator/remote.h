@@ -17,6 +17,7 @@ class Remote {
     async::Duration lease_check_interval = std::chrono::minutes(10);
     async::Duration producers_kept_for = std::chrono::hours(24);
     async::Duration producer_check_interval = std::chrono::hours(1);
+    Cleaner::AwaitDeletions await_deletions = nullptr;
   };
   // All outlive it. `files` is the remote directory.
   Remote(async::Runtime& runtime, async::EventLoop& loop, fs::FileSystem& files, Coordinator& coordinator,

@@ -4,6 +4,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
+#include "coordinator/restore_election.h"
 
 namespace strom::coordinator {
 
@@ -16,12 +17,15 @@ constexpr async::Duration kAskTimeout = 5s;
 constexpr async::Duration kAskAgainAfter = 1s;
 // After so many, those that answer are enough: the others may be damaged for good.
 constexpr int kMaxRounds = 10;
+// After a restore, the replicas that were in sync are awaited for this many.
+constexpr int kRestoreRounds = 30;
 
 // Nobody may lead them by the rules, and some server is there that could.
-std::vector<TableBucket> lost_buckets(const State& state) {
+std::vector<TableBucket> lost_buckets(const State& state, bool only_restored) {
   std::vector<TableBucket> lost;
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     const LeaderAndIsr& now = place.bucket->leadership;
+    if (only_restored && !awaits_restore_election(now)) return;
     const bool any_alive = std::ranges::any_of(
         place.bucket->replicas, [&](ServerId replica) { return state.is_usable(replica, bucket); });
     if (now.isr.empty() && now.eligible.empty() && any_alive) lost.push_back(bucket);
@@ -52,8 +56,7 @@ bool has_last_isr_member(const State& state, const TableBucket& bucket,
 Task<void> Salvage::run() {
   while (!scope_.stopping()) {
     const State& state = coordinator_.state();
-    auto lost =
-        min_in_sync(state, coordinator_.settings()) == 1 ? lost_buckets(state) : std::vector<TableBucket>();
+    auto lost = lost_buckets(state, min_in_sync(state, coordinator_.settings()) > 1);
     if (lost.empty()) {
       rounds_.clear();
       co_await coordinator_.changed().wait(scope_.until_stopped());
@@ -68,6 +71,13 @@ Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automat
   Ends ends = co_await ask_ends(std::move(buckets));
   ElectLeaders event{.accept_loss = true, .automatic = automatic};
   for (auto& [bucket, of_servers] : ends) {
+    const auto place = coordinator_.state().find_bucket(bucket);
+    if (automatic && place && awaits_restore_election(place->bucket->leadership)) {
+      const ServerId leader =
+          elect_after_restore(*place->bucket, of_servers, ++rounds_[bucket] > kRestoreRounds);
+      if (leader != model::kNoServer) event.leaders[bucket] = leader;
+      continue;
+    }
     if (automatic) {
       std::erase_if(of_servers, [](const auto& entry) { return entry.second.incomplete; });
       if (!has_last_isr_member(coordinator_.state(), bucket, of_servers)) continue;

@@ -111,6 +111,9 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   // Of all rows that are in the store now; close() ends it. kNotLeaderOrFollower: the tablet is closing.
   Result<std::shared_ptr<Scan>> scan();
 
+  // Skips the auto-increment IDs that recovery found reserved, which lost rows may have used.
+  void discard_reserved_ids();
+
   // Rows below the watermark. kInvalidTable when they are not counted.
   Result<int64_t> row_count() const;
   // The same, but under a row TTL it scans the store for the rows that have not expired.

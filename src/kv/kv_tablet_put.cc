@@ -95,6 +95,8 @@ Task<Result<StoredValues>> KvTablet::read_newest(std::span<const HashedKey> keys
   co_return values;
 }
 
+void KvTablet::discard_reserved_ids() { ids_ = IdPool(); }
+
 Task<Status> KvTablet::reserve_ids(int64_t count) {
   const int64_t missing = count - ids_.available();
   if (missing <= 0) co_return Status();

@@ -64,17 +64,6 @@ Task<Status> prepare_directory(async::Runtime& runtime, async::EventLoop& loop, 
                        });
 }
 
-// A snapshot that was moved names its files by their old paths.
-void follow_move(KvSnapshot& snapshot, const std::string& description) {
-  const std::string from = async::parent_path(snapshot.location);
-  const std::string to = async::parent_path(async::parent_path(description));
-  for (auto* files : {&snapshot.shared, &snapshot.exclusive}) {
-    for (KvSnapshotFile& file : *files) {
-      if (file.path.starts_with(from + "/")) file.path.replace(0, from.size(), to);
-    }
-  }
-}
-
 Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& files, async::EventLoop& loop,
                                      const SnapshotRestore& restore, const std::string& description) {
   KvSnapshot snapshot =
@@ -94,6 +83,16 @@ Task<Result<KvSnapshot>> restore_one(async::Runtime& runtime, fs::FileSystem& fi
 }
 
 }  // namespace
+
+void follow_move(KvSnapshot& snapshot, const std::string& description) {
+  const std::string from = async::parent_path(snapshot.location);
+  const std::string to = async::parent_path(async::parent_path(description));
+  for (auto* files : {&snapshot.shared, &snapshot.exclusive}) {
+    for (KvSnapshotFile& file : *files) {
+      if (file.path.starts_with(from + "/")) file.path.replace(0, from.size(), to);
+    }
+  }
+}
 
 Task<Status> download_verified(fs::FileSystem& files, async::EventLoop& loop, KvSnapshotFile file,
                                std::string to) {

@@ -20,6 +20,10 @@ async::Task<Result<model::KvSnapshot>> read_description(fs::FileSystem& files, a
                                                         std::string path, model::TableBucket bucket,
                                                         async::Deadline deadline = {});
 
+// A snapshot that was moved names its files by their old paths. This points them to where its `description`
+// was found.
+void follow_move(model::KvSnapshot& snapshot, const std::string& description);
+
 // Downloads one file to a local path. kCorruptRecord: its size or checksum is not the snapshot's.
 async::Task<Status> download_verified(fs::FileSystem& files, async::EventLoop& loop,
                                       model::KvSnapshotFile file, std::string to);

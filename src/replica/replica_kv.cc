@@ -71,6 +71,7 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
       *config_.states, {path_, config_.state_directory, std::move(table), &tiers_}, *log_, high_watermark_,
       stop, standby != nullptr ? &standby->state() : nullptr));
   standby_ = nullptr;
+  if (role.loss_epoch >= model::LeaderEpoch(0)) kv_->discard_reserved_ids();
   kv_->on_corruption(config_.on_corrupt_state);
   // The watermark is written down now and then only; the state has nothing that was above it (INV-6).
   high_watermark_ = std::max(high_watermark_, kv_->mark().applied);

@@ -52,7 +52,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
   co_return opened;
 }
 
-Task<Status> ReplicaSet::continue_at_lake(const Leadership& order, const LakeEnd& lake, async::StopSource& stop) {
+Task<Status> ReplicaSet::continue_at_lake(const Leadership& order, const LakeEnd& lake,
+                                          async::StopSource& stop) {
   auto table = STROM_CO_TRY(co_await tables_.table(order.path.path, order.bucket.table));
   table = model::table_as_stored(order.path, std::move(table));
   std::shared_ptr<kv::Table> keyed;

@@ -131,3 +131,8 @@ STROM_API(kCheckRead, 20031, "STROM_CHECK_READ", 0, 0, kBoth, kAdmin, kRead, kTa
 STROM_API(kAcceptRemoteLoss, 20045, "STROM_ACCEPT_REMOTE_LOSS", 0, 0, kTablet, kAdmin, kAlter, kCluster,
           AcceptRemoteLoss)
 STROM_API(kIdentify, 20050, "STROM_IDENTIFY", 0, 0, kBoth, kHandshake, kNone, kNone, Identify)
+STROM_API(kBackupNow, 20070, "STROM_BACKUP_NOW", 0, 0, kCoordinator, kAdmin, kAlter, kCluster, BackupNow)
+STROM_API(kBackupStatus, 20071, "STROM_BACKUP_STATUS", 0, 0, kCoordinator, kAdmin, kDescribe, kCluster,
+          BackupStatus)
+STROM_API(kBackupFlush, 20072, "STROM_BACKUP_FLUSH", 0, 0, kTablet, kControl, kInternal, kCluster,
+          BackupFlush)

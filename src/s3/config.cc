@@ -77,8 +77,9 @@ std::string process_environment(const char* name) {
 }
 
 bool Config::is_enabled(const Options& options) {
-  return !root_uris(options).empty() || options.is_set(option::kS3Endpoint) ||
-         options.is_set(option::kS3Region) || options.is_set(option::kS3AccessKey);
+  return !root_uris(options).empty() || is_s3_uri(options.get(option::kBackupDir)) ||
+         options.is_set(option::kS3Endpoint) || options.is_set(option::kS3Region) ||
+         options.is_set(option::kS3AccessKey);
 }
 
 Result<Config> Config::from(const Options& options, const Environment& environment) {

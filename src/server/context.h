@@ -19,8 +19,8 @@
 #include "coordinator/salvage.h"
 #include "fs/file_system.h"
 #include "metastore/metastore.h"
-#include "model/lake_table_node.h"
 #include "model/endpoint.h"
+#include "model/lake_table_node.h"
 #include "replica/fetch_wait.h"
 #include "replica/replica_set.h"
 #include "server/metadata/metadata_cache.h"
@@ -38,7 +38,16 @@ class Lake;
 class LakePort;
 }  // namespace strom::coordinator
 
+namespace strom::s3 {
+class S3FileSystem;
+}  // namespace strom::s3
+
 namespace strom::server {
+
+namespace backup {
+class Backup;
+class DeferredDeletions;
+}  // namespace backup
 
 class AccessStore;
 class DynamicOptions;
@@ -57,6 +66,7 @@ struct Home {
   std::shared_ptr<coordinator::Remote> remote = nullptr;
   std::shared_ptr<coordinator::Salvage> salvage = nullptr;
   std::shared_ptr<coordinator::Lake> lake = nullptr;
+  std::shared_ptr<backup::Backup> backup = nullptr;
   DynamicOptions* options = nullptr;                                 // set before requests come
   AccessStore* access = nullptr;                                     // likewise
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()
@@ -97,6 +107,11 @@ struct ServerFacts {
   coordinator::LakePort* lake = nullptr;  // home shard; may be null
   auth::AccessControl* access = nullptr;  // any thread
   Identity* identity = nullptr;           // any thread
+  s3::S3FileSystem* s3 = nullptr;         // what `remote` wraps, if the server uses S3
+  // With strom.backup.dir: that directory, and `remote` as what it then is.
+  std::string backup_dir = {};
+  backup::DeferredDeletions* deletions = nullptr;
+  bool writes_descriptors = false;  // see Backends
 };
 
 class Services {

@@ -11,6 +11,8 @@
 #include "model/node_paths.h"
 #include "server/access/own_login.h"
 #include "server/access/server_tls.h"
+#include "server/backup/backup.h"
+#include "server/backup/deferred_deletions.h"
 #include "server/cluster/peers.h"
 #include "server/coordinator/control_client.h"
 #include "server/storage/sealed_logs.h"
@@ -53,9 +55,13 @@ std::string own_address(const Options& options, const std::vector<model::Endpoin
                         : fmt::format("{}:{}", own.host, own.port);
 }
 
-coordinator::Remote::Config remote_config(const Options& options) {
-  return {options.get(option::kKvSnapshotLeaseCheckInterval), options.get(option::kProducerOffsetsTtl),
-          options.get(option::kProducerOffsetsCleanupInterval)};
+coordinator::Remote::Config remote_config(const Options& options, const ServerFacts& facts) {
+  coordinator::Remote::Config config{options.get(option::kKvSnapshotLeaseCheckInterval),
+                                     options.get(option::kProducerOffsetsTtl),
+                                     options.get(option::kProducerOffsetsCleanupInterval)};
+  if (facts.deletions != nullptr)
+    config.await_deletions = std::bind_front(&backup::DeferredDeletions::until_deleted, facts.deletions);
+  return config;
 }
 
 }  // namespace
@@ -76,8 +82,11 @@ struct CoordinatorRole::Term {
         coordinator(home.runtime(), home.loop(), place.metastore, *home.facts().remote, control,
                     {coordinator_settings(options, home.facts()), address,
                      options.get(option::kAutoPartitionCheckInterval),
-                     coordinator::EventMetrics(metrics.child("event"))}),
-        remote(home.runtime(), home.loop(), *home.facts().remote, coordinator, remote_config(options)),
+                     coordinator::EventMetrics(metrics.child("event")),
+                     [this](const std::vector<Operation>& writes) { return backup.on_commit(writes); },
+                     [this] { return backup.await_descriptors(); }}),
+        remote(home.runtime(), home.loop(), *home.facts().remote, coordinator,
+               remote_config(options, home.facts())),
         salvage(home.loop(), coordinator, control),
         leaders(home.loop(), coordinator, control,
                 {options.get(option::kPreferredLeaderDelay),
@@ -86,7 +95,13 @@ struct CoordinatorRole::Term {
                 options.get(option::kInternalListenerName)),
         lake(home.runtime(), home.loop(),
              {*home.facts().remote, coordinator, control, home.facts().lake,
-              own_address(options, address.endpoints)}) {}
+              own_address(options, address.endpoints)}),
+        backup(
+            home, coordinator,
+            [this, own](model::ServerId server) -> rpc::Channel& {
+              return own != nullptr ? *own : peers.tablet_server(server);
+            },
+            metrics) {}
 
   std::vector<model::Endpoint> endpoints_of(model::ServerId server) const {
     const auto found = coordinator.state().servers.find(server);
@@ -96,6 +111,7 @@ struct CoordinatorRole::Term {
 
   Task<void> stop() {
     co_await lake.stop();
+    co_await backup.stop();
     co_await salvage.stop();
     co_await leaders.stop();
     co_await remote.stop();
@@ -112,6 +128,7 @@ struct CoordinatorRole::Term {
   coordinator::LeaderMonitor leaders;
   coordinator::CrashDetector crashes;
   coordinator::Lake lake;
+  server::backup::Backup backup;
 };
 
 CoordinatorRole::CoordinatorRole(const Services& home, Home& place, const Options& options,
@@ -212,6 +229,8 @@ Task<Status> CoordinatorRole::lead() {
   place_.remote = {term, &term->remote};
   place_.salvage = {term, &term->salvage};
   place_.lake = {term, &term->lake};
+  place_.backup = {term, &term->backup};
+  term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   const Status began = co_await term->coordinator.start();
   if (began.ok()) {
@@ -222,6 +241,7 @@ Task<Status> CoordinatorRole::lead() {
     term->leaders.start();
     if (home_.facts().lake != nullptr) home_.facts().lake->set_login(own_login(home_.facts()));
     term->lake.start();
+    term->backup.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -235,6 +255,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.remote = nullptr;
   place_.salvage = nullptr;
   place_.lake = nullptr;
+  place_.backup = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

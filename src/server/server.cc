@@ -9,9 +9,13 @@
 #include "model/local_paths.h"
 #include "model/node_paths.h"
 #include "rpc/in_process_channel.h"
+#include "s3/s3_file_system.h"
 #include "server/access/server_access.h"
 #include "server/access/server_addresses.h"
 #include "server/access/server_tls.h"
+#include "server/backup/apis.h"
+#include "server/backup/deferred_deletions.h"
+#include "server/backup/directory.h"
 #include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
 #include "server/cluster/readiness.h"
@@ -115,6 +119,7 @@ Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.lake = backends.lake;
   facts_.identity = &identity_;
+  facts_.writes_descriptors = backends.writes_descriptors;
   access_ = STROM_CO_TRY(ServerAccess::open(runtime_, options_, roles_.both(), metric_scope()));
   facts_.access = &access_->control();
   tls_ = STROM_CO_TRY(ServerTls::open(options_, metric_scope()));
@@ -123,7 +128,9 @@ Task<Status> Server::start(Backends backends) {
   STROM_CO_TRY(listen());
   make_shards();
   shards_[0]->scope.spawn(tls_->watch(runtime_, shards_[0]->scope));
-  if (uses_s3(options_)) shards_[0]->scope.spawn(watch_s3(verified_remote_->inner(), shards_[0]->scope));
+  if (facts_.s3 != nullptr) shards_[0]->scope.spawn(watch_s3(*facts_.s3, shards_[0]->scope));
+  if (facts_.deletions != nullptr)
+    shards_[0]->scope.spawn(facts_.deletions->run(*metastore_, shards_[0]->scope));
   co_return co_await start_roles();
 }
 
@@ -138,9 +145,12 @@ Task<Status> Server::open_storage(Backends backends) {
   ClusterStorage storage{.runtime = runtime_, .remote = *remote_};
   if (roles_.tablet_server) storage.data_dirs = STROM_CO_TRY(data_dirs(options_));
   STROM_CO_TRY(co_await open_metastore(std::move(backends.open_metastore), storage));
+  if (uses_s3(options_)) facts_.s3 = &dynamic_cast<s3::S3FileSystem&>(*remote_);
   auto verified = std::make_unique<VerifiedRemote>(std::move(remote_), identity_);
-  facts_.remote = verified_remote_ = verified.get();
+  verified_remote_ = verified.get();
   remote_ = std::move(verified);
+  STROM_CO_TRY(prepare_backup());
+  facts_.remote = remote_.get();
   if (!roles_.tablet_server) co_return Status();
   tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
   STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
@@ -148,6 +158,15 @@ Task<Status> Server::open_storage(Backends backends) {
   STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
   co_await record_cluster_id(storage, *metastore_, identity_.cluster_id());
   co_return Status();
+}
+
+Status Server::prepare_backup() {
+  facts_.backup_dir = STROM_TRY(backup::backup_root(options_, *remote_));
+  if (facts_.backup_dir.empty()) return {};
+  auto deferred = std::make_unique<backup::DeferredDeletions>(runtime_.loop(0), std::move(remote_));
+  facts_.deletions = deferred.get();
+  remote_ = std::move(deferred);
+  return {};
 }
 
 Task<Status> Server::open_metastore(OpenMetastore open, const ClusterStorage& storage) {
@@ -235,6 +254,7 @@ void Server::make_shards() {
       tablet_->connect(shard, scope);
       serve_tablet_apis(shard.dispatcher, *shard.services);
       serve_accept_remote_loss(shard.dispatcher, *shard.services, *tablet_);
+      backup::serve_flush(shard.dispatcher, *shard.services, *tablet_);
     }
     serve_admin_apis(shard.dispatcher, *shard.services);
     if (i == 0) {
@@ -244,6 +264,7 @@ void Server::make_shards() {
     status_->serve(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
     serve_identity(shard.dispatcher, *shard.services, roles_.coordinator);
+    if (roles_.coordinator) backup::serve_operator_apis(shard.dispatcher, *shard.services);
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
     access_->protect(shard, limits.max_connections);
   }

@@ -48,6 +48,7 @@ struct Backends {
   MakeStores make_stores;  // of a tablet server
   OpenRemote open_remote = fs::open_file_system;
   coordinator::LakePort* lake = nullptr;  // outlives the server; without it, tables cannot enable the lake
+  bool writes_descriptors = false;        // the coordinator keeps table descriptors in the remote directory
 };
 
 class Server {
@@ -84,6 +85,7 @@ class Server {
   async::Task<Result<std::unique_ptr<metastore::Metastore>>> admit_session(
       async::Task<Result<std::unique_ptr<metastore::Metastore>>> opening, const ClusterStorage* first);
   async::Task<Status> join_cluster(const ClusterStorage& storage, metastore::Metastore& store);
+  Status prepare_backup();
   void watch_identity();
   async::Task<Status> refresh_remote_roots();
   Status listen();

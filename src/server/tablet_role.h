@@ -52,6 +52,10 @@ class TabletRole {
   async::Task<void> stop_work();
   // Between start_work() and stop_work().
   KvSnapshots& kv_snapshots() { return *kv_snapshots_; }
+  // Brings the next round of log uploads forward.
+  void upload_soon() {
+    if (tiering_ != nullptr) tiering_->run_soon();
+  }
   // After the replicas were closed.
   async::Task<Status> close_directories();
   // After the metadata store was closed.

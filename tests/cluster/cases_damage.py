@@ -144,7 +144,7 @@ def lost_metadata(directory):
             fill(client, second)
         server.stop()
         store.rename(newest)
-        expect(server.refusal(), "belongs to cluster", "has no cluster ID", "restore it from a backup")
+        expect(server.refusal(), "belongs to cluster", "has no cluster ID", "strom cluster restore")
         shutil.rmtree(store)
         shutil.copytree(old, store)
         expect(server.refusal(), "1 logs in", rf"db/second-{second}/log-0", "unknown to the metadata store")

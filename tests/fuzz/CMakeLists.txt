@@ -33,6 +33,8 @@ fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fie
 fuzz_sources(proxy proxy_inputs.cc src/proxy/addresses.cc src/proxy/relay.cc apps/cli/login/profiles.cc)
 fuzz_sources(query query_requests.cc src/query/flight_message.cc src/query/sandbox_protocol.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
+fuzz_sources(backup backups.cc src/metastore/tree.cc src/metastore/watches.cc src/server/backup/archive.cc
+             src/server/backup/descriptor_files.cc)
 fuzz_sources(migrate apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
 fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/payload.cc src/rpc/messages/fetch_log_request.cc

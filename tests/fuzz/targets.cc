@@ -1,5 +1,6 @@
 // All targets. One that reads a format of its own has its functions in the file of its kind.
 #include "tests/fuzz/avro_files.h"
+#include "tests/fuzz/backups.h"
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/documents.h"
 #include "tests/fuzz/filters.h"
@@ -44,6 +45,7 @@ std::span<const Target> targets() {
       {"documents", documents, document_seeds},
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
+      {"backup_archives", backup_archives, backup_archive_seeds},
       {"http_requests", http_requests, http_request_seeds},
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"input_files", input_files, input_file_seeds},

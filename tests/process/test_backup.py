@@ -1,4 +1,4 @@
-"""Executes the procedures of docs/operations/backup.md."""
+"""Executes the cold copy and the export of docs/operations/backup.md."""
 
 import shutil
 import subprocess

@@ -32,8 +32,8 @@ def health(target):
     return json.loads(strom(target, "cluster", "health", "--output", "json"))
 
 
-def test_sound_server_has_no_findings(make_server):
-    server = make_server(FSYNC).start()
+def test_sound_server_has_no_findings(make_server, tmp_path):
+    server = make_server({**FSYNC, "remote.data.dir": tmp_path / "remote", "strom.backup.dir": tmp_path / "backup"}).start()
     strom(server, "table", "create", "t", *COLUMNS, "--primary-key", "k", "--buckets", 4)
     write(server, "upsert", "t", [{"k": number} for number in range(12_000)])
     found = json.loads(run(server, "doctor", "--output", "json").stdout)["findings"]

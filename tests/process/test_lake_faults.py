@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import shutil
 
 import pytest
 
@@ -10,7 +11,9 @@ from cli import scan, strom, write
 from harness import poll
 from lake import FORMATS, TierWorker, create_lake_table, lake_options
 from minio_server import why_no_minio
+from restoring import restore, wait_until_green
 from s3_gate import Gate
+from tiering import health_issues
 
 # The tests await the pause between two rounds. There is none if a round takes half the freshness, and the stand-in is slow.
 FRESHNESS = "2s" if why_no_minio() else "200ms"
@@ -77,14 +80,14 @@ class Rounds:
 
         poll(caught_up, "the lake has not caught up", 90)
 
+    def store_flags(self):
+        return [word for key, value in self.gate.options().items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")]
+
     def verify(self, case):
         """With no lag, a scan reads only the lake."""
         self.append()
         self.await_lake()
-        options = [
-            word for key, value in self.gate.options().items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")
-        ]
-        assert sorted(row["id"] for row in scan(self.target, "t", *options)) == self.ids, case
+        assert sorted(row["id"] for row in scan(self.target, "t", *self.store_flags())) == self.ids, case
 
     def await_timeout_of(self, name):
         """Returns when a paused process has lost its ZooKeeper session, which is shorter than a heartbeat's timeout."""
@@ -137,6 +140,26 @@ def test_a_worker_dies_between_the_commits_and_one_is_paused_before_them(make_ro
     rounds.kill_worker("after commit")
     assert "registered an interrupted round's snapshot" in rounds.worker.text()
     rounds.pause_worker("before commit")
+
+
+@pytest.mark.parametrize("lake_format", [FORMATS[0], pytest.param(FORMATS[1], marks=pytest.mark.full)])
+def test_a_restore_does_not_register_an_interrupted_round(make_rounds, make_server, minio, lake_format):
+    """Only the lake has that round's rows, so new rows may take their offsets."""
+    backup = {"strom.backup.dir": minio.root("backup")}
+    rounds = make_rounds(lambda options: make_server(options | backup).start(), lake_format)
+    server = rounds.target
+    strom(server, "backup", "now")
+    with rounds.held_at("after commit"):
+        rounds.worker.kill()
+        server.kill()
+    shutil.rmtree(server.directory / "data")
+    assert "strom lake repair fluss.t" in restore(server)["stderr"]
+    server.start()
+    poll(lambda: "lake_unverified" in health_issues(server.port), "the unregistered commit is not reported", 60)
+    strom(server, "lake", "repair", "t", "--yes", *rounds.store_flags())
+    rounds.worker = rounds.start_worker()
+    rounds.verify("restored")
+    wait_until_green(server)
 
 
 @pytest.mark.full

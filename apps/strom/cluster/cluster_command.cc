@@ -6,6 +6,7 @@
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
+#include "strom/backup/commands.h"
 #include "strom/cluster/local_cluster.h"
 #include "strom/commands.h"
 
@@ -123,7 +124,8 @@ Command add_cluster_command(CLI::App& app) {
   return choose({with_session(status_app, arguments, status), with_session(health_app, arguments, health),
                  with_session(config_app, arguments, config), add_rebalance_command(*group),
                  add_tag_command(*group), add_elect_command(*group), add_drill_command(*group),
-                 add_local(start_app, cluster, start_cluster), add_local(stop_app, cluster, stop_cluster)});
+                 add_restore_command(*group), add_local(start_app, cluster, start_cluster),
+                 add_local(stop_app, cluster, stop_cluster)});
 }
 
 }  // namespace strom::app

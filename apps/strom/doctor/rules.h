@@ -48,6 +48,7 @@ void check_health(const Evidence& evidence, Findings& findings);
 void check_disk_space(const Evidence& evidence, Findings& findings);
 void check_file_descriptors(const Evidence& evidence, Findings& findings);
 void check_remote_storage(const Evidence& evidence, Findings& findings);
+void check_backup(const Evidence& evidence, Findings& findings);
 void check_addresses(const Evidence& evidence, Findings& findings);
 void check_open_listeners(const Evidence& evidence, Findings& findings);
 void check_authorizer(const Evidence& evidence, Findings& findings);

@@ -52,6 +52,10 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Put the files back, or export the rows that are still readable and run that command. Find out what "
      "changed the files, such as a lifecycle rule."},
     {"kv_snapshot_lost", "Correct the cause; the server then uploads a new snapshot by itself."},
+    {"backup_failing",
+     "Correct the cause; backups resume by themselves. No remote file is deleted meanwhile."},
+    {"descriptors_failing", "Give the coordinators access to remote.data.dir."},
+    {"metadata_outdated", "Stop the servers and run `strom cluster restore`."},
     {"lake_tiering_failing",
      "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},
     {"lake_unverified", "Make the lake reachable, or run `strom lake repair TABLE` for a diagnosis."},
@@ -194,6 +198,28 @@ void check_remote_storage(const Evidence& evidence, Findings& findings) {
       {Level::kError, "remote-storage",
        fmt::format("the tablet servers use different remote storage: {}", fmt::join(roots, ", ")),
        "Give remote.data.dir the same value on all servers."});
+}
+
+void check_backup(const Evidence& evidence, Findings& findings) {
+  std::vector<std::string> without;
+  bool is_configured = false;
+  for (const client::ClusterMember* member : reporting_members(evidence)) {
+    if (member->status->config.empty()) continue;
+    const bool has_directory = !option_of(*member, "strom.backup.dir").empty();
+    is_configured |= has_directory;
+    if (!has_directory) without.push_back(member_name(*member));
+  }
+  if (without.empty()) return;
+  if (is_configured) {
+    findings.push_back({Level::kWarning, "backup",
+                        fmt::format("strom.backup.dir is not set on {}", fmt::join(without, ", ")),
+                        "Set it on all servers; the others may delete files that the backup needs."});
+    return;
+  }
+  findings.push_back(
+      {Level::kNote, "backup",
+       "there is no backup, so losing the disks loses rows, and losing the metadata loses users and ACLs",
+       "Set strom.backup.dir and remote.data.dir on all servers."});
 }
 
 void check_addresses(const Evidence& evidence, Findings& findings) {

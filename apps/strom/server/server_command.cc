@@ -196,8 +196,10 @@ int run_server(const Arguments& arguments) {
   };
   LakeChildren lake(runtime, options->get(option::kLakeExecutable),
                     static_cast<size_t>(options->get(option::kLakeLookupProcesses)));
-  const server::Backends backends{
-      .open_metastore = metastore_of(arguments, *options), .make_stores = make_stores, .lake = &lake};
+  const server::Backends backends{.open_metastore = metastore_of(arguments, *options),
+                                  .make_stores = make_stores,
+                                  .lake = &lake,
+                                  .writes_descriptors = true};
   auto server = async::run_blocking(
       home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
   if (!server.ok()) return fail(arguments, server.error());

@@ -77,6 +77,7 @@ export interface Cluster extends Incomplete {
   tables: number | null;
   partitions: number | null;
   coordinator: { address: string } | null;
+  backup: { recovery_point: number | null; error: string | null } | null;
   servers: Server[];
 }
 

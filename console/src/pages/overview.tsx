@@ -1,7 +1,7 @@
 // Cluster health with its reasons, live traffic, and the servers.
 import type { Cluster, Disk, Health, Server } from "../api/types";
 import type { Resource } from "../api/use_api";
-import { bytes, compact, count, duration, latency, plural, sentenceCase, UNKNOWN } from "../lib/format";
+import { bytes, compact, count, duration, latency, plural, sentenceCase, timestamp, UNKNOWN } from "../lib/format";
 import { tableHref } from "../lib/router";
 import type { Theme } from "../lib/theme";
 import type { Sample } from "../lib/traffic";
@@ -64,7 +64,18 @@ const CHARTS: ChartSpec[] = [
   },
 ];
 
-function Totals({ cluster: { servers, health, tables, partitions } }: { cluster: Cluster }) {
+function RecoveryPoint({ cluster: { backup, coordinator, time } }: { cluster: Cluster }) {
+  const point = backup?.recovery_point;
+  if (!point) {
+    const value = backup ? "None yet" : coordinator ? "No backup" : UNKNOWN;
+    return <Stat label="Recovery point" value={value} tone={!!backup?.error && "warn"} />;
+  }
+  const age = `${duration(Math.max(time - point, 0))} ago`;
+  return <Stat label="Recovery point" value={age} detail={timestamp(point)} tone={!!backup.error && "warn"} />;
+}
+
+function Totals({ cluster }: { cluster: Cluster }) {
+  const { servers, health, tables, partitions } = cluster;
   const up = servers.filter(({ state }) => state === "up").length;
   const { leaderless_buckets: leaderless, under_replicated_buckets: underReplicated } = health;
   const inSync =
@@ -76,6 +87,7 @@ function Totals({ cluster: { servers, health, tables, partitions } }: { cluster:
       <Stat label="Buckets" value={count(health.buckets)} />
       <Stat label="Under-replicated" value={count(underReplicated)} detail={inSync} tone={!!underReplicated && "warn"} />
       <Stat label="Leaderless" value={count(leaderless)} tone={!!leaderless && "bad"} />
+      <RecoveryPoint cluster={cluster} />
     </dl>
   );
 }

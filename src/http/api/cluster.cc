@@ -124,6 +124,13 @@ Json option_json(const proto::PbEffectiveOption& option) {
           {"description", json_if(option.has_description(), option.description())}};
 }
 
+Json backup_json(const proto::GetClusterStatusResponse& cluster) {
+  if (!cluster.has_backup()) return {};
+  const proto::PbBackupStatus& backup = cluster.backup();
+  return {{"recovery_point", json_if(backup.has_recovery_point_ms(), backup.recovery_point_ms())},
+          {"error", json_if(backup.has_error(), backup.error())}};
+}
+
 Json sql_limits_json(const Host& host) {
   return {{"enabled", sql_executable(host).ok()},
           {"max_rows", host.options.get(option::kHttpSqlMaxRows)},
@@ -168,6 +175,7 @@ ApiTask get_cluster(ApiCall& call) {
                  {"tables", json_if(cluster.has_tables(), cluster.tables())},
                  {"partitions", json_if(cluster.has_partitions(), cluster.partitions())},
                  {"coordinator", json_if(cluster.has_coordinator(), coordinator)},
+                 {"backup", backup_json(cluster)},
                  {"servers", std::move(servers)},
                  {"missing", call.missing}};
 }

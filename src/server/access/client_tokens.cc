@@ -102,7 +102,7 @@ Task<Result<fs::AccessToken>> client_token(const Services& services, rpc::Sessio
 Task<bool> token_covers_remote_logs(const Services& services, rpc::Session session) {
   auth::Grants grants = services.facts().access->grants(session, auth::Operation::kRead);
   if (has_too_many(grants)) co_return false;
-  s3::S3FileSystem* store = s3_store(services);
+  s3::S3FileSystem* store = services.facts().s3;
   if (store == nullptr) co_return true;
   const bool needs_token = co_await reads_through_without_tokens(services);
   if (needs_token && !store->issues_tokens()) co_return false;

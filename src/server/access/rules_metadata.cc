@@ -13,6 +13,7 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "server/access/guard.h"
+#include "server/access/secret_properties.h"
 #include "server/convert/names.h"
 
 namespace strom::server {
@@ -79,16 +80,6 @@ Task<rpc::Response> guard_list_tables(GuardedCall call) {
   co_return rpc::reply(response);
 }
 
-// Removed rather than masked: connectors would take the mask for the password.
-bool remove_secrets(model::Properties& properties) {
-  std::vector<std::string> keys;
-  for (const auto& [key, value] : properties) {
-    if (is_secret_property(key, value)) keys.push_back(key);
-  }
-  for (const std::string& key : keys) properties.erase(key);
-  return !keys.empty();
-}
-
 bool may_see_secrets(const GuardedCall& call, std::string_view json) {
   const bool has_none = !is_secret_setting(json, "") && !json.contains("://");
   return has_none || call.access().allows(call.session(), auth::Operation::kAll, Resource::cluster());
@@ -97,8 +88,8 @@ bool may_see_secrets(const GuardedCall& call, std::string_view json) {
 Status remove_table_secrets(const GuardedCall& call, std::string& json) {
   if (may_see_secrets(call, json)) return {};
   model::TableDescriptor descriptor = STROM_TRY(model::parse_stored_descriptor(json));
-  const bool changed = remove_secrets(descriptor.properties);
-  if (remove_secrets(descriptor.custom_properties) || changed) json = descriptor.to_json();
+  const bool changed = !remove_secrets(descriptor.properties).empty();
+  if (!remove_secrets(descriptor.custom_properties).empty() || changed) json = descriptor.to_json();
   return {};
 }
 
@@ -116,7 +107,8 @@ Task<rpc::Response> guard_database_info(GuardedCall call) {
   auto response = STROM_CO_TRY(co_await call.ask<proto::GetDatabaseInfoResponse>(std::move(request)));
   if (!may_see_secrets(call, response.database_json())) {
     auto descriptor = STROM_CO_TRY(model::DatabaseDescriptor::parse_json(response.database_json()));
-    if (remove_secrets(descriptor.custom_properties)) response.set_database_json(descriptor.to_json());
+    if (!remove_secrets(descriptor.custom_properties).empty())
+      response.set_database_json(descriptor.to_json());
   }
   co_return rpc::reply(response);
 }

@@ -48,7 +48,8 @@ Error foreign_directory(const MarkedDirectory& marked, const std::optional<std::
       ErrorCode::kInvalidConfig,
       "{} belongs to cluster {}, but the metadata store {}. Check data.dir, remote.data.dir, "
       "zookeeper.address "
-      "and zookeeper.path.root. If the metadata was lost, restore it from a backup, or use empty directories "
+      "and zookeeper.path.root. If the metadata was lost, run `strom cluster restore`, or use empty "
+      "directories "
       "to start a new cluster",
       marked.directory, marked.id,
       expected ? "belongs to cluster " + *expected : "has no cluster ID: it is new or was wiped");

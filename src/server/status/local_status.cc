@@ -156,7 +156,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
   proto::PbServerStatus status =
       co_await async::run_on(services_.runtime().pool(), services_.loop(), [] { return process_status(); });
   if (tablet_ != nullptr) STROM_CO_TRY(co_await add_storage(status));
-  if (const s3::S3FileSystem* store = s3_store(services_)) write_s3_checks(*store, status);
+  if (const s3::S3FileSystem* store = services_.facts().s3) write_s3_checks(*store, status);
   if (with_config) {
     const auto expiries = co_await async::run_on(services_.runtime().pool(), services_.loop(),
                                                  [tls = services_.facts().tls] { return tls->expiries(); });

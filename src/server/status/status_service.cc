@@ -3,6 +3,7 @@
 #include "async/join.h"
 #include "auth/access_control.h"
 #include "server/access/server_tls.h"
+#include "server/backup/backup.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
 #include "server/metadata/dynamic_options.h"
@@ -172,6 +173,7 @@ Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
   }
   const auto lake = co_await ask_server<ApiKey::kLakeStatus>(services_.facts().server, {});
   if (lake.ok()) add_lake_issues(*lake, response);
+  if (home_.backup != nullptr) home_.backup->report(response);
   co_return response;
 }
 

@@ -80,6 +80,11 @@ void LogTiering::start() {
   scope_.spawn(watch());
 }
 
+void LogTiering::run_soon() {
+  wanted_ = true;
+  wake_.notify_all();
+}
+
 Task<void> LogTiering::stop() {
   stopping_ = true;
   return scope_.stop();
@@ -88,8 +93,10 @@ Task<void> LogTiering::stop() {
 Task<void> LogTiering::run() {
   for (const std::string& root : co_await configured_roots(services_))
     (void)co_await write_server_marker(services_, root);  // check_roots() retries and reports
-  while (co_await async::sleep_for(scope_.loop(), interval_, &scope_.stop_source()) ==
-         async::WaitResult::kTimeout) {
+  while (!scope_.stopping()) {
+    if (!wanted_ && co_await wake_.wait(scope_.deadline_after(interval_)) == async::WaitResult::kStopped)
+      break;
+    wanted_ = false;
     while (co_await run_round() && !scope_.stopping()) {
     }
   }

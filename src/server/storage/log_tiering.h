@@ -53,6 +53,8 @@ class LogTiering {
   LogTiering(const Services& services, rpc::Channel& coordinator, replica::Peers& peers,
              const Options& options, const MetricScope& server);
   void start();
+  // Starts a round now, or when the running one has ended.
+  void run_soon();
   // An upload ends before its next file.
   async::Task<void> stop();
 
@@ -126,6 +128,8 @@ class LogTiering {
   std::map<std::string, std::string> root_errors_;  // the last one logged
   RootHealth root_health_;
   std::atomic<bool> stopping_ = false;
+  bool wanted_ = false;
+  async::WaitList wake_{services_.loop()};
   async::TaskScope scope_;
   async::Sharded<LogTiering> home_;
 };

@@ -51,7 +51,7 @@ Task<Status> set_orphans_aside(log::LogDirectory& directory, metastore::Metastor
   if (!unheard_of.empty()) {
     co_return make_error(ErrorCode::kLogStorage,
                          "{} logs in {}, such as {}, belong to tables unknown to the metadata store: the "
-                         "metadata was lost, or is older than the data. Restore both from the same backup, "
+                         "metadata was lost, or is older than the data. Run `strom cluster restore`, "
                          "or move these logs out of the data directory to start without them",
                          unheard_of.size(), directory.path(), unheard_of.front().path);
   }

@@ -1,6 +1,5 @@
 #include "server/storage/remote_storage.h"
 
-#include "server/storage/verified_remote.h"
 #include <algorithm>
 
 #include "base/contains.h"
@@ -78,11 +77,6 @@ Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const O
                                 *std::move(transport));
 }
 
-s3::S3FileSystem* s3_store(const Services& services) {
-  const auto* verified = dynamic_cast<const VerifiedRemote*>(services.facts().remote);
-  return verified == nullptr ? nullptr : dynamic_cast<s3::S3FileSystem*>(&verified->inner());
-}
-
 Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,
                        async::EventLoop& loop) {
   if (!uses_s3(options)) co_return Status();
@@ -110,8 +104,7 @@ Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore:
   co_return Status();
 }
 
-Task<void> watch_s3(fs::FileSystem& files, async::TaskScope& scope) {
-  auto& remote = dynamic_cast<s3::S3FileSystem&>(files);
+Task<void> watch_s3(s3::S3FileSystem& remote, async::TaskScope& scope) {
   async::Duration pause = kShortestS3Recheck;
   while (co_await async::sleep_for(scope.loop(), pause, &scope.stop_source()) ==
          async::WaitResult::kTimeout) {

@@ -5,10 +5,6 @@
 #include "base/options.h"
 #include "server/context.h"
 
-namespace strom::s3 {
-class S3FileSystem;
-}  // namespace strom::s3
-
 namespace strom::server {
 
 // Whether the configuration asks for S3. Without that, no S3 client is created.
@@ -16,15 +12,12 @@ bool uses_s3(const Options& options);
 // Contacts nothing. kInvalidConfig.
 Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options);
 
-// Null unless uses_s3().
-s3::S3FileSystem* s3_store(const Services& services);
-
 // Checks the roots of `files`, if it uses S3. A root that is unreachable or rejects requests fails
 // only if this cluster has never used that endpoint or root: a full bucket must not keep servers down.
 async::Task<Status> verify_s3(fs::FileSystem& files, const Options& options, metastore::Metastore& store,
                               async::EventLoop& loop);
 // Repeats failed checks and token requests until `scope` stops, so that health recovers with the store.
-async::Task<void> watch_s3(fs::FileSystem& files, async::TaskScope& scope);
+async::Task<void> watch_s3(s3::S3FileSystem& remote, async::TaskScope& scope);
 
 // The entries of remote.data.dirs, which may change at run time.
 async::Task<Result<std::vector<std::string>>> listed_remote_roots(const Services& services);

@@ -33,9 +33,6 @@ class VerifiedRemote final : public fs::FileSystem {
   // Checks the configured roots until `scope` stops, so that health is current without any change.
   async::Task<void> keep_checking(async::TaskScope& scope);
 
-  // The store without the checks, for what only its own type offers.
-  fs::FileSystem& inner() const { return *inner_; }
-
   const std::string& root() const override { return inner_->root(); }
   Result<std::string> resolve_root(const std::string& uri) const override {
     return inner_->resolve_root(uri);

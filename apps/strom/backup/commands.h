@@ -1,0 +1,12 @@
+// The commands of online backup.
+#pragma once
+
+#include "cli/commands.h"
+
+namespace strom::app {
+
+Command add_backup_command(CLI::App& app);
+// Below `strom cluster`.
+std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster);
+
+}  // namespace strom::app

@@ -1,0 +1,213 @@
+// strom cluster restore: rebuilds the metadata of a stopped standalone server or cluster.
+#include <fmt/format.h>
+
+#include "base/data_dirs.h"
+#include "base/logging.h"
+#include "cli/option_sources.h"
+#include "cli/output/listing.h"
+#include "cli/output/report.h"
+#include "cli/session.h"
+#include "metastore/embedded.h"
+#include "metastore/zookeeper.h"
+#include "model/local_paths.h"
+#include "server/backup/restore.h"
+#include "server/storage/remote_storage.h"
+#include "strom/backup/commands.h"
+#include "strom/server/private_files.h"
+
+namespace strom::app {
+
+namespace {
+
+namespace backup = server::backup;
+
+struct RestoreArguments {
+  std::vector<std::string> configs;
+  std::vector<std::string> overrides;
+  std::vector<int32_t> servers;
+  bool dry_run = false;
+  bool accept_loss = false;
+  Output output = Output::kTable;
+};
+
+class RestoreRun {
+ public:
+  RestoreRun(const RestoreArguments& arguments, Options options)
+      : arguments_(arguments), options_(std::move(options)) {}
+
+  Result<backup::RestorePlan> run() {
+    STROM_TRY(open_storage());
+    return options_.get(option::kZooKeeperAddress).empty() ? restore_standalone() : restore_cluster();
+  }
+
+ private:
+  template <class F>
+  auto wait_for(F make) {
+    return async::run_blocking(runtime_.loop(0), make);
+  }
+  Status open_storage();
+  Result<backup::RestorePlan> make_plan();
+  Result<backup::RestorePlan> take_over(backup::RestorePlan plan);
+  Status import_and_close(metastore::Metastore& store, const backup::Nodes& existing,
+                          const backup::RestorePlan& plan);
+  void read_embedded_store(const std::string& directory);
+  Result<backup::RestorePlan> restore_standalone();
+  Result<backup::RestorePlan> restore_cluster();
+
+  const RestoreArguments& arguments_;
+  const Options options_;
+  async::SystemRuntime runtime_{{.shards = 1, .pool_threads = 1}};
+  std::unique_ptr<fs::FileSystem> files_;
+  backup::RestoreRequest request_;
+  backup::Nodes existing_;
+};
+
+Status RestoreRun::open_storage() {
+  files_ = STROM_TRY(server::uses_s3(options_)
+                         ? server::open_s3(runtime_, options_)
+                         : fs::open_file_system(runtime_, options_.get(option::kRemoteDataDir)));
+  request_.remote_roots = STROM_TRY(backup::remote_roots(options_, *files_));
+  request_.backup_root = STROM_TRY(backup::backup_root(options_, *files_));
+  request_.data_dirs = STROM_TRY(data_dirs(options_));
+  request_.accept_loss = arguments_.accept_loss;
+  for (const int32_t id : arguments_.servers) request_.servers.emplace_back(id);
+  return {};
+}
+
+Result<backup::RestorePlan> RestoreRun::make_plan() {
+  return wait_for([&] { return backup::plan_restore(*files_, runtime_.loop(0), request_, existing_); });
+}
+
+Result<backup::RestorePlan> RestoreRun::take_over(backup::RestorePlan plan) {
+  return wait_for([&] {
+    return backup::take_over_backup(*files_, runtime_.loop(0), request_, existing_, std::move(plan));
+  });
+}
+
+Status RestoreRun::import_and_close(metastore::Metastore& store, const backup::Nodes& existing,
+                                    const backup::RestorePlan& plan) {
+  const Status imported = wait_for([&] { return backup::import_nodes(store, existing, plan.nodes); });
+  const Status closed = wait_for([&] { return store.close(); });
+  return imported.ok() ? closed : imported;
+}
+
+// A corrupt store counts as lost. It is kept beside the new one.
+void RestoreRun::read_embedded_store(const std::string& directory) {
+  if (!runtime_.disk().exists(directory)) return;
+  const auto nodes = metastore::read_embedded(directory);
+  if (!nodes.ok()) {
+    fmt::print(stderr, "warning: ignoring the metadata store: {}\n", nodes.error().message);
+    return;
+  }
+  for (const auto& [path, node] : *nodes) {
+    if (path != "/") existing_[path] = as_text(node.data);
+  }
+}
+
+Result<backup::RestorePlan> RestoreRun::restore_standalone() {
+  if (!request_.servers.empty()) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--servers is for a cluster, but zookeeper.address is not set");
+  }
+  request_.servers = {model::ServerId(options_.get(option::kTabletServerId))};
+  async::Disk& disk = runtime_.disk();
+  const std::string& data_dir = options_.get(option::kDataDir);
+  const std::string lock_file = async::join_path(data_dir, model::local_paths::kLockFile);
+  std::unique_ptr<async::DirectoryLock> lock;
+  if (disk.exists(lock_file) && !arguments_.dry_run) {
+    auto taken = disk.lock(lock_file);
+    if (!taken.ok()) return make_error(taken.code(), "stop the server first: {}", taken.error().message);
+    lock = *std::move(taken);
+  }
+  const std::string directory = async::join_path(data_dir, model::local_paths::kMetadataStore);
+  read_embedded_store(directory);
+  backup::RestorePlan plan = STROM_TRY(make_plan());
+  if (arguments_.dry_run) return plan;
+  protect_data_dirs(options_);
+  STROM_TRY(disk.create_directories(data_dir));
+  if (lock == nullptr) lock = STROM_TRY(disk.lock(lock_file));
+  plan = STROM_TRY(take_over(std::move(plan)));
+  const std::string staging = directory + ".new";
+  STROM_TRY(disk.remove_all(staging));
+  const auto store =
+      STROM_TRY(wait_for([&] { return metastore::open_embedded(runtime_, runtime_.loop(0), staging); }));
+  STROM_TRY(import_and_close(*store, {}, plan));
+  if (disk.exists(directory))
+    STROM_TRY(disk.rename(directory, fmt::format("{}.before-{}", directory, runtime_.clock().wall_ms())));
+  STROM_TRY(disk.rename(staging, directory));
+  STROM_TRY(disk.sync_directory(data_dir));
+  return plan;
+}
+
+Result<backup::RestorePlan> RestoreRun::restore_cluster() {
+  async::EventLoop& loop = runtime_.loop(0);
+  metastore::ZooKeeperConfig config = metastore::ZooKeeperConfig::from(options_);
+  const auto open = [&] { return metastore::open_zookeeper(runtime_, loop, config); };
+  config.create_root = false;
+  const auto reader = STROM_TRY(wait_for(open));
+  auto existing = wait_for([&] {
+    return arguments_.dry_run ? backup::read_store(*reader, loop) : backup::read_stopped_store(*reader, loop);
+  });
+  STROM_TRY(wait_for([&] { return reader->close(); }));
+  existing_ = STROM_TRY(std::move(existing));
+  backup::RestorePlan plan = STROM_TRY(make_plan());
+  if (arguments_.dry_run) return plan;
+  plan = STROM_TRY(take_over(std::move(plan)));
+  config.create_root = true;
+  const auto store = STROM_TRY(wait_for(open));
+  STROM_TRY(import_and_close(*store, existing_, plan));
+  return plan;
+}
+
+Status restore_from_backup(const RestoreArguments& arguments) {
+  set_log_level(LogLevel::kError);
+  RestoreRun run(arguments, STROM_TRY(read_options(arguments.configs, arguments.overrides)));
+  const backup::RestorePlan plan = STROM_TRY(run.run());
+  for (const std::string& warning : plan.warnings) fmt::print(stderr, "warning: {}\n", warning);
+  Report report(arguments.output, stdout);
+  report.fact("cluster", plan.cluster);
+  report.fact("checkpoint", plan.checkpoint ? Json(plan.checkpoint->number) : Json());
+  report.fact("restored", !arguments.dry_run);
+  report.begin_list("tables", {"table", "buckets", "recovery_point", "remote_offsets"});
+  for (const backup::RestoredTable& table : plan.tables) {
+    const bool is_known = table.recovery_point != model::kNoTimestamp;
+    report.entry({fmt::format("{}", table.path), table.buckets,
+                  is_known ? Json(time_text(table.recovery_point)) : Json(), table.remote_offsets});
+  }
+  report.end_list();
+  report.finish();
+  return {};
+}
+
+}  // namespace
+
+std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster) {
+  auto arguments = std::make_shared<RestoreArguments>();
+  CLI::App* command = cluster.add_subcommand(
+      "restore", "Rebuild the metadata of a stopped cluster or standalone server from remote storage.");
+  command
+      ->add_option("--config", arguments->configs,
+                   "A server's configuration file; may be repeated. With zookeeper.address, a cluster is "
+                   "restored.")
+      ->allow_extra_args(false)
+      ->check(CLI::ExistingFile);
+  command
+      ->add_option(
+          "-D", arguments->overrides,
+          "Set an option (key=value), taking precedence over the configuration file; may be repeated.")
+      ->allow_extra_args(false);
+  command
+      ->add_option(
+          "--servers", arguments->servers,
+          "Comma-separated IDs of the restored cluster's tablet servers, if they are not the old ones.")
+      ->delimiter(',')
+      ->check(CLI::NonNegativeNumber);
+  command->add_flag("--dry-run", arguments->dry_run,
+                    "Verify the backup and print each table's recovery point, without changing anything.");
+  command->add_flag("--accept-loss", arguments->accept_loss,
+                    "Restore what is left although files of the backup are missing or corrupt.");
+  add_output_option(*command, arguments->output);
+  return {command, [=] { return run_command(*command, [&] { return restore_from_backup(*arguments); }); }};
+}
+
+}  // namespace strom::app

@@ -1,0 +1,39 @@
+#include "coordinator/restore_election.h"
+
+#include <algorithm>
+
+namespace strom::coordinator {
+
+namespace {
+
+// Ties go to the preferred replica.
+ServerId longest_log(const std::vector<ServerId>& among, const std::map<ServerId, LogEnd>& ends) {
+  ServerId longest = model::kNoServer;
+  for (const ServerId server : among) {
+    const auto end = ends.find(server);
+    if (end == ends.end() || end->second.incomplete) continue;
+    if (longest == model::kNoServer || end->second.offset > ends.at(longest).offset) longest = server;
+  }
+  return longest;
+}
+
+}  // namespace
+
+// A replica outside the ISR may be a deposed leader, whose log is longer but lacks acknowledged rows. It
+// leads only if the disks of the whole ISR are gone.
+ServerId elect_after_restore(const BucketState& bucket, const std::map<ServerId, LogEnd>& ends, bool waited) {
+  const auto have_reported = [&](const std::vector<ServerId>& servers) {
+    return std::ranges::all_of(servers, [&](ServerId server) { return ends.contains(server); });
+  };
+  const std::vector<ServerId>& in_sync = bucket.leadership.unclean;
+  const ServerId best = longest_log(in_sync, ends);
+  if (best != model::kNoServer && ends.at(best).offset > model::Offset(0))
+    return waited || have_reported(in_sync) ? best : model::kNoServer;
+  // An incomplete log may be the only copy, which an empty leader would replace.
+  const bool has_incomplete =
+      std::ranges::any_of(ends, [](const auto& end) { return end.second.incomplete; });
+  return have_reported(bucket.replicas) && !has_incomplete ? longest_log(bucket.replicas, ends)
+                                                           : model::kNoServer;
+}
+
+}  // namespace strom::coordinator

@@ -1,0 +1,263 @@
+#include "server/backup/backup.h"
+
+#include <algorithm>
+
+#include "async/join.h"
+#include "base/logging.h"
+#include "rpc/proto/backup.pb.h"
+#include "rpc/proto/status.pb.h"
+#include "rpc/typed.h"
+#include "server/backup/deferred_deletions.h"
+#include "server/convert/names.h"
+#include "server/status/health.h"
+
+namespace strom::server::backup {
+
+using async::Task;
+using model::TableBucket;
+
+namespace {
+
+constexpr async::Duration kFlushTimeout = std::chrono::seconds(20);
+// A bucket may fail for this long, as during a failover, before the round fails.
+constexpr async::Duration kUploadPatience = std::chrono::seconds(15);
+constexpr async::Duration kShortestPollPause = std::chrono::milliseconds(20);
+constexpr async::Duration kLongestPollPause = std::chrono::seconds(1);
+constexpr async::Duration kFailedPollPause = std::chrono::seconds(5);
+constexpr async::Duration kBackupNowWait = std::chrono::seconds(1);
+// A round that takes this much longer than strom.backup.max-lag is a health issue.
+constexpr async::Duration kSlowRound = std::chrono::minutes(10);
+
+fs::FileSystem& direct_files(const ServerFacts& facts) {
+  return facts.deletions != nullptr ? facts.deletions->direct() : *facts.remote;
+}
+
+}  // namespace
+
+Backup::Backup(const Services& home, coordinator::Coordinator& coordinator, Channels channels,
+               const MetricScope& metrics)
+    : home_(home),
+      coordinator_(coordinator),
+      channels_(std::move(channels)),
+      recovery_point_(metrics.gauge("backupRecoveryPointSeconds",
+                                    "Unix time before which every acknowledged row can be restored from the "
+                                    "backup; 0 without a backup.")),
+      failing_(metrics.gauge("backupFailing", "1 while checkpoints or uploads for the backup fail, else 0.")),
+      requested_(home.loop()),
+      concluded_(home.loop()),
+      scope_(home.loop()) {
+  const ServerFacts& facts = home.facts();
+  if (facts.writes_descriptors) descriptors_.emplace(home.loop(), coordinator, direct_files(facts));
+  if (!facts.backup_dir.empty())
+    checkpoints_.emplace(home.runtime(), home.loop(), coordinator, direct_files(facts), facts.backup_dir);
+}
+
+void Backup::start_descriptors() {
+  if (descriptors_) descriptors_->start();
+}
+
+void Backup::start() {
+  if (!checkpoints_) return;
+  checkpoints_->start();
+  scope_.spawn(run());
+}
+
+Task<void> Backup::stop() {
+  scope_.request_stop();
+  if (checkpoints_) co_await checkpoints_->stop();
+  if (descriptors_) co_await descriptors_->stop();
+  co_await scope_.stop();
+}
+
+bool Backup::on_commit(const std::vector<metastore::Operation>& writes) {
+  const bool urgent = descriptors_ && descriptors_->on_commit(writes);
+  if (checkpoints_) checkpoints_->on_commit(writes, urgent);
+  return urgent;
+}
+
+Task<void> Backup::await_descriptors() {
+  if (descriptors_) co_await descriptors_->until_written();
+}
+
+// A round with failed buckets keeps retrying those alone, since each new round rolls every segment.
+Task<void> Backup::run() {
+  const async::Duration max_lag = coordinator_.settings().options.get(option::kBackupMaxLag);
+  async::Duration pause = kShortestPollPause;
+  while (!scope_.stopping()) {
+    if (concluded_round_ == round_ &&
+        (requested_round_ > round_ || scope_.loop().now() >= round_began_ + max_lag)) {
+      begin_round();
+      pause = kShortestPollPause;
+    }
+    const size_t waiting = uploads_.size();
+    co_await poll_leaders();
+    const bool has_news = concluded_round_ < round_ || uploads_.size() < waiting;
+    if (has_news && has_only_failures() && !scope_.stopping()) co_await conclude_round();
+    const proto::PbBackupStatus now = status();
+    recovery_point_.set(static_cast<double>(now.recovery_point_ms()) / 1000);
+    failing_.set(now.has_error() ? 1 : 0);
+    if (concluded_round_ < round_) {
+      co_await async::sleep_for(scope_.loop(), pause, &scope_.stop_source());
+      pause = std::min(2 * pause, kLongestPollPause);
+    } else if (requested_round_ <= round_) {
+      const async::Duration idle = uploads_.empty() ? kLongestPollPause : kFailedPollPause;
+      (void)co_await requested_.wait(scope_.deadline_after(std::min(idle, max_lag)));
+    }
+  }
+}
+
+void Backup::begin_round() {
+  ++round_;
+  round_time_ = home_.now();
+  round_began_ = scope_.loop().now();
+  std::map<TableBucket, Upload> uploads;
+  coordinator_.state().each_bucket(
+      [&](const coordinator::BucketPlace&, const TableBucket& bucket) { uploads[bucket] = {}; });
+  uploads_ = std::move(uploads);
+}
+
+Task<void> Backup::poll_leaders() {
+  const coordinator::State& state = coordinator_.state();
+  std::erase_if(uploads_, [&](const auto& entry) { return !state.find_bucket(entry.first); });
+  std::map<model::ServerId, std::vector<TableBucket>> led;
+  for (const auto& [bucket, upload] : uploads_) {
+    const model::ServerId leader = state.find_bucket(bucket)->bucket->leadership.leader;
+    if (state.is_reachable(leader)) {
+      led[leader].push_back(bucket);
+    } else {
+      note_failure(bucket, "it has no leader");
+    }
+  }
+  std::vector<Task<Result<proto::BackupFlushResponse>>> calls;
+  for (const auto& [leader, buckets] : led) {
+    proto::BackupFlushRequest request;
+    for (const TableBucket& bucket : buckets) {
+      proto::PbBackupBucket& entry = *request.add_buckets();
+      write(bucket, *entry.mutable_bucket());
+      if (const auto target = uploads_.at(bucket).target) entry.set_target(target->value);
+    }
+    calls.push_back(rpc::call<rpc::ApiKey::kBackupFlush>(channels_(leader), std::move(request),
+                                                         scope_.deadline_after(kFlushTimeout)));
+  }
+  const auto responses = co_await async::when_all(scope_.loop(), std::move(calls));
+  auto response = responses.begin();
+  for (const auto& [leader, buckets] : led) take_response(buckets, *response++);
+}
+
+void Backup::take_response(const std::vector<TableBucket>& asked,
+                           const Result<proto::BackupFlushResponse>& response) {
+  if (!response.ok()) {
+    for (const TableBucket& bucket : asked) note_failure(bucket, response.error().message);
+    return;
+  }
+  for (const proto::PbBackupBucket& entry : response->buckets()) {
+    const auto found = uploads_.find(table_bucket(entry.bucket()));
+    if (found == uploads_.end()) continue;
+    if (entry.has_target()) found->second.target = model::Offset(entry.target());
+    if (entry.uploaded()) {
+      uploads_.erase(found);
+    } else if (entry.has_error()) {
+      note_failure(found->first, entry.error());
+    } else {
+      found->second.error.clear();
+    }
+  }
+}
+
+void Backup::note_failure(const TableBucket& bucket, std::string reason) {
+  Upload& upload = uploads_.at(bucket);
+  if (upload.error.empty()) upload.failing_since = scope_.loop().now();
+  upload.error = reason.empty() ? "unknown error" : std::move(reason);
+}
+
+bool Backup::has_only_failures() const {
+  return std::ranges::all_of(uploads_, [this](const auto& entry) {
+    return !entry.second.error.empty() && scope_.loop().now() >= entry.second.failing_since + kUploadPatience;
+  });
+}
+
+Status Backup::upload_failure() const {
+  for (const auto& [bucket, upload] : uploads_) {
+    const auto place = coordinator_.state().find_bucket(bucket);
+    if (!place) continue;
+    return make_error(
+        ErrorCode::kStorage, "bucket {} of {} is not backed up{}: {}", bucket.bucket, place->path(),
+        uploads_.size() > 1 ? fmt::format(", nor are {} others", uploads_.size() - 1) : "", upload.error);
+  }
+  return {};
+}
+
+// Tables with a failed bucket keep their recovery point.
+Task<void> Backup::conclude_round() {
+  std::map<model::TableId, model::Timestamp> lagging;
+  for (const auto& [bucket, upload] : uploads_) lagging[bucket.table] = checkpoints_->uploaded(bucket.table);
+  checkpoints_->set_uploaded_default(round_time_);
+  for (const auto& [table, time] : lagging) checkpoints_->set_uploaded(table, time);
+  Status uploaded = upload_failure();
+  if (!uploaded.ok() && uploads_outcome_.ok())
+    log_warn("backup", "uploads for the backup failed, retrying reason={}", uploaded.error().message);
+  uploads_outcome_ = std::move(uploaded);
+  const Status taken = co_await checkpoints_->take();
+  outcome_ = taken.ok() ? uploads_outcome_ : taken;
+  concluded_round_ = round_;
+  concluded_.notify_all();
+}
+
+Task<Result<proto::BackupNowResponse>> Backup::now(proto::BackupNowRequest request) {
+  if (!checkpoints_) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "backups are not configured; set strom.backup.dir on all servers and restart them");
+  }
+  const int32_t epoch = coordinator_.state().epoch.value;
+  const bool is_known = request.has_round() && request.coordinator_epoch() == epoch;
+  const int64_t round = is_known ? std::min(request.round(), round_ + 1) : round_ + 1;
+  requested_round_ = std::max(requested_round_, round);
+  requested_.notify_all();
+  const async::Deadline deadline = scope_.deadline_after(kBackupNowWait);
+  while (concluded_round_ < round && co_await concluded_.wait(deadline) == async::WaitResult::kReady) {
+  }
+  STROM_CO_TRY(coordinator_.check_leads());
+  // Clients would retry most other codes until their timeout.
+  if (concluded_round_ >= round && !outcome_.ok())
+    co_return make_error(ErrorCode::kUnknownServerError, "the backup failed: {}", outcome_.error().message);
+  proto::BackupNowResponse response;
+  response.set_coordinator_epoch(epoch);
+  response.set_round(round);
+  if (concluded_round_ >= round) *response.mutable_status() = status();
+  co_return response;
+}
+
+proto::PbBackupStatus Backup::status() const {
+  proto::PbBackupStatus status;
+  if (!checkpoints_) return status;
+  const Progress& confirmed = checkpoints_->confirmed();
+  status.set_directory(checkpoints_->root());
+  if (confirmed.recovery_point != model::kNoTimestamp)
+    status.set_recovery_point_ms(confirmed.recovery_point.value);
+  if (confirmed.time != model::kNoTimestamp) status.set_checkpoint_ms(confirmed.time.value);
+  const async::Duration max_lag = coordinator_.settings().options.get(option::kBackupMaxLag);
+  if (!checkpoints_->last_attempt().ok()) {
+    status.set_error(checkpoints_->last_attempt().error().message);
+  } else if (!uploads_outcome_.ok()) {
+    status.set_error(uploads_outcome_.error().message);
+  } else if (concluded_round_ < round_ && scope_.loop().now() > round_began_ + max_lag + kSlowRound) {
+    status.set_error(fmt::format("the uploads of {} buckets lag behind their writes", uploads_.size()));
+  }
+  return status;
+}
+
+void Backup::report(proto::GetClusterStatusResponse& response) const {
+  if (checkpoints_) *response.mutable_backup() = status();
+  if (response.backup().has_error())
+    add_issue(response, Severity::kYellow, "backup_failing",
+              "the backup fails: " + response.backup().error());
+  const Status described = descriptors_ ? descriptors_->health() : Status();
+  if (described.code() == Descriptors::kOutdated) {
+    add_issue(response, Severity::kYellow, "metadata_outdated", described.error().message);
+  } else if (!described.ok()) {
+    add_issue(response, Severity::kYellow, "descriptors_failing",
+              "failed to write table descriptors to remote storage: " + described.error().message);
+  }
+}
+
+}  // namespace strom::server::backup

@@ -1,0 +1,149 @@
+#include "server/backup/deferred_deletions.h"
+
+#include "async/join.h"
+#include "base/logging.h"
+#include "server/backup/directory.h"
+
+namespace strom::server::backup {
+
+using async::Task;
+
+namespace {
+
+constexpr size_t kMaxQueuedDeletions = 200'000;
+constexpr size_t kConcurrentDeletions = 4;
+constexpr async::Duration kReleasePause = std::chrono::milliseconds(250);
+
+}  // namespace
+
+// The directories of leases and producers are reused, and a restore drops those whose files are gone.
+bool DeferredDeletions::is_named_by_checkpoints(const std::string& path) const {
+  return !path.starts_with(root() + "/lease/") && !path.starts_with(root() + "/producers/");
+}
+
+Status DeferredDeletions::enqueue(std::string path, bool is_directory) {
+  const std::scoped_lock lock(mutex_);
+  if (queue_.size() >= kMaxQueuedDeletions) {
+    return make_error(ErrorCode::kStorage,
+                      "failed to delete {}: {} deletions wait for a checkpoint; see `strom backup status`",
+                      path, queue_.size());
+  }
+  queue_.try_emplace(std::move(path), Deletion{++last_queued_, is_directory});
+  return {};
+}
+
+void DeferredDeletions::cancel(std::string_view path) {
+  const std::scoped_lock lock(mutex_);
+  for (size_t end = path.size(); end != 0 && end != std::string_view::npos; end = path.rfind('/', end - 1)) {
+    if (const auto found = queue_.find(path.substr(0, end)); found != queue_.end()) queue_.erase(found);
+  }
+}
+
+uint64_t DeferredDeletions::last_queued() {
+  const std::scoped_lock lock(mutex_);
+  return last_queued_;
+}
+
+Task<Status> DeferredDeletions::remove(async::EventLoop& loop, std::string path, async::Deadline deadline) {
+  if (is_named_by_checkpoints(path)) co_return enqueue(std::move(path), false);
+  co_return co_await files_->remove(loop, std::move(path), deadline);
+}
+
+Task<Status> DeferredDeletions::remove_all(async::EventLoop& loop, std::string directory,
+                                           async::Deadline deadline) {
+  if (is_named_by_checkpoints(directory)) co_return enqueue(std::move(directory), true);
+  co_return co_await files_->remove_all(loop, std::move(directory), deadline);
+}
+
+Task<Status> DeferredDeletions::write(async::EventLoop& loop, std::string path, Buffer content,
+                                      async::Deadline deadline) {
+  cancel(path);
+  return files_->write(loop, std::move(path), std::move(content), deadline);
+}
+
+Task<Result<bool>> DeferredDeletions::create(async::EventLoop& loop, std::string path, Buffer content,
+                                             async::Deadline deadline) {
+  cancel(path);
+  return files_->create(loop, std::move(path), std::move(content), deadline);
+}
+
+Task<Result<fs::Content>> DeferredDeletions::upload(async::EventLoop& loop, fs::Copy copy,
+                                                    async::Deadline deadline) {
+  cancel(copy.to);
+  return files_->upload(loop, std::move(copy), deadline);
+}
+
+Task<void> DeferredDeletions::run(metastore::Metastore& store, async::TaskScope& scope) {
+  while (co_await async::sleep_for(scope.loop(), kReleasePause, &scope.stop_source()) ==
+         async::WaitResult::kTimeout) {
+    if (last_queued() == last_deleted_ || !store.connected()) continue;
+    const Status released = co_await release(store, scope);
+    if (!released.ok()) log_debug("backup", "deletions stay queued reason={}", released.error().message);
+  }
+}
+
+Task<Status> DeferredDeletions::release(metastore::Metastore& store, async::TaskScope& scope) {
+  const uint64_t queued = last_queued();
+  const auto node = STROM_CO_TRY(co_await store.get(std::string(kProgressNode)));
+  if (!node) co_return Status();
+  const Progress progress = STROM_CO_TRY(Progress::parse_json(as_text(node->data)));
+  if (const int64_t before = std::exchange(generation_, progress.generation);
+      before != 0 && before != generation_) {
+    // A restore may have adopted any of these files.
+    const std::scoped_lock lock(mutex_);
+    queue_.clear();
+    released_by_.clear();
+  }
+  // The next checkpoint may have been taken already. The one after it is taken when that is confirmed.
+  released_by_[progress.number + 2] = queued;
+  const auto unconfirmed = released_by_.upper_bound(progress.number);
+  if (unconfirmed == released_by_.begin()) co_return Status();
+  const uint64_t released = std::prev(unconfirmed)->second;
+  released_by_.erase(released_by_.begin(), unconfirmed);
+  std::vector<std::string> paths;
+  {
+    const std::scoped_lock lock(mutex_);
+    for (const auto& [path, deletion] : queue_) {
+      if (deletion.sequence <= released) paths.push_back(path);
+    }
+  }
+  const uint64_t failures = failures_;
+  const auto delete_one = [this, &scope](std::string path) { return delete_now(std::move(path), scope); };
+  for (Status& done :
+       co_await async::for_each(scope.loop(), std::move(paths), kConcurrentDeletions, delete_one)) {
+    if (done.ok()) continue;
+    ++failures_;
+    last_failure_ = std::move(done);
+  }
+  if (failures_ > failures && !scope.stopping()) {
+    log_warn("backup", "failed to delete remote files count={} reason={}", failures_ - failures,
+             last_failure_.error().message);
+  }
+  last_deleted_ = std::max(last_deleted_, released);
+  deleted_.notify_all();
+  co_return Status();
+}
+
+Task<Status> DeferredDeletions::delete_now(std::string path, async::TaskScope& scope) {
+  bool is_directory = false;
+  {
+    const std::scoped_lock lock(mutex_);
+    const auto entry = queue_.extract(path);
+    if (entry.empty()) co_return Status();
+    is_directory = entry.mapped().is_directory;
+  }
+  if (is_directory) co_return co_await files_->remove_all(scope.loop(), path, scope.until_stopped());
+  co_return co_await files_->remove(scope.loop(), path, scope.until_stopped());
+}
+
+Task<Status> DeferredDeletions::until_deleted(async::Deadline deadline) {
+  const uint64_t queued = last_queued();
+  const uint64_t failures = failures_;
+  while (last_deleted_ < queued) {
+    if (co_await deleted_.wait(deadline) != async::WaitResult::kReady)
+      co_return make_error(ErrorCode::kRequestTimeOut, "no checkpoint has released the files yet");
+  }
+  co_return failures_ == failures ? Status() : last_failure_;
+}
+
+}  // namespace strom::server::backup

@@ -1,0 +1,101 @@
+// DeferredDeletions: remote storage whose deletions wait for a checkpoint that was taken after they were
+// requested, so that files outlive the checkpoints that name them. remove() and remove_all() only queue the
+// path. The queue is in memory: garbage nodes and orphan cleanup find again what a restart forgets. Any loop,
+// except where noted. Rationale: docs/decisions/0050-backup-and-restore.md.
+#pragma once
+
+#include <map>
+#include <mutex>
+
+#include "async/scope.h"
+#include "fs/file_system.h"
+#include "metastore/metastore.h"
+
+namespace strom::server::backup {
+
+class DeferredDeletions final : public fs::FileSystem {
+ public:
+  DeferredDeletions(async::EventLoop& home, std::unique_ptr<fs::FileSystem> files)
+      : files_(std::move(files)), deleted_(home) {}
+
+  // The storage itself, for files that no checkpoint names.
+  fs::FileSystem& direct() const { return *files_; }
+  // On the home loop: deletes what confirmed checkpoints release, until the scope stops.
+  async::Task<void> run(metastore::Metastore& store, async::TaskScope& scope);
+  // On the home loop: returns when all paths that are queued now are deleted. Fails if any deletion fails
+  // meanwhile, or the deadline ends the wait.
+  async::Task<Status> until_deleted(async::Deadline deadline);
+
+  async::Task<Status> remove(async::EventLoop& loop, std::string path, async::Deadline deadline) override;
+  async::Task<Status> remove_all(async::EventLoop& loop, std::string directory,
+                                 async::Deadline deadline) override;
+  // These cancel the queued deletion of the file, and of the directories above it.
+  async::Task<Status> write(async::EventLoop& loop, std::string path, Buffer content,
+                            async::Deadline deadline) override;
+  async::Task<Result<bool>> create(async::EventLoop& loop, std::string path, Buffer content,
+                                   async::Deadline deadline) override;
+  async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,
+                                          async::Deadline deadline) override;
+
+  const std::string& root() const override { return files_->root(); }
+  Result<std::string> resolve_root(const std::string& uri) const override {
+    return files_->resolve_root(uri);
+  }
+  async::Task<Result<fs::Content>> download(async::EventLoop& loop, fs::Copy copy,
+                                            async::Deadline deadline) override {
+    return files_->download(loop, std::move(copy), deadline);
+  }
+  async::Task<Result<std::optional<Buffer>>> read(async::EventLoop& loop, std::string path,
+                                                  async::Deadline deadline) override {
+    return files_->read(loop, std::move(path), deadline);
+  }
+  async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
+                                         uint64_t length, async::Deadline deadline) override {
+    return files_->read_range(loop, std::move(path), offset, length, deadline);
+  }
+  async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
+                                                       async::Deadline deadline) override {
+    return files_->list(loop, std::move(directory), deadline);
+  }
+  async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
+    return files_->free_bytes(loop, std::move(directory));
+  }
+  async::Task<Status> verify(async::EventLoop& loop) override { return files_->verify(loop); }
+  async::Task<Result<fs::AccessToken>> access_token(async::EventLoop& loop,
+                                                    std::vector<std::string> roots) override {
+    return files_->access_token(loop, std::move(roots));
+  }
+  bool can_scope(const fs::TokenScope& scope) const override { return files_->can_scope(scope); }
+  async::Task<Result<fs::AccessToken>> scoped_token(async::EventLoop& loop, fs::TokenScope scope) override {
+    return files_->scoped_token(loop, std::move(scope));
+  }
+  void shutdown() override { files_->shutdown(); }
+
+ private:
+  struct Deletion {
+    uint64_t sequence = 0;
+    bool is_directory = false;
+  };
+
+  bool is_named_by_checkpoints(const std::string& path) const;
+  Status enqueue(std::string path, bool is_directory);
+  void cancel(std::string_view path);
+  uint64_t last_queued();
+  async::Task<Status> release(metastore::Metastore& store, async::TaskScope& scope);
+  async::Task<Status> delete_now(std::string path, async::TaskScope& scope);
+
+  const std::unique_ptr<fs::FileSystem> files_;
+  std::mutex mutex_;
+  std::map<std::string, Deletion, std::less<>> queue_;
+  uint64_t last_queued_ = 0;
+
+  // The following belong to the home loop.
+  int64_t generation_ = 0;
+  std::map<int64_t, uint64_t> released_by_;  // the last sequence number that each checkpoint releases
+  uint64_t last_deleted_ = 0;
+  uint64_t failures_ = 0;
+  Status last_failure_;
+  async::WaitList deleted_;
+};
+
+}  // namespace strom::server::backup

@@ -1,0 +1,69 @@
+// Descriptors: keeps a file for each table and partition in remote storage, with the nodes that a restore
+// needs to serve its logs again. They exist without strom.backup.dir too, and hold no secrets, because
+// clients can read remote storage. Lives on: the home shard, for one term of a coordinator. Format:
+// docs/formats/backup.md.
+#pragma once
+
+#include <set>
+
+#include "coordinator/coordinator.h"
+#include "server/backup/descriptor_files.h"
+
+namespace strom::server::backup {
+
+class Descriptors {
+ public:
+  // The files are newer than the metadata store, so none is overwritten.
+  static constexpr ErrorCode kOutdated = ErrorCode::kInvalidUpdateVersion;
+
+  // All outlive it. `files` deletes at once.
+  Descriptors(async::EventLoop& loop, coordinator::Coordinator& coordinator, fs::FileSystem& files);
+  // The coordinator's start() must follow.
+  void start() { scope_.spawn(run()); }
+  async::Task<void> stop() { return scope_.stop(); }
+
+  // To be called with the writes of each event, once it is applied. Returns whether they include DDL, a
+  // reassignment or a lake commit, whose response should wait for until_written().
+  bool on_commit(const std::vector<metastore::Operation>& writes);
+  // Returns when the files have those changes, or the attempt has failed or is slow: an outage of remote
+  // storage must not stop DDL.
+  async::Task<void> until_written();
+  // Returns kOutdated, or why writes have failed for a minute.
+  Status health() const;
+
+ private:
+  bool note_write(const metastore::Operation& write);
+  void mark(Subject subject, bool urgent);
+  async::Task<void> run();
+  async::Task<Status> write_changes();
+  async::Task<Status> compare_with_files(std::optional<Nodes> index);
+  async::Task<Status> check_not_newer(Subject table);
+  async::Task<Status> write_index();
+  async::Task<Status> write_descriptor(Subject subject);
+  async::Task<Result<Nodes>> describe_table(model::TableId id);
+  Nodes describe_partition(model::PartitionId id) const;
+  Nodes identity() const;
+  std::set<Subject> live_subjects() const;
+  std::string path_of(std::string_view name) const;
+  Error outdated(std::string_view finding) const;
+
+  coordinator::Coordinator& coordinator_;
+  fs::FileSystem& files_;
+  std::string cluster_node_;
+  bool compared_ = false;     // the files are known to be no newer than the metadata
+  std::set<Subject> stored_;  // that have a file
+  std::set<Subject> urgent_;  // these and the following have changed since their file was written
+  std::set<Subject> deferred_;
+  bool index_changed_ = false;
+  std::map<model::TableId, std::unique_ptr<metastore::Watch>> counter_watches_;
+  uint64_t requested_ = 0;
+  uint64_t attempted_ = 0;
+  bool stalled_ = false;  // a response has waited in vain, and no write has succeeded since
+  Status last_attempt_;
+  async::Instant failing_since_;
+  async::WaitList wake_;
+  async::WaitList attempt_ended_;
+  async::TaskScope scope_;
+};
+
+}  // namespace strom::server::backup

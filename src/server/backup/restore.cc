@@ -1,0 +1,279 @@
+#include "server/backup/restore.h"
+
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "metastore/tree.h"
+#include "model/bucket_numbers.h"
+#include "model/cluster_marker.h"
+#include "model/node_paths.h"
+#include "server/backup/descriptor_files.h"
+#include "server/backup/restore_tables.h"
+
+namespace strom::server::backup {
+
+using async::Task;
+using model::ClusterMarker;
+namespace node_paths = model::node_paths;
+
+namespace {
+
+constexpr size_t kListedDamage = 10;
+
+Error foreign_source(std::string_view source, std::string_view found, const RestoreRequest& request,
+                     std::string_view cluster) {
+  return make_error(ErrorCode::kInvalidConfig,
+                    "{} belongs to {}, but remote.data.dir {} belongs to cluster {}; check the configuration",
+                    source, found.empty() ? "a cluster without an ID" : fmt::format("cluster {}", found),
+                    request.remote_roots.front(), cluster);
+}
+
+Result<Progress> progress_in(const Nodes& nodes) {
+  const std::string_view text = data_of(nodes, kProgressNode);
+  return text.empty() ? Progress{.generation = 0} : Progress::parse_json(text);
+}
+
+// Returns the ID in the name of a table's or partition's directory.
+std::optional<int64_t> id_after(std::string_view separator, const fs::FileEntry& entry) {
+  const size_t at = entry.name.rfind(separator);
+  if (!entry.is_directory || at == std::string::npos) return std::nullopt;
+  return parse_decimal(std::string_view(entry.name).substr(at + separator.size()));
+}
+
+class Planner {
+ public:
+  Planner(fs::FileSystem& files, async::EventLoop& loop, RestoreRequest request, const Nodes& existing)
+      : files_(files), loop_(loop), request_(std::move(request)), existing_(existing) {}
+
+  Task<Result<RestorePlan>> run();
+
+ private:
+  Task<Status> identify_cluster();
+  Task<Result<Nodes>> read_checkpoint();
+  Task<Status> choose_base();
+  Task<Status> check_directories(std::string parent);
+  Status note_id(Subject subject, const std::string& directory);
+  Task<Status> drop_incomplete(model::NumbersKind kind, std::string_view root);
+  Status finish_nodes();
+  Status conclude();
+
+  fs::FileSystem& files_;
+  async::EventLoop& loop_;
+  const RestoreRequest request_;
+  const Nodes& existing_;
+  bool has_base_ = false;
+  Findings findings_;
+  RestorePlan plan_;
+};
+
+Task<Status> Planner::identify_cluster() {
+  const std::string& root = request_.remote_roots.front();
+  const auto marked = STROM_CO_TRY(co_await read_marker(files_, loop_, root));
+  if (!marked) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "remote.data.dir {} has no valid {}, so it is not the remote storage of a cluster; "
+                         "check the option, and that the storage is mounted",
+                         root, ClusterMarker::kFile);
+  }
+  plan_.cluster = *marked;
+  std::vector<std::string> others = request_.data_dirs;
+  others.insert(others.end(), request_.remote_roots.begin() + 1, request_.remote_roots.end());
+  if (!request_.backup_root.empty()) others.push_back(request_.backup_root);
+  for (const std::string& directory : others) {
+    const auto found = STROM_CO_TRY(co_await read_marker(files_, loop_, directory));
+    if (found && found != marked) co_return foreign_source(directory, *found, request_, plan_.cluster);
+  }
+  std::string stored = cluster_of(existing_);
+  if (stored.empty()) stored = data_of(existing_, kRestoringNode);
+  // A server that was started on an empty store may have given it an ID, and nothing else.
+  if (stored != plan_.cluster && !subtree(existing_, std::string(node_paths::kDatabases)).empty())
+    co_return foreign_source("the metadata store", stored, request_, plan_.cluster);
+  has_base_ = stored == plan_.cluster;
+  co_return Status();
+}
+
+Task<Result<Nodes>> Planner::read_checkpoint() {
+  if (request_.backup_root.empty()) co_return Nodes();
+  const Directory directory(files_, loop_, request_.backup_root);
+  const Directory::Listing listing = STROM_CO_TRY(co_await directory.list());
+  constexpr std::string_view kRemedy =
+      "to restore the tables without users and ACLs, from their descriptors, add `-D strom.backup.dir=`";
+  if (listing.checkpoints.empty()) {
+    co_return make_error(ErrorCode::kInvalidConfig, "strom.backup.dir {} has no checkpoint; {}",
+                         request_.backup_root, kRemedy);
+  }
+  const CheckpointId id = listing.checkpoints.back();
+  auto nodes = co_await directory.read(id);
+  if (nodes.code() == ErrorCode::kCorruptRecord)
+    co_return make_error(nodes.code(), "{}; {}", nodes.error().message, kRemedy);
+  if (!nodes.ok()) co_return nodes;
+  if (cluster_of(*nodes) != plan_.cluster)
+    co_return foreign_source(directory.path_of(id), cluster_of(*nodes), request_, plan_.cluster);
+  const Progress progress = STROM_CO_TRY(progress_in(*nodes));
+  if (progress.generation != id.generation || progress.number != id.number) {
+    co_return make_error(ErrorCode::kCorruptRecord,
+                         "{} holds checkpoint {} of generation {}; was it renamed?", directory.path_of(id),
+                         progress.number, progress.generation);
+  }
+  plan_.checkpoint = id;
+  plan_.generation = listing.generation;
+  co_return nodes;
+}
+
+// The store is the newer source if it has confirmed the checkpoint.
+Task<Status> Planner::choose_base() {
+  Nodes checkpoint = STROM_CO_TRY(co_await read_checkpoint());
+  Progress stored{.generation = 0};
+  if (has_base_) stored = STROM_CO_TRY(progress_in(existing_));
+  plan_.generation = std::max(plan_.generation, stored.generation);
+  if (plan_.checkpoint && std::pair(plan_.checkpoint->generation, plan_.checkpoint->number) >
+                              std::pair(stored.generation, stored.number)) {
+    plan_.nodes = std::move(checkpoint);
+    has_base_ = true;
+  } else if (has_base_) {
+    plan_.nodes = existing_;
+    plan_.nodes.merge(subtree(checkpoint, std::string(kRecoveryPointsNode)));
+  }
+  plan_.nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{plan_.cluster}.to_json();
+  co_return Status();
+}
+
+Status Planner::note_id(Subject subject, const std::string& directory) {
+  if (subject.id < STROM_TRY(counter_of(plan_.nodes, subject.counter_node()))) return {};
+  findings_.damage.push_back(fmt::format("{} has neither a descriptor nor a checkpoint", directory));
+  set_counter(plan_.nodes, subject.counter_node(), subject.id + 1);
+  return {};
+}
+
+// Raises the ID counters past the directories PARENT/DATABASE/TABLE-ID/PARTITION-pID.
+Task<Status> Planner::check_directories(std::string parent) {
+  for (const fs::FileEntry& database : STROM_CO_TRY(co_await files_.list(loop_, parent))) {
+    if (!database.is_directory) continue;
+    const std::string tables = async::join_path(parent, database.name);
+    for (const fs::FileEntry& table : STROM_CO_TRY(co_await files_.list(loop_, tables))) {
+      const auto id = id_after("-", table);
+      if (!id) continue;
+      const std::string directory = async::join_path(tables, table.name);
+      STROM_CO_TRY(note_id({.id = *id}, directory));
+      for (const fs::FileEntry& partition : STROM_CO_TRY(co_await files_.list(loop_, directory))) {
+        if (const auto found = id_after("-p", partition))
+          STROM_CO_TRY(note_id({true, *found}, async::join_path(directory, partition.name)));
+      }
+    }
+  }
+  co_return Status();
+}
+
+// The files of leases and producers are deleted at once when they end, so a missing one means that it ended.
+Task<Status> Planner::drop_incomplete(model::NumbersKind kind, std::string_view root) {
+  for (const auto& [path, data] : subtree(plan_.nodes, std::string(root))) {
+    if (data.empty()) continue;
+    for (const auto& [table, file] : STROM_CO_TRY(model::NumbersNode::parse_json(kind, data)).files) {
+      if (!STROM_CO_TRY(co_await files_.read(loop_, file))) erase_subtree(plan_.nodes, path);
+    }
+  }
+  co_return Status();
+}
+
+Status Planner::finish_nodes() {
+  Nodes& nodes = plan_.nodes;
+  // The inventory describes logs that have since grown, or are gone.
+  for (const std::string_view stale :
+       {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,
+        node_paths::kTabletServerIds, node_paths::kKnownServers, node_paths::kRebalance, kRestoringNode,
+        std::string_view("/strom/inventory")}) {
+    erase_subtree(nodes, std::string(stale));
+  }
+  if (plan_.generation > 0) {
+    Progress progress = STROM_TRY(progress_in(nodes));
+    progress.generation = plan_.generation + 1;
+    nodes[std::string(kProgressNode)] = progress.to_json();
+  }
+  std::vector<std::string> parents;
+  for (const auto& [path, data] : nodes) {
+    for (std::string up = metastore::parent_of(path); up != "/" && !nodes.contains(up);
+         up = metastore::parent_of(up))
+      parents.push_back(up);
+  }
+  for (std::string& parent : parents) nodes.try_emplace(std::move(parent));
+  return {};
+}
+
+Status Planner::conclude() {
+  std::vector<std::string>& damage = findings_.damage;
+  plan_.warnings = std::move(findings_.warnings);
+  if (damage.empty() || request_.accept_loss) {
+    std::ranges::move(damage, std::back_inserter(plan_.warnings));
+    return {};
+  }
+  const size_t count = damage.size();
+  if (count > kListedDamage) {
+    damage.resize(kListedDamage);
+    damage.push_back(fmt::format("and {} more", count - kListedDamage));
+  }
+  return make_error(
+      ErrorCode::kCorruptRecord,
+      "the backup is incomplete or corrupt, and nothing was changed:\n  {}\nPut the files back and "
+      "check that remote.data.dirs lists every remote directory, or restore the rest with "
+      "--accept-loss",
+      fmt::join(damage, "\n  "));
+}
+
+Task<Result<RestorePlan>> Planner::run() {
+  STROM_CO_TRY(co_await identify_cluster());
+  STROM_CO_TRY(co_await choose_base());
+  Nodes& nodes = plan_.nodes;
+  const std::string& root = request_.remote_roots.front();
+  const bool described = STROM_CO_TRY(co_await merge_descriptors(files_, loop_, root, nodes, findings_));
+  if (!has_base_ && !described && findings_.damage.empty()) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "nothing to restore from: the metadata store is empty, strom.backup.dir is not set, "
+                         "and {}/{} has no table descriptors",
+                         root, kDescriptorDir);
+  }
+  if (!has_base_) {
+    findings_.warnings.emplace_back(
+        "without a checkpoint, users, ACLs and dynamic configuration are not restored");
+  }
+  const int32_t epoch = coordinator_epoch_of(nodes);
+  if (epoch > INT32_MAX - 2 * kEpochMargin)
+    co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);
+  nodes[std::string(node_paths::kCoordinatorEpoch)] = fmt::to_string(epoch + kEpochMargin);
+  for (const std::string& remote : request_.remote_roots) {
+    for (const std::string_view kind : {"log", "kv", "lake"})
+      STROM_CO_TRY(co_await check_directories(async::join_path(remote, kind)));
+  }
+  plan_.tables = STROM_CO_TRY(co_await restore_tables(files_, loop_, request_, nodes, findings_));
+  STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kLease, node_paths::kKvSnapshotLeases));
+  STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kProducer, node_paths::kProducers));
+  STROM_CO_TRY(finish_nodes());
+  STROM_CO_TRY(conclude());
+  co_return std::move(plan_);
+}
+
+}  // namespace
+
+Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& loop, RestoreRequest request,
+                                       const Nodes& existing) {
+  Planner planner(files, loop, std::move(request), existing);
+  co_return co_await planner.run();
+}
+
+Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLoop& loop,
+                                           RestoreRequest request, const Nodes& existing, RestorePlan plan) {
+  if (!plan.checkpoint) co_return plan;
+  const Directory directory(files, loop, request.backup_root);
+  STROM_CO_TRY(co_await directory.fence(plan.checkpoint->generation));
+  Directory::Listing listing = STROM_CO_TRY(co_await directory.list());
+  if (listing.checkpoints.empty() || listing.checkpoints.back() != *plan.checkpoint)
+    plan = STROM_CO_TRY(co_await plan_restore(files, loop, std::move(request), existing));
+  const Progress progress = STROM_CO_TRY(progress_in(plan.nodes));
+  const CheckpointId first{.generation = progress.generation,
+                           .number = progress.number,
+                           .epoch = coordinator_epoch_of(plan.nodes)};
+  STROM_CO_TRY(co_await directory.write(first, encode_archive(plan.nodes)));
+  co_return plan;
+}
+
+}  // namespace strom::server::backup

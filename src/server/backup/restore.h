@@ -1,0 +1,74 @@
+// Restore: rebuilds the metadata of a stopped cluster or standalone server from the newest checkpoint, the
+// table descriptors, the remote files and whatever the metadata store still holds.
+//     read and merge the sources -> verify the files -> fence -> write a checkpoint -> import
+// It touches no log. Each bucket starts without a leader, and the coordinator then elects the replica with
+// the longest log, which continues at the remote log if that is longer. Lives on: one loop. Rationale:
+// docs/decisions/0050-backup-and-restore.md. Fluss has no counterpart.
+#pragma once
+
+#include "metastore/metastore.h"
+#include "model/table_path.h"
+#include "server/backup/directory.h"
+
+namespace strom::server::backup {
+
+struct RestoreRequest {
+  std::vector<std::string> remote_roots;  // remote.data.dir first
+  std::string backup_root;                // empty without strom.backup.dir
+  std::vector<std::string> data_dirs;     // of this machine; they must not belong to another cluster
+  // The tablet servers of the restored cluster. Empty: the buckets keep their replicas.
+  std::vector<model::ServerId> servers;
+  bool accept_loss = false;  // missing and corrupt files become warnings
+};
+
+struct RestoredTable {
+  model::TablePath path;
+  int64_t buckets = 0;
+  model::Timestamp recovery_point = model::kNoTimestamp;  // unknown without a checkpoint of the table
+  int64_t remote_offsets = 0;  // the sum of the offsets at which its buckets end in remote storage
+};
+
+struct RestorePlan {
+  std::string cluster;
+  std::optional<CheckpointId> checkpoint;
+  int64_t generation = 0;  // the highest that any source has
+  Nodes nodes;             // the new metadata, parents included
+  std::vector<RestoredTable> tables;
+  std::vector<std::string> warnings;
+};
+
+// Only reads. `existing` is the content of the metadata store. Errors: kInvalidConfig if a source is missing
+// or belongs to another cluster, kCorruptRecord if a file is missing or corrupt, and those of `files`.
+async::Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& loop,
+                                              RestoreRequest request, const Nodes& existing);
+// Fences the old cluster's checkpoints, and stores the plan as the first one of a new generation. Returns the
+// plan, which is made again if the old cluster has written a checkpoint meanwhile.
+async::Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLoop& loop,
+                                                  RestoreRequest request, const Nodes& existing,
+                                                  RestorePlan plan);
+
+// Returns all nodes of the store.
+async::Task<Result<Nodes>> read_store(metastore::Metastore& store, async::EventLoop& loop);
+// The same, but fails with kInvalidConfig if servers are registered there.
+async::Task<Result<Nodes>> read_stopped_store(metastore::Metastore& store, async::EventLoop& loop);
+// Turns the store's `existing` nodes into `nodes`. Servers refuse to start until it has ended, and an
+// interrupted restore can be repeated.
+async::Task<Status> import_nodes(metastore::Metastore& store, const Nodes& existing, const Nodes& nodes);
+
+// --- between the files of the restore
+
+// Holds the cluster ID while an import is under way.
+inline constexpr std::string_view kRestoringNode = "/strom/restoring";
+
+// What is wrong with a backup. Any of `damage` stops a restore that does not accept loss.
+struct Findings {
+  std::vector<std::string> damage;
+  std::vector<std::string> warnings;
+};
+
+// Brings `nodes` up to date with the descriptors below `root`, and raises its ID counters and coordinator
+// epoch to theirs. An ISR that no descriptor confirms is emptied. Returns whether there are descriptors.
+async::Task<Result<bool>> merge_descriptors(fs::FileSystem& files, async::EventLoop& loop, std::string root,
+                                            Nodes& nodes, Findings& findings);
+
+}  // namespace strom::server::backup

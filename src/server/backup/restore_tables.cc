@@ -1,0 +1,265 @@
+#include "server/backup/restore_tables.h"
+
+#include <algorithm>
+
+#include "async/join.h"
+#include "base/contains.h"
+#include "coordinator/lake/snapshot_reader.h"
+#include "model/garbage.h"
+#include "model/lake_lineage.h"
+#include "model/node_paths.h"
+#include "model/partition.h"
+#include "model/table_info.h"
+#include "server/backup/bucket_files.h"
+#include "server/backup/descriptor_files.h"
+
+namespace strom::server::backup {
+
+using async::Task;
+using model::LeaderAndIsr;
+using model::ServerId;
+using model::TableBucket;
+using model::TablePath;
+namespace node_paths = model::node_paths;
+
+namespace {
+
+constexpr size_t kConcurrentBucketSearches = 16;
+constexpr int64_t kSnapshotIdMargin = 1000;
+// Of auto-increment IDs, besides two for each bucket.
+constexpr int64_t kSpareSegments = 16;
+
+// See coordinator::awaits_restore_election().
+LeaderAndIsr restored_state(const LeaderAndIsr& old, const std::vector<ServerId>& replicas, int32_t epoch) {
+  LeaderAndIsr state{.leader_epoch = model::LeaderEpoch(old.leader_epoch.value + kEpochMargin),
+                     .coordinator_epoch = model::CoordinatorEpoch(epoch),
+                     .bucket_epoch = model::BucketEpoch(old.bucket_epoch.value + kEpochMargin)};
+  state.loss_epoch = state.leader_epoch;
+  const std::vector<ServerId>& unclean = old.isr.empty() ? old.unclean : old.isr;
+  for (const ServerId server : replicas) {
+    if (contains(unclean, server) || contains(old.eligible, server)) state.unclean.push_back(server);
+  }
+  if (state.unclean.empty()) state.unclean = replicas;
+  return state;
+}
+
+// The lake may hold a commit that was not registered. Its offsets may lie past the restored logs and be used
+// again, so it must not be registered later. Returns whether there can be such a commit.
+bool disown_unfinished_round(model::LakeTableNode& node) {
+  if (node.prepared.empty()) return false;
+  const int64_t registered =
+      node.latest() == nullptr ? 0 : model::offsets_file_number(node.latest()->tiered_file);
+  if (model::offsets_file_number(node.prepared.back().name) <= registered) return false;
+  node.prepared.push_back({.losses = node.prepared.back().losses + 1});
+  if (node.prepared.size() > model::LakeTableNode::kMaxPrepared) node.prepared.erase(node.prepared.begin());
+  return true;
+}
+
+class TableRestore {
+ public:
+  TableRestore(fs::FileSystem& files, async::EventLoop& loop, const RestoreRequest& request, Nodes& nodes,
+               Findings& findings)
+      : files_(files), loop_(loop), request_(request), nodes_(nodes), findings_(findings) {}
+
+  Task<Result<std::vector<RestoredTable>>> run();
+
+ private:
+  Status take_old_nodes();
+  Task<Status> add_table(TablePath path, model::TableRegistration registration);
+  Task<Result<model::LakeOffsets>> restore_lake_node(const model::TableInfo& table);
+  Status add_buckets(const model::TableInfo& table, const model::PhysicalTablePath& path, Subject subject,
+                     const model::LakeOffsets& lake);
+  Status add_query(BucketQuery query);
+  Status raise_auto_increment(const model::TableInfo& table, int64_t buckets);
+  Status adopt(const TableBucket& bucket, BucketFiles found);
+
+  fs::FileSystem& files_;
+  async::EventLoop& loop_;
+  const RestoreRequest& request_;
+  Nodes& nodes_;
+  Findings& findings_;
+  Nodes old_;  // the assignments and all below them
+  std::map<TableBucket, std::set<int64_t>> ended_snapshots_;
+  std::map<ServerId, int64_t> load_;
+  std::vector<BucketQuery> queries_;
+  std::map<model::TableId, RestoredTable> tables_;
+};
+
+Status TableRestore::take_old_nodes() {
+  for (const std::string_view root : {node_paths::kTableAssignments, node_paths::kPartitionAssignments}) {
+    old_.merge(subtree(nodes_, std::string(root)));
+    erase_subtree(nodes_, std::string(root));
+  }
+  for (const auto& [path, data] : subtree(nodes_, std::string(node_paths::kGarbage))) {
+    if (data.empty()) continue;
+    const model::Garbage garbage = STROM_TRY(model::parse_garbage(data));
+    if (const auto* snapshot = std::get_if<model::SnapshotGarbage>(&garbage))
+      ended_snapshots_[snapshot->bucket].insert(snapshot->id);
+  }
+  return {};
+}
+
+Task<Result<model::LakeOffsets>> TableRestore::restore_lake_node(const model::TableInfo& table) {
+  const std::string path = node_paths::lake_table(table.table_id);
+  const std::string_view text = data_of(old_, path);
+  if (text.empty()) co_return model::LakeOffsets();
+  nodes_[path] = text;
+  auto node = model::LakeTableNode::parse_json(text);
+  if (node.ok() && disown_unfinished_round(*node)) {
+    nodes_[path] = node->to_json();
+    findings_.warnings.push_back(
+        fmt::format("a tiering round of table {0} was interrupted; if health reports lake_unverified after the "
+                    "start, run `strom lake repair {0}`",
+                    table.path));
+  }
+  if (!node.ok() || node->latest() == nullptr) co_return model::LakeOffsets();
+  const std::string& uri = node->latest()->tiered_file;
+  if (uri.empty()) co_return node->inline_offsets;
+  const coordinator::LakeOffsetsFiles lake(loop_, files_, table.path, table.table_id);
+  auto offsets = co_await lake.read(uri);
+  if (offsets.ok() && *offsets) co_return **std::move(offsets);
+  if (!offsets.ok() && offsets.code() != ErrorCode::kUnknownServerError) co_return offsets.error();
+  findings_.damage.push_back(
+      offsets.ok() ? fmt::format("the lake offsets file {} of table {} is missing", uri, table.path)
+                   : offsets.error().message);
+  co_return model::LakeOffsets();
+}
+
+Status TableRestore::add_query(BucketQuery query) {
+  if (const std::string_view log = data_of(old_, node_paths::remote_logs(query.bucket)); !log.empty())
+    query.named_log = STROM_TRY(model::RemoteLogNode::parse_json(log));
+  for (const auto& [path, data] : subtree(old_, node_paths::snapshots(query.bucket))) {
+    if (data.empty()) continue;
+    const int64_t id = STROM_TRY(model::KvSnapshotNode::parse_json(data)).id;
+    query.named_snapshot = std::max(query.named_snapshot.value_or(id), id);
+  }
+  query.ended_snapshots = ended_snapshots_[query.bucket];
+  queries_.push_back(std::move(query));
+  return {};
+}
+
+Status TableRestore::add_buckets(const model::TableInfo& table, const model::PhysicalTablePath& path,
+                                 Subject subject, const model::LakeOffsets& lake) {
+  const std::string_view text = data_of(old_, subject.assignment_node());
+  if (text.empty()) return make_error(ErrorCode::kCorruptRecord, "{} has no assignment of its buckets", path);
+  const auto partition = subject.is_partition ? std::optional(model::PartitionId(subject.id)) : std::nullopt;
+  model::BucketAssignments buckets;
+  if (partition) {
+    buckets = STROM_TRY(model::PartitionAssignment::parse_json(text)).buckets;
+  } else {
+    buckets = STROM_TRY(model::TableAssignment::parse_json(text)).buckets;
+  }
+  if (!request_.servers.empty()) buckets = reassign(std::move(buckets), request_.servers, load_);
+  nodes_[subject.assignment_node()] = partition
+                                          ? model::PartitionAssignment{table.table_id, buckets}.to_json()
+                                          : model::TableAssignment{buckets}.to_json();
+  const int32_t epoch = coordinator_epoch_of(nodes_);
+  for (const auto& [id, replicas] : buckets) {
+    BucketQuery query{
+        .path = path,
+        .bucket = {table.table_id, partition, id},
+        .has_kv_store = table.has_primary_key() && path.partition != model::kHistoricalPartition};
+    const std::string node = node_paths::leader_and_isr(query.bucket);
+    LeaderAndIsr old;
+    if (!data_of(old_, node).empty()) old = STROM_TRY(LeaderAndIsr::parse_json(data_of(old_, node)));
+    if (std::max(old.leader_epoch.value, old.bucket_epoch.value) > INT32_MAX - 2 * kEpochMargin)
+      return make_error(ErrorCode::kCorruptRecord, "the epochs of bucket {} of {} would overflow", id, path);
+    nodes_[node] = restored_state(old, replicas, epoch).to_json();
+    const auto tiered = lake.find(query.bucket);
+    if (table.options.lake_enabled) query.lake_end = tiered != lake.end() ? tiered->second : model::Offset(0);
+    STROM_TRY(add_query(std::move(query)));
+  }
+  tables_.at(table.table_id).buckets += static_cast<int64_t>(buckets.size());
+  return {};
+}
+
+// Descriptors follow the counter within a second. IDs are reserved in whole segments.
+Status TableRestore::raise_auto_increment(const model::TableInfo& table, int64_t buckets) {
+  for (const std::string& name : table.schema.auto_increment_columns()) {
+    const int32_t column = table.schema.columns()[*table.schema.index_of(name)].id;
+    const std::string counter = node_paths::auto_increment_counter(table.path, column);
+    const int64_t reserved = STROM_TRY(counter_of(nodes_, counter));
+    const int64_t segment = table.options.auto_increment_cache_size;
+    const int64_t segments = std::min(2 * buckets + kSpareSegments, (INT64_MAX - reserved) / 2 / segment);
+    set_counter(nodes_, counter, reserved + segments * segment);
+  }
+  return {};
+}
+
+Task<Status> TableRestore::add_table(TablePath path, model::TableRegistration registration) {
+  const model::SchemaId schema_id(newest_schema(nodes_, path));
+  auto schema = model::Schema::parse_json(data_of(nodes_, node_paths::schema(path, schema_id)));
+  if (!schema.ok()) co_return make_error(ErrorCode::kCorruptRecord, "table {} has no valid schema", path);
+  const model::TableInfo table =
+      STROM_CO_TRY(model::make_table_info(path, registration, {schema_id, *std::move(schema)}));
+  tables_[table.table_id].path = path;
+  const model::LakeOffsets lake = STROM_CO_TRY(co_await restore_lake_node(table));
+  if (!table.is_partitioned())
+    STROM_CO_TRY(add_buckets(table, {path, std::nullopt}, {.id = table.table_id.value}, lake));
+  for (const auto& [name, partition] : STROM_CO_TRY(partitions_in(nodes_, path))) {
+    const Subject subject{.is_partition = true, .id = partition.partition_id.value};
+    STROM_CO_TRY(add_buckets(table, {path, name}, subject, lake));
+  }
+  co_return raise_auto_increment(table, tables_.at(table.table_id).buckets);
+}
+
+Status TableRestore::adopt(const TableBucket& bucket, BucketFiles found) {
+  if (found.log) nodes_[node_paths::remote_logs(bucket)] = found.log->to_json();
+  for (const model::KvSnapshotNode& snapshot : found.snapshots)
+    nodes_[node_paths::snapshot(bucket, snapshot.id)] = snapshot.to_json();
+  const std::string counter = node_paths::snapshot_id_counter(bucket);
+  const int64_t next = std::max(found.next_snapshot_id, STROM_TRY(counter_of(old_, counter)));
+  if (next > 0) set_counter(nodes_, counter, next + kSnapshotIdMargin);
+  tables_.at(bucket.table).remote_offsets += found.end().value;
+  std::ranges::move(found.damage, std::back_inserter(findings_.damage));
+  return {};
+}
+
+Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
+  STROM_CO_TRY(take_old_nodes());
+  for (auto& [path, registration] : STROM_CO_TRY(tables_in(nodes_)))
+    STROM_CO_TRY(co_await add_table(path, std::move(registration)));
+  auto found =
+      co_await async::for_each(loop_, queries_, kConcurrentBucketSearches, [this](BucketQuery query) {
+        return find_bucket_files(files_, loop_, request_.remote_roots, std::move(query));
+      });
+  for (size_t i = 0; i < queries_.size(); ++i) {
+    BucketFiles files = STROM_CO_TRY(std::move(found[i]));
+    STROM_CO_TRY(adopt(queries_[i].bucket, std::move(files)));
+  }
+  std::vector<RestoredTable> tables;
+  for (auto& [id, table] : tables_) {
+    const int64_t point = STROM_CO_TRY(counter_of(nodes_, fmt::format("{}/{}", kRecoveryPointsNode, id)));
+    if (point > 0) table.recovery_point = model::Timestamp(point);
+    tables.push_back(std::move(table));
+  }
+  std::ranges::sort(tables, {}, &RestoredTable::path);
+  co_return tables;
+}
+
+}  // namespace
+
+model::BucketAssignments reassign(model::BucketAssignments buckets, const std::vector<ServerId>& servers,
+                                  std::map<ServerId, int64_t>& load) {
+  for (auto& [id, replicas] : buckets) {
+    const size_t wanted = replicas.size();
+    std::erase_if(replicas, [&](ServerId server) { return !contains(servers, server); });
+    std::vector<ServerId> spare = servers;
+    std::erase_if(spare, [&](ServerId server) { return contains(replicas, server); });
+    while (replicas.size() < wanted && !spare.empty()) {
+      replicas.push_back(*std::ranges::min_element(spare, {}, [&](ServerId server) { return load[server]; }));
+      std::erase(spare, replicas.back());
+    }
+    for (const ServerId server : replicas) ++load[server];
+  }
+  return buckets;
+}
+
+Task<Result<std::vector<RestoredTable>>> restore_tables(fs::FileSystem& files, async::EventLoop& loop,
+                                                        const RestoreRequest& request, Nodes& nodes,
+                                                        Findings& findings) {
+  TableRestore restore(files, loop, request, nodes, findings);
+  co_return co_await restore.run();
+}
+
+}  // namespace strom::server::backup

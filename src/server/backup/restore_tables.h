@@ -1,0 +1,24 @@
+// The part of a restore that rewrites the nodes of tables and buckets. Lives on: one loop.
+#pragma once
+
+#include "model/assignment.h"
+#include "server/backup/restore.h"
+
+namespace strom::server::backup {
+
+// Epochs jump by this much, past those that were issued after the sources were written.
+inline constexpr int32_t kEpochMargin = 10'000;
+
+// Returns the replicas of each bucket on `servers`. Replicas that are there already stay, and each of the
+// others moves to the least loaded server that has none, if there is one. `load` counts replicas by server.
+model::BucketAssignments reassign(model::BucketAssignments buckets,
+                                  const std::vector<model::ServerId>& servers,
+                                  std::map<model::ServerId, int64_t>& load);
+
+// Gives each bucket of `nodes` the newest remote files and a leaderless state, raises the counters that
+// tablet servers may have advanced, and removes the assignments of dropped tables.
+async::Task<Result<std::vector<RestoredTable>>> restore_tables(fs::FileSystem& files, async::EventLoop& loop,
+                                                               const RestoreRequest& request, Nodes& nodes,
+                                                               Findings& findings);
+
+}  // namespace strom::server::backup

@@ -1,0 +1,104 @@
+// Seeded properties of the pure parts of a restore: archives, reassignment and the first election.
+#include <algorithm>
+#include <random>
+#include <set>
+
+#include <gtest/gtest.h>
+
+#include "base/contains.h"
+#include "coordinator/restore_election.h"
+#include "server/backup/restore_tables.h"
+
+namespace strom::server::backup {
+namespace {
+
+using model::ServerId;
+
+std::vector<ServerId> some_servers(std::mt19937& random) {
+  std::vector<ServerId> servers;
+  for (int32_t id = 0; id < 6; ++id) servers.emplace_back(id);
+  std::ranges::shuffle(servers, random);
+  servers.resize(1 + random() % 4);
+  return servers;
+}
+
+TEST(BackupArchive, RoundTripsAndRejectsEveryDamage) {
+  for (uint32_t seed = 0; seed < 50; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    Nodes nodes;
+    for (size_t i = random() % 6; i > 0; --i)
+      nodes[fmt::format("/{}/{}", random() % 3, random() % 20)].assign(random() % 9,
+                                                                       static_cast<char>(random()));
+    Buffer bytes = encode_archive(nodes);
+    EXPECT_EQ(parse_archive(bytes).value(), nodes);
+    for (size_t at = 0; at < bytes.size(); ++at) {
+      EXPECT_FALSE(parse_archive(ByteView(bytes).first(at)).ok());
+      const auto bit = static_cast<uint8_t>(1U << (random() % 8));
+      bytes[at] ^= bit;
+      EXPECT_FALSE(parse_archive(bytes).ok());
+      bytes[at] ^= bit;
+    }
+  }
+  EXPECT_FALSE(parse_archive(encode_archive({{"/a//b", ""}})).ok());
+}
+
+TEST(BackupArchive, ASubtreeExcludesSiblingsWithItsPrefix) {
+  Nodes nodes{{"/t", "1"}, {"/t-2", "2"}, {"/t/x", "3"}, {"/t0", "4"}};
+  EXPECT_EQ(subtree(nodes, "/t"), (Nodes{{"/t", "1"}, {"/t/x", "3"}}));
+  erase_subtree(nodes, "/t");
+  EXPECT_EQ(nodes, (Nodes{{"/t-2", "2"}, {"/t0", "4"}}));
+}
+
+TEST(RestoreReassignment, KeepsSurvivorsAndTheReplicationFactor) {
+  for (uint32_t seed = 0; seed < 200; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    const std::vector<ServerId> servers = some_servers(random);
+    model::BucketAssignments before;
+    for (int32_t id = 0; id < 8; ++id) before[model::BucketId(id)] = some_servers(random);
+    std::map<ServerId, int64_t> load;
+    for (const auto& [id, replicas] : reassign(before, servers, load)) {
+      EXPECT_EQ(std::set(replicas.begin(), replicas.end()).size(),
+                std::min(before[id].size(), servers.size()));
+      for (const ServerId server : replicas) EXPECT_TRUE(contains(servers, server));
+      for (const ServerId server : before[id])
+        EXPECT_EQ(contains(replicas, server), contains(servers, server));
+    }
+  }
+}
+
+// Members of the ISR have all 100 acknowledged rows or an empty disk. Other replicas have any length.
+TEST(RestoreElection, ElectsAnIntactIsrMemberIfOneExists) {
+  for (uint32_t seed = 0; seed < 2000; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    coordinator::BucketState bucket{.replicas = some_servers(random)};
+    std::map<ServerId, coordinator::LogEnd> all;
+    std::map<ServerId, coordinator::LogEnd> reported;
+    std::set<ServerId> intact;
+    for (const ServerId server : bucket.replicas) {
+      auto end = static_cast<int64_t>(random() % 200);
+      if (server == bucket.replicas.back() || random() % 2 == 0) {
+        bucket.leadership.unclean.push_back(server);
+        end = random() % 3 == 0 ? 0 : 100 + end;
+        if (end > 0) intact.insert(server);
+      }
+      all[server] = {model::Offset(end)};
+      if (random() % 3 != 0) reported[server] = all[server];
+    }
+    const ServerId early = coordinator::elect_after_restore(bucket, reported, random() % 2 == 0);
+    const ServerId late = coordinator::elect_after_restore(bucket, all, false);
+    ASSERT_NE(late, model::kNoServer);
+    if (intact.empty()) {
+      for (const auto& [server, end] : all) EXPECT_GE(all[late].offset, end.offset);
+      EXPECT_TRUE(early == model::kNoServer || early == late);
+    } else {
+      EXPECT_TRUE(intact.contains(late));
+      EXPECT_TRUE(early == model::kNoServer || intact.contains(early));
+    }
+  }
+}
+
+}  // namespace
+}  // namespace strom::server::backup

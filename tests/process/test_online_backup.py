@@ -1,0 +1,351 @@
+"""Online backup and `strom cluster restore` of a standalone server."""
+
+import json
+import re
+import shutil
+
+import pytest
+
+import secured
+import sql
+from cli import failure, run, scan, strom, write
+from harness import expect, find, poll
+from http_api import ANY_PORT, Api
+from lake import FORMATS, lake_options, sync
+from restoring import (
+    BUSY,
+    COLUMNS,
+    ON_DEMAND,
+    Tables,
+    backup_status,
+    by_key,
+    fingerprint,
+    refused_restore,
+    restore,
+    rows,
+    storage,
+    wait_until_green,
+)
+from server import read_page
+from tiering import health_issues
+
+
+def lose_disk(server):
+    server.kill()
+    shutil.rmtree(server.directory / "data")
+
+
+def table_id(server, table):
+    return json.loads(strom(server, "table", "describe", table, "--output", "json"))["id"]
+
+
+def recovery_point_metric(server):
+    page = read_page(Api(server).port, "metrics")
+    return float(re.search(r"^fluss_coordinator_backupRecoveryPointSeconds\{.*\} (\S+)$", page, re.MULTILINE)[1])
+
+
+def numbers(server):
+    return {row["k"]: row["n"] for row in scan(server, "numbered")}
+
+
+def number(server, keys):
+    strom(server, "upsert", "numbered", "--format", "json", stdin="".join(f'{{"k":{k}}}\n' for k in keys))
+
+
+def test_restores_from_remote_storage_alone(make_server, tmp_path):
+    server = make_server({**storage(tmp_path), **ON_DEMAND, **ANY_PORT}).start()
+    tables = Tables(server)
+    tables.fill()
+    strom(server, "table", "create", "daily", *COLUMNS, "--partition-by", "v")
+    write(server, "append", "daily", [{"k": 1, "v": "a"}, {"k": 2, "v": "b"}])
+    sql.create(server, "numbered", ["k INT", "n BIGINT"], "--primary-key", "k", "--auto-increment", "n")
+    number(server, range(5))
+    strom(server, "backup", "now")
+    point = Api(server).get("/cluster")["backup"]["recovery_point"]
+    poll(lambda: abs(recovery_point_metric(server) - point / 1000) < 0.01, "the metric has another recovery point")
+    status = backup_status(server)
+    assert (status["state"], status["directory"]) == ("ok", str(tmp_path / "backup"))
+    number(server, range(5, 10))
+    issued = numbers(server)
+    strom(server, "table", "create", "late", *COLUMNS)
+    late = table_id(server, "late")
+    strom(server, "table", "drop", "late")
+    lose_disk(server)
+
+    before = fingerprint(tmp_path / "remote", tmp_path / "backup")
+    report = restore(server, "--dry-run")
+    assert fingerprint(tmp_path / "remote", tmp_path / "backup") == before
+    assert not (server.directory / "data").exists()
+    points = {table["table"]: table["recovery_point"] for table in report["tables"]}
+    assert points == {f"fluss.{name}": status["recovery_point"] for name in ("daily", "events", "numbered", "orders")}
+    assert restore(server)["stderr"] == ""
+    server.start()
+    tables.check_and_continue()
+    assert by_key(scan(server, "daily")) == [{"k": 1, "v": "a"}, {"k": 2, "v": "b"}]
+    assert numbers(server) == {k: issued[k] for k in range(5)}
+    number(server, range(10, 15))
+    assert min(numbers(server)[k] for k in range(10, 15)) > max(issued.values())
+    strom(server, "table", "create", "later", *COLUMNS)
+    assert table_id(server, "later") > late
+
+    strom(server, "backup", "now")
+    lose_disk(server)
+    restore(server)
+    server.start()
+    tables.check()
+    wait_until_green(server)
+
+
+def test_restores_users_acls_and_secret_properties(make_server, tmp_path):
+    server = secured.start(make_server({**secured.SECURED, **storage(tmp_path), **ON_DEMAND}))
+    admin, erin = secured.User(server, "admin"), secured.User(server, "erin")
+    admin.strom("user", "create", "erin", stdin=secured.password("erin"))
+    admin.fill("t", rows(0, 3), "--set", "sink.password=sesame")
+    admin.grant("erin", "read", "--table", "fluss.t")
+    admin.strom("backup", "now")
+    lose_disk(server)
+    assert not any(b"sesame" in path.read_bytes() or b"erin" in path.read_bytes() for path in fingerprint(tmp_path / "remote"))
+    assert (tmp_path / "backup/1").stat().st_mode & 0o077 == 0
+    restore(server)
+    secured.start(server)
+    assert by_key(erin.rows("scan", "t")) == rows(0, 3)
+    expect(erin.failure("table", "drop", "t"), "not authorized")
+    expect(admin.strom("table", "describe", "t"), "sesame")
+
+
+@pytest.mark.parametrize("backup", [False, pytest.param(True, marks=pytest.mark.full)])
+@pytest.mark.parametrize("metadata", ["lost", "rolled back"])
+def test_surviving_disk_loses_no_row(make_server, tmp_path, metadata, backup):
+    server = make_server({**storage(tmp_path, backup), **BUSY, **ON_DEMAND}).start()
+    store, remote = server.directory / "data/metadata.store", tmp_path / "remote"
+    tables = Tables(server)
+    strom(server, "table", "create", "dropped", *COLUMNS)
+    tables.fill()
+    server.stop()
+    shutil.copytree(store, tmp_path / "copy")
+    server.start()
+    strom(server, "table", "drop", "dropped")
+    later = Tables(server, suffix="2")
+    for _ in range(3):
+        tables.fill(200)
+    later.fill()
+    poll(lambda: find(remote, "log/*/events-*/**/*.log") and find(remote, "kv/*/orders-*/**/_METADATA"), "nothing was uploaded")
+    tables.fill(2)
+    server.kill()
+    shutil.rmtree(store)
+    if metadata == "rolled back":
+        shutil.copytree(tmp_path / "copy", store)
+    expect(server.refusal(), "strom cluster restore")
+    report = restore(server)
+    assert [table["table"] for table in report["tables"]] == ["fluss.events", "fluss.events2", "fluss.orders", "fluss.orders2"]
+    server.start()
+    tables.check_and_continue()
+    later.check()
+    wait_until_green(server)
+
+
+def test_cold_backup_catches_up_with_remote_storage(make_server, tmp_path):
+    """The old copy must neither replace the newer checkpoint and descriptors, nor delete the files that they name."""
+    server = make_server({**storage(tmp_path), **BUSY, **ON_DEMAND}).start()
+    data = server.directory / "data"
+    tables = Tables(server)
+    tables.fill()
+    strom(server, "backup", "now")
+    server.stop()
+    shutil.copytree(data, tmp_path / "cold")
+    server.start()
+    later = Tables(server, suffix="2")
+    for one in (tables, later, tables):
+        one.fill()
+        strom(server, "backup", "now")
+    lose_disk(server)
+    shutil.copytree(tmp_path / "cold", data)
+    server.start()
+    poll(lambda: {"backup_failing", "metadata_outdated"} <= set(health_issues(server.port)), "the rollback is not reported")
+    expect(backup_status(server)["error"], "rolled back", "strom cluster restore")
+    expect(refused_restore(server), "stop the server first")
+    server.stop()
+    restore(server)
+    server.start()
+    tables.check_and_continue()
+    later.check()
+    strom(server, "backup", "now")
+    wait_until_green(server)
+
+
+def test_files_outlive_checkpoints_and_a_failing_backup_is_reported(make_server, tmp_path):
+    options = {"strom.backup.interval": "50ms", "strom.backup.max-lag": "1h", "kv.snapshot.num-retained": 1}
+    server = make_server({**storage(tmp_path), **BUSY, **options}).start()
+    remote, fence = tmp_path / "remote", tmp_path / "backup/1/fence"
+    tables, dropped = Tables(server), Tables(server, suffix="2")
+    tables.fill()
+    dropped.fill()
+    strom(server, "backup", "now")
+    poll(lambda: len(find(remote, "kv/fluss/*/*/*/_METADATA")) >= 4, "a bucket has no snapshot")
+    fence.touch()
+    poll(lambda: "backup_failing" in health_issues(server.port), "the fence is not reported")
+    expect(failure(server, "backup", "now"), "has fenced")
+    expect(run(server, "doctor").stdout, r"warning \[health\] the backup fails")
+    known = set(find(remote, "kv/fluss/orders-*/*/*/_METADATA"))
+    tables.fill(200)
+    poll(lambda: set(find(remote, "kv/fluss/orders-*/*/*/_METADATA")) - known, "no snapshot was added")
+    snapshot = max(set(find(remote, "kv/fluss/orders-*/*/*/_METADATA")) - known)
+    segments = find(remote, "log/fluss/*2-*/**/*.log")
+    strom(server, "table", "drop", dropped.log)
+    strom(server, "table", "drop", dropped.keyed)
+    for _ in range(2):
+        count = len(find(snapshot.parent.parent, "*/_METADATA"))
+        tables.fill(200)
+        poll(lambda count=count: len(find(snapshot.parent.parent, "*/_METADATA")) > count, "no snapshot was added")
+    assert segments
+    assert all(path.exists() for path in [snapshot, *segments])
+
+    server.stop()  # which forgets the queued deletions
+    fence.unlink()
+    server.start()
+    poll(lambda: not snapshot.exists() and not find(remote, "*/fluss/*2-*"), "the garbage stays", 60)
+    wait_until_green(server)
+    tables.check()
+
+
+def test_recovery_point_advances_by_itself(make_server, tmp_path):
+    server = make_server({**storage(tmp_path), **ANY_PORT, "strom.backup.max-lag": "100ms"}).start()
+    tables = Tables(server)
+    tables.fill()
+    api = Api(server)
+    written = api.get("/cluster")["time"]
+    poll(lambda: (api.get("/cluster")["backup"]["recovery_point"] or 0) > written, "the recovery point does not advance")
+    lose_disk(server)
+    restore(server)
+    server.start()
+    tables.check()
+
+
+def test_damaged_or_foreign_backup_changes_nothing(make_server, tmp_path):
+    server = make_server({**storage(tmp_path), **ON_DEMAND, "kv.snapshot.interval": "100ms"}).start()
+    tables = Tables(server)
+    tables.fill()
+    poll(lambda: len(find(tmp_path, "remote/kv/**/_METADATA")) >= 2, "a bucket has no snapshot")
+    strom(server, "backup", "now")
+    lose_disk(server)
+    other = make_server(storage(tmp_path / "other")).start()
+    strom(other, "backup", "now")
+    other.stop()
+
+    def assert_refused(*patterns):
+        before = fingerprint(tmp_path / "remote", tmp_path / "backup", tmp_path / "other", other.directory)
+        expect(refused_restore(server), *patterns)
+        assert fingerprint(tmp_path / "remote", tmp_path / "backup", tmp_path / "other", other.directory) == before
+        assert not (server.directory / "data").exists()
+
+    checkpoint = max(find(tmp_path, "backup/1/*.checkpoint"), key=lambda path: int(path.stem.split("-")[1]))
+    segment = find(tmp_path, "remote/log/fluss/events-*/*/*/*.log")[0]
+    for path, damage, message in [
+        (checkpoint, lambda data: data[:40] + bytes([data[40] ^ 1]) + data[41:], "is corrupt: its checksum"),
+        (checkpoint, lambda data: b"", "is corrupt"),
+        (checkpoint, lambda _: find(tmp_path, "other/backup/1/*.checkpoint")[0].read_bytes(), "belongs to cluster"),
+        (segment, lambda data: data[:-1], r"of fluss.events: \S+ has \d+ bytes, expected"),
+        (tmp_path / "remote/strom/descriptors/table-0", lambda data: data[:-1], "table-0 is corrupt"),
+    ]:
+        intact = path.read_bytes()
+        path.write_bytes(damage(intact))
+        assert_refused(message)
+        path.write_bytes(intact)
+    for path, message in [
+        (segment.parent, "is missing"),
+        (segment.parent.parent / "metadata", "manifest .* is missing"),
+        (tmp_path / "remote/kv", "KV snapshot .* is missing"),
+        (tmp_path / "backup/1", "has no checkpoint"),
+        (tmp_path / "remote/.strom_cluster", "not the remote storage of a cluster"),
+    ]:
+        path.rename(tmp_path / "aside")
+        assert_refused(message)
+        (tmp_path / "aside").rename(path)
+    own = dict(server.options)
+    for option in ("strom.backup.dir", "remote.data.dir", "data.dir"):
+        server.options = {**own, option: other.options[option]}
+        assert_refused("belongs to cluster")
+    server.options = own
+
+    shutil.rmtree(tmp_path / "remote/kv")
+    expect(restore(server, "--accept-loss")["stderr"], "warning: .* KV snapshot")
+    server.start()
+    tables.check()  # the changelog has every row
+
+
+def test_unusable_backup_directory(make_server, tmp_path):
+    remote = {"remote.data.dir": str(tmp_path / "remote")}
+    expect(make_server({"strom.backup.dir": str(tmp_path / "backup")}).refusal(), "needs remote.data.dir")
+    expect(make_server({**remote, "strom.backup.dir": str(tmp_path / "remote/b")}).refusal(), "inside the remote directory")
+    expect(make_server({**remote, "strom.backup.dir": "hdfs://x/y"}).refusal(), "invalid strom.backup.dir")
+    server = make_server(remote).start()
+    assert backup_status(server)["state"] == "disabled"
+    expect(failure(server, "backup", "now"), "set strom.backup.dir")
+    expect(run(server, "doctor").stdout, r"note \[backup\] there is no backup")
+    server.stop()
+    server.with_options(storage(tmp_path)).start()
+    strom(server, "backup", "now")
+    assert "[backup]" not in run(server, "doctor").stdout
+    intruder = make_server({**storage(tmp_path), "remote.data.dir": str(tmp_path / "remote2")}).start()
+    expect(failure(intruder, "backup", "now"), "belongs to cluster")
+    intruder.stop()
+    (tmp_path / "backup").rename(tmp_path / "lost")
+    strom(server, "backup", "now")
+    assert find(tmp_path, "backup/1/*.checkpoint")
+
+
+@pytest.mark.full
+def test_restore_fences_a_forgotten_server(make_server, tmp_path):
+    old = make_server({**storage(tmp_path), **ON_DEMAND}).start()
+    tables = Tables(old)
+    tables.fill()
+    strom(old, "backup", "now")
+    new = make_server({**storage(tmp_path), **ON_DEMAND, "tablet-server.id": 7})
+    restore(new)
+    expect(failure(old, "backup", "now"), "has fenced")
+    tables.target = new.start()
+    tables.check_and_continue()
+    strom(new, "backup", "now")
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("lake_format", FORMATS)
+@pytest.mark.parametrize("lost", ["data", "data/metadata.store"])
+def test_lake_registration_is_restored(make_server, tmp_path, lake_format, lost):
+    lake = lake_options(lake_format, tmp_path / "lake")
+    server = make_server({**storage(tmp_path, lost == "data"), **ON_DEMAND, **lake}).start()
+    tables = Tables(server, "--set", "table.datalake.enabled=true", "--set", "table.datalake.freshness=1h")
+
+    def tier_and_check():
+        tables.fill()
+        for table in (tables.log, tables.keyed):
+            sync(server, table)
+            assert sql.values(server, f"SELECT count(*), count(DISTINCT k) FROM {table}") == [(tables.end, tables.end)]
+
+    tier_and_check()
+    tier_and_check()
+    tables.fill()
+    if lost == "data":
+        strom(server, "backup", "now")
+    server.kill()
+    shutil.rmtree(server.directory / lost)
+    restore(server)
+    server.start()
+    tier_and_check()
+    tables.check()
+    wait_until_green(server)
+
+
+@pytest.mark.full
+def test_backup_in_an_object_store(make_server, minio):
+    server = make_server({**minio.options(), "strom.backup.dir": minio.root("backup"), **BUSY}).start()
+    tables = Tables(server)
+    for _ in range(3):
+        tables.fill(200)
+    strom(server, "backup", "now")
+    lose_disk(server)
+    restore(server)
+    server.start()
+    tables.check_and_continue()
+    strom(server, "backup", "now")
+    wait_until_green(server)

@@ -1,0 +1,186 @@
+"""`strom cluster restore` of a cluster whose ZooKeeper was lost or rolled back, with and without its disks."""
+
+import contextlib
+import itertools
+import json
+import shutil
+
+import pytest
+
+from cli import run, strom
+from harness import expect, find, poll
+from restoring import BUSY, ON_DEMAND, Tables, refused_restore, restore, storage, wait_until_green
+from roles import Role, ZooKeeper
+
+REPLICATED = ["--set", "table.replication.factor=3"]
+SAFE = {"log.replica.min-in-sync-replicas-number": "2"}
+
+
+class Deployment:
+    """A coordinator and tablet servers, whose ZooKeeper can be replaced."""
+
+    def __init__(self, directory, stack):
+        self.directory, self.stack = directory, stack
+        self.numbers = itertools.count()
+        self.options = {"zookeeper.client.session-timeout": "4s", "strom.shards": "1"}
+        self.coordinator, self.tablets, self.zookeeper = None, {}, None
+
+    def start_zookeeper(self, copy=None):
+        """Starts an empty ZooKeeper, or one with the files of `copy`, in place of the last one."""
+        if self.zookeeper is not None:
+            self.zookeeper.__exit__()
+        self.zookeeper_files = self.directory / f"zookeeper-{next(self.numbers)}"
+        if copy is None:
+            self.zookeeper_files.mkdir()
+        else:
+            shutil.copytree(copy, self.zookeeper_files)
+        self.zookeeper = self.stack.enter_context(ZooKeeper(self.zookeeper_files))
+        self.configure({"zookeeper.address": self.zookeeper.address})
+
+    def roles(self):
+        return [role for role in (self.coordinator, *self.tablets.values()) if role is not None]
+
+    def configure(self, options):
+        self.options.update(options)
+        for role in self.roles():
+            role.with_options(options)
+
+    def role(self, kind, options):
+        return self.stack.enter_context(Role(self.directory / f"{kind}-{next(self.numbers)}", kind, {**self.options, **options}))
+
+    def start(self, *ids):
+        self.coordinator = self.coordinator or self.role("coordinator", {})
+        self.port = self.coordinator.port
+        for number in ids:
+            if number not in self.tablets:
+                self.tablets[number] = self.role("tablet", {"tablet-server.id": number})
+        starting = [role for role in (self.coordinator, *(self.tablets[number] for number in ids)) if not is_running(role)]
+        for role in starting:
+            role.launch()
+        for role in starting:
+            role.wait_for(lambda role=role: "serves Fluss clients" in role.text(), "did not start", 60)
+        poll(lambda: set(ids) <= self.live_servers(), "a tablet server has not registered")
+
+    def live_servers(self):
+        return {server["id"] for server in json.loads(strom(self, "cluster", "status", "--output", "json"))["tablet_servers"]}
+
+    def kill(self):
+        for role in filter(is_running, self.roles()):
+            role.kill()
+
+    def stop(self):
+        for role in self.tablets.values():
+            role.stop()
+        self.coordinator.stop()
+
+
+def is_running(role):
+    return role.process is not None and role.process.poll() is None
+
+
+@pytest.fixture
+def deployment(tmp_path):
+    with contextlib.ExitStack() as stack:
+        cluster = Deployment(tmp_path, stack)
+        stack.callback(lambda: print(*(role.tail(40) for role in cluster.roles() if role.log), sep="\n\n"))
+        cluster.start_zookeeper()
+        yield cluster
+
+
+def fill_remote_storage(tables, remote):
+    manifests = set(find(remote, "log/**/*.manifest"))
+    for _ in range(3):
+        tables.fill(200)
+    poll(lambda: set(find(remote, "log/**/*.manifest")) - manifests and find(remote, "kv/**/_METADATA"), "nothing was uploaded")
+
+
+def test_empty_zookeeper_loses_no_row(deployment, tmp_path):
+    """One server has missed the last rows, and another has lost its disk. Those two start first."""
+    deployment.configure({**storage(tmp_path, backup=False), **BUSY, **SAFE})
+    deployment.start(0, 1, 2)
+    tables = Tables(deployment, *REPLICATED)
+    fill_remote_storage(tables, tmp_path / "remote")
+    expect(refused_restore(deployment.coordinator), "has running servers")
+    deployment.tablets[0].stop()
+    tables.fill(2)
+    deployment.kill()
+    shutil.rmtree(deployment.tablets[1].directory / "data")
+    deployment.start_zookeeper()
+    expect(deployment.tablets[0].refusal(), "strom cluster restore")
+    expect(restore(deployment.coordinator)["stderr"], "users, ACLs and dynamic configuration are not restored")
+    deployment.start(1)
+    deployment.start(2, 0)
+    wait_until_green(deployment)
+    tables.check_and_continue()
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("backup", [False, True])
+@pytest.mark.parametrize("cold_disks", [False, True])
+def test_old_copy_of_zookeeper(deployment, tmp_path, backup, cold_disks):
+    """The operator first tries to start on the copy. Cold disks return to what remote storage has."""
+    deployment.configure({**storage(tmp_path, backup), **BUSY, **ON_DEMAND, "kv.snapshot.interval": "100ms"})
+    deployment.start(0, 1, 2)
+    tables = Tables(deployment, *REPLICATED)
+    fill_remote_storage(tables, tmp_path / "remote")
+    deployment.stop()
+    shutil.copytree(deployment.zookeeper_files, tmp_path / "copy")
+    for number, tablet in deployment.tablets.items():
+        shutil.copytree(tablet.directory / "data", tmp_path / f"cold-{number}")
+    deployment.start(0, 1, 2)
+    fill_remote_storage(tables, tmp_path / "remote")
+    if cold_disks and not backup:  # nothing else would upload the active segments
+        deployment.stop()
+        deployment.configure(storage(tmp_path))
+        deployment.start(0, 1, 2)
+    if cold_disks:
+        strom(deployment, "backup", "now")
+    deployment.kill()
+    deployment.configure({**storage(tmp_path, backup), "kv.snapshot.interval": "1h"})
+    deployment.start_zookeeper(tmp_path / "copy")
+    for number, tablet in deployment.tablets.items() if cold_disks else ():
+        shutil.rmtree(tablet.directory / "data")
+        shutil.copytree(tmp_path / f"cold-{number}", tablet.directory / "data")
+    deployment.start(0, 1, 2)
+    deployment.kill()
+    sessions = ["/fluss/coordinators/active", *(f"/fluss/tabletservers/ids/{number}" for number in range(3))]
+    poll(lambda: not any(map(deployment.zookeeper.exists, sessions)), "a session has not expired")
+    restore(deployment.coordinator)
+    deployment.start(0, 1, 2)
+    wait_until_green(deployment)
+    tables.check_and_continue()
+
+
+@pytest.mark.full
+def test_object_store_alone_restores_onto_other_servers(deployment, minio):
+    deployment.configure({**minio.options(), "strom.backup.dir": minio.root("backup"), **BUSY, **SAFE})
+    deployment.start(0, 1, 2)
+    tables = Tables(deployment, *REPLICATED)
+    for _ in range(3):
+        tables.fill(200)
+    strom(deployment, "backup", "now")
+    deployment.kill()
+    deployment.tablets.clear()
+    deployment.start_zookeeper()
+    restore(deployment.coordinator, "--dry-run")
+    assert not deployment.zookeeper.exists("/fluss")
+    restore(deployment.coordinator, "--servers", "5,6")
+    deployment.start(5, 6)
+    wait_until_green(deployment)
+    tables.check_and_continue()
+    strom(deployment, "backup", "now")
+
+
+@pytest.mark.full
+def test_backup_fails_while_a_bucket_has_no_leader(deployment, tmp_path):
+    deployment.configure({**storage(tmp_path), **ON_DEMAND})
+    deployment.start(0, 1)
+    tables = Tables(deployment, "--set", "table.replication.factor=1")
+    tables.fill()
+    deployment.tablets[1].kill()
+    done = run(deployment, "backup", "now")
+    assert done.returncode == 1
+    expect(done.stderr, r"bucket \d of fluss\.\w+ is not backed up")
+    deployment.start(1)
+    wait_until_green(deployment)
+    strom(deployment, "backup", "now")
