@@ -20,9 +20,9 @@
 #include "fs/file_system.h"
 #include "metastore/metastore.h"
 #include "model/endpoint.h"
-#include "model/lake_table_node.h"
 #include "replica/fetch_wait.h"
 #include "replica/replica_set.h"
+#include "server/lake/last_registrations.h"
 #include "server/metadata/metadata_cache.h"
 #include "server/metrics.h"
 #include "server/placement.h"
@@ -72,8 +72,7 @@ struct Home {
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()
   ServerList* servers = nullptr;                                     // of a pure coordinator
   Readiness* readiness = nullptr;                                    // null on a standalone server
-  // As last read, for outages of the metadata store.
-  std::map<model::TableId, model::LakeTableNode> lake_registrations = {};
+  LastLakeRegistrations lake_registrations = {};
 };
 
 struct TabletShard {

@@ -450,10 +450,14 @@ def test_a_new_leader_knows_the_changes_that_are_not_tiered(make_cluster, tmp_pa
 @pytest.mark.full
 def test_expired_partitions_are_read_while_zookeeper_is_away(make_cluster, tmp_path):
     options = {**QUICK, **lake.lake_options("paimon", tmp_path / "warehouse"), "strom.lake.tiering": "builtin"}
-    cluster = make_cluster(options, servers=1)
+    cluster = make_cluster({**options, "strom.shards": "1"}, servers=1)  # That shard has reserved writer IDs by then.
     rows = create_expired(cluster)
-    wanted = [(n, day) for n in range(50) for day in (OLD, OLDER, days_ago(1))]
+    wanted = [(n, day) for n in range(50) for day in (OLD, OLDER)]
     assert lookup(cluster, "t", wanted) == ordered(rows)
+    tiered = rows_of(OLD, [30])
+    write(cluster, "upsert", "t", tiered)
+    lake.sync(cluster, "t")
+    rows += tiered
     cluster.kill("zookeeper")
     assert lookup(cluster, "t", wanted) == ordered(rows)
     late = rows_of(OLD, [20])

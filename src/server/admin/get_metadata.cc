@@ -7,7 +7,6 @@
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/typed.h"
 #include "server/admin/locations.h"
-#include "server/cluster/readiness.h"
 #include "server/convert/metadata.h"
 #include "server/convert/names.h"
 #include "server/convert/servers.h"
@@ -28,12 +27,6 @@ constexpr async::Duration kStartupPollInterval = std::chrono::milliseconds(50);
 
 Task<Result<RegisteredServers>> servers_at_home(Home& home) {
   return home.servers != nullptr ? home.servers->read() : read_servers(home.metastore);
-}
-
-// Whether the cache has to stand in for the metadata store, and can: no server knows more during an outage.
-Task<Result<bool>> is_store_outage(Home& home) {
-  if (home.metastore.connected() || home.readiness == nullptr) co_return false;
-  co_return (co_await home.readiness->check()).ok();
 }
 
 // Java clients fail on metadata without a coordinator or a tablet server, and do not ask again. While the
@@ -119,11 +112,8 @@ Task<Status> add_partition(Services& services, PhysicalTablePath path, proto::Me
     }
     if (partition == cached->partitions.end() && cached->info->is_partitioned() && path.partition) {
       // If the cache is wrong about a historical partition, the leader rejects the requests for it.
-      bool absent = cached->info->options.lake_historical_partition &&
-                    model::is_expired_partition(*cached->info, *path.partition, services.now());
-      if (!absent)
-        absent = STROM_CO_TRY(co_await services.home([](Home& home) { return is_store_outage(home); }));
-      if (absent) {
+      if (cached->info->options.lake_historical_partition &&
+          model::is_expired_partition(*cached->info, *path.partition, services.now())) {
         co_return make_error(ErrorCode::kPartitionNotExists, "partition {:.200} of table {} does not exist",
                              *path.partition, path.path);
       }

@@ -75,6 +75,16 @@ Task<Status> reload_lake_node(Services& services, const std::vector<TableBucket>
   co_return Status();
 }
 
+// Historical lookups need the new registration if the metadata store fails later. Returns whether to read it.
+Task<Result<bool>> note_lake_commit(Services& services, model::TableId table, int64_t snapshot) {
+  STROM_CO_TRY(co_await services.home([table, snapshot](Home& home) -> Status {
+    home.lake_registrations.note_commit(table, snapshot);
+    return {};
+  }));
+  const MetadataCache::Table* known = services.metadata().find(table);
+  co_return known != nullptr && known->info->options.lake_historical_partition;
+}
+
 Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
     Services& services, proto::NotifyLakeTableOffsetRequest request) {
   STROM_CO_TRY(co_await services.fence(model::CoordinatorEpoch(request.coordinator_epoch())));
@@ -85,6 +95,11 @@ Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
     if (entry.has_log_end_offset() && entry.log_end_offset() >= 0)
       offsets[services.owner(bucket)][bucket] = model::Offset(entry.log_end_offset());
   }
+  bool is_historical = false;
+  if (!offsets.empty()) {
+    const int64_t snapshot = request.notify_buckets_req(0).snapshot_id();
+    is_historical = STROM_CO_TRY(co_await note_lake_commit(services, buckets.front().table, snapshot));
+  }
   for (auto& [shard, own] : offsets) {
     co_await services.tablet(
         shard,
@@ -94,6 +109,7 @@ Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
         false);
   }
   if (request.reload() && !buckets.empty()) STROM_CO_TRY(co_await reload_lake_node(services, buckets));
+  if (is_historical) (void)co_await reload_lake_node(services, buckets);  // A lookup reads it too.
   if (request.flush()) {
     const auto flush = [&services](TableBucket bucket) {
       return services.tablet(

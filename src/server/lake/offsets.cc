@@ -20,7 +20,7 @@ Task<Result<LakeRegistration>> read_readable_registration(Home& home, fs::FileSy
                                                           model::TablePath path, model::TableId table) {
   const coordinator::LakeOffsetsFiles files(home.loop, remote, path, table);
   auto read = co_await files.read_registration(home.metastore, {.readable = true});
-  if (read.ok()) home.lake_registrations.insert_or_assign(table, read->node);
+  if (read.ok()) home.lake_registrations.note_read(table, read->node);
   co_return read;
 }
 

@@ -48,16 +48,18 @@ Result<const MetadataCache::Table*> historical_table(const TabletShard& shard,
                     target.partition, table->info->path);
 }
 
-// While the metadata store is unreachable, returns the last one that was read.
+// While the metadata store is unreachable, returns the last one that was read, unless that is outdated.
 Task<Result<model::LakeTableNode>> lake_registration(Home& home, model::TableId table) {
-  const bool known = home.lake_registrations.contains(table);
-  if (known && !home.metastore.connected()) co_return home.lake_registrations.at(table);
+  const model::LakeTableNode* last = home.lake_registrations.find(table);
+  if (last != nullptr && !home.metastore.connected()) co_return *last;
   const auto node = co_await coordinator::read_node(home.metastore, model::node_paths::lake_table(table));
-  if (!node.ok() && known) co_return home.lake_registrations.at(table);
+  last = home.lake_registrations.find(table);
+  if (!node.ok() && last != nullptr) co_return *last;
   if (!node.ok()) co_return Error{ErrorCode::kHistoricalPartitionThrottled, node.error().message};
   model::LakeTableNode lake;
   if (!node->empty()) lake = STROM_CO_TRY(model::LakeTableNode::parse_json(*node));
-  co_return home.lake_registrations[table] = std::move(lake);
+  home.lake_registrations.note_read(table, lake);
+  co_return lake;
 }
 
 Task<Result<kv::StoredValues>> look_up_at_home(Home& home, const ServerFacts* facts,
