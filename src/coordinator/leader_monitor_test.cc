@@ -128,7 +128,8 @@ TEST(CompleteReplica, NeedsEveryLinkOfTheProof) {
     reports[ServerId(1)] = {.role = ReportedRole::kFollower,
                             .epoch = LeaderEpoch(current ? 7 : 6),
                             .log_end = model::Offset(300)};
-    if (trusted) reports[ServerId(1)].committed = model::Offset(reaches ? 200 : 199);
+    const int64_t other_end = round % 2 == 0 ? 199 : 201;
+    if (trusted) reports[ServerId(1)].committed = model::Offset(reaches ? 200 : other_end);
     const bool proven = (!nominal || refused) && sealed && counted && current && trusted && reaches;
     ASSERT_EQ(complete_replica(bucket, reports), proven ? ServerId(1) : model::kNoServer) << round;
   }

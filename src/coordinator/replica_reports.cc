@@ -102,9 +102,10 @@ ServerId complete_replica(const BucketState& bucket, const BucketReports& report
   }
   ServerId best = model::kNoServer;
   for (const ServerId server : bucket.replicas) {
-    // Above its high watermark, a log may have rows that a later leader replaced.
+    // Above its high watermark, a log may have rows that a later leader replaced. A watermark past the
+    // sealed end shows that the seal is outdated.
     const ReplicaReport* report = current_follower(now, reports, server);
-    if (!end || report == nullptr || report->committed < end) continue;
+    if (!end || report == nullptr || report->committed != end) continue;
     if (best == model::kNoServer || report->store > reports.at(best).store) best = server;
   }
   return best;

@@ -97,7 +97,8 @@ void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {
   const bool synced = closed_cleanly || log.directory().sync_before_ack();
   LogRecord now = describe_log(log.segments(), committed, synced ? committed : log.durable_offset());
   now.served_in = replica.leader_epoch();
-  now.sealed = closed_cleanly && committed == log.end_offset();
+  // An unclean replica may have lost committed rows before it opened this log.
+  now.sealed = closed_cleanly && committed == log.end_offset() && !contains(replica.state().unclean, server_);
   config_.inventory->advance(replica.bucket(), now);
 }
 
