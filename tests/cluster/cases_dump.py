@@ -76,6 +76,7 @@ def a_data_directory(directory):
         assert fingerprint(data) == before
 
     assert nodes["/metadata/databases/db/tables/t"]["table_id"] == table
+    assert {"path": "/metadata/databases/db/tables/t", "data": nodes["/metadata/databases/db/tables/t"]} in found["table-0"]["nodes"]
     segments = [found[file.name] for file in sorted(log.glob("*.log"))]
     batches = [batch for segment in segments for batch in segment["batches"]]
     assert [(batch["base_offset"], batch["sequence"]) for batch in batches] == [(2 * number, number) for number in range(100)]

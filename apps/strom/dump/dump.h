@@ -40,5 +40,6 @@ Result<bool> cluster_marker(const Source& source, Report& report);
 Result<bool> marker(const Source& source, Report& report);
 Result<bool> kv_snapshot(const Source& source, Report& report);
 Result<bool> metadata_store(const Source& source, Report& report);
+Result<bool> metadata_archive(const Source& source, Report& report);
 
 }  // namespace strom::app::dump

@@ -37,6 +37,7 @@ enum class Kind {
   kMarker,
   kKvSnapshot,
   kMetadataStore,
+  kMetadataArchive,
 };
 
 std::optional<Kind> kind_of_name(const Source& source, std::string_view name) {
@@ -55,8 +56,9 @@ std::optional<Kind> kind_of_name(const Source& source, std::string_view name) {
 }
 
 std::optional<Kind> kind_of_content(ByteView begin) {
-  if (format::LogBatchHeader::parse(begin).ok()) return Kind::kSegment;
   const std::string_view text = as_text(begin);
+  if (text.starts_with("STROMMD1")) return Kind::kMetadataArchive;
+  if (format::LogBatchHeader::parse(begin).ok()) return Kind::kSegment;
   if (log::parse_writer_snapshot(text, model::Offset(INT64_MAX)).ok()) return Kind::kWriterSnapshot;
   if (model::KvSnapshot::parse_json(text).ok()) return Kind::kKvSnapshot;
   if (log::parse_checkpoint(text).ok()) return Kind::kOffsetCheckpoint;
@@ -111,6 +113,8 @@ Result<bool> print(const Arguments& arguments, Kind kind, const Source& source, 
       return dump::kv_snapshot(source, report);
     case Kind::kMetadataStore:
       return dump::metadata_store(source, report);
+    case Kind::kMetadataArchive:
+      return dump::metadata_archive(source, report);
   }
   STROM_CHECK(false, "kind {}", static_cast<int>(kind));
 }

@@ -3,6 +3,7 @@
 
 #include "metastore/embedded.h"
 #include "model/server_registration.h"
+#include "server/backup/archive.h"
 #include "strom/dump/dump.h"
 
 namespace strom::app::dump {
@@ -27,6 +28,18 @@ Result<bool> metadata_store(const Source& source, Report& report) {
   report.fact("kind", "metadata store");
   report.begin_list("nodes", {"path", "version", "data"});
   for (const auto& [path, node] : nodes) report.entry({path, node.version, json_of_data(node.data)});
+  report.end_list();
+  return true;
+}
+
+Result<bool> metadata_archive(const Source& source, Report& report) {
+  const auto file = STROM_TRY(source.disk.open(source.path, async::OpenMode::kRead));
+  Buffer bytes(std::min<uint64_t>(STROM_TRY(file->size()), server::backup::kMaxArchiveBytes + 1));
+  bytes.resize(STROM_TRY(file->read(0, bytes)));
+  const auto nodes = STROM_TRY(server::backup::parse_archive(bytes));
+  report.fact("kind", "metadata archive");
+  report.begin_list("nodes", {"path", "data"});
+  for (const auto& [path, data] : nodes) report.entry({path, json_of_data(Buffer(data.begin(), data.end()))});
   report.end_list();
   return true;
 }
