@@ -55,8 +55,11 @@ Task<Result<std::unique_ptr<TcpChannel>>> TcpChannel::connect(async::Network& ne
     if (status.ok()) {
       status = co_await channel->identify(deadline);
       if (status.ok()) co_return std::move(channel);
-      status = make_error(ErrorCode::kNetwork, "failed to verify the server at {}: {}", address.to_string(),
-                          status.error().message);
+      // A missing login shows only now, and a retry does not help it.
+      if (status.code() != ErrorCode::kAuthenticate) {
+        status = make_error(ErrorCode::kNetwork, "failed to verify the server at {}: {}", address.to_string(),
+                            status.error().message);
+      }
     } else {
       const std::string& user = channel->options_.security.user;
       status = make_error(status.code(), "login to {}{} failed: {}", address.to_string(),
