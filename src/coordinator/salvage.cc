@@ -73,6 +73,8 @@ Task<bool> Salvage::elect_longest(std::vector<TableBucket> buckets, bool automat
   for (auto& [bucket, of_servers] : ends) {
     const auto place = coordinator_.state().find_bucket(bucket);
     if (automatic && place && awaits_restore_election(place->bucket->leadership)) {
+      // The wait for the others begins when there is a candidate.
+      if (elect_after_restore(*place->bucket, of_servers, true) == model::kNoServer) continue;
       const ServerId leader =
           elect_after_restore(*place->bucket, of_servers, ++rounds_[bucket] > kRestoreRounds);
       if (leader != model::kNoServer) event.leaders[bucket] = leader;

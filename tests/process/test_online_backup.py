@@ -36,7 +36,7 @@ def lose_disk(server):
 
 
 def table_id(server, table):
-    return json.loads(strom(server, "table", "describe", table, "--output", "json"))["id"]
+    return json.loads(strom(server, "table", "info", table, "--output", "json"))["id"]
 
 
 def recovery_point_metric(server):
@@ -61,7 +61,7 @@ def test_restores_from_remote_storage_alone(make_server, tmp_path):
     sql.create(server, "numbered", ["k INT", "n BIGINT"], "--primary-key", "k", "--auto-increment", "n")
     number(server, range(5))
     strom(server, "backup", "now")
-    point = Api(server).get("/cluster")["backup"]["recovery_point"]
+    point = Api(server).get("/api/v1/cluster")["backup"]["recovery_point"]
     poll(lambda: abs(recovery_point_metric(server) - point / 1000) < 0.01, "the metric has another recovery point")
     status = backup_status(server)
     assert (status["state"], status["directory"]) == ("ok", str(tmp_path / "backup"))
@@ -78,6 +78,8 @@ def test_restores_from_remote_storage_alone(make_server, tmp_path):
     assert not (server.directory / "data").exists()
     points = {table["table"]: table["recovery_point"] for table in report["tables"]}
     assert points == {f"fluss.{name}": status["recovery_point"] for name in ("daily", "events", "numbered", "orders")}
+    assert report["target"].endswith("which has no local logs")
+    expect(restore(server, "--dry-run", "-D", "data.dri=x")["stderr"], "unknown configuration key data.dri")
     assert restore(server)["stderr"] == ""
     server.start()
     tables.check_and_continue()
@@ -110,7 +112,7 @@ def test_restores_users_acls_and_secret_properties(make_server, tmp_path):
     secured.start(server)
     assert by_key(erin.rows("scan", "t")) == rows(0, 3)
     expect(erin.failure("table", "drop", "t"), "not authorized")
-    expect(admin.strom("table", "describe", "t"), "sesame")
+    expect(admin.strom("table", "info", "t"), "sesame")
 
 
 @pytest.mark.parametrize("backup", [False, pytest.param(True, marks=pytest.mark.full)])
@@ -137,6 +139,7 @@ def test_surviving_disk_loses_no_row(make_server, tmp_path, metadata, backup):
         shutil.copytree(tmp_path / "copy", store)
     expect(server.refusal(), "strom cluster restore")
     report = restore(server)
+    assert report["target"].endswith("with its local logs")
     assert [table["table"] for table in report["tables"]] == ["fluss.events", "fluss.events2", "fluss.orders", "fluss.orders2"]
     server.start()
     tables.check_and_continue()
@@ -213,8 +216,8 @@ def test_recovery_point_advances_by_itself(make_server, tmp_path):
     tables = Tables(server)
     tables.fill()
     api = Api(server)
-    written = api.get("/cluster")["time"]
-    poll(lambda: (api.get("/cluster")["backup"]["recovery_point"] or 0) > written, "the recovery point does not advance")
+    written = api.get("/api/v1/cluster")["time"]
+    poll(lambda: (api.get("/api/v1/cluster")["backup"]["recovery_point"] or 0) > written, "the recovery point does not advance")
     lose_disk(server)
     restore(server)
     server.start()
@@ -273,10 +276,39 @@ def test_damaged_or_foreign_backup_changes_nothing(make_server, tmp_path):
     tables.check()  # the changelog has every row
 
 
+def test_accepted_loss_of_a_manifest_keeps_the_segments(make_server, tmp_path):
+    server = make_server({**storage(tmp_path), **ON_DEMAND}).start()
+    tables = Tables(server)
+    for _ in range(2):
+        tables.fill()
+        strom(server, "backup", "now")
+    lose_disk(server)
+    manifests = find(tmp_path, "remote/log/fluss/events-*/*/metadata/*.manifest")
+    max(manifests, key=lambda path: (path.stat().st_size, path.stat().st_mtime_ns)).unlink()
+    expect(restore(server, "--accept-loss")["stderr"], "manifest .* is missing")
+    server.start()
+    tables.check_and_continue()
+
+
+def test_restore_finds_a_remote_directory_that_was_added_at_run_time(make_server, tmp_path):
+    server = make_server({**storage(tmp_path), **ON_DEMAND, "remote.data.dirs": str(tmp_path / "first")}).start()
+    strom(server, "cluster", "config", "--set", f"remote.data.dirs={tmp_path}/first,{tmp_path}/second")
+    tables = Tables(server)
+    tables.fill()
+    strom(server, "backup", "now")
+    assert find(tmp_path, "second/log/**/*.log")
+    lose_disk(server)
+    restore(server)
+    server.start()
+    tables.check_and_continue()
+
+
 def test_unusable_backup_directory(make_server, tmp_path):
     remote = {"remote.data.dir": str(tmp_path / "remote")}
     expect(make_server({"strom.backup.dir": str(tmp_path / "backup")}).refusal(), "needs remote.data.dir")
     expect(make_server({**remote, "strom.backup.dir": str(tmp_path / "remote/b")}).refusal(), "inside the remote directory")
+    in_lake = {**remote, **lake_options("iceberg", tmp_path / "lake"), "strom.backup.dir": str(tmp_path / "lake/b")}
+    expect(make_server(in_lake).refusal(), "inside the remote directory")
     expect(make_server({**remote, "strom.backup.dir": "hdfs://x/y"}).refusal(), "invalid strom.backup.dir")
     server = make_server(remote).start()
     assert backup_status(server)["state"] == "disabled"

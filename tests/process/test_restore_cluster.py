@@ -107,6 +107,7 @@ def test_empty_zookeeper_loses_no_row(deployment, tmp_path):
     shutil.rmtree(deployment.tablets[1].directory / "data")
     deployment.start_zookeeper()
     expect(deployment.tablets[0].refusal(), "strom cluster restore")
+    expect(refused_restore(deployment.coordinator, "-D", "zookeeper.address="), "the backup is of a cluster")
     expect(restore(deployment.coordinator)["stderr"], "users, ACLs and dynamic configuration are not restored")
     deployment.start(1)
     deployment.start(2, 0)

@@ -1,4 +1,7 @@
 // strom cluster restore: rebuilds the metadata of a stopped standalone server or cluster.
+#include <filesystem>
+#include <set>
+
 #include <fmt/format.h>
 
 #include "base/data_dirs.h"
@@ -9,6 +12,8 @@
 #include "cli/session.h"
 #include "metastore/embedded.h"
 #include "metastore/zookeeper.h"
+#include "model/assignment.h"
+#include "model/cluster_marker.h"
 #include "model/local_paths.h"
 #include "server/backup/restore.h"
 #include "server/storage/remote_storage.h"
@@ -30,6 +35,27 @@ struct RestoreArguments {
   Output output = Output::kTable;
 };
 
+std::set<model::ServerId> replica_holders(const backup::Nodes& nodes) {
+  std::set<model::ServerId> holders;
+  for (const auto& [path, data] : nodes) {
+    if (!path.ends_with("/leader_isr")) continue;
+    const auto state = model::LeaderAndIsr::parse_json(data);
+    if (state.ok()) holders.insert(state->unclean.begin(), state->unclean.end());
+  }
+  return holders;
+}
+
+// Says where the metadata goes, and whether the disk of a standalone server has survived.
+std::string describe_target(const Options& options) {
+  if (const std::string& address = options.get(option::kZooKeeperAddress); !address.empty())
+    return fmt::format("ZooKeeper at {}", address);
+  const std::filesystem::path directory = options.get(option::kDataDir);
+  std::error_code error;
+  const bool has_data = std::filesystem::exists(directory / model::ClusterMarker::kFile, error);
+  return fmt::format("standalone server in {}, {}", directory.string(),
+                     has_data ? "with its local logs" : "which has no local logs");
+}
+
 class RestoreRun {
  public:
   RestoreRun(const RestoreArguments& arguments, Options options)
@@ -47,6 +73,7 @@ class RestoreRun {
   }
   Status open_storage();
   Result<backup::RestorePlan> make_plan();
+  Result<backup::RestorePlan> make_standalone_plan();
   Result<backup::RestorePlan> take_over(backup::RestorePlan plan);
   Status import_and_close(metastore::Metastore& store, const backup::Nodes& existing,
                           const backup::RestorePlan& plan);
@@ -78,6 +105,28 @@ Result<backup::RestorePlan> RestoreRun::make_plan() {
   return wait_for([&] { return backup::plan_restore(*files_, runtime_.loop(0), request_, existing_); });
 }
 
+// A forgotten zookeeper.address must not turn a cluster's backup into a standalone server.
+Result<backup::RestorePlan> RestoreRun::make_standalone_plan() {
+  const std::vector own{model::ServerId(options_.get(option::kTabletServerId))};
+  if (request_.servers == own) return make_plan();
+  if (!request_.servers.empty()) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "without zookeeper.address, --servers must be the tablet-server.id, {}", own[0]);
+  }
+  backup::RestorePlan plan = STROM_TRY(make_plan());
+  const std::set<model::ServerId> holders = replica_holders(plan.nodes);
+  if (holders.size() > 1) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "the backup is of a cluster with {} tablet servers, but zookeeper.address is not set; set "
+        "it, or add `--servers {}` to restore the backup as a standalone server",
+        holders.size(), own[0]);
+  }
+  request_.servers = own;
+  if (holders.empty() || holders.contains(own[0])) return plan;
+  return make_plan();
+}
+
 Result<backup::RestorePlan> RestoreRun::take_over(backup::RestorePlan plan) {
   return wait_for([&] {
     return backup::take_over_backup(*files_, runtime_.loop(0), request_, existing_, std::move(plan));
@@ -105,11 +154,6 @@ void RestoreRun::read_embedded_store(const std::string& directory) {
 }
 
 Result<backup::RestorePlan> RestoreRun::restore_standalone() {
-  if (!request_.servers.empty()) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "--servers is for a cluster, but zookeeper.address is not set");
-  }
-  request_.servers = {model::ServerId(options_.get(option::kTabletServerId))};
   async::Disk& disk = runtime_.disk();
   const std::string& data_dir = options_.get(option::kDataDir);
   const std::string lock_file = async::join_path(data_dir, model::local_paths::kLockFile);
@@ -121,7 +165,7 @@ Result<backup::RestorePlan> RestoreRun::restore_standalone() {
   }
   const std::string directory = async::join_path(data_dir, model::local_paths::kMetadataStore);
   read_embedded_store(directory);
-  backup::RestorePlan plan = STROM_TRY(make_plan());
+  backup::RestorePlan plan = STROM_TRY(make_standalone_plan());
   if (arguments_.dry_run) return plan;
   protect_data_dirs(options_);
   STROM_TRY(disk.create_directories(data_dir));
@@ -161,11 +205,16 @@ Result<backup::RestorePlan> RestoreRun::restore_cluster() {
 
 Status restore_from_backup(const RestoreArguments& arguments) {
   set_log_level(LogLevel::kError);
-  RestoreRun run(arguments, STROM_TRY(read_options(arguments.configs, arguments.overrides)));
+  const Options options = STROM_TRY(read_options(arguments.configs, arguments.overrides));
+  for (const std::string& key : options.unknown_keys())
+    fmt::print(stderr, "warning: the unknown configuration key {} is ignored\n", key);
+  const std::string target = describe_target(options);
+  RestoreRun run(arguments, options);
   const backup::RestorePlan plan = STROM_TRY(run.run());
   for (const std::string& warning : plan.warnings) fmt::print(stderr, "warning: {}\n", warning);
   Report report(arguments.output, stdout);
   report.fact("cluster", plan.cluster);
+  report.fact("target", target);
   report.fact("checkpoint", plan.checkpoint ? Json(plan.checkpoint->number) : Json());
   report.fact("restored", !arguments.dry_run);
   report.begin_list("tables", {"table", "buckets", "recovery_point", "remote_offsets"});

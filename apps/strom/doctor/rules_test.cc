@@ -16,7 +16,8 @@ Evidence sound_cluster() {
                                 .bind_listeners = "FLUSS://0.0.0.0:9123",
                                 .directories = {{"/data", 1000, 500, 0.85}},
                                 .remote = {"s3://bucket", "ok"},
-                                .config = {{"log.replica.min-in-sync-replicas-number", {"2", "file"}}}};
+                                .config = {{"log.replica.min-in-sync-replicas-number", {"2", "file"}},
+                                           {"strom.backup.dir", {"s3://backup", "file"}}}};
     evidence.cluster.tablet_servers.push_back({.id = model::ServerId(id), .state = "live", .status = status});
   }
   evidence.tables.push_back({.path = {"db", "t"}, .replication_factor = 3});

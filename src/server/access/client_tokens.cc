@@ -24,7 +24,15 @@ Task<Result<StorageLayout>> storage_layout(const Services& services) {
   std::vector<std::string> roots = STROM_CO_TRY(co_await listed_remote_roots(services));
   roots.push_back(facts.remote_data_dir);
   co_return co_await services.home([&facts, roots = std::move(roots)](Home& home) -> Result<StorageLayout> {
-    return StorageLayout::of(roots, {home.options->current(), facts.remote_data_dir, facts.standalone});
+    StorageLayout layout =
+        StorageLayout::of(roots, {home.options->current(), facts.remote_data_dir, facts.standalone});
+    // Startup has checked this, but directories and warehouses are dynamic options.
+    if (layout.covers(facts.backup_dir)) {
+      return make_error(
+          ErrorCode::kSecurityToken,
+          "no S3 token is issued while strom.backup.dir is inside a remote directory or warehouse");
+    }
+    return layout;
   });
 }
 

@@ -58,6 +58,12 @@ StorageLayout StorageLayout::of(std::vector<std::string> roots, const coordinato
           directory_warehouse(lake, LakeFormat::kIceberg, "type", "hadoop")};
 }
 
+bool StorageLayout::covers(const std::string& directory) const {
+  const auto contains_it = [&](const std::string& outer) { return is_within(directory, outer); };
+  return std::ranges::any_of(roots, contains_it) || contains_it(paimon_warehouse) ||
+         contains_it(iceberg_warehouse);
+}
+
 fs::TokenScope token_scope(const ReadableData& data, const StorageLayout& layout, RemoteLogs logs) {
   fs::TokenScope scope;
   if (data.everything) {

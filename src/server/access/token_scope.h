@@ -22,6 +22,8 @@ struct ReadableData {
 struct StorageLayout {
   // `roots` are remote.data.dir and remote.data.dirs.
   static StorageLayout of(std::vector<std::string> roots, const coordinator::LakeConfig& lake);
+  // Whether a token for everything reaches this S3 directory.
+  bool covers(const std::string& directory) const;
 
   std::vector<std::string> roots;
   // Empty where the catalog chooses the tables' locations.

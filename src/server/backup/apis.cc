@@ -45,6 +45,10 @@ Task<Result<bool>> roll_and_check(TabletShard& shard, PbBackupBucket& entry, mod
   entry.set_target(target.value);
   if (log.segments().back().base_offset < target) STROM_CO_TRY(co_await log.roll());
   if (log.segments().back().base_offset < target) co_return false;
+  const auto& uploaded = replica->tiers().last_remote();
+  if (replica->tiers().audit().has_damage() || (uploaded != nullptr && uploaded->rebuilt))
+    co_return make_error(ErrorCode::kStorage,
+                         "remote storage has lost files of it; see `strom cluster health`");
   const auto pending = remote::pending_segments(replica->tiers(), replica->retention(now), Offset(INT64_MAX));
   if (pending.empty() || pending.front().base_offset >= target) co_return true;
   if (pending.front().end_offset > replica->high_watermark()) {

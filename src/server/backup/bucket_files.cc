@@ -23,6 +23,7 @@ struct FoundManifest {
   std::string directory;  // of the bucket
   std::string path;
   model::RemoteLogManifest manifest;
+  int64_t modified_ms = 0;
 };
 
 class BucketSearch {
@@ -44,6 +45,7 @@ class BucketSearch {
   Task<Status> read_manifests(std::string directory);
   Task<Status> check_segment(const std::string& directory, model::RemoteSegment segment);
   Task<Status> check_segments(const FoundManifest& candidate);
+  Task<Result<const FoundManifest*>> choose_manifest();
   Task<Status> find_log();
   Task<Result<model::KvSnapshotNode>> check_snapshot(std::string directory, int64_t id);
   Task<Status> find_snapshots();
@@ -76,7 +78,7 @@ Task<Status> BucketSearch::read_manifests(std::string directory) {
     if (!text) continue;
     auto manifest = model::RemoteLogManifest::parse_json(as_text(*text));
     if (manifest.ok() && manifest->bucket == query_.bucket) {
-      manifests_.push_back({directory, path, *std::move(manifest)});
+      manifests_.push_back({directory, path, *std::move(manifest), entry.modified_ms});
     } else {
       note_damage(fmt::format("the manifest {} is corrupt", path));
     }
@@ -105,38 +107,47 @@ Task<Status> BucketSearch::check_segments(const FoundManifest& candidate) {
   co_return Status();
 }
 
+// Returns the first complete one of those that reach furthest. A rejected manifest may outlast its segments.
+Task<Result<const FoundManifest*>> BucketSearch::choose_manifest() {
+  Status first_failure;
+  for (const FoundManifest& candidate : manifests_) {
+    if (candidate.manifest.copied_end < manifests_.front().manifest.copied_end) break;
+    Status checked = co_await check_segments(candidate);
+    if (checked.ok()) co_return &candidate;
+    if (checked.code() != ErrorCode::kCorruptRecord) co_return checked.error();
+    if (first_failure.ok()) first_failure = std::move(checked);
+  }
+  note_damage(first_failure.error().message);
+  co_return &manifests_.front();
+}
+
 Task<Status> BucketSearch::find_log() {
   const std::string relative = remote_paths::log_bucket_dir(query_.path, query_.bucket);
   for (const std::string& root : roots_)
     STROM_CO_TRY(co_await read_manifests(async::join_path(root, relative)));
-  // Uploads move the end, and expiry moves the start. A rejected manifest may outlast its segments.
-  std::ranges::sort(manifests_, std::greater(), [](const FoundManifest& one) {
-    return std::pair(one.manifest.copied_end, one.manifest.start());
+  // Uploads move the end, expiry moves the start, and a repair replaces segments.
+  std::ranges::sort(manifests_, std::greater(), [this](const FoundManifest& one) {
+    const bool is_named = query_.named_log && query_.named_log->manifest_path == one.path;
+    return std::tuple(one.manifest.copied_end, one.manifest.start(), one.modified_ms, is_named);
   });
-  const FoundManifest* adopted = nullptr;
-  Status first_failure;
-  for (size_t i = 0; i < manifests_.size() && adopted == nullptr; ++i) {
-    Status checked = co_await check_segments(manifests_[i]);
-    if (!checked.ok() && checked.code() != ErrorCode::kCorruptRecord) co_return checked;
-    if (checked.ok()) adopted = &manifests_[i];
-    if (first_failure.ok()) first_failure = std::move(checked);
-  }
-  // Replicas may have deleted their copies of what a later manifest has, so falling back can lose rows.
-  if (!first_failure.ok() &&
-      (adopted == nullptr || adopted->manifest.copied_end < manifests_.front().manifest.copied_end)) {
-    note_damage(first_failure.error().message);
-    if (adopted == nullptr) adopted = &manifests_.front();
-  } else if (query_.named_log &&
-             (adopted == nullptr || adopted->manifest.copied_end < query_.named_log->end)) {
+  // A shorter manifest is never adopted: the later segments would be deleted as orphans. The leader's audit
+  // deals with the damage that the operator has accepted.
+  if (query_.named_log &&
+      (manifests_.empty() || manifests_.front().manifest.copied_end < query_.named_log->end)) {
     note_damage(fmt::format("the manifest {} is missing", query_.named_log->manifest_path));
-  } else if (adopted == nullptr && has_segments_) {
-    note_damage(fmt::format("{} has segments, but no manifest", relative));
+    found_.log = query_.named_log;
+    co_return Status();
   }
-  if (adopted == nullptr) co_return Status();
+  if (manifests_.empty()) {
+    if (has_segments_) note_damage(fmt::format("{} has segments, but no manifest", relative));
+    co_return Status();
+  }
+  const FoundManifest& adopted = *STROM_CO_TRY(co_await choose_manifest());
+  const model::RemoteLogManifest& manifest = adopted.manifest;
   // A leader continues at the node's end, which must not fall back when all segments have expired.
-  const Offset end = adopted->manifest.copied_end;
-  found_.log = model::RemoteLogNode{adopted->path, end};
-  log_start_ = end > Offset(0) ? adopted->manifest.contiguous_start(end) : Offset(0);
+  const Offset end = manifest.segments.empty() ? manifest.copied_end : manifest.end();
+  found_.log = model::RemoteLogNode{adopted.path, end};
+  log_start_ = end > Offset(0) ? manifest.contiguous_start(end) : Offset(0);
   co_return Status();
 }
 

@@ -73,6 +73,19 @@ Task<Result<fs::Content>> DeferredDeletions::upload(async::EventLoop& loop, fs::
   return files_->upload(loop, std::move(copy), deadline);
 }
 
+Task<Result<std::vector<fs::FileEntry>>> DeferredDeletions::list(async::EventLoop& loop,
+                                                                 std::string directory,
+                                                                 async::Deadline deadline) {
+  std::vector<fs::FileEntry> entries = STROM_CO_TRY(co_await files_->list(loop, directory, deadline));
+  {
+    const std::scoped_lock lock(mutex_);
+    std::erase_if(entries, [&](const fs::FileEntry& entry) {
+      return queue_.contains(async::join_path(directory, entry.name));
+    });
+  }
+  co_return entries;
+}
+
 Task<void> DeferredDeletions::run(metastore::Metastore& store, async::TaskScope& scope) {
   while (co_await async::sleep_for(scope.loop(), kReleasePause, &scope.stop_source()) ==
          async::WaitResult::kTimeout) {

@@ -36,6 +36,9 @@ class DeferredDeletions final : public fs::FileSystem {
                                    async::Deadline deadline) override;
   async::Task<Result<fs::Content>> upload(async::EventLoop& loop, fs::Copy copy,
                                           async::Deadline deadline) override;
+  // Leaves out what is queued, so that no repair adopts it.
+  async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
+                                                       async::Deadline deadline) override;
 
   const std::string& root() const override { return files_->root(); }
   Result<std::string> resolve_root(const std::string& uri) const override {
@@ -52,10 +55,6 @@ class DeferredDeletions final : public fs::FileSystem {
   async::Task<Result<Buffer>> read_range(async::EventLoop& loop, std::string path, uint64_t offset,
                                          uint64_t length, async::Deadline deadline) override {
     return files_->read_range(loop, std::move(path), offset, length, deadline);
-  }
-  async::Task<Result<std::vector<fs::FileEntry>>> list(async::EventLoop& loop, std::string directory,
-                                                       async::Deadline deadline) override {
-    return files_->list(loop, std::move(directory), deadline);
   }
   async::Task<Result<uint64_t>> free_bytes(async::EventLoop& loop, std::string directory) override {
     return files_->free_bytes(loop, std::move(directory));

@@ -61,6 +61,16 @@ model::BucketAssignments add_buckets(const coordinator::Buckets& buckets, model:
   return assignments;
 }
 
+// Whether the file has a later state of a bucket than `own`.
+bool has_later_bucket(const Nodes& file, const Nodes& own) {
+  return std::ranges::any_of(own, [&](const auto& node) {
+    if (!node.first.ends_with("/leader_isr")) return false;
+    const auto known = model::LeaderAndIsr::parse_json(node.second);
+    const auto described = model::LeaderAndIsr::parse_json(data_of(file, node.first));
+    return known.ok() && described.ok() && described->bucket_epoch > known->bucket_epoch;
+  });
+}
+
 }  // namespace
 
 Descriptors::Descriptors(async::EventLoop& loop, coordinator::Coordinator& coordinator, fs::FileSystem& files)
@@ -193,7 +203,6 @@ Task<Status> Descriptors::compare_with_files(std::optional<Nodes> index) {
       co_return outdated("later table or partition IDs");
   }
   stored_.clear();
-  std::vector<Subject> tables;
   const std::string directory = async::join_path(files_.root(), kDescriptorDir);
   for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files_.list(scope_.loop(), directory, deadline))) {
     const auto subject = Subject::parse_file_name(entry.name);
@@ -201,10 +210,9 @@ Task<Status> Descriptors::compare_with_files(std::optional<Nodes> index) {
     if (subject->id >= (subject->is_partition ? state.next_partition_id : state.next_table_id))
       co_return outdated("the descriptor " + entry.name);
     stored_.insert(*subject);
-    if (!subject->is_partition) tables.push_back(*subject);
   }
-  STROM_CO_TRY(co_await for_each_subject(scope_.loop(), std::move(tables),
-                                         [this](Subject table) { return check_not_newer(table); }));
+  STROM_CO_TRY(co_await for_each_subject(scope_.loop(), std::vector(stored_.begin(), stored_.end()),
+                                         [this](Subject one) { return check_not_newer(one); }));
   // The last coordinator may have stopped before it wrote a change. Only its ISRs change in a partition.
   for (const Subject& subject : live_subjects()) {
     if (!stored_.contains(subject)) {
@@ -217,17 +225,26 @@ Task<Status> Descriptors::compare_with_files(std::optional<Nodes> index) {
   co_return Status();
 }
 
-Task<Status> Descriptors::check_not_newer(Subject table) {
-  const auto file = co_await read_archive(files_, scope_.loop(), path_of(table.file_name()),
+Task<Status> Descriptors::check_not_newer(Subject subject) {
+  const auto file = co_await read_archive(files_, scope_.loop(), path_of(subject.file_name()),
                                           scope_.deadline_after(kDescriptorTimeout));
   if (!file.ok() && file.code() != ErrorCode::kCorruptRecord) co_return file.error();
-  const coordinator::TableState* own = coordinator_.state().find_table(model::TableId(table.id));
-  if (!file.ok() || !*file || own == nullptr) co_return Status();
+  if (!file.ok() || !*file) co_return Status();
+  if (subject.is_partition) {
+    const bool is_later = has_later_bucket(**file, describe_partition(model::PartitionId(subject.id)));
+    co_return is_later ? outdated("later leaders in " + subject.file_name()) : Status();
+  }
+  const coordinator::TableState* own = coordinator_.state().find_table(model::TableId(subject.id));
+  if (own == nullptr) co_return Status();
   const auto described = model::TableRegistration::parse_json(data_of(**file, node_paths::table(own->path)));
   if (!described.ok() || described->created != own->registration.created) co_return Status();
   if (described->modified > own->registration.modified ||
       newest_schema(**file, own->path) > own->schema_id.value)
     co_return outdated(fmt::format("a later version of table {}", own->path));
+  Nodes buckets;
+  (void)add_buckets(own->buckets, own->id(), std::nullopt, buckets);
+  if (has_later_bucket(**file, buckets))
+    co_return outdated(fmt::format("later leaders of table {}", own->path));
   const auto committed = own->lake ? own->lake->commit_time : std::nullopt;
   if (committed && lake_commit_time(**file, own->id()) > *committed)
     co_return outdated(fmt::format("a later lake snapshot of table {}", own->path));

@@ -37,7 +37,7 @@ class Descriptors {
   async::Task<void> run();
   async::Task<Status> write_changes();
   async::Task<Status> compare_with_files(std::optional<Nodes> index);
-  async::Task<Status> check_not_newer(Subject table);
+  async::Task<Status> check_not_newer(Subject subject);
   async::Task<Status> write_index();
   async::Task<Status> write_descriptor(Subject subject);
   async::Task<Result<Nodes>> describe_table(model::TableId id);

@@ -8,6 +8,7 @@
 #include "base/contains.h"
 #include "base/data_dirs.h"
 #include "base/remote_dirs.h"
+#include "coordinator/lake/config.h"
 #include "fs/uri.h"
 #include "model/cluster_marker.h"
 #include "model/json.h"
@@ -87,7 +88,14 @@ Result<std::string> backup_root(const Options& options, const fs::FileSystem& fi
   }
   if (options.get(option::kRemoteLogTaskInterval).count() == 0)
     return make_error(kCode, "strom.backup.dir needs uploads; set remote.log.task-interval-duration above 0");
-  for (const std::string& remote : STROM_TRY(remote_roots(options, files))) {
+  std::vector<std::string> readable = STROM_TRY(remote_roots(options, files));
+  const coordinator::LakeConfig lake(options, files.root(), true);
+  for (const model::LakeFormat format : {model::LakeFormat::kPaimon, model::LakeFormat::kIceberg}) {
+    const std::string warehouse = lake.location(format);
+    if (const auto found = files.resolve_root(warehouse); found.ok() && !warehouse.empty())
+      readable.push_back(*found);
+  }
+  for (const std::string& remote : readable) {
     if (!is_within(*root, remote)) continue;
     return make_error(kCode,
                       "strom.backup.dir {} is inside the remote directory {}, which clients can read; "

@@ -1,9 +1,11 @@
 #include "server/backup/restore.h"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/ranges.h>
 
+#include "base/contains.h"
 #include "metastore/tree.h"
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
@@ -52,6 +54,7 @@ class Planner {
   Task<Status> identify_cluster();
   Task<Result<Nodes>> read_checkpoint();
   Task<Status> choose_base();
+  Task<Status> add_recorded_roots();
   Task<Status> check_directories(std::string parent);
   Status note_id(Subject subject, const std::string& directory);
   Task<Status> drop_incomplete(model::NumbersKind kind, std::string_view root);
@@ -60,7 +63,7 @@ class Planner {
 
   fs::FileSystem& files_;
   async::EventLoop& loop_;
-  const RestoreRequest request_;
+  RestoreRequest request_;
   const Nodes& existing_;
   bool has_base_ = false;
   Findings findings_;
@@ -136,6 +139,33 @@ Task<Status> Planner::choose_base() {
     plan_.nodes.merge(subtree(checkpoint, std::string(kRecoveryPointsNode)));
   }
   plan_.nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{plan_.cluster}.to_json();
+  co_return Status();
+}
+
+// remote.data.dirs can change at run time, and files stay in a directory that was removed from it.
+Task<Status> Planner::add_recorded_roots() {
+  std::set<std::optional<std::string>> recorded;
+  for (const auto& [path, table] : STROM_CO_TRY(tables_in(plan_.nodes))) {
+    recorded.insert(table.remote_data_dir);
+    for (const auto& [name, partition] : STROM_CO_TRY(partitions_in(plan_.nodes, path)))
+      recorded.insert(partition.remote_data_dir);
+  }
+  for (const std::optional<std::string>& given : recorded) {
+    if (!given) continue;
+    const auto root = files_.resolve_root(*given);
+    if (root.ok() && contains(request_.remote_roots, *root)) continue;
+    if (!root.ok() || STROM_CO_TRY(co_await read_marker(files_, loop_, *root)) != plan_.cluster) {
+      findings_.warnings.push_back(
+          fmt::format("tables were created in {}, which is not available; unless it was moved to one of the "
+                      "configured directories, their rows there are not restored",
+                      *given));
+      continue;
+    }
+    // A directory with descriptors is the original of the remote.data.dir that is being restored.
+    if (!STROM_CO_TRY(
+            co_await files_.read(loop_, fmt::format("{}/{}/{}", *root, kDescriptorDir, kIndexFile))))
+      request_.remote_roots.push_back(*root);
+  }
   co_return Status();
 }
 
@@ -224,7 +254,7 @@ Task<Result<RestorePlan>> Planner::run() {
   STROM_CO_TRY(co_await identify_cluster());
   STROM_CO_TRY(co_await choose_base());
   Nodes& nodes = plan_.nodes;
-  const std::string& root = request_.remote_roots.front();
+  const std::string root = request_.remote_roots.front();
   const bool described = STROM_CO_TRY(co_await merge_descriptors(files_, loop_, root, nodes, findings_));
   if (!has_base_ && !described && findings_.damage.empty()) {
     co_return make_error(ErrorCode::kInvalidConfig,
@@ -240,6 +270,7 @@ Task<Result<RestorePlan>> Planner::run() {
   if (epoch > INT32_MAX - 2 * kEpochMargin)
     co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);
   nodes[std::string(node_paths::kCoordinatorEpoch)] = fmt::to_string(epoch + kEpochMargin);
+  STROM_CO_TRY(co_await add_recorded_roots());
   for (const std::string& remote : request_.remote_roots) {
     for (const std::string_view kind : {"log", "kv", "lake"})
       STROM_CO_TRY(co_await check_directories(async::join_path(remote, kind)));

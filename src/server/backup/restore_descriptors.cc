@@ -5,6 +5,7 @@
 
 #include "async/join.h"
 #include "base/contains.h"
+#include "coordinator/restore_election.h"
 #include "model/assignment.h"
 #include "model/node_paths.h"
 #include "server/access/secret_properties.h"
@@ -174,6 +175,12 @@ Status Merge::add_buckets(Subject subject, model::TableId table, const Nodes& fi
     const auto known = model::LeaderAndIsr::parse_json(data_of(nodes_, node));
     if (!known.ok() || known->bucket_epoch <= described.bucket_epoch) {
       nodes_[node] = data_of(file, node);
+      confirmed_isrs_.insert(node);
+      continue;
+    }
+    // No leader has been elected since an earlier restore, whose choice of candidates therefore holds.
+    if (coordinator::awaits_restore_election(*known)) {
+      replicas = base[id];
       confirmed_isrs_.insert(node);
       continue;
     }

@@ -73,10 +73,11 @@ Task<Status> import_nodes(metastore::Metastore& store, const Nodes& existing, co
   for (Operation& write : writes) {
     bytes += write.path.size() + write.data.size();
     part.push_back(std::move(write));
-    if (part.size() < kImportNodes && bytes < kImportBytes && &write != &writes.back()) continue;
+    if (part.size() < kImportNodes && bytes < kImportBytes) continue;
     STROM_CO_TRY(co_await commit_import(store, std::exchange(part, {})));
     bytes = 0;
   }
+  if (!part.empty()) STROM_CO_TRY(co_await commit_import(store, std::move(part)));
   co_return co_await commit_import(store, std::move(last));
 }
 

@@ -26,8 +26,9 @@ namespace {
 
 constexpr size_t kConcurrentBucketSearches = 16;
 constexpr int64_t kSnapshotIdMargin = 1000;
-// Of auto-increment IDs, besides two for each bucket.
-constexpr int64_t kSpareSegments = 16;
+// The auto-increment IDs that may have been reserved since the counter was last copied.
+constexpr int64_t kIntIdMargin = 10'000'000;
+constexpr int64_t kBigintIdMargin = 10'000'000'000;
 
 // See coordinator::awaits_restore_election().
 LeaderAndIsr restored_state(const LeaderAndIsr& old, const std::vector<ServerId>& replicas, int32_t epoch) {
@@ -107,10 +108,10 @@ Task<Result<model::LakeOffsets>> TableRestore::restore_lake_node(const model::Ta
   auto node = model::LakeTableNode::parse_json(text);
   if (node.ok() && disown_unfinished_round(*node)) {
     nodes_[path] = node->to_json();
-    findings_.warnings.push_back(
-        fmt::format("a tiering round of table {0} was interrupted; if health reports lake_unverified after the "
-                    "start, run `strom lake repair {0}`",
-                    table.path));
+    findings_.warnings.push_back(fmt::format(
+        "a tiering round of table {0} was interrupted; if health reports lake_unverified after the "
+        "start, run `strom lake repair {0}`",
+        table.path));
   }
   if (!node.ok() || node->latest() == nullptr) co_return model::LakeOffsets();
   const std::string& uri = node->latest()->tiered_file;
@@ -173,15 +174,18 @@ Status TableRestore::add_buckets(const model::TableInfo& table, const model::Phy
   return {};
 }
 
-// Descriptors follow the counter within a second. IDs are reserved in whole segments.
+// The margin never takes more than an eighth of the IDs that are left.
 Status TableRestore::raise_auto_increment(const model::TableInfo& table, int64_t buckets) {
   for (const std::string& name : table.schema.auto_increment_columns()) {
-    const int32_t column = table.schema.columns()[*table.schema.index_of(name)].id;
-    const std::string counter = node_paths::auto_increment_counter(table.path, column);
+    const model::Column& column = table.schema.columns()[*table.schema.index_of(name)];
+    const std::string counter = node_paths::auto_increment_counter(table.path, column.id);
     const int64_t reserved = STROM_TRY(counter_of(nodes_, counter));
-    const int64_t segment = table.options.auto_increment_cache_size;
-    const int64_t segments = std::min(2 * buckets + kSpareSegments, (INT64_MAX - reserved) / 2 / segment);
-    set_counter(nodes_, counter, reserved + segments * segment);
+    const bool is_int = column.type.root == model::TypeRoot::kInteger;
+    const int64_t most = std::max<int64_t>((is_int ? INT32_MAX : INT64_MAX) - reserved, 0) / 8;
+    // Each bucket reserves a whole range at a time.
+    const int64_t range = std::min(table.options.auto_increment_cache_size, most / (2 * buckets + 1));
+    const int64_t margin = (is_int ? kIntIdMargin : kBigintIdMargin) + 2 * buckets * range;
+    set_counter(nodes_, counter, reserved + std::min(margin, most));
   }
   return {};
 }

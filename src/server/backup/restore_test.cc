@@ -16,6 +16,7 @@ using model::ServerId;
 
 std::vector<ServerId> some_servers(std::mt19937& random) {
   std::vector<ServerId> servers;
+  servers.reserve(6);
   for (int32_t id = 0; id < 6; ++id) servers.emplace_back(id);
   std::ranges::shuffle(servers, random);
   servers.resize(1 + random() % 4);
