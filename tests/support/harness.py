@@ -56,12 +56,12 @@ def error_of(call):
     raise AssertionError("no error")
 
 
-def poll(condition, complaint, limit_s=20):
+def poll(condition, complaint, limit_s=20, pause_s=0.01):
     """Waits for what the server does by itself."""
     end = time.monotonic() + limit_s
     while not condition():
         assert time.monotonic() < end, f"{complaint} after {limit_s} s"
-        time.sleep(0.01)
+        time.sleep(pause_s)
 
 
 def find(directory, pattern):

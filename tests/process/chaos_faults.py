@@ -1,0 +1,122 @@
+"""The faults and operations of the chaos test. Each is undone before it returns; processes are restarted by the caller."""
+
+import contextlib
+import signal
+
+
+@contextlib.contextmanager
+def paused(process):
+    process.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        process.send_signal(signal.SIGCONT)
+
+
+def kill_tablet_server(run):
+    run.random.choice(run.cluster.tablets).kill()
+    run.await_writes()
+
+
+def stop_tablet_server(run):
+    run.random.choice(run.cluster.tablets).stop()
+    run.await_writes()
+
+
+def kill_two_processes(run):
+    for role in run.random.sample(run.cluster.roles, 2):
+        role.kill()
+
+
+def kill_coordinator(run):
+    run.cluster.coordinator.kill()
+
+
+def kill_worker(run):
+    run.cluster.worker.kill()
+    run.await_writes()
+
+
+def pause_tablet_server(run):
+    with paused(run.random.choice(run.cluster.tablets).process):
+        run.cluster.await_issue("server_missing")
+        run.await_writes()
+
+
+def pause_object_store(run):
+    with paused(run.cluster.minio.process):
+        run.await_writes()
+        run.await_writes()
+
+
+def pause_zookeeper(run):
+    with paused(run.zookeeper.process):
+        run.cluster.await_issue("no_coordinator", "no_response")
+
+
+def wipe_disk(run):
+    tablet = run.random.choice(run.cluster.tablets)
+    tablet.kill()
+    run.cluster.wipe(tablet)
+    run.await_writes()
+
+
+def exchange_addresses(run):
+    """Connections that were made to the wrong server stay open when the names are corrected."""
+    names = run.random.sample(run.cluster.names, 2)
+    ports = [name.target for name in names]
+    for name, port in zip(names, reversed(ports), strict=True):
+        name.replace(port)
+    run.cluster.await_issue("peer_mismatch")
+    for name, port in zip(names, ports, strict=True):
+        name.target = port
+
+
+def change_tables(run):
+    admin, name = run.cluster.admin, f"extra{run.step}"
+    admin.strom("table", "alter", run.random.choice(run.writers).table, "--add-column", f"{name} STRING")
+    admin.fill(name, [{"k": run.step, "v": name}], "--primary-key", "k")
+    if len(run.extra_tables) > 1:
+        admin.strom("table", "drop", run.extra_tables.pop(0))
+    run.extra_tables.append(name)
+
+
+def rebalance(run):
+    """Moves replicas too, by lowering and raising the replication factor of a table."""
+    admin, table = run.cluster.admin, run.random.choice(run.writers).table
+    for factor in (2, 3):
+        run.cluster.retry("table", "alter", table, "--set", f"table.replication.factor={factor}")
+        admin.strom("cluster", "rebalance", "status", "--follow")
+        run.await_writes()
+    admin.strom("cluster", "rebalance", "--follow")
+
+
+def lose_metadata(run):
+    """The writers go on, and the disks survive."""
+    run.cluster.kill_all()
+    run.cluster.restore_into_empty_store()
+
+
+def lose_metadata_while_degraded(run):
+    """The operator also repeats the restore."""
+    kill_tablet_server(run)
+    run.cluster.kill_all()
+    run.cluster.restore_into_empty_store(times=2)
+
+
+def lose_all_but_object_store(run):
+    with run.writers_paused():
+        run.cluster.admin.strom("backup", "now")
+        restore_without_disks(run.cluster)
+
+
+def restore_without_disks(cluster):
+    cluster.kill_all()
+    for tablet in cluster.tablets:
+        cluster.wipe(tablet)
+    cluster.restore_into_empty_store()
+
+
+ALL = [kill_tablet_server, stop_tablet_server, kill_two_processes, kill_coordinator, kill_worker, pause_tablet_server,
+       pause_object_store, pause_zookeeper, wipe_disk, exchange_addresses, change_tables, rebalance, lose_metadata,
+       lose_metadata_while_degraded, lose_all_but_object_store]

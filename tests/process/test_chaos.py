@@ -1,0 +1,133 @@
+"""A whole system under seeded faults keeps every acknowledged row, and returns to green without an operator.
+
+STROM_SEED selects other faults. The seed fixes their order and victims, but not how they interleave with the writes.
+"""
+
+import contextlib
+import os
+import random
+import re
+
+import pytest
+
+import chaos_faults as faults
+import chaos_readers as readers
+from chaos_cluster import ChaosCluster
+from chaos_load import Appender, Upserter
+from harness import poll
+from lake import FORMATS
+from roles import ZooKeeper
+from secured import password
+
+SEED = int(os.environ.get("STROM_SEED", "1"))
+
+
+class Run(contextlib.ExitStack):
+    def __init__(self, directory, minio, seed):
+        super().__init__()
+        self.directory, self.minio, self.seed = directory, minio, seed
+        self.random, self.step, self.extra_tables = random.Random(seed), 0, []
+
+    def start(self, backup_lag):
+        """The writers log in as a user whom only the metadata knows."""
+        print(f"STROM_SEED={self.seed}")
+        lake_format = FORMATS[self.seed % len(FORMATS)]
+        self.lake_reader = self.enter_context(readers.open_lake_reader(lake_format))
+        (self.directory / "zookeeper").mkdir()
+        self.zookeeper = self.enter_context(ZooKeeper(self.directory / "zookeeper"))
+        options = {"strom.backup.max-lag": backup_lag}
+        self.cluster = self.enter_context(ChaosCluster(self.directory, self.zookeeper, self.minio, lake_format, options))
+        self.cluster.start_missing()
+        self.cluster.await_green()
+        admin, secret = self.cluster.admin, self.directory / "password"
+        secret.write_text(password("writer"))
+        admin.strom("user", "create", "writer", "--new-password-file", secret)
+        admin.grant("writer", "write,read", "--database", "fluss")
+        self.writers = [kind(self.cluster.user("writer"), self.seed) for kind in (Appender, Upserter)]
+        for writer in self.writers:
+            writer.create(admin)
+            writer.start()
+            self.callback(writer.close)
+        admin.strom("backup", "now")
+        self.await_writes()
+
+    def await_writes(self):
+        for writer in self.writers:
+            writer.await_progress()
+
+    @contextlib.contextmanager
+    def writers_paused(self):
+        with contextlib.ExitStack() as turns:
+            for writer in self.writers:
+                turns.enter_context(writer.turn)
+            yield
+
+    def inject(self, fault):
+        self.step += 1
+        print(f"step {self.step}: {fault.__name__}", flush=True)
+        fault(self)
+        self.cluster.start_missing()
+        self.await_writes()
+        self.cluster.await_green()
+
+    def verify(self):
+        cluster = self.cluster
+        with self.writers_paused():
+            for writer in self.writers:
+                scanned = readers.scan(cluster, writer)
+                writer.check(scanned)
+                assert readers.sql(cluster, writer) == scanned
+                if isinstance(writer, Upserter):
+                    assert readers.lookup(cluster, writer) == scanned
+                cluster.retry("lake", "sync", writer.table)
+                with faults.paused(cluster.worker.process):
+                    assert readers.lake(cluster, writer, self.lake_reader) == scanned
+        assert set(re.findall(r"extra\d+", cluster.admin.strom("table", "list"))) == set(self.extra_tables)
+        for table in self.extra_tables:
+            assert [row["v"] for row in cluster.admin.rows("scan", table)] == [table]
+        cluster.await_green()
+
+
+@pytest.mark.timeout(600)
+def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio):
+    with Run(tmp_path, minio, SEED) as run:
+        run.start(backup_lag="1h")
+        for fault in run.random.sample([faults.wipe_disk, faults.exchange_addresses, faults.change_tables], 3):
+            run.inject(fault)
+        run.inject(faults.lose_metadata_while_degraded)
+        run.verify()
+
+        for writer in run.writers:
+            writer.close()
+        plant_loss(run)
+        for writer in run.writers:
+            with pytest.raises(AssertionError, match="acknowledged rows are lost"):
+                writer.check(readers.scan(run.cluster, writer))
+
+
+def plant_loss(run):
+    """Loses the disks while neither remote storage nor the lake has the last rows."""
+    cluster = run.cluster
+    cluster.kill_all()
+    for role in cluster.roles:
+        role.with_options({"kv.snapshot.interval": "1h", "log.segment.file-size": "10mb"})
+    cluster.start(*cluster.roles)
+    cluster.retry("backup", "now")
+    for writer in run.writers:
+        wanted = writer.acknowledged + 3
+        poll(lambda writer=writer, wanted=wanted: writer.write_batch() or writer.acknowledged >= wanted, "writes fail", 120)
+    faults.restore_without_disks(cluster)
+    cluster.await_green()
+
+
+@pytest.mark.full
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize("seed", range(SEED, SEED + 4))
+def test_every_fault_loses_nothing(tmp_path, minio, seed):
+    with Run(tmp_path, minio, seed) as run:
+        run.start(backup_lag="3s")
+        for fault in run.random.sample(faults.ALL * 2, 2 * len(faults.ALL)):
+            run.inject(fault)
+            if run.random.random() < 0.25:
+                run.verify()
+        run.verify()
