@@ -7,7 +7,8 @@ import wire
 from server import ROOT, read_page
 
 KEYS = {"Cluster": 20003, "Server": 20004, "Table": 20005, "Bucket": 20006, "Replica": 20007}
-_SOURCE = re.sub(r"//.*", "", "".join((ROOT / f"src/rpc/proto/{name}.proto").read_text() for name in ("common", "backup", "status")))
+_FILES = ("common", "backup", "status")
+_SOURCE = re.sub(r"//.*", "", "".join((ROOT / f"src/rpc/proto/{name}.proto").read_text() for name in _FILES))
 MESSAGES = {
     name: re.findall(r"(required|optional|repeated) (\w+) (\w+) = (\d+)", body)
     for name, body in re.findall(r"message (\w+) \{(.*?)\}", _SOURCE, re.DOTALL)

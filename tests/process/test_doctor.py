@@ -157,7 +157,7 @@ def test_unreachable_advertised_address(make_server):
 def test_advertised_address_of_another_server(make_server):
     other = make_server({"tablet-server.id": "7"}).start()
     server = make_server({"advertised.listeners": f"FLUSS://localhost:{other.port}"}).start()
-    expect(findings(server, "advertised-address"), "^error .*: tablet server 7 responds at this address")
+    expect(findings(server, "advertised-address"), f"^error .* at localhost:{other.port}: it belongs to cluster")
 
 
 def test_single_replica_without_fsync(server):

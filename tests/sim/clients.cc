@@ -58,7 +58,12 @@ void Clients::finish() {
 void Clients::check_readers(SimClient& client) {
   for (const auto& reader : readers_) {
     for (const auto& bucket : reader->buckets()) {
-      const auto end = sim::run(world_, client.loop(), client.latest_offset(bucket));
+      auto end = sim::run(world_, client.loop(), client.latest_offset(bucket));
+      // Leadership may be returning to the preferred replica.
+      for (int retry = 0; retry < 10 && end.code() == ErrorCode::kNotLeaderOrFollower; ++retry) {
+        world_.run_for(500ms);
+        end = sim::run(world_, client.loop(), client.latest_offset(bucket));
+      }
       if (!end.ok())
         return history_.violated("bucket {} has no latest offset: {}", bucket, end.error().message);
       while (history_.ok() && reader->position(bucket) < *end) {
