@@ -2,8 +2,7 @@
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
-#include "client/call.h"
-#include "rpc/proto/backup.pb.h"
+#include "client/backup.h"
 #include "strom/backup/commands.h"
 
 namespace strom::app {
@@ -15,42 +14,36 @@ struct BackupArguments {
   Output output = Output::kTable;
 };
 
-template <rpc::ApiKey kKey>
-auto ask_about_backup(Session& session, const client::RequestOf<kKey>& request) {
-  return session.run([&](async::Deadline until) {
-    return client::ask_coordinator<kKey>(session.connection(), request, client::Repeat::kAlways, until);
-  });
-}
-
-void print_backup_status(const proto::PbBackupStatus& status, Output output) {
-  const auto time = [](bool known, int64_t ms) {
-    return known ? Json(time_text(model::Timestamp(ms))) : Json();
-  };
+void print_backup_status(const client::BackupStatus& status, Output output) {
+  const auto time = [](std::optional<model::Timestamp> at) { return at ? Json(time_text(*at)) : Json(); };
   Report report(output, stdout);
-  report.fact("state", !status.has_directory() ? "disabled" : status.has_error() ? "failing" : "ok");
-  report.fact("directory", status.has_directory() ? Json(status.directory()) : Json());
-  report.fact("recovery_point", time(status.has_recovery_point_ms(), status.recovery_point_ms()));
-  report.fact("last_checkpoint", time(status.has_checkpoint_ms(), status.checkpoint_ms()));
-  if (status.has_error()) report.fact("error", status.error());
+  report.fact("state", !status.directory ? "disabled" : status.error ? "failing" : "ok");
+  report.fact("directory", status.directory ? Json(*status.directory) : Json());
+  report.fact("recovery_point", time(status.recovery_point));
+  report.fact("last_checkpoint", time(status.last_checkpoint));
+  if (status.error) report.fact("error", *status.error);
   report.finish();
 }
 
 Status back_up_now(const BackupArguments& arguments, Session& session) {
-  proto::BackupNowRequest request;
+  std::optional<client::BackupRound> running;
+  const auto ask = [&](async::Deadline until) {
+    return client::back_up(session.connection(), running, until);
+  };
   while (true) {
-    const auto response = STROM_TRY(ask_about_backup<rpc::ApiKey::kBackupNow>(session, request));
-    if (response.has_status()) {
-      print_backup_status(response.status(), arguments.output);
+    const client::BackupRound round = STROM_TRY(session.run(ask));
+    if (round.outcome) {
+      print_backup_status(*round.outcome, arguments.output);
       return {};
     }
-    request.set_coordinator_epoch(response.coordinator_epoch());
-    request.set_round(response.round());
+    running = round;
   }
 }
 
 Status show_backup_status(const BackupArguments& arguments, Session& session) {
-  const auto response = STROM_TRY(ask_about_backup<rpc::ApiKey::kBackupStatus>(session, {}));
-  print_backup_status(response.status(), arguments.output);
+  const auto ask = [&](async::Deadline until) { return client::backup_status(session.connection(), until); };
+  const client::BackupStatus status = STROM_TRY(session.run(ask));
+  print_backup_status(status, arguments.output);
   return {};
 }
 
