@@ -11,9 +11,9 @@ from cluster import SAFE
 from harness import poll
 from http_api import Api
 from lost_logs import KEYED, SMALL_SEGMENTS, create, fill, keys, log_of, refusal, replace, segments, wait_for_health
-from server import BINARY
+from server import BINARY, free_port
 from status_api import status
-from tcp_relay import TcpRelay
+from switch import Switch
 
 REPLICATED = ("--set", "table.replication.factor=3")
 QUICK_STOP = {"tablet-server.controlled-shutdown.max-retries": "1"}
@@ -105,15 +105,16 @@ def test_an_auto_partitioned_table_needs_a_key_that_holds_the_time(server):
 def test_readiness_tells_a_dropped_server_from_an_outage(make_cluster, name):
     cluster = make_cluster({**WITH_HTTP, **QUICK_STOP, "zookeeper.client.session-timeout": "4s"}, servers=2)
     create(cluster, "t", "--set", "table.replication.factor=2")
-    with TcpRelay(cluster.port + cluster.servers + 1) as zookeeper:
+    zookeeper_port = cluster.port + cluster.servers + 1
+    with Switch(zookeeper_port) as zookeeper:
         cluster.end(name)
         cluster.commands[name] += ["-D", f"zookeeper.address=127.0.0.1:{zookeeper.port}"]
         revive_with_http(cluster, name)
         wait_for_readiness(cluster, name, 200)
-        zookeeper.cut()
+        zookeeper.replace(free_port())
         wait_for_readiness(cluster, name, 503)
         wait_for_readiness(cluster, "tablet-0", 200)
-        zookeeper.mend()
+        zookeeper.replace(zookeeper_port)
         wait_for_readiness(cluster, name, 200)
         wait_for_health(cluster, "green")
 
