@@ -9,6 +9,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <pthread.h>
 
+#include "async/frame_pool.h"
 #include "async/signal_stack.h"
 #include "async/timer_queue.h"
 
@@ -48,6 +49,7 @@ AsioLoop::AsioLoop(const Clock& clock, const std::string& name) : state_(std::ma
   state_->thread = std::thread([state = state_.get(), name] {
     pthread_setname_np(pthread_self(), name.substr(0, 15).c_str());
     const SignalStack signal_stack;
+    FramePool frames;
     state->thread_id = std::this_thread::get_id();
     state->io.run();
   });

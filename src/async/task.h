@@ -12,6 +12,7 @@
 #include <optional>
 #include <utility>
 
+#include "async/frame_pool.h"
 #include "base/check.h"
 
 namespace strom::async {
@@ -21,7 +22,12 @@ class Task;
 
 namespace internal {
 
-struct PromiseBase {
+struct PooledFrame {
+  static void* operator new(size_t size) { return FramePool::allocate(size); }
+  static void operator delete(void* frame, size_t size) noexcept { FramePool::free(frame, size); }
+};
+
+struct PromiseBase : PooledFrame {
   std::coroutine_handle<> continuation = std::noop_coroutine();
 
   struct FinalAwaiter {
@@ -113,7 +119,7 @@ namespace internal {
 // The outermost frame of a chain of tasks: starts at once and frees itself at its end. Only TaskScope,
 // join.h and run_blocking.h use it, and all wait for it.
 struct Root {
-  struct promise_type {
+  struct promise_type : PooledFrame {
     Root get_return_object() const noexcept { return {}; }
     std::suspend_never initial_suspend() const noexcept { return {}; }
     std::suspend_never final_suspend() const noexcept { return {}; }
