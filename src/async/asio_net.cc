@@ -1,5 +1,6 @@
 #include "async/asio_net.h"
 
+#include <csignal>
 #include <set>
 
 #include <boost/asio/bind_cancellation_slot.hpp>
@@ -9,13 +10,16 @@
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
 #include "async/alarm.h"
 #include "async/asio_loop.h"
+#include "async/disk.h"
 #include "async/refusal.h"
 #include "async/wait_list.h"
+#include "async/watched_socket.h"
 
 namespace strom::async {
 namespace {
@@ -79,53 +83,102 @@ class AsioConnection final : public Connection {
     auto start = [this](auto handler) { socket_.async_wait(tcp::socket::wait_write, std::move(handler)); };
     return OperationAwaiter<decltype(start)>(writing_, deadline, std::move(start));
   }
-  // Receives when something comes. Waiting for that first would tell the system each time what is waited for.
-  auto received(MutableBytes into, size_t& count, Deadline deadline) {
-    auto start = [this, into, &count](auto handler) {
-      auto slot = boost::asio::get_associated_cancellation_slot(handler);
-      socket_.async_receive(
-          boost::asio::buffer(into.data(), into.size()),
-          boost::asio::bind_cancellation_slot(
-              slot, [&count, inner = std::move(handler)](const auto& error, size_t bytes) mutable {
-                count = bytes;
-                inner.get()(error);
-              }));
-    };
-    return OperationAwaiter<decltype(start)>(reading_, deadline, std::move(start));
-  }
 
  public:
   AsioConnection(EventLoop& loop, tcp::socket socket, std::string peer)
-      : socket_(std::move(socket)), peer_(std::move(peer)), reading_(loop), writing_(loop) {
+      : socket_(loop, std::move(socket)), peer_(std::move(peer)), writing_(loop) {
     boost::system::error_code ignored;
     socket_.native_non_blocking(true, ignored);
     socket_.set_option(tcp::no_delay(true), ignored);
   }
 
   Task<Result<size_t>> read(MutableBytes into, Deadline deadline) override {
-    if (!socket_.is_open()) co_return network_error("read from", peer_, "the connection is closed");
-    while (!drained_) {
-      const ssize_t count = ::recv(socket_.native_handle(), into.data(), into.size(), 0);
-      drained_ = count < 0 || is_all_there_was(static_cast<size_t>(count), into);
-      if (count >= 0) co_return static_cast<size_t>(count);
-      if (errno != EINTR && errno != EAGAIN && errno != EWOULDBLOCK)
-        co_return network_error("read from", peer_, std::strerror(errno));
+    WaitResult waited = WaitResult::kReady;
+    while (socket_.is_open()) {
+      // At the deadline, data may have arrived whose event the loop has not seen yet.
+      if (socket_.may_be_readable() || waited == WaitResult::kTimeout) {
+        const ssize_t count = socket_.receive_now(into);
+        if (count >= 0) co_return static_cast<size_t>(count);
+        if (errno == EINTR) continue;
+        if (errno != EAGAIN) co_return network_error("read from", peer_, std::strerror(errno));
+      }
+      if (waited == WaitResult::kTimeout)
+        co_return network_error("read from", peer_, std::strerror(ETIMEDOUT));
+      waited = co_await socket_.readable(deadline);
+      if (waited == WaitResult::kStopped)
+        co_return network_error("read from", peer_, std::strerror(ECANCELED));
     }
-    size_t count = 0;
-    const auto error = co_await received(into, count, deadline);
-    if (count > 0 || error == boost::asio::error::eof) {
-      drained_ = is_all_there_was(count, into);
-      co_return count;
-    }
-    co_return network_error("read from", peer_, error.message());
+    co_return network_error("read from", peer_, "the connection is closed");
   }
 
   Task<Status> write(std::vector<Slice> parts, Deadline deadline) override {
+    return write_all(std::move(parts), deadline, 0);
+  }
+
+  Task<Status> write_prefix(std::vector<Slice> parts, Deadline deadline) override {
+    return write_all(std::move(parts), deadline, MSG_MORE);
+  }
+
+  Task<Result<size_t>> send_file(const File& file, uint64_t offset, size_t size, Deadline deadline) override {
+    if (!socket_.is_open()) co_return network_error("write to", peer_, "the connection is closed");
+    if (!std::exchange(sigpipe_blocked_, true)) block_sigpipe();
+    auto position = static_cast<off_t>(offset);
+    const ssize_t count = ::sendfile(socket_.native_handle(), file.descriptor(), &position, size);
+    if (count > 0) co_return static_cast<size_t>(count);
+    if (count == 0) co_return file_ends_early(offset);
+    if (errno == EINTR) co_return size_t{0};
+    if (errno == EPIPE || errno == ECONNRESET)
+      co_return network_error("write to", peer_, std::strerror(errno));
+    if (errno != EAGAIN) {
+      // The file system or a sandbox may refuse the call. Any other error recurs here, with its origin.
+      zero_copy_ = false;
+      co_return co_await Connection::send_file(file, offset, size, deadline);
+    }
+    if (auto error = co_await writable(deadline)) co_return network_error("write to", peer_, error.message());
+    co_return size_t{0};
+  }
+
+  bool is_zero_copy() const override { return zero_copy_; }
+
+  void close() override {
+    boost::system::error_code ignored;
+    socket_.shutdown(tcp::socket::shutdown_both, ignored);
+    socket_.close(ignored);
+    socket_.interrupt();
+    writing_.stop();
+  }
+
+  std::unique_ptr<Connection> move_to(EventLoop& target) override {
+    boost::system::error_code error;
+    const auto protocol = socket_.local_endpoint(error).protocol();
+    tcp::socket moved(context_of(target));
+    if (!error) {
+      const int handle = socket_.release(error);
+      moved.assign(protocol, handle, error);
+      if (error) ::close(handle);  // the first read says that it is
+    }
+    socket_.interrupt();
+    writing_.stop();
+    return std::make_unique<AsioConnection>(target, std::move(moved), peer_);
+  }
+
+  std::string peer() const override { return peer_; }
+
+ private:
+  // sendfile(2) has no MSG_NOSIGNAL. The signal goes to the calling thread, where it then stays pending.
+  static void block_sigpipe() {
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  }
+
+  Task<Status> write_all(std::vector<Slice> parts, Deadline deadline, int flags) {
     size_t first = 0;   // the part to go on with
     size_t offset = 0;  // and where in it
     while (first < parts.size()) {
       if (!socket_.is_open()) co_return network_error("write to", peer_, "the connection is closed");
-      ssize_t count = send_some(parts, first, offset);
+      ssize_t count = send_some(parts, first, offset, flags);
       if (count >= 0) {
         advance(parts, first, offset, static_cast<size_t>(count));
         continue;
@@ -139,38 +192,7 @@ class AsioConnection final : public Connection {
     co_return Status();
   }
 
-  void close() override {
-    boost::system::error_code ignored;
-    socket_.shutdown(tcp::socket::shutdown_both, ignored);
-    socket_.close(ignored);
-    reading_.stop();
-    writing_.stop();
-  }
-
-  std::unique_ptr<Connection> move_to(EventLoop& target) override {
-    boost::system::error_code error;
-    const auto protocol = socket_.local_endpoint(error).protocol();
-    tcp::socket moved(context_of(target));
-    if (!error) {
-      const int handle = socket_.release(error);
-      moved.assign(protocol, handle, error);
-      if (error) ::close(handle);  // the first read says that it is
-    }
-    reading_.stop();
-    writing_.stop();
-    return std::make_unique<AsioConnection>(target, std::move(moved), peer_);
-  }
-
-  std::string peer() const override { return peer_; }
-
- private:
-  // Of what is sent in large pieces, more comes while the first is taken.
-  static bool is_all_there_was(size_t count, MutableBytes room) {
-    constexpr size_t kLargePiece = 16 << 10;
-    return count < room.size() && count < kLargePiece;
-  }
-
-  ssize_t send_some(const std::vector<Slice>& parts, size_t first, size_t offset) {
+  ssize_t send_some(const std::vector<Slice>& parts, size_t first, size_t offset, int flags) {
     constexpr size_t kMaxParts = 64;
     iovec vectors[kMaxParts];
     size_t used = 0;
@@ -181,7 +203,7 @@ class AsioConnection final : public Connection {
     msghdr message{};
     message.msg_iov = vectors;
     message.msg_iovlen = used;
-    return ::sendmsg(socket_.native_handle(), &message, MSG_NOSIGNAL);
+    return ::sendmsg(socket_.native_handle(), &message, MSG_NOSIGNAL | flags);
   }
 
   static void advance(const std::vector<Slice>& parts, size_t& first, size_t& offset, size_t count) {
@@ -193,11 +215,11 @@ class AsioConnection final : public Connection {
     offset += count;
   }
 
-  tcp::socket socket_;
+  WatchedSocket socket_;
   std::string peer_;
-  Alarm reading_;
   Alarm writing_;
-  bool drained_ = false;  // the next read will have to wait
+  bool zero_copy_ = true;
+  bool sigpipe_blocked_ = false;
 };
 
 std::string name_of(const tcp::endpoint& endpoint) {

@@ -4,8 +4,7 @@
 
 namespace strom::async {
 
-Reservation::~Reservation() {
-  if (account_ == nullptr || amount_ == 0) return;
+void Reservation::give_back() {
   EventLoop& loop = account_->budget_->loop_;
   if (loop.is_current()) {
     account_->release(amount_, /*needed=*/true);

@@ -46,7 +46,9 @@ class Reservation {
     std::swap(amount_, other.amount_);
     return *this;
   }
-  ~Reservation();
+  ~Reservation() {
+    if (amount_ != 0) give_back();
+  }
   size_t amount() const { return amount_; }
   // Takes over what another reservation of the same account holds.
   void add(Reservation other);
@@ -57,6 +59,8 @@ class Reservation {
   friend class Account;
   Reservation(std::shared_ptr<Account> account, size_t amount)
       : account_(std::move(account)), amount_(amount) {}
+  void give_back();
+
   std::shared_ptr<Account> account_;
   size_t amount_ = 0;
 };

@@ -26,6 +26,10 @@ class File {
   virtual Result<size_t> read(uint64_t offset, MutableBytes into) const = 0;
   // The same when all of it can be had without waiting for the disk; nothing when it can't.
   virtual std::optional<Result<size_t>> read_cached(uint64_t offset, MutableBytes into) const = 0;
+  // True if all of these bytes are in the page cache. Never waits for the disk.
+  virtual bool is_resident(uint64_t /*offset*/, size_t /*size*/) const { return false; }
+  // The operating system's file descriptor, or -1 if there is none.
+  virtual int descriptor() const { return -1; }
   // Writes all of `parts`, one after the other, at `offset`.
   virtual Status write(uint64_t offset, std::span<const ByteView> parts) = 0;
   // Cuts the file, or extends it by zeros.

@@ -14,6 +14,8 @@
 
 namespace strom::async {
 
+class File;
+
 struct Address {
   std::string host;  // a name or a number
   int port = 0;
@@ -24,6 +26,9 @@ struct Address {
   }
 };
 
+// kLogStorage, for a file that is shorter than the range to be sent.
+Error file_ends_early(uint64_t position);
+
 class Connection {
  public:
   virtual ~Connection() = default;
@@ -31,6 +36,15 @@ class Connection {
   virtual Task<Result<size_t>> read(MutableBytes into, Deadline deadline) = 0;
   // All of `parts`, in one vectored call when the system takes it. The slices are kept until it is done.
   virtual Task<Status> write(std::vector<Slice> parts, Deadline deadline) = 0;
+  // The same for bytes that another write follows at once, with which they may share a packet.
+  virtual Task<Status> write_prefix(std::vector<Slice> parts, Deadline deadline) {
+    return write(std::move(parts), deadline);
+  }
+  // A write of up to `size` bytes of `file`, which must be in the page cache. Returns how many were sent, or
+  // 0 after waiting for room. The default copies them. Use send_range() in async/file_range.h.
+  virtual Task<Result<size_t>> send_file(const File& file, uint64_t offset, size_t size, Deadline deadline);
+  // True if send_file() is cheaper than a read and a write.
+  virtual bool is_zero_copy() const { return false; }
   // Ends reads and writes with an error; the other side sees the end. Safe to call twice.
   virtual void close() = 0;
   // The same connection as an object that lives on `target`. This one is closed from here on, which the other

@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -91,20 +92,35 @@ class PosixFile final : public File {
 
   std::optional<Result<size_t>> read_cached(uint64_t offset, MutableBytes into) const override {
     const bool nowait = has_nowait_.load(std::memory_order_relaxed);
-    if (!nowait && !recent_.contains(offset)) return std::nullopt;
+    if (!nowait && !recent_.contains(offset) && !is_resident(offset, into.size())) return std::nullopt;
     iovec vector{into.data(), into.size()};
     ssize_t count = ::preadv2(fd_.get(), &vector, 1, static_cast<off_t>(offset), nowait ? RWF_NOWAIT : 0);
     if (count < 0 && errno == EOPNOTSUPP && nowait) {
       has_nowait_ = false;
-      if (!told_->test_and_set()) {
-        log_info("disk",
-                 "no RWF_NOWAIT on this file system, all but recent data is read on the I/O pool path={}",
+      if (!told_->test_and_set())
+        log_info("disk", "no RWF_NOWAIT on this file system, using mincore to find cached data path={}",
                  path_);
-      }
+      return read_cached(offset, into);
     }
     if (count < 0 || static_cast<size_t>(count) < into.size()) return std::nullopt;
     return Result<size_t>(into.size());
   }
+
+  // Unlike cachestat(2), mincore(2) exists on every kernel, sees through overlayfs, and does not count pages
+  // whose read is still in flight. The mapping is never accessed, so it costs no page faults.
+  bool is_resident(uint64_t offset, size_t size) const override {
+    static const auto page = static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+    const uint64_t first = offset / page * page;
+    const size_t length = offset + size - first;
+    void* const mapped = ::mmap(nullptr, length, PROT_READ, MAP_SHARED, fd_.get(), static_cast<off_t>(first));
+    if (mapped == MAP_FAILED) return false;
+    std::vector<unsigned char> pages((length + page - 1) / page);
+    const bool known = ::mincore(mapped, length, pages.data()) == 0;
+    ::munmap(mapped, length);
+    return known && std::ranges::all_of(pages, [](unsigned char state) { return (state & 1) != 0; });
+  }
+
+  int descriptor() const override { return fd_.get(); }
 
   Status write(uint64_t offset, std::span<const ByteView> parts) override {
     constexpr size_t kMaxParts = 256;

@@ -40,6 +40,10 @@ class SimFile final : public File {
     return count;
   }
 
+  bool is_resident(uint64_t offset, size_t size) const override {
+    return !image_.world_.chance(image_.cache_miss_chance) && offset + size <= inode_->current.size();
+  }
+
   Status write(uint64_t offset, std::span<const ByteView> parts) override {
     STROM_TRY(alive("failed to write"));
     SimDiskImage::Change change{.offset = offset};

@@ -108,6 +108,8 @@ class SimConnection final : public Connection {
     co_return Status();
   }
 
+  bool is_zero_copy() const override { return true; }
+
   void close() override {
     if (std::exchange(closed_, true)) return;
     in_->readable->notify_all();

@@ -3,12 +3,36 @@
 #include <algorithm>
 #include <utility>
 
+#include "async/worker.h"
 #include "base/logging.h"
 
 namespace strom::log {
+namespace {
+
+constexpr size_t kOpenFilesPerLent = 8;
+
+// Holds one place in the count of lent files.
+struct LentFile {
+  LentFile(async::RangeSource source, std::shared_ptr<std::atomic<size_t>> count)
+      : source(std::move(source)), count(std::move(count)) {}
+  LentFile(const LentFile&) = delete;
+  LentFile& operator=(const LentFile&) = delete;
+  ~LentFile() {
+    --*count;
+    // Closing a deleted file frees its blocks, which must not happen on a shard.
+    if (source.file.use_count() == 1) source.pool->submit([file = std::move(source.file)] {});
+  }
+
+  async::RangeSource source;
+  std::shared_ptr<std::atomic<size_t>> count;
+};
+
+}  // namespace
 
 FileCache::FileCache(async::Disk& disk, size_t max_open)
-    : disk_(disk), stripes_(std::clamp<size_t>(max_open / 256, 1, 32)) {
+    : disk_(disk),
+      stripes_(std::clamp<size_t>(max_open / 256, 1, 32)),
+      max_lent_(max_open / kOpenFilesPerLent) {
   for (Stripe& stripe : stripes_) stripe.max_open = max_open / stripes_.size();
   disk_.when_out_of_handles([this] { return shrink(); });
 }
@@ -32,6 +56,7 @@ bool FileCache::shrink() {
     before += previous;
     after += stripe.max_open;
   }
+  max_lent_ = after / kOpenFilesPerLent;
   if (after < before) {
     log_warn("log",
              "out of file descriptors, shrinking the segment file cache until restart; raise `ulimit -n` "
@@ -104,6 +129,15 @@ void FileCache::forget(const std::string& path) {
   closed = std::move(found->second->file);
   stripe.entries.erase(found->second);
   stripe.by_path.erase(found);
+}
+
+std::shared_ptr<const async::RangeSource> FileCache::lend(async::RangeSource source) {
+  if (++*lent_ > max_lent_) {
+    --*lent_;
+    return nullptr;
+  }
+  const auto lent = std::make_shared<LentFile>(std::move(source), lent_);
+  return {lent, &lent->source};
 }
 
 size_t FileCache::open_files() const {

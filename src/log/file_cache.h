@@ -4,6 +4,7 @@
 // the bound is halved for good. Any thread. Upstream has no counterpart: it keeps every segment open.
 #pragma once
 
+#include <atomic>
 #include <list>
 #include <memory>
 #include <mutex>
@@ -12,6 +13,7 @@
 #include <vector>
 
 #include "async/disk.h"
+#include "async/file_range.h"
 
 namespace strom::log {
 
@@ -29,6 +31,10 @@ class FileCache {
   Result<std::shared_ptr<async::File>> create(const std::string& path);
   // To be called before a file is renamed or removed, since the next open() means another file.
   void forget(const std::string& path);
+
+  // Shares `source` among file ranges, which keep its file open. Returns null while an eighth of the cache's
+  // capacity is lent, so that slow clients cannot use up the file descriptors.
+  std::shared_ptr<const async::RangeSource> lend(async::RangeSource source);
 
   async::Disk& disk() const { return disk_; }
   size_t open_files() const;
@@ -55,6 +61,8 @@ class FileCache {
 
   async::Disk& disk_;
   std::vector<Stripe> stripes_;
+  std::atomic<size_t> max_lent_;
+  const std::shared_ptr<std::atomic<size_t>> lent_ = std::make_shared<std::atomic<size_t>>(0);
 };
 
 }  // namespace strom::log

@@ -91,11 +91,12 @@ Status read_entries(SegmentIo& io, const std::string& path, uint64_t first, std:
   return {};
 }
 
-// The greatest entry with a key of at most `key`: among `recent`, else among the first `count` of the file.
-template <class Entry>
-Result<std::optional<Entry>> find_floor(SegmentIo& io, const std::string& path, uint64_t count,
-                                        const std::vector<Entry>& recent, int64_t key) {
-  auto after = std::ranges::upper_bound(recent, key, {}, &Entry::key);
+// The last entry that `accepts`: among `recent`, else among the first `count` of the file. The accepted
+// entries come before all others.
+template <class Entry, class Accepts>
+Result<std::optional<Entry>> find_last(SegmentIo& io, const std::string& path, uint64_t count,
+                                       const std::vector<Entry>& recent, const Accepts& accepts) {
+  auto after = std::ranges::partition_point(recent, accepts);
   if (after != recent.begin()) return std::optional<Entry>(*(after - 1));
   constexpr uint64_t kBlock = 512;  // so many are searched in memory
   uint64_t low = 0;
@@ -105,13 +106,20 @@ Result<std::optional<Entry>> find_floor(SegmentIo& io, const std::string& path, 
     const uint64_t middle = low + (high - low) / 2;
     entries.resize(1);
     STROM_TRY(read_entries(io, path, middle, entries));
-    (entries[0].key() <= key ? low : high) = middle;
+    (accepts(entries[0]) ? low : high) = middle;
   }
   entries.resize(high - low);
   if (!entries.empty()) STROM_TRY(read_entries(io, path, low, entries));
-  auto end = std::ranges::upper_bound(entries, key, {}, &Entry::key);
+  auto end = std::ranges::partition_point(entries, accepts);
   if (end == entries.begin()) return std::optional<Entry>();
   return std::optional<Entry>(*(end - 1));
+}
+
+// The greatest entry with a key of at most `key`.
+template <class Entry>
+Result<std::optional<Entry>> find_floor(SegmentIo& io, const std::string& path, uint64_t count,
+                                        const std::vector<Entry>& recent, int64_t key) {
+  return find_last(io, path, count, recent, [key](const Entry& entry) { return entry.key() <= key; });
 }
 
 }  // namespace strom::log

@@ -208,6 +208,12 @@ class Log {
   // log_read.cc
   std::optional<BatchPosition> known_position(model::Offset offset) const;
   void remember_position(BatchPosition position);
+  Result<SegmentRead> read_cached(SegmentIo& io, const Segment& segment, const SegmentView& view,
+                                  const ReadRequest& request, std::optional<BatchPosition> start);
+  // Returns an empty range if the bytes are not in the page cache, or too many files are lent.
+  async::FileRange lend_range(const std::string& path, BatchPosition start, BatchPosition end);
+  // Makes the file ranges that have not been sent yet fail, if one of them reaches past `offset`.
+  void revoke_ranges_after(model::Offset offset);
   void note_damage(model::Offset segment_base, const Error& error);
   // The segment that has this base, unless it went away.
   Segment* segment_at(model::Offset base);
@@ -241,6 +247,9 @@ class Log {
   std::optional<Error> error_;                                 // no more writes
   std::optional<Error> damage_;                                // a segment is not served
   LogCounters counters_;
+
+  std::shared_ptr<std::atomic<bool>> ranges_revoked_;  // shared with the file ranges; null before the first
+  model::Offset ranges_end_;                           // the highest offset that one of them reaches
 
   std::deque<BatchPosition> known_positions_;    // where reads have ended, newest last
   std::vector<WriterSnapshot> due_snapshots_;    // taken, to be written by the next flush

@@ -185,6 +185,7 @@ async::Task<Status> Log::close() {
     co_return Status();
   }
   co_await stop_calls();
+  revoke_ranges_after(model::Offset(0));  // whoever opens the files next may truncate them
   Status status = co_await finish();
   if (status.ok()) directory_.closed_cleanly(spec_.bucket);
   closed_ = true;

@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "log/log_internal.h"
+#include "log/range_reader.h"
 
 namespace strom::log {
 
@@ -52,6 +53,43 @@ Segment* Log::segment_at(Offset base) {
   return segment->base() == base ? segment : nullptr;
 }
 
+async::FileRange Log::lend_range(const std::string& path, BatchPosition start, BatchPosition end) {
+  FileCache& files = directory_.files();
+  const auto size = static_cast<size_t>(end.position - start.position);
+  std::shared_ptr<const async::File> file = files.find(path);
+  if (file == nullptr || !file->is_resident(start.position, size)) return {};
+  if (ranges_revoked_ == nullptr) ranges_revoked_ = std::make_shared<std::atomic<bool>>(false);
+  auto source = files.lend({std::move(file), ranges_revoked_, &directory_.runtime().pool(), loop_.now()});
+  if (source == nullptr) return {};
+  ranges_end_ = std::max(ranges_end_, end.offset);
+  return {std::move(source), start.position, size};
+}
+
+void Log::revoke_ranges_after(Offset offset) {
+  if (ranges_revoked_ == nullptr || ranges_end_ <= offset) return;
+  *std::exchange(ranges_revoked_, nullptr) = true;
+  ranges_end_ = Offset(0);
+}
+
+Result<SegmentRead> Log::read_cached(SegmentIo& io, const Segment& segment, const SegmentView& view,
+                                     const ReadRequest& request, std::optional<BatchPosition> start) {
+  if (request.file_range && request.from < request.file_range->stable_end && !request.filter &&
+      !request.projection && !request.check_crc) {
+    if (!start) start = STROM_TRY(locate(io, view, request.from));
+    if (const auto end = find_range_end(io, directory_.files(), segment, view, request, *start)) {
+      STROM_CHECK(end->offset <= request.file_range->stable_end && end->position <= view.bytes,
+                  "a file range of bucket {} reaches offset {}, past the stable end {} (INV-1)", spec_.bucket,
+                  end->offset, request.file_range->stable_end);
+      ReadResult result{.base_offset = start->offset,
+                        .next_offset = end->offset,
+                        .range = lend_range(view.paths->log, *start, *end)};
+      if (result.range.size > 0) return SegmentRead{std::move(result), end->position};
+    }
+    if (io.missed()) return make_error(ErrorCode::kLogStorage, "the data is not in the page cache");
+  }
+  return read_segment(io, view, request, start);
+}
+
 async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
   Operation operation(*this);
   FileCache& files = directory_.files();
@@ -67,7 +105,7 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
     if (request.from >= request.upper_bound) co_return ReadResult{Slice(), request.from, request.from};
 
     const size_t index = index_of(request.from);
-    const Segment& segment = *segments_[index];
+    Segment& segment = *segments_[index];
     if (segment.damage()) co_return *segment.damage();
     std::optional<BatchPosition> start = known_position(request.from);
     if (request.from == segment.base()) start = BatchPosition{segment.base(), 0};
@@ -78,7 +116,8 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
     const uint64_t generation = generation_;
 
     SegmentIo io(files, Mode::kCached);
-    ColdRead<SegmentRead> found{read_segment(io, view, request, start), io.damaged()};
+    ColdRead<SegmentRead> found{read_cached(io, segment, view, request, start), io.damaged()};
+    if (io.evicted()) segment.note_eviction();
     if (io.missed()) {
       ++counters_.cold_reads;
       auto work = [&files, view = std::move(view), request, start] {
@@ -95,7 +134,7 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
     if (Segment* read = segment_at(base)) read->note_checked(found.value->checked);
     ReadResult result = std::move(found.value->result);
     ++counters_.reads;
-    counters_.read_bytes += result.records.size();
+    counters_.read_bytes += result.records.size() + result.range.size;
     if (result.next_offset > request.from) remember_position({result.next_offset, found.value->end_position});
     co_return result;
   }

@@ -7,6 +7,7 @@
 
 #include <map>
 
+#include "async/file_range.h"
 #include "format/batch_filter.h"
 #include "format/projection.h"
 #include "log/segment.h"
@@ -15,6 +16,13 @@ namespace strom::log {
 
 // Which columns of batches of the ARROW format come: a plan for each schema that they may be written with.
 using Projection = std::map<model::SchemaId, std::shared_ptr<const format::ProjectionPlan>>;
+
+// Which batches a read may return as a file range instead of copying them.
+struct FileRangeTerms {
+  // The high watermark. Later batches may be truncated, which would change pages that a socket refers to.
+  model::Offset stable_end;
+  model::SchemaId min_schema{0};  // the reader converts older batches, so it needs them in memory
+};
 
 struct ReadRequest {
   model::Offset from;
@@ -28,6 +36,8 @@ struct ReadRequest {
   // Only these columns come, and little else is read. `max_bytes` and `largest_batch` are of what comes.
   // Since nobody else can, each batch is checked before its first time.
   std::shared_ptr<const Projection> projection = nullptr;
+  // Without effect with a filter, a projection or `check_crc`.
+  std::optional<FileRangeTerms> file_range = std::nullopt;
 };
 
 struct ReadResult {
@@ -41,6 +51,8 @@ struct ReadResult {
   size_t too_large = 0;
   // The batch at next_offset was not read: the projection has no plan for its schema.
   std::optional<model::SchemaId> unknown_schema = std::nullopt;
+  // The batches, if the request allowed a file range and got one. Then `records` is empty.
+  async::FileRange range = {};
 };
 
 // A place where a batch starts.

@@ -64,6 +64,7 @@ async::Task<Status> Log::truncate_to(Offset offset) {
   };
   const BatchPosition cut =
       STROM_CO_TRY(co_await async::run_on(directory_.runtime().pool(), loop_, std::move(find)));
+  revoke_ranges_after(cut.offset);
   std::vector<std::string> doomed;
   for (size_t i = segments_.size(); i-- > index + 1;) {
     for (std::string& path : all_of(*segments_[i]->paths())) doomed.push_back(std::move(path));

@@ -48,6 +48,7 @@ void Segment::add(const format::LogBatchHeader& batch, uint64_t index_interval) 
     finish_time_index();
     bytes_since_entry_ = 0;
   }
+  if (std::exchange(last_schema_, batch.schema) != batch.schema) uniform_from_ = assigned_bytes_;
   bytes_since_entry_ += batch.size;
   assigned_bytes_ += batch.size;
 }
@@ -80,7 +81,7 @@ void Segment::note_checked(ByteRange range) {
 }
 
 void Segment::restore(uint64_t bytes, SparseIndex<OffsetEntry> offsets, SparseIndex<TimeEntry> times) {
-  bytes_ = assigned_bytes_ = written_from_ = bytes;
+  bytes_ = assigned_bytes_ = written_from_ = uniform_from_ = bytes;
   offset_index_ = std::move(offsets);
   time_index_ = std::move(times);
   if (const auto& last = time_index_.last()) {

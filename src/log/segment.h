@@ -63,6 +63,7 @@ class Segment {
   // Highest commit timestamp, with batches on the way; kNoTimestamp without batches.
   model::Timestamp max_timestamp() const { return max_timestamp_; }
   SparseIndex<OffsetEntry>& offset_index() { return offset_index_; }
+  const SparseIndex<OffsetEntry>& offset_index() const { return offset_index_; }
   SparseIndex<TimeEntry>& time_index() { return time_index_; }
 
   // False when `bytes` more, of which the last record is `last`, must go to a new segment.
@@ -83,6 +84,12 @@ class Segment {
   // A reader has checked the batches there. Of all that was checked, one range is known.
   void note_checked(ByteRange range);
 
+  // From this position on, all batches have one schema, and no read has had to load one from the disk since
+  // this process wrote it. Their headers need not be checked again.
+  uint64_t uniform_from() const { return uniform_from_; }
+  // A read has found that data of this segment has left the page cache.
+  void note_eviction() { uniform_from_ = assigned_bytes_; }
+
   // Why this segment is not served any more (INV-8).
   const std::optional<Error>& damage() const { return damage_; }
   void set_damage(Error error) { damage_ = std::move(error); }
@@ -98,6 +105,8 @@ class Segment {
   uint64_t bytes_since_entry_ = 0;
   uint64_t written_from_ = 0;
   ByteRange checked_;
+  uint64_t uniform_from_ = 0;
+  model::SchemaId last_schema_;
   model::Timestamp max_timestamp_ = model::kNoTimestamp;
   model::Offset max_timestamp_offset_;  // base offset of the first batch that has it
   SparseIndex<OffsetEntry> offset_index_;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "async/file_range.h"
 #include "base/bytes.h"
 #include "model/ids.h"
 #include "model/server_life.h"
@@ -32,6 +33,7 @@ struct CopyRequest {
   model::Offset from;
   size_t max_bytes = 0;
   size_t largest_batch = 0;  // the first batch may be larger than max_bytes, if it is no larger than this
+  bool accepts_file_ranges = false;
 };
 
 struct CopyAnswer {
@@ -45,6 +47,7 @@ struct CopyAnswer {
   model::Offset min_retain = {};  // of a primary-key table: what is before it may go, snapshots have it
   bool is_news = false;           // the follower has not heard of this watermark yet
   size_t too_large = 0;           // see log::ReadResult
+  async::FileRange range = {};    // on the leader, instead of `records`, if the request accepts one
 };
 
 }  // namespace strom::replica

@@ -60,6 +60,7 @@ struct FetchSpec {
   std::shared_ptr<const format::BatchFilter> filter = nullptr;
   // Older batches are converted to this schema, and `projection` refers to it. Absent: the table's newest.
   std::optional<model::SchemaId> schema = std::nullopt;
+  bool accepts_file_ranges = false;  // in FetchAnswer::records
 };
 struct FetchAnswer {
   model::Offset high_watermark;

@@ -96,15 +96,18 @@ Task<Result<CopyAnswer>> Replica::copy(CopyRequest request) {
   }
   answer.refused = request.from < answer.leader.start || request.from > answer.leader.end;
   if (answer.refused || request.from == answer.leader.end) co_return answer;
-  auto read = STROM_CO_TRY(co_await log_->read({.from = request.from,
-                                                .upper_bound = answer.leader.end,
-                                                .max_bytes = request.max_bytes,
-                                                .at_least_one_batch = request.largest_batch > 0,
-                                                .largest_batch = request.largest_batch}));
+  log::ReadRequest wanted{.from = request.from,
+                          .upper_bound = answer.leader.end,
+                          .max_bytes = request.max_bytes,
+                          .at_least_one_batch = request.largest_batch > 0,
+                          .largest_batch = request.largest_batch};
+  if (request.accepts_file_ranges) wanted.file_range = log::FileRangeTerms{.stable_end = high_watermark_};
+  auto read = STROM_CO_TRY(co_await log_->read(std::move(wanted)));
   // A log that was cut since is that of another leader.
   if (!is_leader() || leader_epoch() != epoch) co_return not_leader();
-  config_.metrics->bytes_out.add(static_cast<int64_t>(read.records.size()));
+  config_.metrics->bytes_out.add(static_cast<int64_t>(read.records.size() + read.range.size));
   answer.records = std::move(read.records);
+  answer.range = std::move(read.range);
   answer.too_large = read.too_large;
   co_return answer;
 }

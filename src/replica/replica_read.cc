@@ -75,11 +75,13 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                            .at_least_one_batch = spec.at_least_one_batch,
                            .largest_batch = spec.largest_batch,
                            .filter = arrow ? spec.filter : nullptr};
+  if (spec.accepts_file_ranges) request.file_range = {.stable_end = watermark, .min_schema = target.id};
   const async::Instant began = loop_.now();
   auto read = spec.project ? co_await read_projected(request, target) : co_await tiers_.read(request);
   if (!read.ok()) co_return std::move(read).error();
   if (auto pending = ReadConversion::pending(target, read->records.view()); pending.empty()) {
     answer.records = rpc::Payload(std::move(read->records));
+    answer.records.add(std::move(read->range));
   } else {
     ReadConversion conversion(*schemas_, target, loop_, pool_of(config_));
     answer.records = STROM_CO_TRY(co_await conversion.convert(std::move(pending), request, *read));

@@ -210,7 +210,9 @@ Task<bool> ServerConnection::start_request(Arrival arrival, End& end) {
     co_return false;
   }
   RequestAccounts& accounts = row != nullptr && row->kind == ApiKind::kWrite ? writes_ : others_;
-  auto slot = accounts.requests->try_reserve(1);
+  // A connection's only request needs no slot: the limit on connections bounds those.
+  std::optional<async::Reservation> slot = async::Reservation();
+  if (in_progress_ > 0) slot = accounts.requests->try_reserve(1);
   if (!slot) slot = co_await accounts.requests->reserve(1, requests_.until_stopped());
   if (!slot) co_return false;
   Slice body;
@@ -243,7 +245,8 @@ Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice bod
                          .deadline = requests_.deadline_after(shared_.limits.request_timeout),
                          .memory = std::move(memory),
                          .affinity = &affinity_,
-                         .current = &info_};
+                         .current = &info_,
+                         .accepts_file_ranges = transport_.is_zero_copy()};
   return shared_.dispatcher.dispatch(std::move(context), std::move(body));
 }
 
@@ -282,7 +285,12 @@ void ServerConnection::answer(const Arrival& arrival, int64_t started_ns, const 
     charge_response(*shared_.access, Instant{now_ns}, info_->session, ApiKey(arrival.header.api_key),
                     frame.size());
   }
-  send(frame, memory.settle(frame.size()));
+  if (memory.reserved() == 0 && frame.size() < OutputQueue::kCopyBelow) {
+    send(frame, {});  // most small responses are written before this returns
+    transport_.charge_if_unsent(*answers_);
+  } else {
+    send(frame, memory.settle(frame.size()));
+  }
   transport_.progress().notify_all();
 }
 

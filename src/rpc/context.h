@@ -55,6 +55,8 @@ struct RequestContext {
   std::shared_ptr<AnswerMemory> memory = std::make_shared<AnswerMemory>();
   Affinity* affinity = nullptr;  // of the connection; null: no connection brought the request
   std::shared_ptr<const ConnectionInfo>* current = nullptr;  // likewise
+  // The response goes to a socket that sends file ranges without copying them.
+  bool accepts_file_ranges = false;
 };
 
 }  // namespace strom::rpc

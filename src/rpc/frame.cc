@@ -90,7 +90,7 @@ Payload encode_response(RequestId id, const Response& response) {
   }
   const Payload& body = response.body();
   constexpr size_t kSmall = 512;
-  if (body.size() > kSmall) {
+  if (body.size() > kSmall || body.has_file_ranges()) {
     Payload frame(Slice::own(response_prefix(ResponseType::kSuccess, id, body.size(), 0)));
     frame.add(body);
     return frame;

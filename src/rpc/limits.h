@@ -34,7 +34,7 @@ struct Limits {
   // Answers with data, from before they are read until the client has taken them; and all others that wait
   // for it.
   size_t answer_bytes = 256 << 20;
-  size_t max_requests = 50'000;  // in each of the two
+  size_t max_requests = 50'000;  // in each of the two, besides one for each connection
 
   // What all shards may borrow in addition to write_bytes and answer_bytes; null: nothing.
   std::shared_ptr<async::BudgetPool> write_pool = nullptr;

@@ -3,19 +3,34 @@
 namespace strom::rpc {
 
 void OutputQueue::add(const Payload& frame) {
-  for (const Slice& part : frame.parts()) {
-    if (part.size() < kCopyBelow) {
-      append(small_, part.view());
-    } else {
-      close_small();
-      parts_.push_back(part);
-    }
-  }
+  frame.visit([this](const Slice& part) { add_slice(part); },
+              [this](const async::FileRange& range) {
+                ranges_.push_back({std::exchange(bytes_after_ranges_, 0), range});
+              });
   size_ += frame.size();
+}
+
+void OutputQueue::add_slice(const Slice& part) {
+  bytes_after_ranges_ += part.size();
+  if (part.size() < kCopyBelow) return append(small_, part.view());
+  close_small();
+  parts_.push_back(part);
+}
+
+async::FileRange OutputQueue::take_range(size_t most) {
+  STROM_CHECK(starts_with_range(), "the output does not start with a file range");
+  async::FileRange& first = ranges_.front().range;
+  async::FileRange taken = first.take_front(std::min(most, first.size));
+  if (first.size == 0) ranges_.erase(ranges_.begin());
+  size_ -= taken.size;
+  return taken;
 }
 
 std::vector<Slice> OutputQueue::take(size_t most) {
   close_small();
+  size_t& available = ranges_.empty() ? bytes_after_ranges_ : ranges_.front().bytes_before;
+  most = std::min(most, available);
+  available -= most;
   if (most >= size_) {
     size_ = 0;
     return std::exchange(parts_, {});
@@ -23,7 +38,7 @@ std::vector<Slice> OutputQueue::take(size_t most) {
   size_ -= most;
   std::vector<Slice> taken;
   auto first = parts_.begin();
-  for (; most >= first->size(); ++first) {
+  for (; most > 0 && most >= first->size(); ++first) {
     most -= first->size();
     taken.push_back(std::move(*first));
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/logging.h"
 #include "rpc/yield.h"
 
 namespace strom::rpc {
@@ -79,25 +80,46 @@ void Transport::send(const Payload& frame, async::Reservation memory, bool more_
   if (!writer_.spawn(write_output(more_follows))) writing_ = false;
 }
 
+void Transport::charge_if_unsent(async::Account& account) {
+  if (closed_ || unsent_.empty()) return;
+  UnsentFrame& last = unsent_.back();
+  last.memory.add(account.charge(last.bytes_left));
+}
+
+// Not a coroutine, since every response uses it.
+async::Task<Status> Transport::write_piece() {
+  const async::Instant now = loop_.now();
+  const async::Deadline deadline{now + limits_.max_idle};
+  sending_.begin(now);
+  if (output_.starts_with_range()) {
+    async::FileRange range = output_.take_range(kTransportPiece);
+    writing_bytes_ = range.size;
+    return async::send_range(*connection_, loop_, std::move(range), deadline);
+  }
+  const size_t before = output_.size();
+  std::vector<Slice> piece = output_.take(kTransportPiece);
+  writing_bytes_ = before - output_.size();
+  if (output_.starts_with_range()) return connection_->write_prefix(std::move(piece), deadline);
+  return connection_->write(std::move(piece), deadline);
+}
+
 async::Task<void> Transport::write_output(bool more_follows) {
   if (more_follows) co_await Yield{loop_};
   while (!output_.empty()) {
-    const size_t before = output_.size();
-    std::vector<Slice> piece = output_.take(kTransportPiece);
-    writing_bytes_ = before - output_.size();
-    sending_.begin(loop_.now());
-    const Status written =
-        co_await connection_->write(std::move(piece), async::Deadline::after(loop_, limits_.max_idle));
-    sending_.end(loop_.now(), writing_bytes_);
+    const Status written = co_await write_piece();
+    last_activity_ = loop_.now();
+    sending_.end(last_activity_, writing_bytes_);
     metrics_.bytes_out.add(static_cast<int64_t>(writing_bytes_));
     release_sent(writing_bytes_);
     writing_bytes_ = 0;
     if (!written.ok()) {
+      if (written.code() == ErrorCode::kLogStorage)
+        log_warn("rpc", "connection closed peer={} error=\"{}\"", connection_->peer(),
+                 written.error().message);
       close();  // ends the reader, too
       output_ = {};
       unsent_.clear();
     }
-    last_activity_ = loop_.now();
     progress_.notify_all();
   }
   writing_ = false;

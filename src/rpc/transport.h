@@ -39,6 +39,10 @@ class Transport {
   // Queues a frame; `memory` is released once it is written. With `more_follows`, writing starts after what
   // runs now, so that responses leave together.
   void send(const Payload& frame, async::Reservation memory, bool more_follows);
+  // Charges `account` for the frame that was queued last, without a reservation, unless it has been written.
+  void charge_if_unsent(async::Account& account);
+  // True if frames should have file ranges rather than copies of files.
+  bool is_zero_copy() const { return connection_->is_zero_copy(); }
   bool writing() const { return writing_; }
   size_t unsent_bytes() const { return output_.size() + writing_bytes_; }
   // Notified when output was written. The owner may use it for its own events, too.
@@ -70,6 +74,7 @@ class Transport {
   };
 
   async::Task<void> write_output(bool more_follows);
+  async::Task<Status> write_piece();
   void release_sent(size_t bytes);
 
   async::EventLoop& loop_;

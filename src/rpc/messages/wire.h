@@ -35,6 +35,7 @@ class Counter {
  public:
   void raw(uint64_t value) { size_ += static_cast<size_t>(protozero::length_of_varint(value)); }
   void slice(const Slice& slice) { size_ += slice.size(); }
+  void range(const async::FileRange& range) { size_ += range.size; }
   void text(std::string_view text) { size_ += text.size(); }
   size_t size() const { return size_; }
 
@@ -51,6 +52,10 @@ class Collector {
     if (slice.size() < kCopyBelow) return text(as_text(slice.view()));
     close_prefix();
     payload_.add(slice);
+  }
+  void range(const async::FileRange& range) {
+    close_prefix();
+    payload_.add(range);
   }
   void text(std::string_view text) { prefix_.append(text); }
   Payload take() && {
@@ -113,7 +118,8 @@ template <class Sink>
 void put(Sink& sink, uint32_t field, const Payload& value) {
   sink.raw(tag(field, kBytes));
   sink.raw(value.size());
-  for (const Slice& part : value.parts()) sink.slice(part);
+  value.visit([&sink](const Slice& part) { sink.slice(part); },
+              [&sink](const async::FileRange& range) { sink.range(range); });
 }
 template <class Sink, class T>
 void put(Sink& sink, uint32_t field, const std::optional<T>& value) {

@@ -83,8 +83,11 @@ Task<rpc::Response> guard_fetch(GuardedCall call) {
   }
   request = {};
   rpc::Response response = co_await call.pass();
-  if (response.ok() && call.access().generation() != generation)
-    response = without_revoked_tables(call, response.body());
+  if (response.ok() && call.access().generation() != generation) {
+    const Result<rpc::Payload> body = co_await rpc::load_file_ranges(call.services.loop(), response.body());
+    if (!body.ok()) co_return body.error();
+    response = without_revoked_tables(call, *body);
+  }
   if (!response.ok() || refused.tables.empty()) co_return response;
   rpc::Payload both = std::move(response).take_body();  // concatenation appends to a repeated field
   both.add(refused.encode());

@@ -55,7 +55,8 @@ Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, Fetch
   auto copy = co_await replica->copy({.follower = *part.follower,
                                       .from = part.from,
                                       .max_bytes = std::min(part.max_bytes, budget),
-                                      .largest_batch = largest_first});
+                                      .largest_batch = largest_first,
+                                      .accepts_file_ranges = part.accepts_file_ranges});
   if (!copy.ok()) co_return failed(std::move(done), std::move(copy).error());
   done.answer.high_watermark = copy->high_watermark;
   done.answer.log_start_offset = copy->leader.start;
@@ -71,6 +72,7 @@ Task<FetchPartAnswer> read_copy(std::shared_ptr<replica::Replica> replica, Fetch
   done.next = copy->leader.end;
   done.too_large = copy->too_large;
   done.answer.records = std::move(copy->records);
+  done.answer.records->add(std::move(copy->range));
   co_return done;
 }
 
@@ -116,7 +118,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
                           .projection = part.projection ? *part.projection : std::vector<int32_t>(),
                           .project = part.project,
                           .filter = part.filter,
-                          .schema = schema};
+                          .schema = schema,
+                          .accepts_file_ranges = part.accepts_file_ranges};
   auto read = co_await (*replica)->fetch(std::move(spec));
   if (!read.ok()) co_return failed(std::move(done), std::move(read).error());
   done.answer.high_watermark = read->high_watermark;
@@ -205,6 +208,7 @@ std::vector<FetchPart> parts_in_turn(const rpc::RequestContext& context, const F
                        table.projection_enabled,
                        projection,
                        filters[t]});
+      parts.back().accepts_file_ranges = context.accepts_file_ranges;
       parts.back().read_through = request.read_through;
       parts.back().routing_bucket_count = bucket.routing_bucket_count;
       parts.back().origin = {context.connection->opened, table.reader_schema};

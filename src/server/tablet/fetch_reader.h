@@ -29,6 +29,7 @@ struct FetchPart {
   size_t turn = 0;  // its place in the order in which the buckets are served
   std::optional<int32_t> routing_bucket_count = std::nullopt;
   FetchOrigin origin = {};
+  bool accepts_file_ranges = false;  // see rpc::RequestContext
 };
 
 struct FetchPartAnswer {
