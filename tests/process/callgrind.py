@@ -1,0 +1,79 @@
+"""A server under callgrind, which counts what the requests between two marks cost in all of its threads.
+
+A mark is a new connection: the server then calls getpeername, before which callgrind writes its counters to a file
+and resets them. Unlike callgrind_control, this needs no permission to trace processes.
+"""
+
+import collections
+import re
+import subprocess
+
+import wire
+from server import BINARY, Server
+
+# Valgrind turns these into system calls; otherwise the vDSO answers them.
+CLOCKS = re.compile(r"clock_gettime|gettimeofday|getcpu|^time$")
+# How often threads sleep and wake each other depends on the scheduler. Asio wakes a shard with epoll_ctl.
+WAITS = re.compile(r"futex|lll_|pthread_|epoll_|^write$|^read$|timerfd")
+ALLOCATORS = re.compile(r"^(operator new|(malloc|calloc|realloc|aligned_alloc|posix_memalign)$)")
+
+Costs = collections.namedtuple("Costs", "instructions io_calls wait_calls allocations")
+
+
+def parse_costs(text):
+    """Adds up a callgrind file with the events Ir and sysCount, and with uncompressed names."""
+    instructions = io_calls = wait_calls = allocations = 0
+    function = callee = ""
+    lines = iter(text.splitlines())
+    for line in lines:
+        if line.startswith("fn="):
+            function = line[3:].partition("'")[0].partition("@")[0]
+        elif line.startswith("cfn="):
+            callee = line[4:].partition("'")[0]
+        elif line.startswith("calls="):
+            if ALLOCATORS.match(callee) and not ALLOCATORS.match(function):
+                allocations += int(line[6:].split()[0])
+            next(lines)  # the cost of the callee, which has lines of its own
+        elif line[:1].isdigit():
+            _, executed, calls, *_ = (*line.split(), "0", "0")
+            instructions += int(executed)
+            if calls != "0" and not CLOCKS.search(function):
+                if WAITS.search(function):
+                    wait_calls += int(calls)
+                else:
+                    io_calls += int(calls)
+    return Costs(instructions, io_calls, wait_calls, allocations)
+
+
+class CountedServer(Server):
+    def launch(self, *_):
+        self.log = self.directory / "server.log"
+        valgrind = ["valgrind", "--tool=callgrind", "--vgdb=no", "--collect-systime=yes", "--dump-before=getpeername"]
+        valgrind += ["--compress-strings=no", "--compress-pos=no", f"--callgrind-out-file={self.directory}/counts"]
+        with self.log.open("wb") as out:
+            command = [*valgrind, BINARY, "server", *self.arguments()]
+            self.process = subprocess.Popen(command, cwd=self.directory, stdin=subprocess.DEVNULL, stdout=out, stderr=out)
+        self.wait_for(lambda: "serves Fluss clients" in self.text(), "did not start", limit_s=300)
+        return self
+
+    def mark(self):
+        """Returns the file that has the counts since the previous mark."""
+        with self.client(timeout=60) as client:
+            client.call(wire.LIST_DATABASES)
+        return max(self.directory.glob("counts.*"), key=lambda path: int(path.suffix[1:]))
+
+    def costs_of(self, request, count, rounds):
+        """Returns the costs per call of `request`, and the file of the round with the fewest instructions.
+
+        Each cost is the lowest of all rounds, since periodic tasks and first uses only add to it.
+        """
+        self.mark()
+        files = []
+        for _ in range(rounds):
+            for _ in range(count):
+                request()
+            files.append(self.mark())
+        totals = [parse_costs(file.read_text()) for file in files]
+        lowest = map(min, zip(*totals, strict=True))
+        costs = Costs(*(total / count for total in lowest))
+        return costs, files[totals.index(min(totals))]
