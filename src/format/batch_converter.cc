@@ -108,12 +108,14 @@ Result<BatchConverter> BatchConverter::make(model::LogFormat format, const model
     if (!message.is_identity()) converter.message_ = std::move(message);
   } else {
     RowConverter rows = STROM_TRY(RowConverter::make(row_format(format), source, target));
+    converter.patcher_ = RowPatcher::make(rows);
     if (!rows.is_identity()) converter.rows_ = std::move(rows);
   }
   return converter;
 }
 
 Status BatchConverter::convert_records(const LogBatchView& batch, Splice& out) const {
+  if (patcher_ && patcher_->patch(batch.records(), batch.record_count(), out)) return {};
   if (rows_) return convert_row_records(*rows_, batch, out);
   if (!message_) {
     out.add_source(batch.records());

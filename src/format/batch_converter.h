@@ -12,6 +12,7 @@
 #include "format/arrow/message_converter.h"
 #include "format/log_batch.h"
 #include "format/row/row_converter.h"
+#include "format/row/row_patcher.h"
 
 namespace strom::format {
 
@@ -35,6 +36,7 @@ class BatchConverter {
   // Neither is set if the records have the same bytes in both schemas.
   std::optional<arrow::MessageConverter> message_;
   std::optional<RowConverter> rows_;
+  std::optional<RowPatcher> patcher_;  // a shortcut for rows_, if columns were only appended
   std::vector<int32_t> source_positions_;
 };
 

@@ -30,7 +30,7 @@ Splice::Mark Splice::mark() {
 
 void Splice::truncate(Mark mark) {
   pieces_.resize(mark.piece);
-  owned_.resize(mark.owned);
+  owned_.truncate(mark.owned);
   size_ = mark.size;
   extendable_ = false;
 }
@@ -44,13 +44,19 @@ void Splice::add_source(ByteView range) {
 }
 
 void Splice::add(ByteView bytes) {
-  append(owned_, bytes);
+  owned_.append(bytes);
   count_owned(bytes.size());
 }
 
 void Splice::add_zeros(size_t count) {
-  owned_.resize(owned_.size() + count);
+  owned_.append_zeros(count);
   count_owned(count);
+}
+
+uint8_t* Splice::extend(size_t count) {
+  uint8_t* const bytes = owned_.extend(count);
+  count_owned(count);
+  return bytes;
 }
 
 void Splice::count_owned(size_t count) {
@@ -85,7 +91,8 @@ uint32_t Splice::derive_crc(Mark mark, size_t skip, ByteView covered, uint32_t c
 }
 
 std::vector<Slice> Splice::finish() && {
-  const Slice owned = Slice::own(std::move(owned_));
+  const auto memory = std::make_shared<const RawBuffer>(std::move(owned_));
+  const Slice owned(memory, *memory);
   std::vector<Slice> slices;
   for (size_t i = 0; i < pieces_.size();) {
     Piece run = pieces_[i++];

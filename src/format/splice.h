@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/raw_buffer.h"
 
 namespace strom::format {
 
@@ -29,8 +30,10 @@ class Splice {
   void add_source(ByteView range);
   void add(ByteView bytes);
   void add_zeros(size_t count);
+  // Adds `count` bytes for the caller to write. They are valid until the next addition.
+  uint8_t* extend(size_t count);
   // The bytes that add() was given directly after the mark. Valid until the next addition.
-  uint8_t* at(Mark mark) { return owned_.data() + mark.owned; }
+  uint8_t* at(Mark mark) { return const_cast<uint8_t*>(owned_.data()) + mark.owned; }
 
   // The CRC32C of the output after the mark, without its first `skip` bytes, which add() was given. It is
   // derived from `crc`, the stored checksum of `covered`: the part of the source that this output was made
@@ -50,7 +53,7 @@ class Splice {
   ByteView view(const Piece& piece) const;
 
   Slice source_;
-  Buffer owned_;
+  RawBuffer owned_;
   std::vector<Piece> pieces_;
   size_t size_ = 0;
   bool extendable_ = false;  // the last piece is owned, and no mark follows it

@@ -5,7 +5,9 @@
 
 #include "format/key/key_encoder.h"
 #include "format/kv_batch.h"
+#include "format/log_batch_records.h"
 #include "format/row/row_codec.h"
+#include "format/row/row_patcher.h"
 #include "tests/fuzz/tables.h"
 
 namespace strom::fuzz {
@@ -14,10 +16,37 @@ using format::KeyEncoder;
 using format::RowFormat;
 using golden::Json;
 
+namespace {
+
+// Enough copies of the row for some to be checked column by column, and the last ones row by row.
+void check_patched_row(const model::Schema& schema, RowFormat row_format, ByteView row) {
+  constexpr int32_t kCopies = 2 * format::RowValidator::kGroupRows;
+  const auto to =
+      model::SchemaBuilder(schema).column("added by the fuzzer", model::DataType::string()).build();
+  const auto converter = format::RowConverter::make(row_format, schema.row_type(), to->row_type()).value();
+  format::RowConverter::Scratch scratch;
+  Buffer converted;
+  const bool valid = converter.convert(row, scratch, converted).ok();
+  Buffer records;
+  Buffer expected;
+  for (int32_t i = 0; i < kCopies; ++i) {
+    append_row_record(records, format::ChangeType::kInsert, row);
+    append_row_record(expected, format::ChangeType::kInsert, converted);
+  }
+  const Slice source = Slice::copy(records);
+  format::Splice out(source);
+  if (!format::RowPatcher::make(converter)->patch(source.view(), kCopies, out)) return;
+  STROM_CHECK(valid && std::ranges::equal(std::move(out).finish().at(0).view(), expected),
+              "a patched row differs from the converted one");
+}
+
+}  // namespace
+
 void rows(ByteView input) {
   Choices choices(input);
   const golden::Table& table = choose_table(choices);
   const auto format = static_cast<RowFormat>(choices.below(3));
+  if (format != RowFormat::kAligned) check_patched_row(table.schema, format, choices.rest());
   const auto row = decode_row(format, table.row_type, choices.rest());
   if (!row.ok()) return;
   const auto written = encode_row(format, table.row_type, *row);

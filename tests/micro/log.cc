@@ -110,6 +110,8 @@ std::vector<Case> log_cases() {
   with_integer.schema = narrow;
   model::TableInfo compacted = plain;
   compacted.options.log_format = model::LogFormat::kCompacted;
+  model::TableInfo indexed = plain;
+  indexed.options.log_format = model::LogFormat::kIndexed;
   return {{"log/check_batch", 1, [batch = make_batch(plain)] { check(batch.bytes); }},
           check_small_batches(plain),
           project(compressed, {0, 9, 15}),
@@ -118,6 +120,8 @@ std::vector<Case> log_cases() {
           fetch("dropped", compressed, dropped),
           fetch("widened", with_integer, widened),
           fetch("added_rows", compacted, added),
+          fetch("added_indexed", indexed, added),
+          fetch("dropped_rows", compacted, dropped),
           filter(compressed),
           encode(plain),
           decode(plain)};

@@ -3,6 +3,8 @@
 // docs/formats/row-{compacted,indexed}.md.
 #pragma once
 
+#include <algorithm>
+
 #include "base/endian.h"
 #include "base/result.h"
 #include "format/row/row_layout.h"
@@ -11,6 +13,18 @@
 namespace strom::format {
 
 namespace internal {
+// Bytes of the varint at `at`; 0 when it crosses `end` or has more than `bits` bits.
+inline size_t varint_size(const uint8_t* at, const uint8_t* end, size_t bits) {
+  const size_t longest = (bits + 6) / 7;
+  const size_t available = std::min(longest, static_cast<size_t>(end - at));
+  for (size_t i = 0; i < available; ++i) {
+    if ((at[i] & 0x80) != 0) continue;
+    const bool fits = i + 1 < longest || at[i] >> (bits - 7 * i) == 0;
+    return fits ? i + 1 : 0;
+  }
+  return 0;
+}
+
 // The varint at `at`, which is known to be whole; moves behind it.
 inline uint64_t varint_at(const uint8_t*& at) {
   uint64_t value = 0;

@@ -33,6 +33,7 @@ class RowConverter {
   // Rows have the same bytes in both schemas.
   bool is_identity() const { return identity_; }
   const std::vector<model::ColumnSource>& sources() const { return sources_; }
+  const RowLayout& source_layout() const { return from_; }
   const RowLayout& target_layout() const { return to_; }
 
   // The fields of the converted row. They point into `row` and `scratch`. kCorruptRecord.

@@ -18,18 +18,6 @@ constexpr uint8_t kNothing = 0;  // what empty values point to
 
 size_t null_bytes(size_t arity) { return (arity + 7) / 8; }
 
-// Bytes of the varint at `at`; 0 when it crosses `end` or has more than `bits` bits.
-size_t varint_size(const uint8_t* at, const uint8_t* end, size_t bits) {
-  const size_t longest = (bits + 6) / 7;
-  const size_t available = std::min(longest, static_cast<size_t>(end - at));
-  for (size_t i = 0; i < available; ++i) {
-    if ((at[i] & 0x80) != 0) continue;
-    const bool fits = i + 1 < longest || at[i] >> (bits - 7 * i) == 0;
-    return fits ? i + 1 : 0;
-  }
-  return 0;
-}
-
 }  // namespace
 
 FieldBytes FieldBytes::of(ByteView bytes) {
@@ -114,22 +102,22 @@ inline bool RowLayout::cut(Cursor& cursor, size_t index, FieldBytes& field) cons
       size = shapes_[index].width;
       break;
     case Kind::kVarint32:
-      size = varint_size(cursor.at, cursor.end, 32);
+      size = internal::varint_size(cursor.at, cursor.end, 32);
       if (size == 0) return false;
       break;
     case Kind::kVarint64:
-      size = varint_size(cursor.at, cursor.end, 64);
+      size = internal::varint_size(cursor.at, cursor.end, 64);
       if (size == 0) return false;
       break;
     case Kind::kTimestamp: {
-      const size_t millis = varint_size(cursor.at, cursor.end, 64);
-      const size_t nanos = millis == 0 ? 0 : varint_size(cursor.at + millis, cursor.end, 32);
+      const size_t millis = internal::varint_size(cursor.at, cursor.end, 64);
+      const size_t nanos = millis == 0 ? 0 : internal::varint_size(cursor.at + millis, cursor.end, 32);
       if (nanos == 0) return false;
       size = millis + nanos;
       break;
     }
     case Kind::kLengthBefore:
-      if (varint_size(cursor.at, cursor.end, 32) == 0) return false;
+      if (internal::varint_size(cursor.at, cursor.end, 32) == 0) return false;
       size = internal::varint_at(cursor.at);
       break;
     case Kind::kLengthInHeader:

@@ -25,11 +25,20 @@ struct FieldBytes {
 
 class RowLayout {
  public:
+  enum class Kind : uint8_t { kFixed, kVarint32, kVarint64, kTimestamp, kLengthBefore, kLengthInHeader };
+  struct Shape {
+    Kind kind;
+    uint32_t width;  // of kFixed
+  };
+
   // `format` is not kAligned.
   RowLayout(RowFormat format, const model::DataType& row_type);
 
   RowFormat format() const { return format_; }
   size_t arity() const { return shapes_.size(); }
+  Shape shape(size_t index) const { return shapes_[index]; }
+  // The size of the null bits and, in an INDEXED row, the lengths.
+  size_t values_start() const { return values_start_; }
 
   // Fills `fields`, of which there are arity() or more; those that the row does not have become null, which
   // is what a column is that was added after the row was written. kCorruptRecord when the row ends early, a
@@ -46,11 +55,6 @@ class RowLayout {
   static bool is_null(ByteView row, size_t index) { return (row[index / 8] >> index % 8 & 1) != 0; }
 
  private:
-  enum class Kind : uint8_t { kFixed, kVarint32, kVarint64, kTimestamp, kLengthBefore, kLengthInHeader };
-  struct Shape {
-    Kind kind;
-    uint32_t width;  // of kFixed
-  };
   struct Cursor;
   static Shape shape_of(RowFormat format, const model::DataType& type);
   bool cut(Cursor& cursor, size_t index, FieldBytes& field) const;
