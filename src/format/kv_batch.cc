@@ -1,6 +1,7 @@
 #include "format/kv_batch.h"
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 
 #include "base/crc32c.h"
@@ -143,17 +144,22 @@ Buffer KvValue::encode() const {
   return bytes;
 }
 
-ValueBatchBuilder::ValueBatchBuilder() : bytes_(kValueBatchHeaderSize) {}
+ValueBatchBuilder::ValueBatchBuilder() { bytes_.append(std::array<uint8_t, kValueBatchHeaderSize>{}); }
 
-void ValueBatchBuilder::add(ByteView value) {
-  put_fixed(bytes_, static_cast<int32_t>(value.size()));
-  append(bytes_, value);
-  ++record_count_;
+std::vector<Slice> ValueBatchBuilder::finish_parts() && {
+  const size_t length = bytes_.size() - kKvLengthSize;
+  STROM_CHECK(length <= INT32_MAX, "a value batch of {} bytes", length);
+  std::vector<Slice> parts = std::move(bytes_).finish();
+  uint8_t* const header = parts.front().writable().data();
+  store_le(header, static_cast<int32_t>(length));
+  store_le(header + kValueCountOffset, record_count_);
+  return parts;
 }
 
 Buffer ValueBatchBuilder::finish() && {
-  store_length_and_count(bytes_, kValueCountOffset, record_count_);
-  return std::move(bytes_);
+  Buffer batch;
+  for (const Slice& part : std::move(*this).finish_parts()) append(batch, part.view());
+  return batch;
 }
 
 Result<std::vector<KvValue>> parse_value_batch(ByteView bytes) {

@@ -10,6 +10,8 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/chunk_writer.h"
+#include "base/endian.h"
 #include "base/result.h"
 #include "model/ids.h"
 
@@ -90,16 +92,23 @@ struct KvValue {
 class ValueBatchBuilder {
  public:
   ValueBatchBuilder();
-  // Makes room for a batch of this size.
-  void reserve(size_t bytes) { bytes_.reserve(bytes); }
   // `value` as it is stored: KvValue::encode().
-  void add(ByteView value);
+  void add(ByteView value) {
+    uint8_t* const length = bytes_.prepare(sizeof(int32_t));
+    store_le(length, static_cast<int32_t>(value.size()));
+    bytes_.commit(length + sizeof(int32_t));
+    bytes_.append(value);
+    ++record_count_;
+  }
   size_t size() const { return bytes_.size(); }
   int32_t record_count() const { return record_count_; }
+  // The batch in the pieces in which it was written.
+  std::vector<Slice> finish_parts() &&;
+  // A copy of the batch in one piece.
   Buffer finish() &&;
 
  private:
-  Buffer bytes_;
+  ChunkWriter bytes_;
   int32_t record_count_ = 0;
 };
 

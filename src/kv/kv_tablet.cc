@@ -117,14 +117,15 @@ Task<Result<StoredValues>> KvTablet::read_store(std::span<const HashedKey> keys,
   co_return values;
 }
 
-Task<Result<std::vector<std::vector<Slice>>>> KvTablet::prefix_lookup(std::vector<Slice> prefixes) {
+Task<Result<PrefixTotals>> KvTablet::prefix_lookup(std::vector<Slice> prefixes, PrefixSink& sink) {
   auto self = shared_from_this();
   Call call(*this);
   STROM_CO_TRY(usable());
   // The cursor is gone when the work is done: the store may be closed then.
-  auto work = [&prefixes, values = value_reader(), owned = store_->cursor(CursorUse::kOneCall)]() mutable {
+  auto work = [&prefixes, &sink, values = value_reader(),
+               owned = store_->cursor(CursorUse::kOneCall)]() mutable {
     const std::unique_ptr<StoreCursor> cursor = std::move(owned);
-    return read_prefixes(*cursor, values, prefixes);
+    return read_prefixes(*cursor, values, prefixes, sink);
   };
   co_return co_await async::run_on(around_.runtime.pool(), around_.loop, std::move(work));
 }

@@ -22,6 +22,7 @@
 #include "kv/id_pool.h"
 #include "kv/ports.h"
 #include "kv/pre_write_buffer.h"
+#include "kv/prefix_reader.h"
 #include "kv/put_merge.h"
 #include "kv/row_cache.h"
 #include "kv/scan.h"
@@ -98,8 +99,8 @@ class KvTablet : public std::enable_shared_from_this<KvTablet> {
   // Lookups and scans return plain values (format::KvValue) with the newest column types, and no expired
   // rows. In the order of the keys.
   async::Task<Result<StoredValues>> lookup(std::vector<Slice> keys);
-  // All values whose key begins with a prefix, for each prefix.
-  async::Task<Result<std::vector<std::vector<Slice>>>> prefix_lookup(std::vector<Slice> prefixes);
+  // Gives `sink` all values whose key begins with a prefix, for each prefix. The sink outlives the call.
+  async::Task<Result<PrefixTotals>> prefix_lookup(std::vector<Slice> prefixes, PrefixSink& sink);
   // The keys that have no row, also not one that is not applied yet, are inserted with all other columns
   // null, in one put. Atomic: of all that ask at once, one inserts (D-53). The values are certain once the
   // watermark reaches `end`; nothing: they are already.

@@ -369,9 +369,7 @@ TEST(KvTablet, LooksUpPrefixes) {
                                      .value()};
   TabletSite site(spec);
   site.put({row(1, "a"), row(1, "ab"), row(10, "a")}).value();
-  auto found = site.run(site.tablet->prefix_lookup(
-                            {Slice::own(Buffer{1}), Slice::own(Buffer{2}), Slice::own(Buffer{10})}))
-                   .value();
+  auto found = site.prefix_lookup({Slice::own(Buffer{1}), Slice::own(Buffer{2}), Slice::own(Buffer{10})});
   std::vector<std::string> texts;
   for (const auto& values : found) {
     std::string& text = texts.emplace_back();

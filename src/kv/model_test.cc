@@ -324,7 +324,7 @@ void ModelRun::check_lookups(const Model::Rows& expected) {
     keys.push_back(site_.key(schemas_.from_model(newest_schema(), row)));
   }
   const StoredValues values = site_.run(site_.tablet->lookup(keys)).value();
-  const auto lists = site_.run(site_.tablet->prefix_lookup(keys)).value();
+  const auto lists = site_.prefix_lookup(keys);
   Model::Rows found;
   for (size_t id = 0; id < keys.size(); ++id) {
     ASSERT_EQ(lists[id].size(), values[id] ? 1U : 0U) << "of key " << id;

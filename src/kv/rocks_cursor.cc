@@ -11,23 +11,20 @@ class RocksCursor final : public StoreCursor {
   const StateMark& mark() const override { return view_.mark; }
 
   Result<bool> next() override {
-    count_steps(1);
+    count_step();
     return advance({}) || STROM_TRY(check_files());
   }
 
-  Result<bool> next_batch(const RowBatch::Request& request, RowBatch& batch) override {
-    count_steps(last_batch_);  // before the batch, which a pause would invalidate
-    batch.start(request);
-    last_batch_ = 0;
-    while (advance(as_text(request.prefix))) {
-      ++last_batch_;
-      if (!(is_change_ ? batch.add(key_, value_) : batch.add_transient(key_, value_))) return true;
+  Result<bool> visit(ByteView prefix, RowVisitor& visitor) override {
+    while (true) {
+      count_step();
+      if (!advance(as_text(prefix))) return check_files();
+      if (!visitor.visit(value_)) return true;
     }
-    return check_files();
   }
 
   void seek(ByteView key) override {
-    from_ = to_string(key);
+    from_ = as_text(key);
     placed_ = is_behind_ = ended_ = false;
   }
 
@@ -46,9 +43,8 @@ class RocksCursor final : public StoreCursor {
 
  private:
   // A long scan would evict what lookups need from the block cache.
-  void count_steps(int64_t steps) {
-    steps_ += steps;
-    if (steps_ >= kManySteps && std::exchange(view_.fill_cache, false)) pause();
+  void count_step() {
+    if (++steps_ == kManySteps && std::exchange(view_.fill_cache, false)) pause();
   }
 
   // False: there are no more rows with the prefix, or the files have failed.
@@ -143,7 +139,7 @@ class RocksCursor final : public StoreCursor {
   std::string from_;        // where they will be placed,
   bool is_behind_ = false;  // or behind that key
   bool ended_ = false;
-  int64_t steps_ = 0, last_batch_ = 0;
+  int64_t steps_ = 0;
 };
 
 }  // namespace

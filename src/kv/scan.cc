@@ -2,72 +2,33 @@
 
 #include "async/worker.h"
 #include "format/kv_batch.h"
+#include "kv/visit_values.h"
 
 namespace strom::kv {
 
 using async::Task;
 
-namespace {
-
-constexpr size_t kMostReserved = 256 << 20;
-
-// A page that grows is copied again and again. The first rows tell how large it may get.
-void reserve_page(format::ValueBatchBuilder& page, Scan::PageSize size) {
-  const double expected =
-      static_cast<double>(page.size()) * 1.1 / page.record_count() * static_cast<double>(size.rows);
-  page.reserve(
-      static_cast<size_t>(std::min(expected, static_cast<double>(std::min(size.bytes, kMostReserved)))));
-}
-
-bool is_page_full(const format::ValueBatchBuilder& page, Scan::PageSize size) {
-  return page.record_count() >= size.rows || (page.record_count() > 0 && page.size() >= size.bytes);
-}
-
-// What the page lacks; if nothing, one row, which shows whether there are more.
-RowBatch::Request rest_of_page(const format::ValueBatchBuilder& page, Scan::PageSize size) {
-  if (is_page_full(page, size)) return {.rows = 1};
-  return {.rows = static_cast<size_t>(size.rows - page.record_count()),
-          .bytes = size.bytes - std::min(size.bytes, page.size())};
-}
-
-}  // namespace
-
 // Used by one thread at a time.
 struct Scan::Reader {
   std::unique_ptr<StoreCursor> cursor;
   ValueReader values;
-
-  Result<ScanPage> read(PageSize size);
-  // Returns whether a row was left over, at which the next page begins.
-  Result<bool> add_rows(const RowBatch& batch, PageSize size, format::ValueBatchBuilder& page);
 };
 
-Result<bool> Scan::Reader::add_rows(const RowBatch& batch, PageSize size, format::ValueBatchBuilder& page) {
-  constexpr int32_t kSample = 64;
-  for (const RowBatch::Row& row : batch.rows()) {
-    const auto value = values.is_transparent() ? row.value : STROM_TRY(values.read(row.value));
-    if (!value) continue;
-    if (is_page_full(page, size)) {
-      cursor->seek(row.key);
-      return true;
-    }
-    page.add(*value);
-    if (page.record_count() == kSample) reserve_page(page, size);
-  }
-  return false;
-}
-
-Result<ScanPage> Scan::Reader::read(PageSize size) {
+Result<ScanPage> read_scan_page(StoreCursor& cursor, ValueReader& values, Scan::PageSize size) {
   format::ValueBatchBuilder page;
-  RowBatch batch;
-  bool left_over = false;
-  for (bool more = true; more && !left_over;) {
-    more = STROM_TRY(cursor->next_batch(rest_of_page(page, size), batch));
-    left_over = STROM_TRY(add_rows(batch, size, page));
-  }
-  cursor->pause();  // until its client wants the next page
+  const auto add_unless_full = [&page, size](ByteView value) {
+    if (page.record_count() >= size.rows || (page.size() >= size.bytes && page.record_count() > 0))
+      return false;
+    page.add(value);
+    return true;
+  };
+  // The row that finds the page full shows that there are more, and begins the next page.
+  const bool more = STROM_TRY(visit_values(cursor, {}, values, add_unless_full));
+  if (more) cursor.seek(as_bytes(to_string(cursor.key())));
+  cursor.pause();  // until its client wants the next page
+  const size_t bytes = page.size();
   const int32_t count = page.record_count();
-  return ScanPage{std::move(page).finish(), count, left_over};
+  return ScanPage{std::move(page).finish_parts(), bytes, count, more};
 }
 
 Scan::Scan(async::Runtime& runtime, async::EventLoop& loop, std::unique_ptr<StoreCursor> cursor,
@@ -88,8 +49,9 @@ Task<Result<ScanPage>> Scan::next(PageSize size) {
                          "and start a new scan");
   }
   reading_ = true;
-  auto page =
-      co_await async::run_on(runtime_.pool(), loop_, [reader = reader_, size] { return reader->read(size); });
+  auto page = co_await async::run_on(runtime_.pool(), loop_, [reader = reader_, size] {
+    return read_scan_page(*reader->cursor, reader->values, size);
+  });
   reading_ = false;
   changed_.notify_all();
   co_return page;

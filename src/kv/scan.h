@@ -17,7 +17,8 @@
 namespace strom::kv {
 
 struct ScanPage {
-  Buffer rows;  // a value batch: docs/formats/kv-batch.md
+  std::vector<Slice> rows;  // the parts of a value batch: docs/formats/kv-batch.md
+  size_t bytes = 0;         // of all parts
   int32_t row_count = 0;
   bool more = false;  // there are rows behind these
 };
@@ -59,6 +60,9 @@ class Scan {
   bool ending_ = false;
   async::WaitList changed_;  // reading_ or reader_
 };
+
+// Reads what Scan::next() returns, and leaves the cursor paused before the next page. Blocks: for workers.
+Result<ScanPage> read_scan_page(StoreCursor& cursor, ValueReader& values, Scan::PageSize size);
 
 class Scans {
  public:

@@ -1,9 +1,12 @@
 #include "kv/scan.h"
 
+#include <random>
+
 #include <gtest/gtest.h>
 
 #include "async/join.h"
 #include "async/runtime_testing.h"
+#include "kv/prefix_reader.h"
 #include "kv/scan_testing.h"
 
 namespace strom::kv {
@@ -54,6 +57,48 @@ TEST_F(ScanTest, Pages) {
   EXPECT_EQ(pages({10, 10, 10}, {.bytes = 41}), "1 2 +|3 |");
   EXPECT_EQ(pages({10, 10, 10}, {.bytes = 42}), "1 2 3 |");
   EXPECT_EQ(pages({}, {}), "|");
+}
+
+// Rows and their lengths may straddle the chunks of a page, and a row may be larger than a chunk.
+TEST(ScanPage, HoldsRowsOfAnySize) {
+  for (uint32_t seed = 0; seed < 30; ++seed) {
+    std::mt19937 random(seed);
+    std::vector<size_t> sizes(300);
+    for (size_t& size : sizes) size = 1 + random() % (random() % 100 == 0 ? 400'000 : 200);
+    NumberedValues cursor(sizes);
+    ValueReader values;
+    std::vector<size_t> found;
+    for (bool more = true; more;) {
+      const ScanPage page = read_scan_page(cursor, values, {.bytes = size_t{1} << random() % 22}).value();
+      Buffer batch;
+      for (const Slice& part : page.rows) append(batch, part.view());
+      ASSERT_EQ(batch.size(), page.bytes) << "seed " << seed;
+      for (const auto rows = format::parse_value_batch(batch).value(); const format::KvValue& value : rows)
+        found.push_back(value.row.size());
+      more = page.more;
+    }
+    ASSERT_EQ(found, sizes) << "seed " << seed;
+  }
+}
+
+TEST(ReadPrefixes, RefusesMoreThan256MiB) {
+  // Every prefix has one row of 1 MiB.
+  struct OneRow final : NumberedValues {
+    OneRow() : NumberedValues({}) {}
+    Result<bool> visit(ByteView, RowVisitor& visitor) override { return !visitor.visit(row); }
+    const Buffer row = Buffer(1 << 20);
+  } cursor;
+  struct Discarding final : PrefixSink {
+    void begin_prefix() override {}
+    void add(ByteView) override {}
+  } sink;
+  ValueReader values;
+  std::vector<Slice> prefixes(256, Slice::own(Buffer{1, 0}));
+  const PrefixTotals totals = read_prefixes(cursor, values, prefixes, sink).value();
+  EXPECT_EQ(totals.rows, 256U);
+  EXPECT_EQ(totals.bytes, size_t{256} << 20);
+  prefixes.push_back(prefixes[0]);
+  EXPECT_EQ(read_prefixes(cursor, values, prefixes, sink).code(), ErrorCode::kRecordTooLarge);
 }
 
 Task<void> read_slowly(std::shared_ptr<Scan> scan, const NumberedValues& cursor, std::string& seen) {

@@ -42,7 +42,9 @@ class NumberedValues : public StoreCursor {
   ByteView value() const override { return value_; }
 
   // The numbers in a page of such values: "1 2 3 ".
-  static std::string numbers(ByteView page) {
+  static std::string numbers(std::span<const Slice> parts) {
+    Buffer page;
+    for (const Slice& part : parts) append(page, part.view());
     std::string text;
     for (const auto& value : format::parse_value_batch(page).value())
       text += fmt::format("{} ", value.schema);

@@ -4,7 +4,6 @@
 // what was not flushed. Both pass the tests of store_test.cc. Upstream counterpart: kv/rocksdb/RocksDBKv.
 #pragma once
 
-#include <array>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -43,39 +42,12 @@ using StoredValues = std::vector<std::optional<Slice>>;
 // Copies them to one piece of memory.
 StoredValues copy_values(std::span<const std::optional<ByteView>> values);
 
-// Consecutive rows of a cursor. They are valid until the cursor or the batch is used again.
-class RowBatch {
+// Receives a cursor's values where they are stored, so that they need not be copied on the way.
+class RowVisitor {
  public:
-  static constexpr size_t kMaxRows = 128;
-  struct Row {
-    ByteView key;
-    ByteView value;
-  };
-  struct Request {
-    ByteView prefix = {};     // the first key without it ends the rows; seek() before reading on
-    size_t rows = kMaxRows;   // at least 1
-    size_t bytes = SIZE_MAX;  // of the values; the last row may exceed it
-  };
-  std::span<const Row> rows() const { return {rows_.data(), count_}; }
-
-  // --- for cursors; the two add functions return whether there is room for another row
-  void start(const Request& request);
-  // A row that stays where it is.
-  bool add(ByteView key, ByteView value) {
-    rows_[count_++] = {key, value};
-    bytes_ += value.size();
-    return count_ < max_rows_ && bytes_ < max_bytes_;
-  }
-  // A row that is valid only until the cursor moves: it is copied, or else it is the last.
-  bool add_transient(ByteView key, ByteView value);
-
- private:
-  static constexpr size_t kCopyBytes = 16 << 10;
-  std::array<Row, kMaxRows> rows_;
-  size_t count_ = 0, max_rows_ = 0;
-  size_t bytes_ = 0, max_bytes_ = 0;
-  std::unique_ptr<uint8_t[]> copies_;
-  size_t copied_ = 0;
+  virtual ~RowVisitor() = default;
+  // `value` is valid only during the call. Returns whether to go on.
+  virtual bool visit(ByteView value) = 0;
 };
 
 // Steps through a store as it was when the cursor was made, whatever is written since. Its calls may wait for
@@ -88,8 +60,9 @@ class StoreCursor {
   // Moves to the next entry, at first to the one that seek() chose, or the first of all; false behind the
   // last.
   virtual Result<bool> next() = 0;
-  // Like repeated next(), into `batch`. False: no row follows the batch, which may be empty.
-  virtual Result<bool> next_batch(const RowBatch::Request& request, RowBatch& batch);
+  // Like repeated next(), up to the first key without `prefix`; call seek() to read past that. Returns true
+  // if the visitor stopped it, and the cursor then stands on the row that was visited last.
+  virtual Result<bool> visit(ByteView prefix, RowVisitor& visitor);
   // The next entry is the first whose key is not before `key`.
   virtual void seek(ByteView key) = 0;
   // Lets go of memory and files until the next call: for a scan whose reader takes its time.

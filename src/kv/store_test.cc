@@ -107,8 +107,22 @@ TEST_P(StoreContract, CursorsShowOneState) {
   EXPECT_EQ(rows_of(*store).value(), log_.rows(5000));
 }
 
-// Batches of any size give the rows of a prefix, whether they are in memory or in files, small or large.
-TEST_P(StoreContract, BatchesHaveTheRowsOfAPrefix) {
+// Collects rows, and stops the cursor after some of them.
+struct StoppingVisitor final : RowVisitor {
+  explicit StoppingVisitor(const StoreCursor& cursor) : cursor(cursor) {}
+  bool visit(ByteView value) override {
+    found.emplace_back(to_string(cursor.key()), to_string(value));
+    return --rows_left > 0;
+  }
+
+  const StoreCursor& cursor;
+  size_t rows_left = 0;
+  std::vector<std::pair<std::string, std::string>> found;
+};
+
+// Visits of any length give the rows of a prefix, whether they are in memory or in files, small or large. The
+// rounds take a cursor past the point where it reopens its files to bypass the block cache.
+TEST_P(StoreContract, VisitsTheRowsOfAPrefix) {
   std::mt19937 random(5);
   const auto store = site_.open();
   std::map<std::string, std::string> rows;
@@ -124,20 +138,20 @@ TEST_P(StoreContract, BatchesHaveTheRowsOfAPrefix) {
     if (offset % 400 == 0) ASSERT_TRUE(store->flush().ok());
   }
   const auto cursor = store->cursor(CursorUse::kOneCall);
-  RowBatch batch;
   for (const std::string prefix : {"1", "", "1/", "7/common/8", "x", "0/", "3/d", "11/common/"}) {
-    std::vector<std::pair<std::string, std::string>> found, expected;
+    std::vector<std::pair<std::string, std::string>> expected;
     std::ranges::copy_if(rows, std::back_inserter(expected),
                          [&](auto& row) { return row.first.starts_with(prefix); });
-    cursor->seek(as_bytes(prefix));
-    for (bool more = true; more;) {
-      const RowBatch::Request request{as_bytes(prefix), 1 + random() % 200,
-                                      random() % 2 == 0 ? 100 : SIZE_MAX};
-      more = cursor->next_batch(request, batch).value();
-      ASSERT_LE(batch.rows().size(), request.rows);
-      for (const auto& [key, value] : batch.rows()) found.emplace_back(to_string(key), to_string(value));
+    for (int round = 0; round < (prefix.empty() ? 20 : 1); ++round) {
+      cursor->seek(as_bytes(prefix));
+      StoppingVisitor visitor(*cursor);
+      for (bool stopped = true; stopped;) {
+        visitor.rows_left = 1 + random() % 200;
+        stopped = cursor->visit(as_bytes(prefix), visitor).value();
+        ASSERT_EQ(stopped, visitor.rows_left == 0);
+      }
+      EXPECT_TRUE(visitor.found == expected) << "prefix " << prefix;
     }
-    EXPECT_TRUE(found == expected) << "prefix " << prefix;
   }
 }
 

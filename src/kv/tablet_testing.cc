@@ -175,13 +175,25 @@ TabletSite::Snapshot TabletSite::snapshot() {
   return snapshot;
 }
 
+std::vector<std::vector<Slice>> TabletSite::prefix_lookup(std::vector<Slice> prefixes) {
+  struct Lists final : PrefixSink {
+    void begin_prefix() override { lists.emplace_back(); }
+    void add(ByteView value) override { lists.back().push_back(Slice::copy(value)); }
+    std::vector<std::vector<Slice>> lists;
+  } sink;
+  run(tablet->prefix_lookup(std::move(prefixes), sink)).value();
+  return std::move(sink.lists);
+}
+
 std::map<std::string, RowValue> TabletSite::rows() {
   std::map<std::string, RowValue> rows;
   auto scan = tablet->scan().value();
   bool more = true;
   while (more) {
     const ScanPage page = run(scan->next({.bytes = 1000})).value();
-    for (const format::KvValue& value : format::parse_value_batch(page.rows).value()) {
+    Buffer batch;
+    for (const Slice& part : page.rows) append(batch, part.view());
+    for (const format::KvValue& value : format::parse_value_batch(batch).value()) {
       RowValue row = values(value.encode());
       rows[to_string(key(row).view())] = std::move(row);
     }

@@ -102,6 +102,8 @@ class TabletSite {
   RowValue values(ByteView stored) const;
   // All rows that a scan shows, by their keys' bytes.
   std::map<std::string, RowValue> rows();
+  // Returns the values of each prefix.
+  std::vector<std::vector<Slice>> prefix_lookup(std::vector<Slice> prefixes);
   std::optional<RowValue> lookup(const RowValue& key);
   // What a client would find in a snapshot that is taken now.
   struct Snapshot {

@@ -1,6 +1,10 @@
 // Puts into primary-key tables, from the client's batch to the changelog and the state, and lookups.
+#include "kv/prefix_reader.h"
 #include "kv/put_merge.h"
 #include "kv/row_cache.h"
+#include "kv/scan.h"
+#include "rpc/messages/prefix_lookup.h"
+#include "rpc/messages/value_lists.h"
 #include "tests/micro/cases.h"
 #include "tests/micro/inputs.h"
 
@@ -100,6 +104,60 @@ Case lookup() {
           }};
 }
 
+// Has the same rows after every key, so that the cases count only what happens outside the store.
+class RepeatingCursor final : public kv::StoreCursor {
+ public:
+  explicit RepeatingCursor(size_t rows) : rows_(rows) {}
+
+  Result<bool> visit(ByteView, kv::RowVisitor& visitor) override {
+    while (left_ > 0) {
+      --left_;
+      if (!visitor.visit(value_)) return true;
+    }
+    return false;
+  }
+  Result<bool> next() override { return left_ > 0 && left_-- > 0; }
+  void seek(ByteView) override { left_ = rows_; }
+  void pause() override {}
+  const kv::StateMark& mark() const override { return mark_; }
+  ByteView key() const override { return {}; }
+  ByteView value() const override { return value_; }
+
+ private:
+  const size_t rows_;
+  size_t left_ = 0;
+  const kv::StateMark mark_;
+  const Buffer value_ = Buffer(140);
+};
+
+// From the store's iterator to the body of the response.
+Case prefix_lookup() {
+  constexpr size_t kPrefixes = 128;
+  constexpr size_t kRowsPerPrefix = 10;
+  return {
+      "puts/prefix_lookup", kPrefixes * kRowsPerPrefix, [prefixes = std::vector<Slice>(kPrefixes)] {
+        struct Sink final : kv::PrefixSink {
+          void begin_prefix() override { lists.begin_list(); }
+          void add(ByteView value) override { lists.add(value); }
+          rpc::ValueListWriter lists;
+        } sink;
+        RepeatingCursor cursor(kRowsPerPrefix);
+        kv::ValueReader values;
+        kv::read_prefixes(cursor, values, prefixes, sink).value();
+        rpc::PrefixLookupResponse{.buckets = {{.encoded_lists = std::move(sink.lists).finish()}}}.encode();
+      }};
+}
+
+Case scan() {
+  constexpr size_t kPageRows = 10'000;
+  return {"puts/scan", kPageRows, [] {
+            RepeatingCursor cursor(kPageRows);
+            cursor.seek({});
+            kv::ValueReader values;
+            kv::read_scan_page(cursor, values, {}).value();
+          }};
+}
+
 }  // namespace
 
 std::vector<Case> put_cases() {
@@ -116,7 +174,9 @@ std::vector<Case> put_cases() {
           merge_case("puts/update_alone", put_into({}, 1).over_rows()),
           read_changelog(put_into(plain).over_rows()),
           apply(),
-          lookup()};
+          lookup(),
+          prefix_lookup(),
+          scan()};
 }
 
 }  // namespace strom::micro

@@ -114,6 +114,7 @@ static void write_fields(Sink& sink, const PrefixLookupResponse::Bucket& bucket)
       for (const Slice& value : values) wire::put(to, 1, value);
     });
   }
+  for (const Slice& part : bucket.encoded_lists.parts()) sink.slice(part);
 }
 
 template <class Sink>

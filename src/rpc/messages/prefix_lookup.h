@@ -36,6 +36,8 @@ struct PrefixLookupResponse {
     std::optional<Error> error;
     // For each prefix its rows in the order of their keys, as they are stored (format::KvValue).
     std::vector<std::vector<Slice>> value_lists;
+    // Further lists, from a ValueListWriter. Decoding puts all lists into `value_lists`.
+    Payload encoded_lists = {};
   };
 
   std::vector<Bucket> buckets;

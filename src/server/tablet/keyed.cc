@@ -41,13 +41,11 @@ void count_lookup(const replica::Replica& replica, async::Instant began, const k
   }
 }
 
-void count_lookup(const replica::Replica& replica, async::Instant began,
-                  const std::vector<std::vector<Slice>>& lists) {
+void count_lookup(const replica::Replica& replica, async::Instant began, const kv::PrefixTotals& found) {
   replica::Traffic& traffic = replica.table_traffic();
   traffic.lookups.observe(replica.loop().now() - began);
-  for (const auto& rows : lists) {
-    for (const Slice& row : rows) count_found_row(traffic, row);
-  }
+  traffic.rows_out += static_cast<int64_t>(found.rows);
+  traffic.bytes_out += static_cast<int64_t>(found.bytes);
 }
 
 Status check_not_behind_lake(const replica::Replica& replica) {

@@ -15,8 +15,7 @@ Result<std::shared_ptr<replica::Replica>> find_keyed(const TabletShard& shard,
 
 // Counts a lookup that began at `began`, and the rows that it found.
 void count_lookup(const replica::Replica& replica, async::Instant began, const kv::StoredValues& values);
-void count_lookup(const replica::Replica& replica, async::Instant began,
-                  const std::vector<std::vector<Slice>>& lists);
+void count_lookup(const replica::Replica& replica, async::Instant began, const kv::PrefixTotals& found);
 
 // A table whose lake is ahead of its KV store would answer with missing or outdated rows.
 Status check_not_behind_lake(const replica::Replica& replica);

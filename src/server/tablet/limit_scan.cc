@@ -36,11 +36,13 @@ Task<Result<Rows>> first_rows(std::shared_ptr<replica::Replica> replica, int64_t
   co_await scan->end();
   if (!page.ok()) co_return std::move(page).error();
   if (page->more && page->row_count < limit) {
-    const double row = static_cast<double>(page->rows.size()) / page->row_count;
+    const double row = static_cast<double>(page->bytes) / page->row_count;
     co_return Rows{.expected = static_cast<size_t>(
                        std::min<double>(kMostBytes, row * 1.1 * static_cast<double>(limit)))};
   }
-  co_return Rows{{.is_log_table = false, .records = Slice::own(std::move(page->rows))}};
+  Rows rows{{.is_log_table = false}};
+  for (Slice& part : page->rows) rows.answer.records.add(std::move(part));
+  co_return rows;
 }
 
 Task<Result<Rows>> some_rows(TabletShard& shard, model::TableBucket bucket, RoutingCount routing,

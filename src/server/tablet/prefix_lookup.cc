@@ -1,6 +1,7 @@
 // PREFIX_LOOKUP: all rows whose keys begin with given bytes.
 #include "rpc/messages/prefix_lookup.h"
 
+#include "rpc/messages/value_lists.h"
 #include "rpc/typed.h"
 #include "server/handlers.h"
 #include "server/tablet/buckets.h"
@@ -21,16 +22,23 @@ struct PrefixPart {
   rpc::ApiVersion version;
   RoutingCount routing;
 };
-using ValueLists = std::vector<std::vector<Slice>>;
 
-Task<Result<ValueLists>> look_up_prefixes(TabletShard& shard, PrefixPart part) {
+struct ValueListSink final : kv::PrefixSink {
+  void begin_prefix() override { lists.begin_list(); }
+  void add(ByteView value) override { lists.add(value); }
+
+  rpc::ValueListWriter lists;
+};
+
+Task<Result<rpc::Payload>> look_up_prefixes(TabletShard& shard, PrefixPart part) {
   auto replica = STROM_CO_TRY(find_keyed(shard, part.bucket, part.version, part.routing));
   const async::Instant began = replica->loop().now();
   STROM_CO_TRY(check_not_behind_lake(*replica));
   auto tablet = STROM_CO_TRY(co_await replica->caught_up_kv());
-  ValueLists lists = STROM_CO_TRY(co_await tablet->prefix_lookup(std::move(part.prefixes)));
-  count_lookup(*replica, began, lists);
-  co_return lists;
+  ValueListSink sink;
+  const kv::PrefixTotals found = STROM_CO_TRY(co_await tablet->prefix_lookup(std::move(part.prefixes), sink));
+  count_lookup(*replica, began, found);
+  co_return std::move(sink.lists).finish();
 }
 
 Task<Result<PrefixLookupResponse>> prefix_lookup(Services& services, rpc::RequestContext context,
@@ -48,7 +56,7 @@ Task<Result<PrefixLookupResponse>> prefix_lookup(Services& services, rpc::Reques
   services.tablet().requests.prefix_lookup.count(found);
   for (size_t i = 0; i < found.size(); ++i) {
     if (found[i].ok()) {
-      response.buckets[i].value_lists = std::move(*found[i]);
+      response.buckets[i].encoded_lists = std::move(*found[i]);
     } else {
       response.buckets[i].error =
           error_for_lookup(services.metadata().with_table_name(std::move(found[i]).error(), request.table),

@@ -1,5 +1,7 @@
 // SCAN_KV: all rows of a bucket of a primary-key table as they are when the scan begins, in pages. Errors are
 // in the answer's body.
+#include "rpc/messages/scan_kv.h"
+
 #include "rpc/proto/scan.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -75,35 +77,28 @@ Task<bool> close_scanner_on(TabletShard& shard, std::string scanner) {
   co_return true;
 }
 
-Task<proto::ScanKvResponse> close_scanner(Services& services, std::string scanner) {
+Task<rpc::ScanKvResponse> close_scanner(Services& services, std::string scanner) {
   const auto shard = Scanners::shard_of(scanner);
   if (shard && *shard < services.tablet_shards()) {
     co_await services.tablet(
         *shard, [scanner](TabletShard& tablet) { return close_scanner_on(tablet, scanner); }, false);
   }
-  proto::ScanKvResponse response;
-  response.set_scanner_id(std::move(scanner));
-  response.set_has_more_results(false);
-  co_return response;
+  co_return rpc::ScanKvResponse{.scanner_id = std::move(scanner)};
 }
 
-proto::ScanKvResponse scan_answer(Result<ScannerPage> found, ScanCall call) {
-  proto::ScanKvResponse response;
-  if (!found.ok()) {
-    response.set_error_code(static_cast<int32_t>(found.code()));
-    response.set_error_message(found.error().message);
-    return response;
-  }
-  response.set_has_more_results(found->page.more);
-  if (call == ScanCall::kOpen) response.set_log_offset(found->log_offset.value);
+rpc::ScanKvResponse scan_answer(Result<ScannerPage> found, ScanCall call) {
+  if (!found.ok()) return {.error = std::move(found).error()};
+  rpc::ScanKvResponse response{.has_more_results = found->page.more};
+  if (call == ScanCall::kOpen) response.log_offset = found->log_offset;
   if (found->page.row_count > 0) {
-    response.set_scanner_id(std::move(found->scanner));
-    response.set_records(found->page.rows.data(), found->page.rows.size());
+    response.scanner_id = std::move(found->scanner);
+    rpc::Payload& records = response.records.emplace();
+    for (Slice& part : found->page.rows) records.add(std::move(part));
   }
   return response;
 }
 
-Task<Result<proto::ScanKvResponse>> scan_kv(Services& services, proto::ScanKvRequest request) {
+Task<Result<rpc::ScanKvResponse>> scan_kv(Services& services, proto::ScanKvRequest request) {
   const auto call = scan_call(request);
   if (!call.ok()) co_return scan_answer(call.error(), ScanCall::kOpen);
   const auto max_bytes = static_cast<size_t>(request.batch_size_bytes());
@@ -122,10 +117,10 @@ Task<Result<proto::ScanKvResponse>> scan_kv(Services& services, proto::ScanKvReq
 }  // namespace
 
 void serve_scan_kv(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kScanKv>(dispatcher,
-                                   [&services](rpc::RequestContext, proto::ScanKvRequest request) {
-                                     return scan_kv(services, std::move(request));
-                                   });
+  rpc::serve_as<proto::ScanKvRequest, rpc::ScanKvResponse>(
+      dispatcher, rpc::ApiKey::kScanKv, [&services](rpc::RequestContext, proto::ScanKvRequest request) {
+        return scan_kv(services, std::move(request));
+      });
 }
 
 }  // namespace strom::server
