@@ -62,6 +62,7 @@ Task<Result<std::unique_ptr<AppendWriter>>> AppendWriter::open(Connection& conne
 AppendWriter::AppendWriter(Connection& connection, model::TableInfo table, RowRouter router,
                            WriterOptions options)
     : router_(std::move(router)),
+      row_type_(table.schema.row_type()),
       sender_(connection, table, std::make_unique<LogProtocol>(table), std::move(options)) {}
 
 Task<Status> AppendWriter::append(format::RowValue row, Deadline deadline) {

@@ -16,6 +16,7 @@
 
 #include "client/batch_sender.h"
 #include "client/row_router.h"
+#include "format/column_block.h"
 
 namespace strom::client {
 
@@ -44,6 +45,9 @@ class AppendWriter {
   async::Task<Status> append(format::RowValue row, async::Deadline deadline);
   // Takes rows in their order, up to the first that does not fit.
   async::Task<Status> append_rows(std::vector<format::RowValue> rows, async::Deadline deadline);
+  // Like append_rows() with the block's rows, but several times cheaper for an ARROW table if the block has
+  // the type table().schema.row_type(). It may exceed WriterOptions::memory_bytes by the size of the block.
+  async::Task<Status> append_block(format::ColumnBlock block, async::Deadline deadline);
   // One batch as it is. The caller has chosen the bucket.
   async::Task<Status> append_encoded(EncodedRecords records, async::Deadline deadline);
 
@@ -54,8 +58,11 @@ class AppendWriter {
 
  private:
   AppendWriter(Connection& connection, model::TableInfo table, RowRouter router, WriterOptions options);
+  // Adds the rows from `first` on, and returns the first that would have to wait or would fail.
+  size_t add_ready_rows(const format::arrow::BlockRows& rows, size_t first);
 
   const RowRouter router_;
+  const model::DataType row_type_;
   BatchSender sender_;
 };
 

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "format/arrow/block_rows.h"
 #include "format/change_type.h"
 #include "format/row/value.h"
 #include "model/ids.h"
@@ -18,6 +19,12 @@ class BatchEncoder {
   // kUpdateAfter, or kDelete, which looks at the key only. kCorruptRecord names the field that does not fit;
   // the row is not in the batch then.
   virtual Status add(const format::RowValue& row, format::ChangeType change) = 0;
+  // Appends the `chosen` rows, which have the table's row type and leave the batch below 1 GiB. Only the
+  // encoders of ARROW log tables take blocks.
+  virtual void add_block_rows(const format::arrow::BlockRows& /*rows*/,
+                              std::span<const uint32_t> /*chosen*/) {
+    STROM_CHECK(false, "this encoder takes no blocks");
+  }
   virtual int32_t rows() const = 0;
   // Of the values, before compression.
   virtual size_t value_bytes() const = 0;

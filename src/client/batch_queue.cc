@@ -28,6 +28,27 @@ Status BatchQueue::add(const format::RowValue& row, format::ChangeType change, a
   return status;
 }
 
+size_t BatchQueue::add_block_rows(const format::arrow::BlockRows& rows, std::span<const uint32_t> chosen,
+                                  async::Instant now) {
+  // Even the largest row then leaves the batch below the encoder's limit.
+  const size_t limit = std::min(settings_.batch_bytes, 2 * format::arrow::BlockRows::kLargestRowBytes);
+  if (filled_ >= limit) seal();
+  if (encoder_ == nullptr) {
+    encoder_ = settings_.make_encoder(next_number());
+    first_row_ = now;
+  }
+  const size_t most = std::min(chosen.size(), static_cast<size_t>(kMostRows - encoder_->rows()));
+  size_t count = 0;
+  size_t bytes = filled_;
+  do {
+    bytes += rows.value_bytes(chosen[count++]);
+  } while (count < most && bytes < limit);
+  encoder_->add_block_rows(rows, chosen.first(count));
+  memory_ += bytes - std::exchange(filled_, bytes);
+  if (filled_ >= limit || encoder_->rows() >= kMostRows) seal();
+  return count;
+}
+
 void BatchQueue::add_batch(const MakeBatch& make, int32_t rows, async::Instant now) {
   seal();
   push(make(next_number()), rows, now);

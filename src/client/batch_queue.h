@@ -56,6 +56,10 @@ class BatchQueue {
 
   // See BatchEncoder::add(). kCorruptRecord: the row does not fit and was not taken.
   Status add(const format::RowValue& row, format::ChangeType change, async::Instant now);
+  // Adds the first of the `chosen` rows, up to the one that fills the batch, and returns their number: at
+  // least one. See BatchEncoder::add_block_rows().
+  size_t add_block_rows(const format::arrow::BlockRows& rows, std::span<const uint32_t> chosen,
+                        async::Instant now);
   // A batch of its own.
   void add_batch(const MakeBatch& make, int32_t rows, async::Instant now);
   bool filling() const { return encoder_ != nullptr; }

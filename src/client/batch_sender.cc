@@ -158,6 +158,14 @@ Status BatchSender::add(Target& target, model::BucketId bucket, const format::Ro
   return {};
 }
 
+size_t BatchSender::add_block_rows(Target& target, model::BucketId bucket,
+                                   const format::arrow::BlockRows& rows, std::span<const uint32_t> chosen) {
+  const size_t added = queue(target, bucket).add_block_rows(rows, chosen, connection_.loop().now());
+  totals_.rows_taken += added;
+  wake();
+  return added;
+}
+
 void BatchSender::add_batch(Target& target, model::BucketId bucket, const MakeBatch& make, int32_t rows) {
   queue(target, bucket).add_batch(make, rows, connection_.loop().now());
   totals_.rows_taken += static_cast<uint64_t>(rows);

@@ -80,6 +80,9 @@ class BatchSender {
 
   // See BatchEncoder::add().
   Status add(Target& target, model::BucketId bucket, const format::RowValue& row, format::ChangeType change);
+  // See BatchQueue::add_block_rows().
+  size_t add_block_rows(Target& target, model::BucketId bucket, const format::arrow::BlockRows& rows,
+                        std::span<const uint32_t> chosen);
   void add_batch(Target& target, model::BucketId bucket, const MakeBatch& make, int32_t rows);
 
   // Sends what waits and returns when all that was added before is acknowledged.

@@ -40,6 +40,13 @@ Status LogBatchEncoder::add(const format::RowValue& row) {
   return {};
 }
 
+void LogBatchEncoder::add_block_rows(const format::arrow::BlockRows& rows, std::span<const uint32_t> chosen) {
+  STROM_CHECK(arrow_.has_value(), "only ARROW batches take blocks");
+  arrow_->add_block_rows(rows, chosen).value();
+  if (statistics_) statistics_->add(rows.block(), chosen);
+  rows_ += static_cast<int32_t>(chosen.size());
+}
+
 Buffer LogBatchEncoder::finish() {
   if (arrow_) records_ = arrow_->finish();
   format::LogBatchSpec spec{.schema = schema_, .writer = number_.writer, .sequence = number_.sequence};

@@ -20,6 +20,7 @@ class LogBatchEncoder final : public BatchEncoder {
 
   Status add(const format::RowValue& row);
   Status add(const format::RowValue& row, format::ChangeType) override { return add(row); }
+  void add_block_rows(const format::arrow::BlockRows& rows, std::span<const uint32_t> chosen) override;
   int32_t rows() const override { return rows_; }
   size_t value_bytes() const override { return arrow_ ? arrow_->value_bytes() : records_.size(); }
 

@@ -30,6 +30,7 @@ class RowRouter {
   Result<model::BucketId> bucket(const format::RowValue& row, int32_t bucket_count) const;
 
  private:
+  friend class BlockRouter;
   struct PartitionColumn {
     std::string name;
     model::DataType type;

@@ -55,19 +55,25 @@ StatisticsCollector::StatisticsCollector(const model::Schema& schema, std::vecto
   max_.fields.resize(columns_.size());
 }
 
+void StatisticsCollector::add_value(size_t i, const Value& value) {
+  if (value.is_null()) {
+    ++null_counts_[i];
+    return;
+  }
+  if (bounds_type_.fields[i].type.root == TypeRoot::kChar) return;  // the Java client gives them no bounds
+  Value& min = min_.fields[i];
+  Value& max = max_.fields[i];
+  if (min.is_null() || precedes(value, min)) min = value;
+  if (max.is_null() || precedes(max, value)) max = value;
+}
+
 void StatisticsCollector::add(const RowValue& row) {
+  for (size_t i = 0; i < columns_.size(); ++i) add_value(i, row.fields[static_cast<size_t>(columns_[i])]);
+}
+
+void StatisticsCollector::add(const ColumnBlock& block, std::span<const uint32_t> rows) {
   for (size_t i = 0; i < columns_.size(); ++i) {
-    const Value& value = row.fields[static_cast<size_t>(columns_[i])];
-    if (value.is_null()) {
-      ++null_counts_[i];
-      continue;
-    }
-    if (bounds_type_.fields[i].type.root == TypeRoot::kChar)
-      continue;  // the Java client gives them no bounds
-    Value& min = min_.fields[i];
-    Value& max = max_.fields[i];
-    if (min.is_null() || precedes(value, min)) min = value;
-    if (max.is_null() || precedes(max, value)) max = value;
+    for (const uint32_t row : rows) add_value(i, block.value(static_cast<size_t>(columns_[i]), row));
   }
 }
 

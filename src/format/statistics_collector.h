@@ -4,8 +4,10 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
+#include "format/column_block.h"
 #include "format/row/value.h"
 #include "model/schema.h"
 #include "model/table_options.h"
@@ -22,11 +24,16 @@ class StatisticsCollector {
 
   // `row` has a value for each column of the schema.
   void add(const RowValue& row);
+  // The same for these rows of a block.
+  void add(const ColumnBlock& block, std::span<const uint32_t> rows);
   // The bytes for LogBatchSpec::statistics, none without columns; the collector is empty then. kCorruptRecord
   // when a value was not of its column's type.
   Result<Buffer> finish();
 
  private:
+  // `i` is an index into columns_.
+  void add_value(size_t i, const Value& value);
+
   std::vector<int16_t> columns_;
   std::vector<int32_t> null_counts_;
   model::DataType bounds_type_;  // a ROW of the columns

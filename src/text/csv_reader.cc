@@ -1,10 +1,31 @@
 #include "text/csv_reader.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/display_text.h"
+#include "base/endian.h"
 
 namespace strom::text {
+
+namespace {
+
+// Moves past bytes that can end neither a field nor a line, eight at a time. It may stop early.
+size_t skip_field_text(std::string_view text, size_t at, char delimiter) {
+  constexpr uint64_t kOnes = 0x0101'0101'0101'0101;
+  const uint64_t delimiters = kOnes * static_cast<uint8_t>(delimiter);
+  for (; text.size() - at >= sizeof(uint64_t); at += sizeof(uint64_t)) {
+    const auto word = load_le<uint64_t>(as_bytes(text).data() + at);
+    const uint64_t others = word ^ delimiters;
+    // Subtracting sets the high bit of a byte that was too small. Borrows only affect later bytes.
+    const uint64_t found =
+        (((others - kOnes) & ~others) | ((word - kOnes * ('\r' + 1)) & ~word)) & kOnes * 0x80;
+    if (found != 0) return at + static_cast<size_t>(std::countr_zero(found)) / 8;
+  }
+  return at;
+}
+
+}  // namespace
 
 // 0 if no line ends at `at`, which is inside the text; nullopt if the next byte decides.
 std::optional<size_t> CsvReader::line_end_size(std::string_view text, size_t at) {
@@ -42,13 +63,14 @@ Result<bool> CsvReader::add_quoted(std::string_view text, size_t& at) {
 
 Result<bool> CsvReader::split(std::string_view text, CsvDialect dialect) {
   cells_.clear();
-  unescaped_.clear();
+  if (!unescaped_.empty()) unescaped_.clear();
   record_lines_ = 1;
   for (size_t at = 0; cells_.size() < kMaxCsvFields; ++at) {
     while (dialect.padded && at > 0 && at < text.size() && text[at] == ' ') ++at;
     const size_t first = at;
     const bool quoted = at < text.size() && text[at] == '"';
     if (quoted && !STROM_TRY(add_quoted(text, at))) return false;
+    if (!quoted) at = skip_field_text(text, at, dialect.delimiter);
     size_t line_end = 0;
     for (; at < text.size() && text[at] != dialect.delimiter; ++at) {
       if (text[at] > '\r' && !quoted) continue;

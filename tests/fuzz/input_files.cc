@@ -1,5 +1,6 @@
 #include "tests/fuzz/input_files.h"
 
+#include "cli/load/column_parser.h"
 #include "cli/load/infer_schema.h"
 
 namespace strom::fuzz {
@@ -10,6 +11,19 @@ void read_input_rows(app::RowSource& source, const model::Schema& schema) {
   for (auto more = source.advance(); more.ok() && *more; more = source.advance()) {
     const auto row = source.row();
     STROM_CHECK(!row.ok() || row->fields.size() == schema.columns().size(), "a row has the wrong width");
+  }
+}
+
+// Parsing into columns gives the rows of the general parser, and accepts no other record.
+void compare_column_parser(app::RowSource& source, app::ReadContext context) {
+  app::ColumnParser parser(context, nullptr);
+  const app::RowCheck check(context.columns, nullptr);
+  format::ColumnBlock block = parser.make_block();
+  for (auto more = source.advance(); more.ok() && *more && !block.full(); more = source.advance()) {
+    const bool added = parser.add_record(source, block).ok();
+    const auto row = source.row();
+    STROM_CHECK(added == (row.ok() && check.check(*row, context.notices).ok()), "only one parser fails");
+    STROM_CHECK(!added || block.row(block.rows() - 1) == *row, "the parsers give different rows");
   }
 }
 
@@ -43,6 +57,7 @@ void input_files(ByteView input) {
           .value();
   const app::ColumnMatcher columns(schema, {"i", "d", "t", "z", "b", "m"}, app::ColumnMatcher::Use::kAppend);
   read_input_rows(*app::read_csv(*text(), {columns, options, notices}), schema);
+  compare_column_parser(*app::read_csv(*text(), {columns, options, notices}), {columns, options, notices});
   read_input_rows(*app::read_json(*text(), {columns, options, notices}), schema);
 }
 

@@ -86,6 +86,21 @@ Case encode(const model::TableInfo& table) {
           }};
 }
 
+Case encode_block(const model::TableInfo& table) {
+  const auto block = std::make_shared<format::ColumnBlock>(
+      std::make_shared<const model::DataType>(table.schema.row_type()), 1000);
+  std::vector<uint32_t> all;
+  for (uint32_t i = 0; !block->full(); ++i) {
+    block->add_row(event(i));
+    all.push_back(i);
+  }
+  return {"log/encode_block", all.size(), [table, block, all] {
+            client::LogBatchEncoder encoder(table);
+            encoder.add_block_rows(format::arrow::BlockRows(*block), all);
+            encoder.finish();
+          }};
+}
+
 Case decode(const model::TableInfo& table) {
   const Batch batch = make_batch(table);
   return {"log/decode_rows", batch.rows, [batch, type = table.schema.row_type()] {
@@ -124,6 +139,7 @@ std::vector<Case> log_cases() {
           fetch("dropped_rows", compacted, dropped),
           filter(compressed),
           encode(plain),
+          encode_block(plain),
           decode(plain)};
 }
 

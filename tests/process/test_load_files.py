@@ -204,6 +204,50 @@ def test_the_count_is_that_of_stored_rows(tables, command):
     assert sorted(row["id"] for row in scan(tables.server, table)) == [n for n in range(3000) if n != 2500]
 
 
+@pytest.mark.parametrize(
+    "layout",
+    [
+        [],
+        ["--buckets", "3", "--bucket-by", "id", "--partition-by", "name"],
+        ["--buckets", "3", "--bucket-by", "id", "--set", "table.log.format=INDEXED"],
+    ],
+    ids=["plain", "partitioned", "indexed"],
+)
+def test_csv_and_json_rows_reach_the_same_buckets_in_order(tables, layout):
+    """CSV is written in blocks of columns and JSON row by row. New partitions appear in the middle of blocks."""
+    rows = [{"id": n if n % 7 else n * -1000, "name": f"p{n % (1 + n // 2500)}"} for n in range(9000)]
+    files = {
+        "b.csv": "id,name\n" + "".join(f"{row['id']},{row['name']}\n" for row in rows),
+        "b.json": "".join(json.dumps(row) + "\n" for row in rows),
+    }
+    found = []
+    for name, text in files.items():
+        table = tables.create(PEOPLE, *layout)
+        strom(tables.server, "append", table, tables.file(name, text))
+        buckets = [scan(tables.server, table, "--bucket", bucket) for bucket in range(3 if layout else 1)]
+        found.append([sorted(bucket, key=lambda row: row["name"]) for bucket in buckets])
+    assert sum(map(len, found[0])) == len(rows)
+    assert found[0] == found[1]
+
+
+def test_no_row_is_stored_after_a_refused_one_while_later_ones_are_parsed(make_server):
+    tables = Tables(make_server({"max.partition.num": "1"}).start())
+    table = tables.create(PEOPLE, "--partition-by", "name")
+    lines = [f"{n},{'b' if n == 4500 else 'a'}\n" for n in range(13000)]
+    lines[9000] = "x,a\n"
+    said = failure(tables.server, "append", table, tables.file("r.csv", "id,name\n" + "".join(lines)), "--skip-bad-rows")
+    assert "line 4502" in said
+    assert "The 4500 rows before it" in said
+    assert "skipping" not in said
+    assert [row["id"] for row in scan(tables.server, table)] == list(range(4500))
+
+    command = [BINARY, "append", table, "--format", "csv", "--server", f"localhost:{tables.server.port}"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        process.stdin.write("id,name\n1,b\n")
+        process.stdin.flush()
+        assert process.wait(60) == 1, "the open pipe must not delay the failure"
+
+
 def test_a_row_that_the_server_refuses_is_named(make_server):
     server = make_server({"max.partition.num": "1"}).start()
     table = Tables(server).create(PEOPLE, "--partition-by", "name")

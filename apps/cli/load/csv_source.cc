@@ -31,17 +31,19 @@ class CsvSource final : public RowSource {
     row.fields.resize(columns.size());
     for (size_t i = 0; i < positions_.size(); ++i) {
       const text::CsvCell& cell = cells_[i];
-      if (!positions_[i] || cell.is_missing()) continue;
+      if (!positions_[i]) continue;
       const model::Column& column = columns[*positions_[i]];
-      // Quotes make it a string, if the column holds strings.
-      const bool literal = cell.quoted && (column.type.root == model::TypeRoot::kString ||
-                                           column.type.root == model::TypeRoot::kChar);
-      if (!literal && std::ranges::find(rules.nulls, cell.text) != rules.nulls.end()) continue;
+      if (is_null_cell(cell, column.type, rules)) continue;
       auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
       if (!value.ok()) return make_error(value.code(), "column {}: {}", column.name, value.error().message);
       row.fields[*positions_[i]] = *std::move(value);
     }
     return row;
+  }
+
+  std::optional<CsvRecord> csv_record() const override {
+    if (cells_.size() != fields_ || (positions_.size() < fields_ && !check_width().ok())) return std::nullopt;
+    return CsvRecord{cells_, positions_};
   }
 
   uint64_t position() const override { return line_; }

@@ -21,13 +21,18 @@ using WriteRows = async::Task<Status> (Writer::*)(std::vector<format::RowValue>,
 template <class Writer>
 Status load_into(Writer& writer, WriteRows<Writer> write, const InputFile& file, const ColumnMatcher& columns,
                  std::string done, std::string_view preposition, Session& session) {
-  const RowWriter rows{.write = [&](std::vector<format::RowValue> some,
-                                    Deadline until) { return (writer.*write)(std::move(some), until); },
-                       .flush = [&](Deadline until) { return writer.flush(until); },
-                       .close = [&] { return writer.close(); },
-                       .totals = [&] { return writer.totals(); },
-                       .done = std::move(done),
-                       .where = fmt::format("{} {}", preposition, writer.table().path)};
+  RowWriter rows{.write = [&](std::vector<format::RowValue> some,
+                              Deadline until) { return (writer.*write)(std::move(some), until); },
+                 .flush = [&](Deadline until) { return writer.flush(until); },
+                 .close = [&] { return writer.close(); },
+                 .totals = [&] { return writer.totals(); },
+                 .done = std::move(done),
+                 .where = fmt::format("{} {}", preposition, writer.table().path)};
+  if constexpr (std::is_same_v<Writer, client::AppendWriter>) {
+    rows.write_block = [&](format::ColumnBlock block, Deadline until) {
+      return writer.append_block(std::move(block), until);
+    };
+  }
   // The writer has made one too, so this cannot fail.
   const client::RowRouter router = client::RowRouter::make(writer.table()).value();
   return Loader(file, columns, writer.table().is_partitioned() ? &router : nullptr, rows, session).run();

@@ -14,8 +14,6 @@ constexpr uint64_t kRecordsPerFlush = 1'000'000;
 constexpr uint64_t kBadRowsShown = 10;
 constexpr size_t kLargeRowBytes = size_t{1} << 20;
 
-async::Task<client::WriterTotals> totals_on_loop(const RowWriter& writer) { co_return writer.totals(); }
-
 }  // namespace
 
 Loader::Loader(const InputFile& file, const ColumnMatcher& columns, const client::RowRouter* router,
@@ -25,7 +23,11 @@ Loader::Loader(const InputFile& file, const ColumnMatcher& columns, const client
       check_(columns, router),
       writer_(writer),
       session_(session),
-      flushed_records_(file.arguments().skip_rows) {}
+      pipeline_(writer, session),
+      flushed_records_(file.arguments().skip_rows) {
+  if (writer.write_block && file.arguments().format == FileFormat::kCsv)
+    column_parser_.emplace(ReadContext{columns, file.arguments().read, notices_}, router);
+}
 
 std::string Loader::place_text(uint64_t position) const {
   return position == 0 ? file_.name() : fmt::format("{}, {} {}", file_.name(), source_->unit(), position);
@@ -39,30 +41,42 @@ void Loader::print_warnings() {
 }
 
 Status Loader::write_pending() {
+  PendingRows rows = std::exchange(pending_, {});
+  if (Status written = pipeline_.wait(); !written.ok()) {
+    notices_.warnings.resize(warnings_printed_);  // They concern rows after the one that was refused.
+    return written;
+  }
   print_warnings();
   progress_.show(records_, source_->progress());
-  const std::vector<Place> places = std::exchange(pending_places_, {});
-  std::vector<format::RowValue> rows = std::exchange(pending_, {});
-  pending_bytes_ = 0;
-  if (rows.empty() || file_.arguments().dry_run) return {};
-  Status written = session_.run([&](Deadline until) { return writer_.write(std::move(rows), until); });
-  if (written.ok()) return {};
-  const uint64_t taken = session_.run([&](Deadline) { return totals_on_loop(writer_); }).rows_taken;
-  failed_at_ = places.at(places.size() - (good_rows_ - taken));
-  return written;
+  if (!rows.places.empty() && !file_.arguments().dry_run) pipeline_.start(std::move(rows));
+  return {};
 }
 
 Status Loader::flush() {
   return session_.run([&](Deadline until) { return writer_.flush(until); });
 }
 
+Result<size_t> Loader::add_to_pending() {
+  if (column_parser_) {
+    if (!pending_.block) pending_.block = column_parser_->make_block();
+    return column_parser_->add_record(*source_, *pending_.block);
+  }
+  format::RowValue row = STROM_TRY(source_->row());
+  const size_t bytes = STROM_TRY(check_.check(row, notices_));
+  pending_.rows.push_back(std::move(row));
+  return bytes;
+}
+
+bool Loader::is_pending_full() const {
+  return pending_.bytes >= kBytesPerWrite ||
+         (pending_.block ? pending_.block->full() : pending_.rows.size() >= kRowsPerWrite);
+}
+
 Status Loader::take_record() {
-  Result<format::RowValue> row = source_->row();
-  const Result<size_t> bytes = row.ok() ? check_.check(*row, notices_) : row.error();
+  const Result<size_t> bytes = add_to_pending();
   if (bytes.ok()) {
-    pending_.push_back(*std::move(row));
-    pending_places_.push_back({source_->position(), records_});
-    pending_bytes_ += *bytes;
+    pending_.places.push_back({source_->position(), records_});
+    pending_.bytes += *bytes;
     largest_row_bytes_ = std::max(largest_row_bytes_, *bytes);
     ++good_rows_;
     return {};
@@ -81,10 +95,10 @@ Status Loader::read_all() {
     if (records_ >= file_.arguments().skip_rows) STROM_TRY(take_record());
     ++records_;
     const bool flush_due = records_ >= flushed_records_ + kRecordsPerFlush;
-    if (flush_due || pending_.size() >= kRowsPerWrite || pending_bytes_ >= kBytesPerWrite ||
-        !source_->ready()) {
-      STROM_TRY(write_pending());
-    }
+    // A failed write must end the command even if a pipe stays silent.
+    const bool must_wait = flush_due || !source_->ready();
+    if (must_wait || is_pending_full()) STROM_TRY(write_pending());
+    if (must_wait) STROM_TRY(pipeline_.wait());
     if (!flush_due) continue;
     STROM_TRY(flush());
     flushed_records_ = records_;
@@ -105,7 +119,7 @@ Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t
                       flushed.error().message, hint, acknowledged, writer_.done, flushed_records_,
                       file_.name());
   }
-  const Place place = failed_at_.value_or(Place{source_->position(), records_});
+  const RecordPlace place = pipeline_.failed_at().value_or(RecordPlace{source_->position(), records_});
   std::string message = fmt::format("{}: {}", place_text(place.position), read.error().message);
   if (file_.arguments().dry_run) return {read.code(), message};
   message += fmt::format(". The {} rows before it were {}", acknowledged, writer_.done);
@@ -124,7 +138,9 @@ Status Loader::run() {
     source_ = *std::move(source);
     read = read_all();
     // The rows before a bad one are stored, so that the load can be resumed from it.
-    if (Status written = write_pending(); !written.ok()) read = std::move(written);
+    Status written = write_pending();
+    if (written.ok()) written = pipeline_.wait();
+    if (!written.ok()) read = std::move(written);
     flushed = flush();
   }
   session_.run([&](Deadline) { return writer_.close(); });

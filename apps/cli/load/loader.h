@@ -1,25 +1,13 @@
 // Loader: moves the rows of a file into a writer, and says exactly how many were stored. One thread.
 #pragma once
 
-#include <functional>
-
+#include "cli/load/column_parser.h"
 #include "cli/load/input_file.h"
 #include "cli/load/row_check.h"
+#include "cli/load/write_pipeline.h"
 #include "cli/output/progress.h"
-#include "cli/session.h"
-#include "client/writer_options.h"
 
 namespace strom::app {
-
-// An AppendWriter or UpsertWriter. The functions run on the session's loop.
-struct RowWriter {
-  std::function<async::Task<Status>(std::vector<format::RowValue>, async::Deadline)> write;
-  std::function<async::Task<Status>(async::Deadline)> flush;
-  std::function<async::Task<void>()> close;
-  std::function<client::WriterTotals()> totals;
-  std::string done;   // "appended"
-  std::string where;  // "to fluss.t"
-};
 
 class Loader {
  public:
@@ -30,12 +18,11 @@ class Loader {
   Status run();
 
  private:
-  struct Place {
-    uint64_t position = 0;  // in the source's unit
-    uint64_t record = 0;    // the number of records before it
-  };
   Status read_all();
   Status take_record();
+  Result<size_t> add_to_pending();
+  bool is_pending_full() const;
+  // Starts to write the pending rows, once the previous write has succeeded.
   Status write_pending();
   Status flush();
   void print_warnings();
@@ -51,15 +38,14 @@ class Loader {
   LoadNotices notices_;
   size_t warnings_printed_ = 0;
   std::unique_ptr<RowSource> source_;
-  std::vector<format::RowValue> pending_;
-  std::vector<Place> pending_places_;
-  size_t pending_bytes_ = 0;
+  std::optional<ColumnParser> column_parser_;  // if the rows are written as blocks
+  PendingRows pending_;
+  WritePipeline pipeline_;
   size_t largest_row_bytes_ = 0;
   uint64_t records_ = 0;
   uint64_t good_rows_ = 0;
   uint64_t bad_rows_ = 0;
-  uint64_t flushed_records_ = 0;    // all records before this one are stored or skipped
-  std::optional<Place> failed_at_;  // if the writer refused a row
+  uint64_t flushed_records_ = 0;  // all records before this one are stored or skipped
 };
 
 }  // namespace strom::app

@@ -8,7 +8,7 @@ namespace strom::app {
 namespace {
 
 struct ValueCheck {
-  LoadNotices& notices;
+  bool& rounded;
   size_t bytes = 0;
 
   // Log batches store seconds, milliseconds, microseconds or nanoseconds in 64 bits.
@@ -16,7 +16,7 @@ struct ValueCheck {
     const bool finer = type.precision == 0   ? time.millis % 1000 != 0 || time.nanos_of_milli != 0
                        : type.precision <= 3 ? time.nanos_of_milli != 0
                                              : type.precision <= 6 && time.nanos_of_milli % 1000 != 0;
-    notices.rounded_time = notices.rounded_time || finer;
+    rounded = rounded || finer;
     const int64_t per_milli = type.precision <= 3 ? 1 : type.precision <= 6 ? 1'000 : 1'000'000;
     int64_t units = 0;
     if (__builtin_mul_overflow(time.millis, per_milli, &units) ||
@@ -33,7 +33,7 @@ struct ValueCheck {
   }
 
   Status check(const format::Value& value, const model::DataType& type) {
-    bytes += sizeof(int64_t);
+    bytes += kBytesPerValue;
     if (value.is_null()) {
       return type.nullable ? Status()
                            : make_error(ErrorCode::kCorruptRecord, "expected {}, found null", type);
@@ -68,8 +68,14 @@ struct ValueCheck {
 
 }  // namespace
 
+Result<size_t> check_storable(const format::Value& value, const model::DataType& type, bool& rounded) {
+  ValueCheck values{rounded};
+  STROM_TRY(values.check(value, type));
+  return values.bytes;
+}
+
 Result<size_t> RowCheck::check(const format::RowValue& row, LoadNotices& notices) const {
-  ValueCheck values{notices};
+  ValueCheck values{notices.rounded_time};
   for (const size_t position : columns_.wanted()) {
     const model::Column& column = columns_.schema().columns()[position];
     const Status fits = values.check(row.fields[position], column.type);

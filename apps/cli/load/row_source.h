@@ -1,6 +1,7 @@
 // RowSource: the records of a file as rows of a table. One thread. Written down in docs/loading-files.md.
 #pragma once
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 #include "model/schema.h"
 #include "text/byte_stream.h"
 #include "text/cell_text.h"
+#include "text/csv_reader.h"
 
 namespace strom::app {
 
@@ -64,6 +66,23 @@ std::string folded_name(std::string_view name);
 // Whether pandas gives this name to a row index that has none.
 bool is_index_column(std::string_view name, size_t position);
 
+// The cells of a CSV record with the expected number of fields.
+struct CsvRecord {
+  std::span<const text::CsvCell> cells;
+  std::span<const std::optional<size_t>> positions;  // in the schema, of the first cells; nullopt: ignored
+};
+
+inline bool holds_text(const model::DataType& type) {
+  return type.root == model::TypeRoot::kString || type.root == model::TypeRoot::kChar;
+}
+// Quotes make a null marker a string, if the column holds strings.
+inline bool is_null_cell(const text::CsvCell& cell, const model::DataType& type,
+                         const text::CellRules& rules) {
+  if (cell.is_missing()) return true;
+  return !rules.nulls.empty() && !(cell.quoted && holds_text(type)) &&
+         std::ranges::find(rules.nulls, cell.text) != rules.nulls.end();
+}
+
 class RowSource {
  public:
   virtual ~RowSource() = default;
@@ -72,6 +91,9 @@ class RowSource {
   // The record, with a value or null for each column of the schema; once per record. An error concerns it
   // alone.
   virtual Result<format::RowValue> row() = 0;
+  // The record before it is parsed, valid until advance(). Nothing if it is no CSV record, or a malformed
+  // one.
+  virtual std::optional<CsvRecord> csv_record() const { return std::nullopt; }
   // Of the record or the error, in unit()s from 1; 0 if the whole file is at fault.
   virtual uint64_t position() const = 0;
   virtual std::string_view unit() const { return "line"; }

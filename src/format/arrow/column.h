@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "format/arrow/message.h"
 #include "format/arrow/writer.h"
+#include "format/column_block.h"
 #include "format/row/row_layout.h"
 #include "format/row/value.h"
 #include "model/data_type.h"
@@ -39,11 +40,16 @@ struct Column {
   // broken.
   Status append_encoded(RowFormat format, FieldBytes field);
 
+  // These rows of a block's column, which BlockRows has checked.
+  void append_cells(const ColumnBlock& block, size_t column, std::span<const uint32_t> rows);
+
   // Adds the nodes and buffers of this column and its children, and the bytes to `body`.
   void write(const WriterOptions& options, RecordBatchMetadata& metadata, RawBuffer& body) const;
 
  private:
   void count_value();
+  // Numbers or strings, none of them null.
+  void append_plain_cells(ColumnBlock::ColumnView cells, std::span<const uint32_t> rows);
   void append_elements(const std::vector<Value>& elements);
   void append_entries(const MapValue& map);
   void append_data(ByteView bytes);

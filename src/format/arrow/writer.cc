@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "format/arrow/block_rows.h"
 #include "format/arrow/column.h"
 #include "format/arrow/layout.h"
 #include "format/arrow/value_check.h"
@@ -74,6 +75,17 @@ Status ArrowWriter::add_fields(RowFormat format, std::span<const FieldBytes> fie
       return in_field(row_type_->fields[i], added.error());
   }
   ++columns.length;
+  return {};
+}
+
+Status ArrowWriter::add_block_rows(const BlockRows& rows, std::span<const uint32_t> chosen) {
+  size_t bytes = 0;
+  for (const uint32_t row : chosen) bytes += rows.value_bytes(row);
+  STROM_TRY(count(bytes));
+  Column& columns = root();
+  for (size_t i = 0; i < columns.children.size(); ++i)
+    columns.children[i].append_cells(rows.block(), i, chosen);
+  columns.length += chosen.size();
   return {};
 }
 

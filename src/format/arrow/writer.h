@@ -18,6 +18,7 @@
 
 namespace strom::format::arrow {
 
+class BlockRows;
 struct Column;
 
 struct WriterOptions {
@@ -46,6 +47,10 @@ class ArrowWriter {
   Status add_encoded(const RowLayout& layout, ByteView row);
   // The same for a row that was cut already: one field for each column. `bytes`: what the row has.
   Status add_fields(RowFormat format, std::span<const FieldBytes> fields, size_t bytes);
+
+  // Adds the `chosen` rows, column by column, with the result of add(). They are below rows.count(), and the
+  // block has this writer's row type. kRecordTooLarge as in add(), and then none is added.
+  Status add_block_rows(const BlockRows& rows, std::span<const uint32_t> chosen);
 
   // Makes room for about so many rows, with so many bytes together, before the first.
   void reserve(size_t rows, size_t bytes);

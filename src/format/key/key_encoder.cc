@@ -26,6 +26,21 @@ bool is_key_type(KeyEncoding encoding, const DataType& type) {
   STROM_CHECK(false, "key encoding {}", static_cast<int>(encoding));
 }
 
+// Appends the Paimon or Iceberg key of a single INT, DATE or BIGINT without building a Value. Returns false
+// for any other key.
+bool append_integer_lake_key(Buffer& key, KeyEncoding encoding, const DataType& type, RowFormat format,
+                             FieldBytes field) {
+  const bool narrow = type.root == model::TypeRoot::kInteger || type.root == model::TypeRoot::kDate;
+  if (encoding == KeyEncoding::kHudi || field.is_null() || (!narrow && type.root != model::TypeRoot::kBigInt))
+    return false;
+  const int64_t number = narrow ? int32_value(format, field) : int64_value(format, field);
+  // An ALIGNED row has 8 bytes of header and null bits, and leaves the rest of a slot zero.
+  const bool aligned = encoding == KeyEncoding::kPaimon;
+  key.resize(aligned ? 2 * sizeof(int64_t) : sizeof(int64_t));
+  store_le(&key[key.size() - sizeof(int64_t)], aligned && narrow ? number & UINT32_MAX : number);
+  return true;
+}
+
 }  // namespace
 
 std::string_view to_string(KeyEncoding encoding) {
@@ -124,6 +139,10 @@ Status KeyEncoder::encode(RowFormat format, std::span<const FieldBytes> row, Buf
   if (encoding_ == KeyEncoding::kCompacted) {
     for (size_t i = 0; i < positions_.size(); ++i)
       STROM_TRY(append_compacted_key(key, key_type_.fields[i], format, row[positions_[i]]));
+    return {};
+  }
+  if (positions_.size() == 1 &&
+      append_integer_lake_key(key, encoding_, key_type_.fields[0].type, format, row[positions_[0]])) {
     return {};
   }
   RowValue values;

@@ -53,7 +53,7 @@ class KeyEncoder {
   // it for bucket keys of log tables), or what the encoding can't express.
   Result<Buffer> encode(const RowValue& row) const;
   // The same of the fields of an encoded row, which RowLayout cuts out of it. The key replaces what `key`
-  // holds; a compacted one costs no allocation, since that memory is used again.
+  // holds; a compacted one, and a lake's of one integer, cost no allocation, since that memory is used again.
   Status encode(RowFormat format, std::span<const FieldBytes> row, Buffer& key) const;
 
   // The key columns of a key that encode() wrote; Iceberg's TIMESTAMP(9) without its last three digits.
@@ -61,6 +61,8 @@ class KeyEncoder {
   Result<RowValue> decode(ByteView key) const;
 
   KeyEncoding encoding() const { return encoding_; }
+  // Of the key columns in the row, in key order.
+  const std::vector<size_t>& positions() const { return positions_; }
   // ROW of the key columns in key order.
   const model::DataType& key_type() const { return key_type_; }
 
