@@ -2,6 +2,7 @@
 #include "client/ask_leaders.h"
 #include "client/call.h"
 #include "client/lake.h"
+#include "client/table_leaders.h"
 #include "rpc/proto/scan.pb.h"
 
 namespace strom::client {
@@ -13,18 +14,17 @@ namespace {
 
 using LakeLags = std::map<model::TableBucket, BucketLakeLag>;
 
-// ask_leaders() handles retries but returns only one number per bucket, so the results go into `lags`.
-Task<Result<std::vector<BucketNumber>>> ask_lake_lag(Channel channel,
-                                                     std::shared_ptr<const Placement> placement,
-                                                     std::vector<model::BucketId> buckets,
-                                                     std::shared_ptr<LakeLags> lags, Deadline deadline) {
+// Adds the buckets that succeed to `lags`, and returns the errors of the others.
+Task<Result<std::vector<BucketNumber>>> ask_lake_lag(Channel channel, model::TableId table,
+                                                     std::vector<LedBucket> buckets, LakeLags& lags,
+                                                     Deadline deadline) {
   proto::GetTableStatsRequest request;
   request.set_lake_lag(true);
-  request.set_table_id(placement->table.value);
-  for (const model::BucketId bucket : buckets) {
+  request.set_table_id(table.value);
+  for (const LedBucket& bucket : buckets) {
     auto* asked = request.add_buckets_req();
-    asked->set_bucket_id(bucket.value);
-    if (placement->partition) asked->set_partition_id(placement->partition->value);
+    asked->set_bucket_id(bucket.id.bucket.value);
+    if (bucket.id.partition) asked->set_partition_id(bucket.id.partition->value);
   }
   const auto response =
       STROM_CO_TRY(co_await rpc::call<rpc::ApiKey::kGetTableStats>(*channel, std::move(request), deadline));
@@ -37,12 +37,33 @@ Task<Result<std::vector<BucketNumber>>> ask_lake_lag(Channel channel,
     }
     if (!entry.has_lake_end_offset())
       co_return make_error(ErrorCode::kUnsupportedVersion, "this server does not report the lake lag");
-    (*lags)[{placement->table, placement->partition, bucket}] = {model::Offset(entry.lake_end_offset()),
-                                                                 model::Offset(entry.lake_target_offset()),
-                                                                 Millis(entry.lake_lag_ms())};
+    lags[bucket_named_by(table, entry)] = {model::Offset(entry.lake_end_offset()),
+                                           model::Offset(entry.lake_target_offset()),
+                                           Millis(entry.lake_lag_ms())};
     outcomes.push_back({bucket, std::nullopt});
   }
   co_return outcomes;
+}
+
+Task<Status> collect_lake_lags(Channel channel, model::TableId table, std::vector<LedBucket> buckets,
+                               LakeLags& lags, Deadline deadline) {
+  STROM_CO_TRY(co_await ask_lake_lag(std::move(channel), table, std::move(buckets), lags, deadline));
+  co_return Status();
+}
+
+// Retries until every bucket of one partition is in `lags`.
+Task<Status> collect_partition_lags(Connection& connection, model::PhysicalTablePath path, LakeLags& lags,
+                                    Deadline deadline) {
+  const AskBuckets ask = [&lags](Channel channel, const std::shared_ptr<const Placement>& placement,
+                                 const std::vector<model::BucketId>& ids, Deadline until) {
+    std::vector<LedBucket> buckets;
+    buckets.reserve(ids.size());
+    for (const model::BucketId id : ids) buckets.push_back({placement->bucket(id)});
+    return ask_lake_lag(std::move(channel), placement->table, std::move(buckets), lags, until);
+  };
+  const auto asked = co_await ask_leaders(connection, std::move(path), ask, deadline);
+  if (!asked.ok() && asked.code() != ErrorCode::kPartitionNotExists) co_return asked.error();
+  co_return Status();
 }
 
 }  // namespace
@@ -57,16 +78,16 @@ Task<Result<LakeLags>> LakeClient::lag(model::TablePath path, Deadline deadline)
   } else {
     parts.push_back({path, std::nullopt});
   }
-  auto lags = std::make_shared<LakeLags>();
-  const AskBuckets ask = [lags](Channel channel, std::shared_ptr<const Placement> placement,
-                                std::vector<model::BucketId> buckets, Deadline until) {
-    return ask_lake_lag(std::move(channel), std::move(placement), std::move(buckets), lags, until);
+  LakeLags lags;
+  const AskLeader ask = [&](Channel channel, std::vector<LedBucket> buckets, Deadline until) {
+    return collect_lake_lags(std::move(channel), table.table_id, std::move(buckets), lags, until);
   };
-  for (const model::PhysicalTablePath& part : parts) {
-    const auto asked = co_await ask_leaders(connection_, part, ask, deadline);
-    if (!asked.ok() && asked.code() != ErrorCode::kPartitionNotExists) co_return asked.error();
+  const auto located = co_await ask_table_leaders(connection_, table.table_id, parts, ask, deadline);
+  for (size_t i = 0; i < parts.size(); ++i) {
+    if (located[i].is_covered_by(lags)) continue;
+    STROM_CO_TRY(co_await collect_partition_lags(connection_, parts[i], lags, deadline));
   }
-  co_return std::move(*lags);
+  co_return lags;
 }
 
 }  // namespace strom::client

@@ -11,6 +11,7 @@ namespace strom::server {
 void serve_produce_log(rpc::Dispatcher& dispatcher, Services& services);
 void serve_fetch_log(rpc::Dispatcher& dispatcher, Services& services);
 void serve_list_offsets(rpc::Dispatcher& dispatcher, Services& services);
+void serve_list_table_offsets(rpc::Dispatcher& dispatcher, Services& services);
 void serve_put_kv(rpc::Dispatcher& dispatcher, Services& services);
 void serve_lookup(rpc::Dispatcher& dispatcher, Services& services);
 void serve_prefix_lookup(rpc::Dispatcher& dispatcher, Services& services);

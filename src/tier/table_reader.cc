@@ -5,12 +5,12 @@
 
 #include <arrow/record_batch.h>
 
-#include "async/join.h"
 #include "async/run_blocking.h"
 #include "client/admin.h"
 #include "client/kv_scanner.h"
 #include "client/log_scanner.h"
 #include "client/row_router.h"
+#include "client/table_offsets.h"
 #include "columnar/arrow_status.h"
 #include "tier/batch_decoder.h"
 
@@ -24,7 +24,6 @@ namespace {
 
 constexpr int32_t kFetchBytes = 1 << 20;
 constexpr size_t kDecodedBytes = size_t{2} << 20;  // of one batch of a stream, unless a log batch is larger
-constexpr size_t kPartitionsAtOnce = 16;
 constexpr async::Duration kPatience = std::chrono::seconds(30);  // for an unavailable bucket
 constexpr async::Duration kIdlePoll = std::chrono::milliseconds(200);
 
@@ -35,32 +34,22 @@ std::vector<std::string> names_of(const std::vector<model::Column>& columns) {
   return names;
 }
 
-// Empty for a partition that was dropped since it was listed.
-Task<Result<std::vector<SourceBucket>>> buckets_of(client::Connection& connection, model::TableId table,
-                                                   model::PhysicalTablePath path,
-                                                   std::optional<model::PartitionId> partition,
-                                                   async::Duration patience) {
-  client::Admin admin(connection);
-  const Deadline deadline = Deadline::after(connection.loop(), patience);
-  std::vector<SourceBucket> buckets;
-  const auto starts = co_await admin.offsets(path, client::Position::earliest(), deadline);
-  const auto ends = starts.ok() ? co_await admin.offsets(path, client::Position::latest(), deadline) : starts;
-  if (ends.code() == ErrorCode::kPartitionNotExists) co_return buckets;
-  if (!ends.ok()) co_return ends.error();
-  // The offsets were asked for by name.
-  const auto placement = STROM_CO_TRY(co_await admin.placement(path, table, deadline));
-  if (placement->partition != partition || starts->size() != ends->size()) {
-    co_return make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated during the scan",
-                         path);
+// Leaves out the partitions that were dropped since they were listed.
+Status add_buckets(client::Connection& connection, model::TableId table,
+                   const std::vector<client::ListedPartition>& partitions, async::Duration patience,
+                   std::vector<SourceBucket>& buckets) {
+  const auto offsets = STROM_TRY(async::run_blocking(connection.loop(), [&] {
+    return client::list_table_offsets(connection, table, partitions, patience);
+  }));
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    model::TableBucket id{table, partitions[i].id, model::BucketId(0)};
+    for (const auto& [start, end] : offsets[i]) {
+      buckets.push_back(
+          {id, partitions[i].path.partition, start, end, static_cast<int32_t>(offsets[i].size())});
+      ++id.bucket.value;
+    }
   }
-  for (size_t i = 0; i < ends->size(); ++i) {
-    buckets.push_back({{table, partition, model::BucketId(static_cast<int32_t>(i))},
-                       path.partition,
-                       (*starts)[i],
-                       (*ends)[i],
-                       placement->bucket_count()});
-  }
-  co_return buckets;
+  return {};
 }
 
 // Owns a scanner of the connection's loop from another thread.
@@ -129,42 +118,34 @@ TableReader::TableReader(client::Connection& connection, model::TableInfo table,
 
 Result<std::vector<SourceBucket>> TableReader::buckets(
     const std::function<bool(const std::string&)>& wanted) const {
-  async::EventLoop& loop = connection_.loop();
-  if (!table_.is_partitioned()) {
-    return async::run_blocking(loop, [&] {
-      return buckets_of(connection_, table_.table_id, {table_.path, std::nullopt}, std::nullopt, patience_);
-    });
-  }
-  client::Admin admin(connection_);
-  auto partitions = STROM_TRY(async::run_blocking(
-      loop, [&] { return admin.list_all_partitions(table_.path, Deadline::after(loop, patience_)); }));
-  if (wanted)
-    std::erase_if(partitions,
-                  [&](const client::PartitionInfo& info) { return !wanted(info.partition.name()); });
   std::vector<SourceBucket> all;
-  const auto historical =
-      std::ranges::find(partitions, model::kHistoricalPartition,
-                        [](const client::PartitionInfo& info) { return info.partition.name(); });
+  if (!table_.is_partitioned()) {
+    STROM_TRY(add_buckets(connection_, table_.table_id, {{{table_.path, std::nullopt}, std::nullopt}},
+                          patience_, all));
+    return all;
+  }
+  async::EventLoop& loop = connection_.loop();
+  client::Admin admin(connection_);
+  const auto select = [&](const std::vector<client::PartitionInfo>& infos) {
+    std::vector<client::ListedPartition> selected;
+    for (const client::PartitionInfo& info : infos) {
+      std::string name = info.partition.name();
+      if (!wanted || wanted(name)) selected.push_back({{table_.path, std::move(name)}, info.id});
+    }
+    return selected;
+  };
+  auto partitions = select(STROM_TRY(async::run_blocking(
+      loop, [&] { return admin.list_all_partitions(table_.path, Deadline::after(loop, patience_)); })));
+  const auto historical = std::ranges::find_if(partitions, [](const client::ListedPartition& partition) {
+    return partition.path.partition == model::kHistoricalPartition;
+  });
   if (historical != partitions.end()) {
     // In this order, no partition is listed for which the historical one has rows.
-    all = STROM_TRY(async::run_blocking(loop, [&] {
-      return buckets_of(connection_, table_.table_id, {table_.path, historical->partition.name()},
-                        historical->id, patience_);
-    }));
-    partitions = STROM_TRY(async::run_blocking(
-        loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, patience_)); }));
-    std::erase_if(partitions, [&](const client::PartitionInfo& info) {
-      return wanted && !wanted(info.partition.name());
-    });
+    STROM_TRY(add_buckets(connection_, table_.table_id, {*historical}, patience_, all));
+    partitions = select(STROM_TRY(async::run_blocking(
+        loop, [&] { return admin.list_partitions(table_.path, {}, Deadline::after(loop, patience_)); })));
   }
-  auto lists = async::run_blocking(loop, [&] {
-    return async::for_each(loop, std::move(partitions), kPartitionsAtOnce,
-                           [this](const client::PartitionInfo& info) {
-                             return buckets_of(connection_, table_.table_id,
-                                               {table_.path, info.partition.name()}, info.id, patience_);
-                           });
-  });
-  for (auto& list : lists) std::ranges::move(STROM_TRY(std::move(list)), std::back_inserter(all));
+  STROM_TRY(add_buckets(connection_, table_.table_id, partitions, patience_, all));
   return all;
 }
 

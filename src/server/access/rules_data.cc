@@ -7,6 +7,7 @@
 #include "rpc/messages/put_kv.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/scan.pb.h"
+#include "rpc/proto/table_offsets.pb.h"
 #include "server/access/guard.h"
 #include "server/tablet/client_errors.h"
 #include "server/tablet/scanners.h"
@@ -138,6 +139,7 @@ void add_data_rules(AccessRules& rules) {
   rules[kPrefixLookup] = guard_buckets<rpc::PrefixLookupRequest, rpc::PrefixLookupResponse>;
   rules[kFetchLog] = guard_fetch;
   rules[kListOffsets] = guard_table_id<proto::ListOffsetsRequest>;
+  rules[kListTableOffsets] = guard_table_id<proto::ListTableOffsetsRequest>;
   rules[kLimitScan] = guard_table_id<proto::LimitScanRequest>;
   rules[kGetTableStats] = guard_table_id<proto::GetTableStatsRequest>;
   rules[kScanKv] = guard_scan;

@@ -14,6 +14,8 @@ using async::Task;
 
 namespace {
 
+constexpr size_t kLakeLagsAtOnce = 64;
+
 Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
   auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(co_await replica->catch_up());
@@ -69,7 +71,11 @@ Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
     tasks.push_back(request.lake_lag() ? lake_stats(services, bucket)
                                        : ask(services, bucket, routing_count_of(asked), request.log_sizes()));
   }
-  const auto counts = co_await async::when_all(services.loop(), std::move(tasks));
+  // Each bucket that does not know its lake offset loads those of the whole table, which spares the later
+  // ones.
+  const size_t at_once = request.lake_lag() ? kLakeLagsAtOnce : tasks.size();
+  const auto counts = co_await async::for_each(services.loop(), std::move(tasks), at_once,
+                                               [](Task<Result<BucketStats>> task) { return task; });
   proto::GetTableStatsResponse response;
   for (int i = 0; i < request.buckets_req_size(); ++i) {
     const auto& asked = request.buckets_req(i);

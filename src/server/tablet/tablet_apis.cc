@@ -6,6 +6,7 @@ void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_produce_log(dispatcher, services);
   serve_fetch_log(dispatcher, services);
   serve_list_offsets(dispatcher, services);
+  serve_list_table_offsets(dispatcher, services);
   serve_put_kv(dispatcher, services);
   serve_lookup(dispatcher, services);
   serve_prefix_lookup(dispatcher, services);

@@ -1,0 +1,102 @@
+#include "client/table_offsets.h"
+
+#include <map>
+
+#include "async/join.h"
+#include "client/call.h"
+#include "client/table_leaders.h"
+#include "rpc/proto/table_offsets.pb.h"
+
+namespace strom::client {
+
+using async::Deadline;
+using async::Task;
+
+namespace {
+
+constexpr size_t kPartitionsAtOnce = 16;
+
+using OffsetsByBucket = std::map<model::TableBucket, BucketOffsets>;
+
+Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vector<LedBucket> buckets,
+                               OffsetsByBucket& offsets, Deadline deadline) {
+  proto::ListTableOffsetsRequest request;
+  request.set_table_id(table.value);
+  for (const LedBucket& bucket : buckets) {
+    proto::PbRoutedBucket& asked = *request.add_buckets();
+    if (bucket.id.partition) asked.set_partition_id(bucket.id.partition->value);
+    asked.set_bucket_id(bucket.id.bucket.value);
+    asked.set_routing_bucket_count(bucket.bucket_count);
+  }
+  const auto response = STROM_CO_TRY(
+      co_await rpc::call<rpc::ApiKey::kListTableOffsets>(*channel, std::move(request), deadline));
+  for (const proto::PbBucketOffsetRange& entry : response.buckets()) {
+    offsets[bucket_named_by(table, entry)] = {model::Offset(entry.start_offset()),
+                                              model::Offset(entry.high_watermark())};
+  }
+  co_return Status();
+}
+
+// Leaves the offsets of a partition empty unless all its buckets have responded.
+Task<std::vector<PartitionOffsets>> list_offsets_by_server(Connection& connection, model::TableId table,
+                                                           const std::vector<ListedPartition>& partitions,
+                                                           Deadline deadline) {
+  std::vector<model::PhysicalTablePath> paths;
+  paths.reserve(partitions.size());
+  for (const ListedPartition& partition : partitions) paths.push_back(partition.path);
+  OffsetsByBucket offsets;
+  AskLeader ask = [table, &offsets](Channel channel, std::vector<LedBucket> buckets, Deadline until) {
+    return ask_table_offsets(std::move(channel), table, std::move(buckets), offsets, until);
+  };
+  const auto located =
+      co_await ask_table_leaders(connection, table, std::move(paths), std::move(ask), deadline);
+  std::vector<PartitionOffsets> all(partitions.size());
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (located[i].partition != partitions[i].id || !located[i].is_covered_by(offsets)) continue;
+    for (int32_t bucket = 0; bucket < located[i].bucket_count; ++bucket)
+      all[i].push_back(offsets.at({table, partitions[i].id, model::BucketId(bucket)}));
+    connection.metadata().forget(partitions[i].path);
+  }
+  co_return all;
+}
+
+Task<Result<PartitionOffsets>> list_partition_offsets(Connection& connection, model::TableId table,
+                                                      ListedPartition partition, async::Duration patience) {
+  Admin admin(connection);
+  const model::PhysicalTablePath& path = partition.path;
+  const Deadline deadline = Deadline::after(connection.loop(), patience);
+  PartitionOffsets offsets;
+  const auto starts = co_await admin.offsets(path, Position::earliest(), deadline);
+  const auto ends = starts.ok() ? co_await admin.offsets(path, Position::latest(), deadline) : starts;
+  if (ends.code() == ErrorCode::kPartitionNotExists) co_return offsets;
+  if (!ends.ok()) co_return ends.error();
+  // The offsets were asked for by name.
+  const auto placement = STROM_CO_TRY(co_await admin.placement(path, table, deadline));
+  if (placement->partition != partition.id || starts->size() != ends->size()) {
+    co_return make_error(ErrorCode::kPartitionNotExists, "{} was dropped and recreated during the scan",
+                         path);
+  }
+  for (size_t i = 0; i < ends->size(); ++i) offsets.push_back({(*starts)[i], (*ends)[i]});
+  co_return offsets;
+}
+
+}  // namespace
+
+Task<Result<std::vector<PartitionOffsets>>> list_table_offsets(Connection& connection, model::TableId table,
+                                                               std::vector<ListedPartition> partitions,
+                                                               async::Duration patience) {
+  std::vector<PartitionOffsets> all = co_await list_offsets_by_server(
+      connection, table, partitions, Deadline::after(connection.loop(), patience));
+  std::vector<size_t> missing;
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (all[i].empty()) missing.push_back(i);
+  }
+  const auto list_one = [&](size_t i) {
+    return list_partition_offsets(connection, table, partitions[i], patience);
+  };
+  auto listed = co_await async::for_each(connection.loop(), missing, kPartitionsAtOnce, list_one);
+  for (size_t i = 0; i < missing.size(); ++i) all[missing[i]] = STROM_CO_TRY(std::move(listed[i]));
+  co_return all;
+}
+
+}  // namespace strom::client

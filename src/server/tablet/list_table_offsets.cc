@@ -1,0 +1,74 @@
+// STROM_LIST_TABLE_OFFSETS: what LIST_OFFSETS returns as earliest and latest, for buckets of many partitions.
+#include "rpc/proto/table_offsets.pb.h"
+#include "rpc/typed.h"
+#include "server/convert/names.h"
+#include "server/handlers.h"
+#include "server/tablet/buckets.h"
+#include "server/tablet/routing.h"
+
+namespace strom::server {
+
+using async::Task;
+
+namespace {
+
+constexpr int kMaxListedBuckets = 10'000;
+
+struct RoutedBucket {
+  model::TableBucket bucket;
+  int32_t bucket_count = 0;
+};
+
+struct ReadableRange {
+  model::Offset start;
+  model::Offset end;
+};
+
+// The high watermark is read last, so that it is not below the start. A new leader reports it only once it
+// covers every acknowledged row.
+Task<Result<ReadableRange>> readable_range(TabletShard& shard, RoutedBucket asked) {
+  const auto replica = STROM_CO_TRY(shard.replicas.find(asked.bucket));
+  if (!replica->is_leader())
+    co_return Error{ErrorCode::kNotLeaderOrFollower, "this server is not the leader"};
+  STROM_CO_TRY(check_routing(shard, *replica, asked.bucket_count));
+  const model::Offset start = STROM_CO_TRY(co_await replica->tiers().start());
+  STROM_CO_TRY(co_await replica->catch_up());
+  co_return ReadableRange{start, replica->high_watermark()};
+}
+
+Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& services,
+                                                                 rpc::RequestContext context,
+                                                                 proto::ListTableOffsetsRequest request) {
+  if (request.buckets_size() > kMaxListedBuckets) {
+    co_return make_error(ErrorCode::kInvalidConfig, "the request names {} buckets, the limit is {}; split it",
+                         request.buckets_size(), kMaxListedBuckets);
+  }
+  std::vector<RoutedBucket> buckets;
+  for (const proto::PbRoutedBucket& asked : request.buckets())
+    buckets.push_back(
+        {table_bucket(model::TableId(request.table_id()), asked), asked.routing_bucket_count()});
+  const auto ranges = co_await on_owners(services, context, std::move(buckets), &readable_range);
+  proto::ListTableOffsetsResponse response;
+  for (int i = 0; i < request.buckets_size(); ++i) {
+    const Result<ReadableRange>& range = ranges[static_cast<size_t>(i)];
+    if (!range.ok()) continue;
+    const proto::PbRoutedBucket& asked = request.buckets(i);
+    proto::PbBucketOffsetRange& entry = *response.add_buckets();
+    if (asked.has_partition_id()) entry.set_partition_id(asked.partition_id());
+    entry.set_bucket_id(asked.bucket_id());
+    entry.set_start_offset(range->start.value);
+    entry.set_high_watermark(range->end.value);
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_list_table_offsets(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kListTableOffsets>(
+      dispatcher, [&services](rpc::RequestContext context, proto::ListTableOffsetsRequest request) {
+        return list_table_offsets(services, std::move(context), std::move(request));
+      });
+}
+
+}  // namespace strom::server
