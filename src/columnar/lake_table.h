@@ -88,11 +88,16 @@ class LakeTable {
   virtual Result<std::optional<lake::TieringSnapshot>> refresh() = 0;
   // As of the last refresh().
   virtual lake::LakeHead head() const = 0;
-  // Reads that snapshot, whether or not the current one descends from it. Returns nullopt if it is gone or
+  // The rows of the current snapshot as of the last refresh(), without I/O; nullopt if it does not record
+  // them. Versions of a key that no compaction has merged yet may count separately.
+  virtual std::optional<int64_t> row_count() const = 0;
+  // An estimate of the memory that this object holds between calls.
+  virtual size_t cached_bytes() const = 0;
+  // Reads a snapshot, whether or not the current one descends from it. Returns nullopt if it is gone or
   // is not a tiering snapshot.
   virtual Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) = 0;
-  // Whether the table's columns have evolved since that snapshot. Engines that read a snapshot by its ID see
-  // the columns that it was committed with.
+  // Whether the table's columns have evolved since the tiering snapshot. Engines that read a snapshot by its
+  // ID see the columns that it was committed with.
   virtual Result<bool> evolved_since_snapshot() = 0;
   // As of the last refresh(), without I/O. kInvalidTable, naming the column, if another engine has dropped,
   // renamed or retyped a column of the table or a field nested in one, or if the lake table has a newer

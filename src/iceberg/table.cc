@@ -3,12 +3,17 @@
 #include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
 #include "iceberg/lineage.h"
+#include "iceberg/options.h"
 #include "iceberg/scan.h"
 #include "iceberg/transaction.h"
 #include "model/lake_path.h"
 
 namespace strom::iceberg {
 namespace {
+
+// A snapshot is in memory both as JSON and parsed, with about 20 entries in its summary.
+constexpr size_t kSnapshotBytes = size_t{8} << 10;
+constexpr int64_t kMaxPlausibleRows = int64_t{1} << 62;
 
 class IcebergTable final : public columnar::LakeTable {
  public:
@@ -35,6 +40,25 @@ class IcebergTable final : public columnar::LakeTable {
   }
 
   lake::LakeHead head() const override { return head_; }
+
+  std::optional<int64_t> row_count() const override {
+    const Snapshot* current = state_->base->current();
+    const auto total = [current](const char* key) -> std::optional<int64_t> {
+      if (current == nullptr || !current->summary.contains(key)) return std::nullopt;
+      const std::optional<int64_t> count = parse_integer(current->summary.at(key));
+      return count >= 0 && count <= kMaxPlausibleRows ? count : std::nullopt;
+    };
+    const std::optional<int64_t> records = total("total-records");
+    if (!records) return std::nullopt;
+    return *records - std::min(*records, total("total-position-deletes").value_or(0));
+  }
+
+  size_t cached_bytes() const override {
+    const MetadataPtr& latest = state_->handle.latest();
+    const size_t snapshots =
+        state_->base->snapshots.size() + (latest != state_->base ? latest->snapshots.size() : 0);
+    return state_->handle.cached_bytes() + snapshots * kSnapshotBytes;
+  }
 
   Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) override {
     const MetadataPtr metadata = STROM_TRY(state_->handle.poll());

@@ -50,6 +50,9 @@ class TableHandle {
   // Commits what `plan` asks for the current metadata, and retries until it succeeds or asks for nothing.
   Result<MetadataPtr> update(const std::function<Result<Updates>(const MetadataPtr&)>& plan);
 
+  // Of the manifest cache.
+  size_t cached_bytes() const { return cached_bytes_; }
+
   // Errors name the file. No snapshot has no manifests.
   Result<std::vector<ManifestFile>> manifests(const Snapshot* snapshot);
   Result<Files> live_files(const ManifestFile& manifest);

@@ -32,6 +32,13 @@ lake::LakeHead Table::head() const {
           .owner = schema_->option(lake::kOwnerProperty)};
 }
 
+std::optional<int64_t> Table::row_count() const {
+  if (!head_.latest) return std::nullopt;
+  Status status;
+  const int64_t rows = JsonFields(head_.latest->stored, status).integer("totalRecordCount", 0);
+  return status ? std::optional(rows) : std::nullopt;
+}
+
 Result<std::optional<lake::TieringSnapshot>> Table::tiering_snapshot(int64_t id) {
   const std::optional<Snapshot> snapshot = STROM_TRY(directory_->snapshot(id));
   return snapshot ? snapshot->tiering() : std::nullopt;

@@ -17,6 +17,8 @@ class Table final : public columnar::LakeTable {
 
   Result<std::optional<lake::TieringSnapshot>> refresh() override;
   lake::LakeHead head() const override;
+  std::optional<int64_t> row_count() const override;
+  size_t cached_bytes() const override { return directory_->cached_bytes() + head_.cached_bytes(); }
   Result<std::optional<lake::TieringSnapshot>> tiering_snapshot(int64_t id) override;
   void set_owner(std::string owner) override { owner_ = std::move(owner); }
   Result<bool> discard_stale_commit() override;

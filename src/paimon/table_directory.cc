@@ -12,6 +12,16 @@ namespace {
 constexpr size_t kMaxCachedSchemas = 64;
 constexpr size_t kMaxCachedLists = 16;
 constexpr size_t kMaxCachedEntries = 20'000;
+constexpr size_t kListEntryBytes = 2048;  // an estimate; most of it is JSON
+
+size_t estimated_file_bytes(const DataFile& file) {
+  constexpr size_t kAllocationOverhead = 384;
+  size_t bytes = sizeof(DataFile) + kAllocationOverhead + file.name.size() + file.location.partition.size() +
+                 file.min_key.size() + file.max_key.size();
+  for (const Statistics* one : {&file.key_statistics, &file.value_statistics})
+    bytes += one->min.size() + one->max.size() + one->null_counts.size() * sizeof(std::optional<int64_t>);
+  return bytes;
+}
 
 template <class T>
 Result<std::optional<T>> read_if_present(lake::Store& store, const std::string& path,
@@ -124,6 +134,7 @@ Result<std::shared_ptr<const ManifestEntries>> TableDirectory::entries(const Man
 }
 
 void TableDirectory::remember(const std::string& name, ManifestEntries entries) {
+  cached_bytes_.reset();
   while (!manifest_order_.empty() && cached_entries_ + entries.size() > kMaxCachedEntries) {
     cached_entries_ -= manifests_.extract(manifest_order_.front()).mapped()->size() + 1;
     manifest_order_.pop_front();
@@ -134,6 +145,7 @@ void TableDirectory::remember(const std::string& name, ManifestEntries entries) 
 }
 
 void TableDirectory::remember(const std::string& name, Manifests list) {
+  cached_bytes_.reset();
   if (lists_.size() >= kMaxCachedLists) lists_.pop_front();
   lists_.emplace_back(name, std::move(list));
 }
@@ -162,10 +174,12 @@ Result<LiveFiles> TableDirectory::read_live_files(const Manifests& manifests) {
 Result<std::shared_ptr<const LiveFiles>> TableDirectory::live_files(const Manifests& manifests) {
   const auto common = std::ranges::mismatch(live_manifests_, manifests, {}, {}, &Manifest::name);
   if (live_ == nullptr || common.in1 != live_manifests_.end()) {
+    cached_bytes_.reset();
     live_manifests_.clear();
     live_ = std::make_shared<LiveFiles>();
   }
   while (live_manifests_.size() < manifests.size()) {
+    cached_bytes_.reset();
     if (live_.use_count() > 1) live_ = std::make_shared<LiveFiles>(*live_);
     const Manifest& next = manifests[live_manifests_.size()];
     STROM_TRY(apply(next, *live_));
@@ -177,6 +191,21 @@ Result<std::shared_ptr<const LiveFiles>> TableDirectory::live_files(const Manife
 void TableDirectory::replace_live_manifests(const Manifests& merged) {
   live_manifests_.clear();
   for (const Manifest& manifest : merged) live_manifests_.push_back(manifest.name);
+}
+
+// A file that is both live and in a cached manifest is one object, so each owner counts its share.
+size_t TableDirectory::cached_bytes() {
+  if (cached_bytes_) return *cached_bytes_;
+  size_t bytes = 0;
+  const auto add = [&bytes](const DataFilePtr& file) {
+    bytes += sizeof(ManifestEntry) + estimated_file_bytes(*file) / static_cast<size_t>(file.use_count());
+  };
+  for (const auto& [name, list] : lists_) bytes += list.size() * kListEntryBytes;
+  for (const auto& [name, entries] : manifests_) std::ranges::for_each(*entries, add, &ManifestEntry::file);
+  if (live_ != nullptr) {
+    for (const auto& [bucket, files] : *live_) std::ranges::for_each(files, add);
+  }
+  return cached_bytes_.emplace(bytes);
 }
 
 }  // namespace strom::paimon

@@ -54,6 +54,9 @@ class TableDirectory {
   // `merged` has the same files as the manifests of the last live_files().
   void replace_live_manifests(const Manifests& merged);
 
+  // An estimate for the cached manifests and the live files. It takes constant time until they change.
+  size_t cached_bytes();
+
  private:
   Result<std::map<int64_t, fs::FileEntry>> list_numbered(const std::string& kind) const;
   Status apply(const Manifest& manifest, LiveFiles& files);
@@ -69,6 +72,7 @@ class TableDirectory {
   size_t cached_entries_ = 0;
   std::vector<std::string> live_manifests_;
   std::shared_ptr<LiveFiles> live_;
+  std::optional<size_t> cached_bytes_;
 };
 
 }  // namespace strom::paimon

@@ -22,8 +22,11 @@ class TableHead {
   Status refresh(TableDirectory& directory);
   // Of the latest snapshot.
   Result<Manifests> manifests(TableDirectory& directory) const;
+  size_t cached_bytes() const { return chain_.size() * kSnapshotBytes; }
 
  private:
+  static constexpr size_t kSnapshotBytes = size_t{4} << 10;  // an estimate
+
   struct Link {
     FileVersion file;
     std::shared_ptr<const Snapshot> snapshot;
