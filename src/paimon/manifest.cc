@@ -227,6 +227,13 @@ Result<Manifest> describe_manifest(const std::string& name, int64_t bytes,
   return manifest;
 }
 
+Result<Statistics> partition_bounds(const Manifest& manifest) {
+  Status status;
+  Statistics bounds = parse_statistics(JsonFields(manifest.stored, status).object("_PARTITION_STATS"));
+  STROM_TRY(std::move(status));
+  return bounds;
+}
+
 Result<Manifests> parse_manifest_list(ByteView bytes) {
   return parse_records<Manifest>(bytes, [](const JsonFields& record, const Json& json) {
     return Manifest{.name = record.file_name("_FILE_NAME"),

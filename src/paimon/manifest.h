@@ -73,6 +73,9 @@ Result<Manifest> describe_manifest(const std::string& name, int64_t bytes,
                                    std::span<const ManifestEntry> entries,
                                    const model::DataType& partition_type);
 
+// The bounds of the partitions that a manifest's entries have.
+Result<Statistics> partition_bounds(const Manifest& manifest);
+
 Result<Manifests> parse_manifest_list(ByteView bytes);
 Result<Buffer> serialize_manifest_list(const Manifests& manifests);
 

@@ -28,11 +28,26 @@ Result<ManifestEntries> merge_entries(TableDirectory& directory, std::span<const
   return merged;
 }
 
+// The entries of one partition keep their order.
+Result<ManifestEntries> sorted_by_partition(const ManifestEntries& entries, const model::DataType& type) {
+  std::map<Values, ManifestEntries, decltype(&key_less)> partitions(key_less);
+  for (const ManifestEntry& entry : entries)
+    partitions[STROM_TRY(decode_binary_row(type, entry.file->location.partition))].push_back(entry);
+  ManifestEntries sorted;
+  sorted.reserve(entries.size());
+  for (auto& [partition, own] : partitions) std::ranges::move(own, std::back_inserter(sorted));
+  return sorted;
+}
+
 }  // namespace
 
 Result<Manifests> ManifestWriter::write(const ManifestEntries& entries) {
+  // Each manifest gets a range of partitions, so that a scan can skip the others.
+  ManifestEntries sorted;
+  if (std::ssize(entries) > kEntriesPerManifest)
+    sorted = STROM_TRY(sorted_by_partition(entries, partition_type_));
   Manifests manifests;
-  for (std::span<const ManifestEntry> rest = entries; !rest.empty();) {
+  for (std::span<const ManifestEntry> rest = sorted.empty() ? entries : sorted; !rest.empty();) {
     const auto part = rest.first(std::min<size_t>(rest.size(), kEntriesPerManifest));
     rest = rest.subspan(part.size());
     Buffer bytes = STROM_TRY(serialize_manifest(part));

@@ -93,6 +93,27 @@ class ScanPlanner {
         ranges_(ranges),
         bucket_key_(fixed_bucket_key(*schema, ranges)) {}
 
+  // Whether the ranges rule out every partition in the manifest. Without it, the live files of those
+  // partitions are wrong, but add_bucket() ignores them. Unreadable bounds rule out nothing.
+  bool excludes_manifest(const Manifest& manifest) const {
+    if (ranges_.empty() || schema_.partition_keys.empty()) return false;
+    const Result<Statistics> bounds = partition_bounds(manifest);
+    if (!bounds) return false;
+    const model::DataType type = schema_.row_type(schema_.partition_keys);
+    const Result<Values> min = decode_binary_row(type, bounds->min);
+    const Result<Values> max = decode_binary_row(type, bounds->max);
+    if (!min || !max) return false;
+    for (const ColumnRange& range : ranges_) {
+      for (size_t i = 0; i < min->size(); ++i) {
+        const format::Value& lowest = (*min)[i];
+        // Java orders bytes as signed, and floats differently from SQL.
+        if (lowest.is<Buffer>() || lowest.is<float>() || lowest.is<double>()) continue;
+        if (range.column == schema_.partition_keys[i] && excludes(range, {lowest, (*max)[i]})) return true;
+      }
+    }
+    return false;
+  }
+
   Status add_bucket(const BucketKey& bucket, const DataFiles& files) {
     const Values partition =
         STROM_TRY(decode_binary_row(schema_.row_type(schema_.partition_keys), bucket.partition));
@@ -198,11 +219,13 @@ Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirect
                                                const std::vector<ColumnRange>& ranges) {
   const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
   STROM_TRY(check_readable(*schema));
-  const auto live = STROM_TRY(directory->live_files(STROM_TRY(directory->manifests(snapshot))));
+  Manifests manifests = STROM_TRY(directory->manifests(snapshot));
   const lake::LakeColumns columns = STROM_TRY(load_lake_columns(*directory, *schema, table));
   const auto view = STROM_TRY(columnar::ColumnView::make(table, columns));
   const std::vector<ColumnRange> usable = view.usable(ranges);
   ScanPlanner planner(directory, schema, usable);
+  std::erase_if(manifests, [&](const Manifest& manifest) { return planner.excludes_manifest(manifest); });
+  const auto live = STROM_TRY(directory->live_files(manifests));
   for (const auto& [bucket, files] : *live) STROM_TRY(planner.add_bucket(bucket, files));
   return view.adapt(planner.take_splits());
 }
