@@ -1,6 +1,7 @@
 // strom tier: a tiering worker.
 #include <csignal>
 #include <iostream>
+#include <set>
 
 #include <poll.h>
 #include <sys/signalfd.h>
@@ -71,11 +72,31 @@ void await_stop(int signals, bool supervised) {
   }
 }
 
+// Both options default to off unless the lake was enabled under built-in tiering. An explicit `false` is a
+// decision, so it gets no warning. Returns whether it warned.
+bool warn_of_missing_maintenance(const model::TableInfo& table) {
+  std::string settings;
+  for (const std::string_view key : {model::kLakeAutoCompactionKey, model::kLakeAutoExpireSnapshotKey}) {
+    if (!table.properties.contains(key)) settings += fmt::format(" --set {}=true", key);
+  }
+  if (settings.empty()) return false;
+  log_warn("lake",
+           "lake maintenance is off, so every commit makes queries slower; unless another engine "
+           "maintains the lake, run `strom table alter {}{}` table={}",
+           table.path, settings, table.path);
+  return true;
+}
+
 async::Task<std::unique_ptr<lake::Worker>> start_worker(tier::TieringResources& resources, std::string name) {
+  const tier::TieringLimits& limits = resources.limits();
   co_return std::make_unique<lake::Worker>(
       resources.connection(),
-      lake::WorkerOptions{.name = std::move(name), .concurrent_tables = resources.limits().concurrent_tables},
-      [&resources](const model::TableInfo& table) {
+      lake::WorkerOptions{.name = std::move(name),
+                          .concurrent_tables = limits.concurrent_tables,
+                          .cache_bytes = limits.memory_bytes / 2},
+      [&resources, warned = std::set<model::TableId>()](const model::TableInfo& table) mutable {
+        if (!warned.contains(table.table_id) && warn_of_missing_maintenance(table))
+          warned.insert(table.table_id);
         return std::make_unique<tier::LakeTiering>(resources, table);
       });
 }

@@ -39,6 +39,8 @@ class TableTiering {
   virtual async::Task<Status> clean_up(int64_t registered) = 0;
   // Makes the running and all later calls end soon. May be called during one.
   virtual void cancel() = 0;
+  // An estimate of the lake metadata that stays in memory between rounds.
+  virtual size_t cached_bytes() const = 0;
 };
 
 // Returns whether the table is due again at once.

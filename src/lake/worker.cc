@@ -4,6 +4,7 @@
 
 #include "base/logging.h"
 #include "client/admin.h"
+#include "lake/eviction.h"
 
 namespace strom::lake {
 
@@ -102,8 +103,9 @@ Task<void> Worker::tier(client::TieringClaim claim) {
     log_warn("lake", "round failed table={} reason={}", claim.path, more.error().message);
     unreported_.failed.push_back({claim, more.error().message});
   }
-  if (more.ok() && !table.cancelled) {
+  if (more.ok() && !table.cancelled && table.lake != nullptr) {
     table.claim.reset();
+    table.bytes = table.lake->cached_bytes();
     table.last_used = connection_.loop().now();
     evict();
   } else {
@@ -125,11 +127,13 @@ Task<Result<bool>> Worker::open_and_run(client::TieringClaim claim) {
 }
 
 void Worker::evict() {
-  if (tables_.size() <= options_.cached_tables) return;
-  const auto oldest = std::ranges::min_element(tables_, {}, [](const auto& entry) {
-    return entry.second.claim ? async::Instant::never() : entry.second.last_used;
-  });
-  if (!oldest->second.claim) tables_.erase(oldest);
+  const async::Instant now = connection_.loop().now();
+  std::vector<CachedTable> cached;
+  for (const auto& [id, table] : tables_) {
+    if (!table.claim)
+      cached.push_back({id, table.bytes, now - table.last_used, table.info.options.lake_freshness});
+  }
+  for (const model::TableId id : tables_to_evict(std::move(cached), options_.cache_bytes)) tables_.erase(id);
 }
 
 }  // namespace strom::lake

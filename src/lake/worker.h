@@ -17,7 +17,7 @@ namespace strom::lake {
 struct WorkerOptions {
   std::string name;
   size_t concurrent_tables = 4;
-  size_t cached_tables = 64;  // whose lake metadata stays in memory between rounds
+  size_t cache_bytes = size_t{128} << 20;  // of the tables that stay open between rounds
 };
 
 class Worker {
@@ -37,6 +37,7 @@ class Worker {
     std::optional<client::TieringClaim> claim;  // while a round runs
     bool cancelled = false;
     async::Instant last_used;
+    size_t bytes = 0;  // as of its last round
   };
 
   async::Task<void> send_heartbeats();

@@ -24,6 +24,9 @@ constexpr size_t kCopiesOfChunk = 4;
 constexpr size_t kLargestChunkBytes = size_t{512} << 20;
 constexpr Millis kOrphanAge = std::chrono::days(3);
 constexpr Millis kOrphanInterval = std::chrono::days(1);
+// Estimates for the options and the copies of the schema that an open table has in the worker and its format.
+constexpr size_t kOpenTableBytes = size_t{32} << 10;
+constexpr size_t kOpenColumnBytes = size_t{4} << 10;
 
 }  // namespace
 
@@ -121,6 +124,11 @@ Task<Result<bool>> LakeTiering::has_rows_of(model::LakeRecord record) {
     if (!found.ok() || found->is_complete()) resources_.forget_comparison(table_.table_id);
     return found.ok() ? Result(found->is_complete()) : found.error();
   });
+}
+
+size_t LakeTiering::cached_bytes() const {
+  return kOpenTableBytes + kOpenColumnBytes * table_.schema.columns().size() +
+         (lake_ != nullptr ? lake_->cached_bytes() : 0);
 }
 
 // The column map is stored before any row, so that other engines' column changes cannot go unnoticed.

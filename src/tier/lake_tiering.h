@@ -62,6 +62,7 @@ class LakeTiering final : public lake::TableTiering {
   async::Task<void> abort() override;
   async::Task<Status> clean_up(int64_t registered) override;
   void cancel() override { cancelled_ = true; }
+  size_t cached_bytes() const override;
 
  private:
   using Partitions = std::map<std::string, std::vector<columnar::Split>>;  // by name

@@ -97,6 +97,7 @@ class ModelTiering final : public lake::TableTiering {
   Task<Status> clean_up(int64_t) override { return step("clean up"); }
   // A cancelled round may still commit, as a real one does that was paused inside the call.
   void cancel() override {}
+  size_t cached_bytes() const override { return 0; }
 
  private:
   Task<Status> step(std::string_view name) {
