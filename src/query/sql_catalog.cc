@@ -6,7 +6,7 @@
 
 #include "client/own_rights.h"
 #include "query/query_errors.h"
-#include "tier/table_reader.h"
+#include "query/row_estimate.h"
 
 namespace strom::query {
 
@@ -39,6 +39,7 @@ Result<std::vector<std::string>> table_names(const Source& source, const std::st
 void SqlCatalog::begin_statement() {
   const std::lock_guard lock(mutex_);
   tables_.clear();
+  estimates_.clear();
   missing_.reset();
   failure_.reset();
   cancelled_ = false;
@@ -75,13 +76,14 @@ Result<std::optional<TableInfo>> SqlCatalog::find(const TablePath& path) {
 }
 
 Result<std::optional<int64_t>> SqlCatalog::estimate_rows(const TableInfo& table) {
-  if (const std::lock_guard lock(mutex_); tables_.size() < 2) return std::optional<int64_t>();
-  const tier::TableReader reader(source_.connection, table, table.schema.columns(), source_.timeout);
-  const auto buckets = reader.buckets();
-  if (!buckets.ok()) return std::optional<int64_t>();  // the scan reports it, unless it prunes that partition
-  int64_t records = 0;
-  for (const tier::SourceBucket& bucket : *buckets) records += bucket.end.value;
-  return std::optional(records);
+  {
+    const std::lock_guard lock(mutex_);
+    if (tables_.size() < 2) return std::optional<int64_t>();
+    if (const auto known = estimates_.find(table.path); known != estimates_.end()) return known->second;
+  }
+  const std::optional<int64_t> rows = estimate_table_rows(source_, table);
+  const std::lock_guard lock(mutex_);
+  return estimates_[table.path] = rows;
 }
 
 Result<std::vector<std::string>> SqlCatalog::databases() const { return database_names(source_); }

@@ -27,8 +27,8 @@ class SqlCatalog {
 
   // The table with this name or, if there is none, with this name in another case.
   Result<std::optional<model::TableInfo>> find(const model::TablePath& path);
-  // The number of records ever written. It orders joins, so it is only fetched if the statement has named
-  // several tables.
+  // See estimate_table_rows(). It orders joins, so it is only fetched if the statement has named several
+  // tables, and then once.
   Result<std::optional<int64_t>> estimate_rows(const model::TableInfo& table);
   // Those that the user may describe, or of which they may describe a table.
   Result<std::vector<std::string>> databases() const;
@@ -48,6 +48,7 @@ class SqlCatalog {
   std::atomic<bool> cancelled_ = false;
   std::mutex mutex_;
   std::map<model::TablePath, model::TableInfo> tables_;
+  std::map<model::TablePath, std::optional<int64_t>> estimates_;
   std::optional<model::TablePath> missing_;
   std::optional<Error> failure_;
 };
