@@ -36,11 +36,11 @@ def sync(target, table):
 class TierWorker:
     """A `strom tier` process, killed at the end of a `with` block."""
 
-    def __init__(self, target, log, options=None, environment=None):
+    def __init__(self, target, log, options=None, environment=None, binary=BINARY):
         self.log = pathlib.Path(log)
         words = [word for key, value in (options or {}).items() for word in ("-D", f"{key}={value}")]
         with open(self.log, "ab") as out:
-            self.process = subprocess.Popen([BINARY, "tier", "--server", f"localhost:{target.port}", *words],
+            self.process = subprocess.Popen([binary, "tier", "--server", f"localhost:{target.port}", *words],
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, env=environment)
 
     def __enter__(self):

@@ -53,6 +53,7 @@ class Cluster:
         self.options = {"server.data-disk.write-limit-ratio": "1", "zookeeper.client.session-timeout": "2s", "strom.http.listen": "",
                         "default.replication.factor": "1", "strom.lake.tiering": "external",  # the defaults of a production cluster
                         **{key.replace("__", "."): value for key, value in options.items()}}
+        self.binary = BINARY
         self.commands = {}  # of those that were killed
         self.paused = set()
         self.moved = {}  # ports of those that came back elsewhere
@@ -76,7 +77,7 @@ class Cluster:
 
     def strom(self, *arguments, status=0):
         """The output, or what is said of an error."""
-        done = subprocess.run([BINARY, *arguments], capture_output=True, text=True, timeout=90, stdin=subprocess.DEVNULL)
+        done = subprocess.run([self.binary, *arguments], capture_output=True, text=True, timeout=90, stdin=subprocess.DEVNULL)
         assert done.returncode == status, f"{arguments}: status {done.returncode}\n{done.stdout}{done.stderr}{self.logs()}"
         return done.stdout if status == 0 else done.stderr
 

@@ -56,6 +56,7 @@ class Server:
                         "strom.http.listen": "",  # never the default port
                         "strom.shards": os.environ.get("STROM_TEST_SHARDS", "2"),
                         **{key.replace("__", "."): value for key, value in options.items()}}
+        self.binary = BINARY
         self.limits = {}  # of the processes that are started: resource.RLIMIT_… -> number
         self.process, self.log = None, None
         self.starts = 0
@@ -81,7 +82,7 @@ class Server:
         self.log = self.directory / f"server-{self.starts}.log"
         arguments = ["-D", "strom.http.listen=", *arguments] if arguments else self.arguments()
         with open(self.log, "wb") as out:
-            self.process = subprocess.Popen([BINARY, "server", *arguments], cwd=self.directory,
+            self.process = subprocess.Popen([self.binary, "server", *arguments], cwd=self.directory,
                                             stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
                                             preexec_fn=self._set_limits)
         return self
