@@ -1,12 +1,13 @@
-"""What is done to a cluster, and what is measured meanwhile: each function returns {figure: value}."""
+"""What is done to a cluster, and what is measured meanwhile: each slice returns {figure: value}."""
 import itertools
 import signal
 import threading
 import time
 
 import loads
-import memory
+import servers
 from clusters import SERVERS
+from comparison import Workload
 from servers import wait_until
 
 import wire
@@ -25,8 +26,6 @@ class Writer(threading.Thread):
     def __init__(self, cluster):
         super().__init__(daemon=True)
         with wire.Client(cluster.port, timeout=60) as client:
-            client.create_database(STEADY.split(".", maxsplit=1)[0])
-            client.create_table(STEADY, properties={"table.replication.factor": str(SERVERS)})
             self.table = client.table_id(STEADY)
         self.ports = list(cluster.tablets().values())
         self.rows = []  # when each was sent, and when it was acknowledged
@@ -69,6 +68,12 @@ class Writer(threading.Thread):
         return max(after - before for before, after in itertools.pairwise(ends))
 
 
+def create_steady(cluster):
+    with wire.Client(cluster.port, timeout=60) as client:
+        client.create_database(STEADY.split(".", maxsplit=1)[0])
+        client.create_table(STEADY, properties={"table.replication.factor": str(SERVERS)})
+
+
 def fail_over(cluster, writer):
     writer.first_after(time.monotonic())
     cluster.wait_until_in_sync(writer.table)
@@ -82,7 +87,8 @@ def fail_over(cluster, writer):
 
 def rolling_restart(cluster, writer):
     """Each tablet server in turn, when all replicas are in sync again."""
-    begin = time.monotonic()
+    begin = writer.first_after(time.monotonic())
+    cluster.wait_until_in_sync(writer.table)
     for number in range(SERVERS):
         server = cluster.members[f"tablet-{number}"]
         server.end(signal.SIGTERM)
@@ -92,23 +98,31 @@ def rolling_restart(cluster, writer):
     return {"restart_pause_s": writer.longest_pause(begin)}
 
 
-def under_load(cluster, arguments):
-    wanted = {name: loads.APPEND[0][1][name] for name in ("append_cpu_s_per_gb", "append_mb_per_s", "loaded_mb")}
-    loads.warm_up(cluster, [(APPEND, {})], arguments)
-    cluster.settle()
-    memory.fill()
-    figures = loads.run(cluster, [(APPEND, wanted)], arguments)
-    with Writer(cluster) as writer:
-        return figures | fail_over(cluster, writer) | rolling_restart(cluster, writer)
+def beside_writer(name, fault):
+    def run_slice(cluster):
+        with Writer(cluster) as writer:
+            figures = fault(cluster, writer)
+        cluster.drain()
+        return figures
+    return Workload(name, run_slice, prepare=lambda cluster: loads.once(cluster, create_steady))
 
 
-def many_buckets(cluster, arguments):
-    """Tables whose buckets have a row each, and are then left alone."""
-    cluster.bench(MANY, **arguments)
-    time.sleep(loads.IDLE_S)
-    return {"buckets_mb": cluster.memory_mb(), "buckets_threads": cluster.threads(), "buckets_handles": cluster.handles()}
+def parts(sizes):
+    """Returns the workloads in the form of loads.parts()."""
+    def append(cluster):
+        return loads.append_figures(loads.into_new_table(cluster, APPEND, sizes))
+
+    def many_buckets(kind):
+        """Tables whose buckets have a row each, and are then left alone."""
+        with servers.running(kind) as cluster:
+            cluster.bench(MANY, **sizes)
+            time.sleep(loads.IDLE_S)
+            return {"buckets_mb": cluster.memory_mb(), "buckets_threads": cluster.threads(), "buckets_handles": cluster.handles()}
+
+    # Appends come first, because a restart undoes a JVM's warm-up.
+    under_load = [Workload("append", append, warm_up_by="append_cpu_s_per_gb"), beside_writer("failover", fail_over),
+                  beside_writer("rolling_restart", rolling_restart)]
+    return {"under_load": loads.Part(running=under_load), "many_buckets": loads.Part(fresh=[Workload("many_buckets", many_buckets)])}
 
 
-def commands(arguments):
-    """As one can repeat them."""
-    return [f"strom bench {load.format(**arguments)}" for load in (APPEND, MANY)]
+QUICK = ("append", "failover")

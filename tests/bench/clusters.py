@@ -1,4 +1,4 @@
-"""The two clusters of a comparison: a coordinator and three tablet servers each, which are ended and started again one by one.
+"""The clusters of a comparison: a coordinator and three tablet servers each, which are ended and started again one by one.
 
 Their processes count as those of a server do, but for ZooKeeper: both clusters need one.
 """
@@ -8,7 +8,7 @@ import subprocess
 import time
 
 # And with them the way to tests/support.
-from servers import JVM, ORACLE, Member, Processes, kill, members_of, read_node, wait_until, zookeeper_port
+from servers import JVM, ORACLE, STROM, Member, Processes, kill, members_of, read_node, wait_until, zookeeper_port
 
 import wire
 from cluster import Cluster as LocalCluster
@@ -66,14 +66,21 @@ class Cluster(Processes):
 
 
 class Strom(Cluster):
+    def __init__(self, directory, binary=STROM):
+        super().__init__(directory)
+        self.binary = binary
+
     def launch(self):
         made = LocalCluster(self.directory, SERVERS, **OPTIONS, **{"strom.shards": "0"})  # two are for tests
+        made.binary = self.binary
         made.start()
         self.port, self.zookeeper = made.port, made.port + SERVERS + 1
         self.members = {file.parent.name: Member(int(file.read_text()), file.parent / "log") for file in made.home.glob("*/pid")}
 
 
 class Fluss(Cluster):
+    jvm = True
+
     def launch(self):
         # The ZooKeeper of `strom cluster start` does not wait for its disk either.
         environment = {**os.environ, "ORACLE_JVM": f"{JVM} -Dzookeeper.forceSync=no", "ORACLE_SERVERS": str(SERVERS)}

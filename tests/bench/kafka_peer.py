@@ -8,22 +8,27 @@ import pathlib
 import re
 import socket
 import subprocess
-import tempfile
 
+import comparison
 import memory
 import page
+import paired
 import servers
+from comparison import Workload
 
 from server import free_port
 
 POM = servers.ROOT / "tests/bench/kafka/pom.xml"
-RECORD_BYTES, BATCH_BYTES, LATENCY_RECORDS = 200, 1_000_000, 10_000
+RECORD_BYTES, BATCH_BYTES = 200, 1_000_000
+# Kafka's tool reports a mean that includes its own JVM's warm-up, so its slice cannot be as short as Strom's.
+LATENCY_RECORDS, LATENCY_S = 10_000, 3
 FIGURES = [
     ("in_cpu_s_per_gb", "Append, CPU time per GB", "s", False),
     ("out_cpu_s_per_gb", "Scan, CPU time per GB", "s", False),
     ("latency_ms", "End-to-end latency, Strom's p50 and Kafka's mean", "ms", False),
     ("loaded_mb", "Memory after the workloads", "MB", False),
 ]
+TARGETS = {"out_cpu_s_per_gb": 1.2}
 
 
 def class_path():
@@ -40,20 +45,31 @@ def class_path():
 class Strom(servers.Strom):
     UNCOMPRESSED = f"--row-bytes {RECORD_BYTES} --set table.log.arrow.compression.type=none"
 
+    def create(self, name):
+        self.bench(f"append bench.{name} --bytes 1b {self.UNCOMPRESSED}")
+
+    def delete(self, name):
+        self.drop(f"bench.{name}")
+
     def append(self, name, records):
         found = self.bench(f"append bench.{name} --bytes {records * RECORD_BYTES}b --batch {BATCH_BYTES}b {self.UNCOMPRESSED}")
-        self.appended = found["rows"]  # rounded up to whole batches
+        assert found["rows"] >= records
+        return found["rows"]  # rounded up to whole batches
 
     def scan(self, name, records):
-        assert self.bench(f"scan bench.{name}")["rows"] == self.appended >= records
+        rows = self.bench(f"scan bench.{name}")["rows"]
+        assert rows >= records
+        return rows
 
     def latency(self, name):
-        found = self.bench(f"latency bench.{name} --rate 1000 --seconds {LATENCY_RECORDS // 1000} {self.UNCOMPRESSED}")
+        found = self.bench(f"latency bench.{name} --rate 1000 --seconds {LATENCY_S} {self.UNCOMPRESSED}")
         return {"latency_ms": found["p50_ms"]}
 
 
 class Kafka(servers.Processes):
     """Broker and KRaft controller in one process, with the heap and collector of Kafka's start script."""
+
+    jvm = True
 
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
@@ -83,6 +99,7 @@ class Kafka(servers.Processes):
             "log.dirs": self.directory / "data",
             "offsets.topic.replication.factor": 1,
             "group.initial.rebalance.delay.ms": 0,
+            "log.segment.delete.delay.ms": 0,  # a slice's topic is gone before the next slice
         }
         config = self.directory / "server.properties"
         config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
@@ -98,14 +115,22 @@ class Kafka(servers.Processes):
             self.process.kill()
             self.process.wait()
 
+    def create(self, name):
+        self.tool("TopicCommand", "--create", "--topic", name)
+
+    def delete(self, name):
+        self.tool("TopicCommand", "--delete", "--topic", name)
+
     def append(self, name, records):
         size = ["--num-records", records, "--record-size", RECORD_BYTES, "--throughput", -1]
         producer = ["acks=all", "compression.type=none", f"batch.size={BATCH_BYTES}", "linger.ms=100"]
         self.tool("ProducerPerformance", "--topic", name, *size, "--command-property", *producer)
+        return records
 
     def scan(self, name, records):
         report = self.tool("ConsumerPerformance", "--topic", name, "--num-records", records, "--hide-header")
         assert int(report.splitlines()[-1].split(",")[4]) == records, report
+        return records
 
     def latency(self, name):
         size = ["--num-records", LATENCY_RECORDS, "--record-size", RECORD_BYTES]
@@ -114,38 +139,56 @@ class Kafka(servers.Processes):
         return {"latency_ms": float(re.search(r"Avg latency: ([0-9.]+)", report)[1])}
 
 
-def measure(kind, records):
-    with tempfile.TemporaryDirectory(prefix="strom-bench.") as directory:
-        server = kind(directory)
-        try:
-            server.start()
-            figures = {}
-            server.append("warm", records)
-            server.scan("warm", records)
-            server.latency("warmer")
-            memory.fill()
-            for name, work in (("in_cpu_s_per_gb", server.append), ("out_cpu_s_per_gb", server.scan)):
-                before = server.cpu_s()
-                work("rows", records)
-                figures[name] = (server.cpu_s() - before) / (records * RECORD_BYTES / 1e9)
-            return figures | server.latency("steady") | {"loaded_mb": server.memory_mb()}
-        finally:
-            server.stop()
+def cpu_s_per_gb(server, work, name, records):
+    before = server.cpu_s()
+    done = work(name, records)
+    return (server.cpu_s() - before) / (done * RECORD_BYTES / 1e9)
+
+
+def workloads(records):
+    def append(server):
+        server.slices += 1
+        name = f"appended{server.slices}"
+        server.create(name)
+        server.drain()
+        memory.fill()
+        cost = cpu_s_per_gb(server, server.append, name, records)
+        server.delete(name)
+        server.drain()
+        return {"in_cpu_s_per_gb": cost}
+
+    def fill(server):
+        server.append("rows", records)
+        os.sync()
+
+    def scan(server):
+        cost = cpu_s_per_gb(server, server.scan, "rows", records)
+        server.drain()
+        return {"out_cpu_s_per_gb": cost}
+
+    def latency(server):
+        figures = server.latency("steady")
+        server.drain()
+        return figures | {"loaded_mb": server.memory_mb()}
+
+    return [
+        Workload("append", append, warm_up_by="in_cpu_s_per_gb"),
+        Workload("scan", scan, prepare=fill, warm_up_by="out_cpu_s_per_gb"),
+        Workload("latency", latency, warm_up_by="latency_ms", latency=True),
+    ]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--mb", type=int, default=2000, help="payload of each table (default: %(default)s)")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--write", action="store_true", help="also put the table into docs/performance.md")
-    arguments = parser.parse_args()
-    records = arguments.mb * 1_000_000 // RECORD_BYTES
-    rounds = [[measure(kind, records) for kind in (Strom, Kafka)] for _ in range(arguments.rounds)]
-    ours, theirs = zip(*rounds, strict=True)
-    rows = [page.row(figure, ours, theirs, {}) for figure in FIGURES]
-    print(page.table(rows))
-    if arguments.write:
-        page.write_run("./dev bench kafka", {page.KAFKA: rows}, len(rounds), f"with `--mb {arguments.mb}`, on {page.machine()}")
+    parser.add_argument("--mb", type=comparison.positive, default=2000, help="payload of each slice (default: %(default)s)")
+    comparison.add_options(parser)
+    options = parser.parse_args()
+    run, groups = comparison.Run("kafka", options), {page.KAFKA: FIGURES}
+    with servers.all_running(servers.kinds(Strom, Kafka, options.baseline)) as sides:
+        for workload in workloads(options.mb * 1_000_000 // RECORD_BYTES):
+            run.measure(workload, sides, jvm=sides[paired.PEER].jvm)
+    run.report(groups, TARGETS)
+    run.finish("./dev bench kafka", groups, f"with `--mb {options.mb}`")
 
 
 if __name__ == "__main__":

@@ -5,22 +5,27 @@ Needs build/optimized/strom and strom-lake, and measures best when nothing else 
 """
 
 import argparse
+import contextlib
+import functools
 import json
 import pathlib
+import shutil
 import subprocess
-import sys
 import tempfile
 import time
 
 import search_path  # noqa: F401
 
+import comparison
 import page
+import paired
 import servers
+from comparison import Workload
 
 import cli
 from flink_lake import FlinkLake
-from lake import FORMATS, TierWorker, create_lake_table, lake_options, sync
-from server import Server
+from lake import FORMATS, TierWorker, create_lake_table, lake_options, sync, table_location
+from server import BINARY, Server
 
 COLUMNS = [
     "id BIGINT",
@@ -53,10 +58,6 @@ print(time.process_time() - start)
 FRESHNESS_S, FRESHNESS_RUN_S = 5, 30
 
 
-def cpu_s(pid):
-    return time.clock_gettime((~pid << 3) | 2)
-
-
 def peak_mib(pid):
     return int(pathlib.Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
@@ -87,85 +88,115 @@ def load(server, table, keyed, path, freshness="1h"):
         properties={"table.datalake.auto-compaction": "false"},
     )
     subprocess.run(
-        [servers.STROM, "upsert" if keyed else "append", table, path, "--server", f"localhost:{server.port}"], check=True
-    )
-
-
-def cost_of(server, table, pid):
-    before = cpu_s(pid)
-    subprocess.run(
-        [servers.STROM, "lake", "sync", table, "--timeout", "10 min", "--server", f"localhost:{server.port}"],
+        [servers.STROM, "upsert" if keyed else "append", table, path, "--server", f"localhost:{server.port}"],
         check=True,
-        stdout=sys.stderr,
+        stdout=subprocess.DEVNULL,
     )
-    return cpu_s(pid) - before, peak_mib(pid)
 
 
-def strom_cost(server, table, keyed, path):
-    load(server, table, keyed, path)
-    with TierWorker(server, server.directory / "worker.log") as worker:
-        return cost_of(server, table, worker.process.pid)
+class Site(servers.Processes):
+    """A server with a warehouse and one worker: `strom tier` of `binary`, or the Flink job. Only the worker is measured."""
+
+    def __init__(self, lake_format, directory, binary=BINARY, flink=False):
+        self.lake_format, self.binary, self.jvm = lake_format, binary, flink
+        self.warehouse = pathlib.Path(directory) / "lake"
+        options = lake_options(lake_format, self.warehouse) | {"strom.lake.tiering": "external"}
+        self.server = Server(directory).with_options(options)
+        self.server.binary = binary
+        self.address = f"localhost:{self.server.port}"
+        self.stack = contextlib.ExitStack()
+
+    def start(self):
+        server = self.stack.enter_context(self.server).start()
+        if self.jvm:
+            worker = self.stack.enter_context(FlinkLake(server.directory, (self.lake_format,), jvm=("-Xmx1g",)))
+            worker.start_tiering(server.port, self.lake_format, str(self.warehouse))
+        else:
+            worker = self.stack.enter_context(TierWorker(server, server.directory / "worker.log", binary=self.binary))
+        self.pids = [worker.process.pid]
+
+    def stop(self):
+        self.stack.close()
+
+    def tier(self, keyed, path):
+        """Tiers a new table in one round. Returns the worker's CPU seconds and its peak RSS in that round."""
+        self.slices += 1
+        table = f"table{self.slices}"
+        load(self.server, table, keyed, path)
+        pathlib.Path(f"/proc/{self.pids[0]}/clear_refs").write_text("5")  # resets the peak to the current RSS
+        before = self.cpu_s()
+        command = [servers.STROM, "lake", "sync", table, "--timeout", "10 min", "--server", self.address]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+        cost = self.cpu_s() - before, peak_mib(self.pids[0])
+        self.drain()
+        self.drop(table)
+        shutil.rmtree(table_location(self.lake_format, self.warehouse, table), ignore_errors=True)
+        return cost
 
 
-def compare(server, lake_format, files):
-    """Yields table rows. A small table first warms the JVM up; its peak RSS is that since its start."""
-    with FlinkLake(server.directory, (lake_format,), jvm=("-Xmx1g",)) as flink:
-        flink.start_tiering(server.port, lake_format, str(server.directory / "lake"))
-        load(server, "warm", False, files["tiny"])
-        sync(server, "warm")
-        theirs = {}
+def kind_name(keyed):
+    return "primary-key" if keyed else "log"
+
+
+def compare(run, lake_format, path):
+    """Measures both kinds of table, and returns their figures."""
+    strom = functools.partial(Site, lake_format)
+    figures = []
+    with servers.all_running(servers.kinds(strom, functools.partial(strom, flink=True), run.options.baseline)) as sides:
         for keyed in (False, True):
-            load(server, f"flink_{keyed}", keyed, files["usual"])
-            theirs[keyed] = cost_of(server, f"flink_{keyed}", flink.process.pid)
-    for keyed in (False, True):
-        ours = strom_cost(server, f"strom_{keyed}", keyed, files["usual"])
-        title = f"{lake_format.title()} {'primary-key' if keyed else 'log'} table"
-        yield page.cost_row(f"{title}, CPU time", "s", ours[0], theirs[keyed][0])
-        yield page.cost_row(f"{title}, peak memory", "MiB", ours[1], theirs[keyed][1])
+            name, title = f"{lake_format}_{'keyed' if keyed else 'log'}", f"{lake_format.title()} {kind_name(keyed)} table"
+            names = f"{name}_cpu_s", f"{name}_mib"
+
+            def run_slice(site, keyed=keyed, names=names):
+                return dict(zip(names, site.tier(keyed, path), strict=True))
+
+            run.measure(Workload(name, run_slice, warm_up_by=names[0]), sides, jvm=sides[paired.PEER].jvm)
+            figures += [(names[0], f"{title}, CPU time", "s", False), (names[1], f"{title}, peak memory", "MiB", False)]
+    return figures
 
 
 def worst_lag_s(server, path):
     load(server, "fresh", True, path, freshness=f"{FRESHNESS_S}s")
-    with TierWorker(server, server.directory / "worker.log"):
-        sync(server, "fresh")
-        worst, end = 0, time.monotonic() + FRESHNESS_RUN_S
-        while time.monotonic() < end:
-            cli.strom(server, "upsert", "fresh", path)
-            worst = max(
-                worst, json.loads(cli.strom(server, "lake", "status", "fresh", "--output", "json"))["tables"][0]["lag_seconds"]
-            )
+    sync(server, "fresh")
+    worst, end = 0, time.monotonic() + FRESHNESS_RUN_S
+    while time.monotonic() < end:
+        cli.strom(server, "upsert", "fresh", path)
+        status = json.loads(cli.strom(server, "lake", "status", "fresh", "--output", "json"))
+        worst = max(worst, status["tables"][0]["lag_seconds"])
     return worst
+
+
+def strom_alone(directory, rows):
+    """Yields the table rows of the figures that have no peer. Each peak is that of a new worker."""
+    paimon, sizes = functools.partial(Site, "paimon"), (rows // 2, rows * 5)
+    files = [generate(directory, size) for size in sizes]
+
+    def peak(keyed, path):
+        with servers.running(paimon) as site:
+            return site.tier(keyed, path)[1]
+
+    for keyed in (False, True):
+        small, large = (peak(keyed, path) for path in files)
+        title = f"Peak RSS for {sizes[0]:,} and {sizes[1]:,} rows, Paimon {kind_name(keyed)} table"
+        yield f"| {title} | {small:.0f} and {large:.0f} MiB |"
+    with servers.running(paimon) as site:
+        yield f"| Largest lag at a freshness of {FRESHNESS_S} s | {worst_lag_s(site.server, generate(directory, 1000)):.1f} s |"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rows", type=int, default=2_000_000)
-    parser.add_argument("--write", action="store_true", help="also put the comparison into docs/performance.md")
-    arguments = parser.parse_args()
-    rows = arguments.rows
-    comparison, others = [], []
+    parser.add_argument("--rows", type=comparison.positive, default=2_000_000, help="rows of each slice (default: %(default)s)")
+    comparison.add_options(parser, baseline=comparison.executable_with_lake)
+    options = parser.parse_args()
+    run = comparison.Run("lake", options)
     with tempfile.TemporaryDirectory(prefix="strom-bench.") as name:
         directory = pathlib.Path(name)
-        sizes = {"tiny": 1000, "small": rows // 2, "usual": rows, "large": rows * 5}
-        files = {size: generate(directory, count) for size, count in sizes.items()}
-        others.append(f"| Bare decode and Parquet write, CPU time | {float(python(BARE, files['usual'])):.1f} s |")
-        for lake_format in FORMATS:
-            (directory / lake_format).mkdir()
-            options = lake_options(lake_format, directory / lake_format / "lake") | {"strom.lake.tiering": "external"}
-            with Server(directory / lake_format).with_options(options).start() as server:
-                comparison += compare(server, lake_format, files)
-                if lake_format != "paimon":
-                    continue
-                for keyed in (False, True):
-                    small, large = (strom_cost(server, f"{size}_{keyed}", keyed, files[size])[1] for size in ("small", "large"))
-                    others.append(
-                        f"| Peak RSS for {sizes['small']:,} and {sizes['large']:,} rows, Paimon "
-                        f"{'primary-key' if keyed else 'log'} table | {small:.0f} and {large:.0f} MiB |"
-                    )
-                others.append(f"| Largest lag at a freshness of {FRESHNESS_S} s | {worst_lag_s(server, files['tiny']):.1f} s |")
-    print(page.table(comparison), "", "| Figure | Strom |", "|---|---:|", *others, sep="\n")
-    if arguments.write:
-        page.write_run("./dev bench lake", {page.LAKE: comparison}, 1, f"with {rows:,} rows, on {page.machine()}")
+        path = generate(directory, options.rows)
+        groups = {page.LAKE: [figure for lake_format in FORMATS for figure in compare(run, lake_format, path)]}
+        run.report(groups)
+        bare = f"| Bare decode and Parquet write, CPU time | {float(python(BARE, path)):.1f} s |"
+        print("", "| Figure | Strom |", "|---|---:|", bare, *strom_alone(directory, options.rows), sep="\n")
+    run.finish("./dev bench lake", groups, f"with {options.rows:,} rows")
 
 
 if __name__ == "__main__":

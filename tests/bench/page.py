@@ -1,89 +1,57 @@
 """Puts results into the table of docs/performance.md, and the scaling ratios into docs/benchmarking.md.
 
-A benchmark replaces the rows of its groups and its line in the list of runs. The rest of both pages is written by hand.
+A benchmark replaces the rows of its groups and its line in the list of runs. It also rewrites the introduction and the method,
+whose text is in this file. The rest of docs/benchmarking.md is written by hand.
 """
-import datetime
-import os
 import pathlib
-import platform
 import re
-import statistics
+from typing import NamedTuple
+
+import figures
+import paired
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 PERFORMANCE, BENCHMARKING = DOCS / "performance.md", DOCS / "benchmarking.md"
 
-# A figure has a name in the results, a title, a unit, and whether more is better.
-LOG_FIGURES = [
-    ("append_cpu_s_per_gb", "Append, CPU time per GB", "s", False),
-    ("append_mb_per_s", "Append, throughput", "MB/s", True),
-    ("append_of_bare", "Append, share of baseline throughput", "%", True),
-    ("scan_cpu_s_per_gb", "Scan, CPU time per GB", "s", False),
-    ("scan_mb_per_s", "Scan, throughput", "MB/s", True),
-    ("scan_of_bare", "Scan, share of baseline throughput", "%", True),
-    ("disk_scan_cpu_s_per_gb", "Cold scan ({log} log), CPU time per GB", "s", False),
-    ("disk_scan_mb_per_s", "Cold scan, throughput", "MB/s", True),
-    ("fan_out_cpu_s_per_gb", "Fan-out to ten readers, CPU time per GB", "s", False),
-    ("projected_per_cpu_s", "Projection of 1 of 20 columns, rows", "/ CPU s", True),
-    ("latency_p50_ms", "End-to-end latency (append to read), p50", "ms", False),
-    ("latency_p99_ms", "End-to-end latency, p99", "ms", False),
-    ("latency_p99_9_ms", "End-to-end latency, p99.9", "ms", False),
-    ("java_latency_p50_ms", "End-to-end latency with the Java client, p50", "ms", False),
-    ("java_latency_p99_ms", "End-to-end latency with the Java client, p99", "ms", False),
-]
-KEYED_FIGURES = [
-    ("put_new_per_cpu_s", "Insert of {keyed_rows} rows, in memory", "/ CPU s", True),
-    ("put_many_per_cpu_s", "Insert of {many_rows} rows, with flushes and compaction", "/ CPU s", True),
-    ("put_update_per_cpu_s", "Update", "/ CPU s", True),
-    ("put_partial_per_cpu_s", "Partial update of one column", "/ CPU s", True),
-    ("put_sum_per_cpu_s", "Aggregation merge engine (sum)", "/ CPU s", True),
-    ("lookup_per_cpu_s", "Batched lookup", "/ CPU s", True),
-    ("prefix_per_cpu_s", "Prefix lookup", "/ CPU s", True),
-    ("keyed_scan_per_cpu_s", "Full scan", "/ CPU s", True),
-    ("lookup_p50_ms", "Sequential lookup latency, p50", "ms", False),
-    ("lookup_p99_ms", "Sequential lookup latency, p99", "ms", False),
-    ("mixed_put_p99_ms", "Mixed workload, upsert latency, p99", "ms", False),
-    ("mixed_lookup_p99_ms", "Mixed workload, lookup latency, p99", "ms", False),
-]
-SERVER_FIGURES = [
-    ("start_s", "Startup time", "s", False),
-    ("recovery_s", "Crash recovery, primary-key table", "s", False),
-    ("long_recovery_s", "Crash recovery, {log} log", "s", False),
-    ("idle_mb", "Idle memory", "MB", False),
-    ("loaded_mb", "Memory after the append workload", "MB", False),
-    ("buckets_mb", "Memory with {buckets} log buckets", "MB", False),
-    ("bucket_mb", "Memory per idle primary-key bucket", "MB", False),
-    ("connected_mb", "Memory with 1,000 clients", "MB", False),
-    ("connections_per_cpu_s", "Single-row appends from 100 of 1,000 clients", "/ CPU s", True),
-    ("metadata_p99_ms", "Metadata request for 1,000 buckets, p99", "ms", False),
-]
-
-CLUSTER_FIGURES = [
-    ("append_cpu_s_per_gb", "Append, CPU time per GB", "s", False),
-    ("append_mb_per_s", "Append, throughput", "MB/s", True),
-    ("loaded_mb", "Memory after the append workload", "MB", False),
-    ("fail_over_s", "Failover time after a leader crash", "s", False),
-    ("restart_pause_s", "Rolling restart, longest write stall", "s", False),
-    ("buckets_mb", "Memory with {buckets} buckets", "MB", False),
-    ("buckets_threads", "Threads with {buckets} buckets", "", False),
-    ("buckets_handles", "File descriptors with {buckets} buckets", "", False),
-]
-
-HEADER = "| Workload | Strom | Peer | Ratio |\n|---|---:|---:|---:|\n"
 LOG, KEYED, SERVER = "Log tables, against Fluss", "Primary-key tables, against Fluss", "Startup and memory, against Fluss"
 CLUSTER, REMOTE = "Three servers, against Fluss", "Uploads to S3, against Fluss"
 LAKE, QUERY = "Lake tiering, against the Flink job", "SQL and loading, against DuckDB and pyarrow"
-KAFKA = "Log tables, against Kafka"
+KAFKA, TLS = "Log tables, against Kafka", "TLS, against a plaintext listener"
 
-SERVER_GROUPS = {LOG: LOG_FIGURES, KEYED: KEYED_FIGURES, SERVER: SERVER_FIGURES}
-CLUSTER_GROUPS = {CLUSTER: CLUSTER_FIGURES}
+SERVER_GROUPS = {LOG: figures.LOG_FIGURES, KEYED: figures.KEYED_FIGURES, SERVER: figures.SERVER_FIGURES}
+CLUSTER_GROUPS = {CLUSTER: figures.CLUSTER_FIGURES}
 
 GROWTH_HEADER = "| Cost and workload | Sizes | Marginal cost ratio | Limit |\n|---|---|---:|---:|\n"
 
+# The controls of these decide whether a run counts. Memory hardly depends on the host, and percentiles vary on any host.
+TIMES_AND_RATES = ("s", "ns", "/ CPU s", "MB/s")
+NOISY, COLD = "†", "‡"
+LEGEND = f"""\
+{NOISY} Strom against itself was outside {paired.CONTROL_LOW} to {paired.CONTROL_HIGH} in this row. \
+{COLD} The peer's JVM had not reached a steady speed, which may favour Strom."""
+INTRODUCTION = """\
+Strom and each peer ran the same workloads on one machine. A ratio above 1 favours Strom. Its 95 % confidence interval follows in
+parentheses, and **an interval that includes 1 does not show a difference**. "/ CPU s" means rows per second of server CPU time.
+"""
+UNPAIRED = """\
+Rows without an interval are from unpaired runs. CPU times on their machine vary by up to a factor of two, so their
+**ratios between 0.5 and 2 do not show a difference**.
+"""
+METHOD = f"""\
+Strom, the peer and a second Strom stay up and alternate in short slices of each workload, so that changes in the host's speed affect all
+three alike. A ratio is the median over at least nine pairs of adjacent slices; the other columns are each side's median. The second Strom
+is the control: a run is discarded if Strom against itself is outside {paired.CONTROL_LOW} to {paired.CONTROL_HIGH} \
+in most of its times and rates.
 
-def machine():
-    cpu = next(line.split(": ")[1] for line in pathlib.Path("/proc/cpuinfo").read_text().splitlines() if line.startswith("model name"))
-    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
-    return f"{os.cpu_count()} × {cpu}, {memory:.0f} GiB of memory, Linux {platform.release()}"
+The peers are the Fluss 0.9.1 Java server and its Flink tiering job, Apache Kafka 4.4.0, and DuckDB reading the lake's Parquet files
+directly. The servers run with default performance options and after a warm-up, and share the machine with their clients. The figures of a
+single Fluss server include its coordinator and ZooKeeper.
+
+The end-to-end latency ratios are large because Fluss holds a fetch of a single-replica table for up to 500 ms, while Strom responds when
+rows arrive. The failover ratio holds for a crashed process; after a power loss, both wait for the ZooKeeper session.
+
+[Benchmarking](benchmarking.md) describes each workload. These commands measured the figures:
+"""
 
 
 def number(value):
@@ -91,37 +59,57 @@ def number(value):
     return f"{value:,.{0 if value >= 100 else 1 if value >= 10 else 2 if value >= 0.1 else 3}f}"
 
 
-def row(figure, ours, theirs, facts):
-    """Returns the row of one figure. `ours` and `theirs` hold the results of each run; several runs add the range of the ratio."""
-    name, title, unit, more = figure
-    pairs = [(one[name], other[name]) for one, other in zip(ours, theirs) if name in one]
-    ratios = [one / other if more else other / one for one, other in pairs]
-    strom, peer = (statistics.median(column) for column in zip(*pairs))
-    ratio = f"{number(strom / peer if more else peer / strom)} ×"
-    if len(ratios) > 1:
-        ratio += f" ({number(min(ratios))} – {number(max(ratios))})"
-    cells = [title.format(**facts), f"{number(strom)} {unit}".strip(), f"{number(peer)} {unit}".strip(), ratio]
+def line(cells):
     return "| " + " | ".join(cells) + " |"
 
 
-def cost_row(title, unit, strom, peer):
-    """Returns the row of one measurement of a cost."""
-    return row(("cost", title, unit, False), [{"cost": strom}], [{"cost": peer}], {})
+def ratio_text(estimate):
+    interval = "" if estimate.low is None else f" ({number(estimate.low)} – {number(estimate.high)})"
+    return f"{number(estimate.ratio)} ×{interval}"
 
 
-def rows(figures, results):
-    """Returns the rows of the figures that some run has."""
-    ours, theirs = ([each[server] for each in results["rounds"]] for server in ("Strom", "Fluss"))
-    return [row(figure, ours, theirs, results["facts"]) for figure in figures if any(figure[0] in found for found in ours)]
+def parse_ratio(row):
+    """Returns the estimate in a row of the page."""
+    return paired.Estimate(*(float(text.replace(",", "")) for text in re.findall(r"[\d.,]+", row.split("|")[4])))
 
 
-def table(lines):
-    return HEADER + "\n".join(lines)
+class Row(NamedTuple):
+    name: str
+    title: str
+    unit: str
+    comparison: paired.Comparison
+    steady: bool
+
+    def cells(self):
+        values = [f"{number(value)} {self.unit}".strip() for value in (self.comparison.strom, self.comparison.peer)]
+        marks = NOISY * self.comparison.noisy + COLD * (not self.steady)
+        return [self.title, *values, f"{ratio_text(self.comparison.estimate)} {marks}".strip()]
 
 
-def one_table(groups, results):
-    """All figures that there are, without the page around them."""
-    return table(rows([figure for figures in groups.values() for figure in figures], results))
+def rows_of(groups, results):
+    """Returns a row for each figure of `groups` that was measured, whatever its ratio."""
+    return [
+        Row(name, title.format(**results["facts"]), unit, paired.compare(found["samples"], name, more), found["steady"])
+        for group in groups.values()
+        for name, title, unit, more in group
+        for found in results["workloads"].values()
+        if name in found["samples"][paired.STROM][0]
+    ]
+
+
+def fewest_pairs(results):
+    return min(len(found["samples"][paired.STROM]) for found in results["workloads"].values())
+
+
+def why_rejected(groups, results, publishing):
+    """Returns why the results must not be used, or None. A run with too few pairs for the page is not judged by its controls."""
+    if fewest_pairs(results) < paired.MIN_PAIRS:
+        return f"a workload has {fewest_pairs(results)} pairs, expected at least {paired.MIN_PAIRS}" if publishing else None
+    judged = [row.comparison.noisy for row in rows_of(groups, results) if row.unit in TIMES_AND_RATES]
+    if 2 * sum(judged) > len(judged):
+        return (f"Strom against itself is outside {paired.CONTROL_LOW} to {paired.CONTROL_HIGH} in {sum(judged)} of {len(judged)} "
+                "times and rates; stop other work on this machine, or raise --rounds")
+    return None
 
 
 def find(page, pattern):
@@ -140,32 +128,28 @@ def replaced(found, text):
     return found.string[:found.start(1)] + text + found.string[found.end(1):]
 
 
-def with_run(page, command, groups, count, details, date=None):
-    """Returns the page with new rows for `groups`, and with the line that describes the runs of `command`."""
-    for group, lines in groups.items():
-        page = replaced(find_group(page, group), "".join(line + "\n" for line in lines))
-    runs = "one run" if count == 1 else f"medians of {count} runs"
-    return replaced(find(page, rf"^- `{re.escape(command)}`: (.*)"), f"{runs} on {date or datetime.date.today()}, {details}.")
+def with_text(page):
+    """Returns the page with the introduction, legend and method that its rows need."""
+    rows = find(page, r"^\|---.*\n((?:\|.*\n)*)")[1]
+    unpaired = any(parse_ratio(row).low is None for row in rows.splitlines() if not row.startswith("| **"))
+    page = replaced(find(page, r"\A# .*\n\n((?:[^|\n].*\n|\n)*)"), f"{INTRODUCTION}{UNPAIRED * unpaired}\n")
+    legend = f"{LEGEND}\n\n" if NOISY in rows or COLD in rows else ""
+    return replaced(find(page, r"\|\n\n((?s:.*?)## Method\n(?s:.*?))^- `"), f"{legend}## Method\n\n{METHOD}\n")
 
 
-def write_run(command, groups, count, details):
-    PERFORMANCE.write_text(with_run(PERFORMANCE.read_text(), command, groups, count, details))
-
-
-def with_results(page, command, groups, results):
-    rounds, facts = results["rounds"], results["facts"]
-    busy = 100 * statistics.median(found["busy"] for each in rounds for found in each.values())
-    details = f"with Strom {facts['version']} and {facts['java']}, on {facts['machine']}, at {busy:.0f} % background CPU load"
-    lines = {group: rows(figures, results) for group, figures in groups.items()}
-    return with_run(page, command, lines, len(rounds), details, facts["date"])
-
-
-def with_servers(page, results):
-    return with_results(page, "./dev bench", SERVER_GROUPS, results)
-
-
-def with_clusters(page, results):
-    return with_results(page, "./dev bench --cluster", CLUSTER_GROUPS, results)
+def with_results(page, command, groups, results, details):
+    """Returns the page with new rows for `groups`, and with the line that describes the run of `command`."""
+    for group, listed in groups.items():
+        rows = rows_of({group: listed}, results)
+        page = replaced(find_group(page, group), "".join(line(row.cells()) + "\n" for row in rows))
+    workloads = results["workloads"].values()
+    dates = " and ".join(sorted({found["date"] for found in workloads}))
+    steal = sum(found["steal"] * found["seconds"] for found in workloads) / sum(found["seconds"] for found in workloads)
+    controls = [row.comparison.control.ratio for row in rows_of(groups, results) if row.unit in TIMES_AND_RATES]
+    text = f"{fewest_pairs(results)} pairs on {dates}, {details}, on {results['facts']['machine']}. Steal time {100 * steal:.1f} %"
+    if controls:
+        text += f"; controls of times and rates {number(min(controls))} to {number(max(controls))}"
+    return with_text(replaced(find(page, rf"^- `{re.escape(command)}`: (.*)"), f"{text}."))
 
 
 def growth_row(name, found):

@@ -5,25 +5,25 @@ Needs build/optimized/strom, and measures best when nothing else runs.
 """
 
 import argparse
-import contextlib
+import functools
 import os
 import pathlib
 import statistics
 import subprocess
-import sys
-import tempfile
 import time
 from xml.etree import ElementTree
 
 import search_path  # noqa: F401
 
+import comparison
 import page
 import servers
+from comparison import Workload
 
 from fluss_s3 import s3_plugin
 from minio_server import Minio, why_no_minio
 
-SETTLE_S, PROBES, MAX_UPLOAD_S = 2, 3, 900
+SETTLE_S, MAX_UPLOAD_S = 2, 900
 APPEND = "append bench.{table} --bytes {mb}mb --set table.log.arrow.compression.type=none"
 PROBE = "connections bench.probe --connections 1 --active 1 --seconds 1"
 # Name, title, unit, whether more is better.
@@ -37,22 +37,45 @@ FIGURES = [
 ]
 
 
-@contextlib.contextmanager
-def running(kind, directory, options):
-    server = kind(directory)
-    server.configure(options)
-    try:
-        server.start()
-        yield server
-    finally:
-        server.stop()
-
-
 class Tiering:
-    """A server and its store."""
+    """A server of `kind` with a MinIO of its own. Each slice writes a table of `mb`, in about 32 segments."""
 
-    def __init__(self, server, minio, directory):
-        self.server, self.minio, self.directory = server, minio, directory
+    def __init__(self, kind, mb, directory):
+        self.home, self.mb = pathlib.Path(directory), mb
+        self.directory = self.home / "server"
+        for part in ("server", "plugins/s3"):
+            (self.home / part).mkdir(parents=True)
+        self.server, self.minio = kind(self.directory), Minio(self.home / "minio")
+        self.started = False
+
+    def start(self):
+        """The server inherits an environment that names only this MinIO."""
+        for variable in [variable for variable in os.environ if variable.startswith("AWS_")]:
+            del os.environ[variable]
+        os.environ.update(self.minio.start().environment(), FLUSS_PLUGINS_DIR=str(self.home / "plugins"))
+        if self.server.jvm:
+            (self.home / "plugins/s3/s3.jar").symlink_to(s3_plugin())
+        options = self.minio.options() | {"s3.region": "us-east-1", "s3.path.style.access": "true"}
+        options |= {"log.segment.file-size": f"{max(2, self.mb // 32)}mb", "remote.log.task-interval-duration": "200ms"}
+        self.server.configure(options)
+        self.started = True
+        self.server.start()
+
+    def stop(self):
+        with self.minio:
+            if self.started:
+                self.server.stop()
+
+    def new_table(self):
+        self.server.slices += 1
+        return f"table{self.server.slices}"
+
+    def discard(self, table):
+        """Frees the disk space of a slice, including the objects that the server has not deleted when it becomes idle."""
+        self.server.drop(f"bench.{table}")
+        self.server.drain()
+        for key in self.minio.objects(f"root/log/bench/{table}-"):
+            self.minio.request("DELETE", f"/{self.minio.bucket}/{key}")
 
     def has_backlog(self, table):
         """Both servers keep two local segments, and delete the others once they are uploaded."""
@@ -82,76 +105,72 @@ class Tiering:
         assert (status, listing.findtext("{*}IsTruncated")) == (200, "false"), body[:500]
         return sum(int(size.text) for size in listing.iterfind("{*}Contents/{*}Size"))
 
-    def memory(self, mb):
-        self.tier("grown", mb // 10)
-        time.sleep(SETTLE_S)
-        small = self.server.memory_mb()
-        self.tier("grown", mb - mb // 10)
-        time.sleep(SETTLE_S)
-        large = self.server.memory_mb()
-        return {"small_mb": small, "large_mb": large}
+    def memory(self):
+        figures = {}
+        for name, mb in (("small_mb", self.mb // 10), ("large_mb", self.mb - self.mb // 10)):
+            self.tier("grown", mb)
+            time.sleep(SETTLE_S)
+            figures[name] = self.server.memory_mb()
+        return figures
 
-    def upload_cost(self, mb):
-        self.build_backlog("cost", mb)
+    def upload_cost(self):
+        table = self.new_table()
+        self.build_backlog(table, self.mb)
         cpu_s, started = self.server.cpu_s(), time.monotonic()
-        self.await_uploads("cost")
+        self.await_uploads(table)
         cpu_s, seconds = self.server.cpu_s() - cpu_s, time.monotonic() - started
-        uploaded = self.uploaded_bytes("cost")
+        uploaded = self.uploaded_bytes(table)
+        self.discard(table)
         return {"cpu_s_per_gb": cpu_s / (uploaded / 1e9), "mb_per_s": uploaded / 1e6 / seconds}
 
-    def latency(self, mb):
-        for _ in range(PROBES):  # warm-up
-            self.server.bench(PROBE)
-        idle = statistics.median(self.server.bench(PROBE)["p99_ms"] for _ in range(PROBES))
-        probes = []
+    def idle_latency(self):
+        found = self.server.bench(PROBE)
+        self.server.drain()
+        return {"idle_p99_ms": found["p99_ms"], "probes_per_s": found["rows_per_s"]}
+
+    def busy_latency(self):
+        table, mb, probes = self.new_table(), self.mb, []
         while not probes:  # a larger backlog, if it was uploaded within one probe
-            self.build_backlog("busy", mb)
-            while self.has_backlog("busy"):
+            self.build_backlog(table, mb)
+            while self.has_backlog(table):
                 probes.append(self.server.bench(PROBE)["p99_ms"])
             del probes[-1:]  # it has outlasted the uploads
             mb *= 2
-        busy = statistics.median(probes)
-        return {"idle_p99_ms": idle, "busy_p99_ms": busy}
+        self.discard(table)
+        return {"busy_p99_ms": statistics.median(probes)}
 
 
-def measure(kind, mb):
-    if reason := why_no_minio():
-        raise SystemExit(f"this benchmark needs MinIO; {reason}")
-    with tempfile.TemporaryDirectory(prefix="strom-bench.", ignore_cleanup_errors=True) as name:
-        directory = pathlib.Path(name)
-        for part in ("server", "plugins/s3"):
-            (directory / part).mkdir(parents=True)
-        with Minio(directory / "minio") as minio:
-            for variable in [variable for variable in os.environ if variable.startswith("AWS_")]:
-                del os.environ[variable]
-            (directory / "plugins/s3/s3.jar").symlink_to(s3_plugin())
-            os.environ.update(minio.start().environment(), FLUSS_PLUGINS_DIR=str(directory / "plugins"))
-            options = minio.options() | {"s3.region": "us-east-1", "s3.path.style.access": "true"}
-            options |= {"log.segment.file-size": f"{max(2, mb // 32)}mb", "remote.log.task-interval-duration": "200ms"}
-            with running(kind, directory / "server", options) as server:
-                tiering = Tiering(server, minio, directory / "server")
-                figures = tiering.memory(mb) | tiering.upload_cost(mb) | tiering.latency(mb)
-            del os.environ["FLUSS_PLUGINS_DIR"]
-    print(f"{kind.__name__}: {figures}", file=sys.stderr, flush=True)
-    return figures
+def memory_of_new(kind):
+    with servers.running(kind) as tiering:
+        return tiering.memory()
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--mb", type=int, default=4000, help="size of each of the three tables (default: %(default)s)")
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--short", action="store_true", help="one round of 400 MB")
-    parser.add_argument("--write", action="store_true", help="also put the table into docs/performance.md")
-    arguments = parser.parse_args()
-    if arguments.short:
-        arguments.mb, arguments.rounds = 400, 1
-    subprocess.run([servers.ORACLE, "fetch"], check=True)
-    kinds = (servers.Strom, servers.Fluss)
-    rounds = [{kind.__name__: measure(kind, arguments.mb) for kind in kinds} for _ in range(arguments.rounds)]
-    rows = page.rows(FIGURES, {"rounds": rounds, "facts": {"mb": arguments.mb, "tenth": arguments.mb // 10}})
-    print(page.table(rows))
-    if arguments.write:
-        page.write_run("./dev bench remote", {page.REMOTE: rows}, len(rounds), f"with `--mb {arguments.mb}`, on {page.machine()}")
+    parser.add_argument("--mb", type=int, default=400, help="size of the table of each slice (default: %(default)s)")
+    parser.add_argument("--short", action="store_const", dest="mb", const=100, help="slices of 100 MB")
+    comparison.add_options(parser)
+    options = parser.parse_args()
+    if options.mb < 10:
+        parser.error(f"invalid --mb {options.mb}; expected at least 10, since the two newest segments are not uploaded")
+    if reason := why_no_minio():
+        raise SystemExit(f"this benchmark needs MinIO; {reason}")
+    if not options.baseline:
+        subprocess.run([servers.ORACLE, "fetch"], check=True)
+    run, groups = comparison.Run("remote", options, {"mb": options.mb, "tenth": options.mb // 10}), {page.REMOTE: FIGURES}
+    kinds = servers.kinds(servers.Strom, servers.Fluss, options.baseline)
+    kinds = {side: functools.partial(Tiering, kind, options.mb) for side, kind in kinds.items()}
+    with servers.all_running(kinds) as sides:
+        # The first two workloads warm the JVM up for the third.
+        for workload in (
+            Workload("upload", Tiering.upload_cost, warm_up_by="cpu_s_per_gb"),
+            Workload("idle_latency", Tiering.idle_latency, warm_up_by="probes_per_s", latency=True),
+            Workload("busy_latency", Tiering.busy_latency, latency=True),
+        ):
+            run.measure(workload, sides, jvm=not options.baseline)
+    run.measure(Workload("memory", memory_of_new), kinds)
+    run.report(groups)
+    run.finish("./dev bench remote", groups, f"with `--mb {options.mb}`")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,9 @@
-"""The two servers of a comparison as their processes: started in an empty directory, measured from outside, stopped.
+"""The servers of a comparison as their processes: started in an empty directory, measured from outside, stopped.
 
 All processes of a server count: one of Strom, three of Fluss (ZooKeeper, coordinator, tablet server).
 """
+import contextlib
+import functools
 import json
 import os
 import pathlib
@@ -9,16 +11,19 @@ import signal
 import socket
 import struct
 import subprocess
+import tempfile
 import time
 
 import search_path  # noqa: F401
+
+import paired
+from comparison import RESULTS
 
 from cluster import runs
 from server import BINARY, Server
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 STROM = pathlib.Path(BINARY)
-RESULTS = ROOT / "build/bench"
 GROWTH = RESULTS / "growth.json"  # by the names of the cases
 ORACLE = ROOT / "tests/compat/oracle/oracle"
 # As Fluss's own scripts start a tablet server; they leave the sizes to the JVM.
@@ -95,6 +100,8 @@ def kill(members):
 
 # Strom writes states that nobody has changed for up to 10 s to files. An idle JVM uses a few hundredths.
 QUIET_S, BUSY_CPU_S, SETTLED_WITHIN_S = 11, 0.1, 300
+# After a slice, a server is idle once it has used less than a fifth of a core for a tenth of a second.
+IDLE_WINDOW_S, IDLE_SHARE, IDLE_WINDOWS = 0.1, 0.2, 100
 
 
 class Processes:
@@ -102,6 +109,8 @@ class Processes:
     address = None
     settled_cpu_s = None
     quiet_s = QUIET_S
+    jvm = False
+    prepared, slices = (), 0  # what the workloads have done to it
 
     def bench(self, load, pids=None, **values):
         """What a load of `strom bench` has measured, with what the server has used of the processors and of memory."""
@@ -109,6 +118,20 @@ class Processes:
         done = subprocess.run([STROM, "bench", *load.format(**values).split(), *options], stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, text=True, check=True)
         return json.loads(done.stdout)
+
+    def drop(self, table):
+        subprocess.run([STROM, "table", "drop", table, "--server", self.address], stdin=subprocess.DEVNULL,
+                       stdout=subprocess.DEVNULL, check=True)
+
+    def drain(self):
+        """Waits up to 10 s for background work, which would disturb another server's slice. Returns the CPU seconds that it took."""
+        begin = last = self.cpu_s()
+        for _ in range(IDLE_WINDOWS):
+            time.sleep(IDLE_WINDOW_S)
+            before, last = last, self.cpu_s()
+            if last - before < IDLE_SHARE * IDLE_WINDOW_S:
+                break
+        return last - begin
 
     def user_cpu_s(self):
         """Of all threads since the start, outside of the kernel."""
@@ -153,8 +176,9 @@ class Processes:
 
 
 class Strom(Processes):
-    def __init__(self, directory):
+    def __init__(self, directory, binary=BINARY):
         self.server = Server(directory)
+        self.server.binary, self.directory = binary, self.server.directory
         del self.server.options["strom.shards"]  # which is for tests
         self.server.options["strom.http.listen"] = "localhost:0"  # on, as by default, but on a free port
         self.address = f"localhost:{self.server.port}"
@@ -180,6 +204,8 @@ class Strom(Processes):
 
 
 class Fluss(Processes):
+    jvm = True
+
     def __init__(self, directory):
         self.directory = pathlib.Path(directory)
         self.members = {}
@@ -215,3 +241,27 @@ class Fluss(Processes):
 
     def stop(self):
         kill(self.members)
+
+
+def kinds(strom, peer, baseline):
+    """Returns {side: function that makes its server in a directory}. `baseline`, another build's executable, replaces the peer."""
+    return {paired.PEER: functools.partial(strom, binary=baseline) if baseline else peer, paired.STROM: strom, paired.CONTROL: strom}
+
+
+@contextlib.contextmanager
+def running(kind):
+    """Yields a server that was started in an empty directory. Its `start_s` is what start() has returned."""
+    with tempfile.TemporaryDirectory(prefix="strom-bench.", ignore_cleanup_errors=True) as directory:
+        server = kind(directory)
+        try:
+            server.start_s = server.start()
+            yield server
+        finally:
+            server.stop()
+
+
+@contextlib.contextmanager
+def all_running(sides):
+    """Yields {side: its running server} for the result of kinds()."""
+    with contextlib.ExitStack() as stack:
+        yield {side: stack.enter_context(running(kind)) for side, kind in sides.items()}

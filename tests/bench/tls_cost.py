@@ -2,12 +2,12 @@
 """Measures the server's CPU time per byte that TLS adds, against `openssl speed` for the same cipher. Prints a Markdown table.
 
 Run it through tools/optimized; it measures best when nothing else runs. One server has a plaintext
-and a TLS listener, which get the same requests in turn. Exits with 1 if a median misses the target.
+and a TLS listener, which get the same requests in paired slices; the control is a second TLS connection.
+Exits with 1 if an interval is above the target.
 """
 
 import argparse
 import pathlib
-import statistics
 import struct
 import subprocess
 import sys
@@ -16,11 +16,19 @@ from collections.abc import Callable
 
 import search_path  # noqa: F401
 
+import comparison
+import page
+import paired
+
 import wire
 from certificates import Authority, TlsClient
 from server import Server, free_port
 
 TARGET, MB, IN_FLIGHT = 1.3, 1 << 20, 4
+FIGURES = [
+    ("receive_ns", "Receiving appends, CPU time per byte", "ns", False),
+    ("send_ns", "Sending fetch responses, CPU time per byte", "ns", False),
+]
 
 
 def openssl_ns_per_byte(decrypt: bool) -> float:
@@ -55,25 +63,36 @@ def pipeline(client: wire.Client, request: bytes, count: int) -> int:
     return total
 
 
-def measure(server: Server, clients: list[wire.Client], work: Callable[[wire.Client], int]) -> list[float]:
-    costs = []
-    for client in clients:
+def measure(
+    run: comparison.Run, server: Server, clients: list[wire.Client], work: Callable[[wire.Client], int]
+) -> paired.Estimate:
+    """`clients` are those of paired.SIDES. Returns the cost that TLS adds, as a multiple of the cipher's."""
+    name = work.__name__
+
+    def run_slice(client: wire.Client) -> dict[str, float]:
         before = cpu_ns(server)
         size = work(client)
-        costs.append((cpu_ns(server) - before) / size)
-    return costs
+        figures = {f"{name}_ns": (cpu_ns(server) - before) / size}
+        return figures | ({"cipher_ns": openssl_ns_per_byte(name == "receive")} if client is clients[1] else {})
+
+    run.measure(comparison.Workload(name, run_slice, warm_up_by=f"{name}_ns"), dict(zip(paired.SIDES, clients, strict=True)))
+    samples = run.results["workloads"][name]["samples"]
+    pairs = zip(samples[paired.STROM], samples[paired.PEER], strict=True)
+    added = [(tls[f"{name}_ns"] - plain[f"{name}_ns"]) / tls["cipher_ns"] for tls, plain in pairs]
+    return paired.estimate([max(ratio, paired.SMALLEST) for ratio in added])
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mb", type=int, default=1024, help="megabytes per listener, direction and round")
-    parser.add_argument("--rounds", type=int, default=7)
+    comparison.add_options(parser, baseline=None)
     arguments = parser.parse_args()
+    run, groups = comparison.Run("tls", arguments), {page.TLS: FIGURES}
     with tempfile.TemporaryDirectory() as directory, Server(directory, strom__shards="1") as server:
         ca, port = Authority(directory), free_port()
         listeners = f"FLUSS://localhost:{server.port},TLS://localhost:{port}"
         server.with_options({"bind.listeners": listeners, **ca.server_options(listeners="TLS")}).start()
-        clients = [server.client(timeout=60), TlsClient(port, ca.client_context(), timeout=60)]
+        clients = [server.client(timeout=60), *(TlsClient(port, ca.client_context(), timeout=60) for _ in range(2))]
         assert clients[1].socket.cipher()[0] == "TLS_AES_128_GCM_SHA256"
         table = clients[0].new_table("fluss.tls")
         writer = clients[0].init_writer("fluss.tls")
@@ -88,18 +107,17 @@ def main() -> int:
         def send(client: wire.Client) -> int:
             return pipeline(client, wire.frame(wire.FETCH_LOG, 1, wire.fetch_body(table, 0)), arguments.mb)
 
-        print("| Server CPU time, ns per byte | Plaintext | TLS | OpenSSL AES-128-GCM | (TLS - plaintext) / OpenSSL | Range |")
-        print("|---|---:|---:|---:|---:|---:|")
-        met = True
-        for title, work in [("Receiving appends", receive), ("Sending fetch responses", send)]:
-            rounds = [(*measure(server, clients, work), openssl_ns_per_byte(work is receive)) for _ in range(arguments.rounds)]
-            ratios = [(tls - plain) / cipher for plain, tls, cipher in rounds]
-            medians = " | ".join(f"{statistics.median(column):.3f}" for column in zip(*rounds, strict=True))
-            print(f"| {title} | {medians} | {statistics.median(ratios):.2f} | {min(ratios):.2f} to {max(ratios):.2f} |")
-            met &= statistics.median(ratios) <= TARGET
+        overheads = {work.__name__: measure(run, server, clients, work) for work in (receive, send)}
         server.stop()
-    print(f"\nTarget: at most {TARGET}; {'met' if met else 'missed'}.")
-    return 0 if met else 1
+    run.report(groups)
+    print(f"\n| Direction | OpenSSL AES-128-GCM | (TLS - plaintext) / OpenSSL | At most {TARGET} × |\n|---|---:|---:|---|")
+    # This target is an upper limit, whereas Estimate.verdict() takes a lower one.
+    verdicts = {"met": "missed", "missed": "met", "undecided": "undecided"}
+    found = {name: verdicts[overhead.verdict(TARGET)] for name, overhead in overheads.items()}
+    for name, overhead in overheads.items():
+        print(page.line([name, f"{run.median(name, 'cipher_ns'):.3f} ns", page.ratio_text(overhead), found[name]]))
+    run.finish("tests/bench/tls_cost.py", groups, f"with `--mb {arguments.mb}`")
+    return int("missed" in found.values())
 
 
 if __name__ == "__main__":

@@ -1,0 +1,159 @@
+"""Runs workloads by the method of paired.py, stores the samples, and reports them. Every comparing benchmark uses this module."""
+
+import argparse
+import concurrent.futures
+import dataclasses
+import datetime
+import json
+import os
+import pathlib
+import statistics
+import sys
+from collections.abc import Callable
+
+import host
+import page
+import paired
+
+RESULTS = pathlib.Path(__file__).resolve().parents[2] / "build/bench"
+WARM_UP_ROUNDS = 10
+
+
+@dataclasses.dataclass(frozen=True)
+class Workload:
+    """`run_slice(side)` returns {figure: value}, and leaves the side idle and ready for the same slice again."""
+
+    name: str
+    run_slice: Callable
+    # Called once per side before the first slice, for all sides concurrently.
+    prepare: Callable | None = None
+    # The figure that shows when a JVM has warmed up. Without one there is no warm-up, as for startup and recovery.
+    warm_up_by: str | None = None
+    # Whether a 1 ms timer runs beside each slice.
+    latency: bool = False
+
+
+def positive(text):
+    if int(text) < 1:
+        raise argparse.ArgumentTypeError(f"expected a positive integer, found {text}")
+    return int(text)
+
+
+def executable(text):
+    path = pathlib.Path(text).resolve()
+    if not (path.is_file() and os.access(path, os.X_OK)):
+        raise argparse.ArgumentTypeError(f"{text} is not an executable file; expected the `strom` of another build")
+    return str(path)
+
+
+def executable_with_lake(text):
+    """Without its own strom-lake, the other build would use the one on PATH, and the comparison would be of something else."""
+    path = executable(text)
+    if not os.access(pathlib.Path(path).with_name("strom-lake"), os.X_OK):
+        raise argparse.ArgumentTypeError(f"strom-lake not found beside {path}; copy it there from the same build")
+    return path
+
+
+def add_options(parser, *, write=True, baseline=executable):
+    """Adds the common options. `baseline` checks the argument of --baseline; None omits that option."""
+    parser.add_argument(
+        "--rounds",
+        type=positive,
+        default=paired.DEFAULT_PAIRS,
+        help=f"pairs per figure (default: %(default)s); docs/performance.md needs at least {paired.MIN_PAIRS}",
+    )
+    parser.add_argument(
+        "--warm-up",
+        type=positive,
+        metavar="ROUNDS",
+        help=f"maximum number of rounds in which a JVM may warm up (default: {WARM_UP_ROUNDS})",
+    )
+    parser.set_defaults(baseline=None, write=False)
+    exclusive = parser.add_mutually_exclusive_group() if write or baseline else parser
+    if baseline:
+        exclusive.add_argument("--baseline", type=baseline, metavar="BINARY", help="use this build of Strom as the peer")
+    if write:
+        exclusive.add_argument("--write", action="store_true", help="also put the results into docs/performance.md")
+
+
+def log(text):
+    print(text, file=sys.stderr, flush=True)
+
+
+class Run:
+    """The samples of one benchmark, saved as build/bench/NAME.json after each workload. `facts` fill in titles on the page."""
+
+    def __init__(self, name, options, facts=None):
+        self.options = options
+        self.file = RESULTS / f"{name}{'-baseline' if options.baseline else ''}.json"
+        self.results = {"facts": {"machine": host.machine(), **(facts or {})}, "workloads": {}}
+        if options.write and options.rounds < paired.MIN_PAIRS:
+            log(f"docs/performance.md will not be updated: it needs --rounds {paired.MIN_PAIRS} or more")
+            options.write = False
+
+    def resume(self):
+        """Continues the saved run. A workload that is measured again replaces its samples."""
+        saved = json.loads(self.file.read_text()) if self.file.exists() else {}
+        if "workloads" not in saved:
+            raise SystemExit(f"no paired samples found in {self.file}; run the whole benchmark first")
+        self.results = saved
+
+    def measure(self, workload, sides, *, jvm=False):
+        """`sides` maps each of paired.SIDES to the argument of the workload's functions. `jvm` says whether the peer is one."""
+        if workload.prepare:
+            with concurrent.futures.ThreadPoolExecutor(len(sides)) as pool:
+                list(pool.map(workload.prepare, sides.values()))
+
+        def run_slice(side):
+            def work():
+                return workload.run_slice(sides[side])
+
+            return {"bare_loop_ms": host.bare_loop_ms()} | (host.with_timer(work) if workload.latency else work())
+
+        steady = True
+        if workload.warm_up_by and jvm:
+            steady = paired.warm_up(run_slice, workload.warm_up_by, self.options.warm_up or WARM_UP_ROUNDS)
+        elif workload.warm_up_by:
+            paired.take_rounds(run_slice, 1)
+        before = host.counters()
+        samples = paired.take_rounds(run_slice, self.options.rounds)
+        found = {"date": datetime.date.today().isoformat(), "steady": steady, **host.since(before), "samples": samples}
+        self.results["workloads"][workload.name] = found
+        self.file.parent.mkdir(parents=True, exist_ok=True)
+        self.file.write_text(json.dumps(self.results, indent=1))
+        log(f"{workload.name}: {conditions(found)}")
+
+    def median(self, workload, figure):
+        """Returns the median of Strom's values of a figure that is not compared."""
+        return statistics.median(sample[figure] for sample in self.results["workloads"][workload]["samples"][paired.STROM])
+
+    def report(self, groups, targets=None):
+        """Prints the figures with their controls and targets. `targets` maps figure names to ratios against the usual peer."""
+        targets = {} if self.options.baseline else targets or {}
+        peer = "Baseline" if self.options.baseline else "Peer"
+        print(f"| Workload | Strom | {peer} | Ratio | Control | Target |\n|---|---:|---:|---:|---:|---|")
+        for row in page.rows_of(groups, self.results):
+            target = targets.get(row.name)
+            verdict = f"{page.number(target)} ×: {row.comparison.estimate.verdict(target)}" if target else ""
+            print(page.line([*row.cells(), page.ratio_text(row.comparison.control), verdict]))
+        print(f"\n{page.LEGEND}\nThe samples are in {self.file}.", flush=True)
+
+    def finish(self, command, groups, details):
+        """Updates the page if that was asked for. Exits with status 1 instead if the controls reject the run."""
+        if reason := page.why_rejected(groups, self.results, publishing=self.options.write):
+            raise SystemExit(f"run discarded{', and docs/performance.md not updated' if self.options.write else ''}: {reason}")
+        if self.options.write:
+            page.PERFORMANCE.write_text(page.with_results(page.PERFORMANCE.read_text(), command, groups, self.results, details))
+
+
+def conditions(found):
+    """Describes the host during one workload."""
+    samples = [sample for side in found["samples"].values() for sample in side]
+    loops = [sample["bare_loop_ms"] for sample in samples]
+    words = [f"pairs={len(found['samples'][paired.STROM])}", f"seconds={found['seconds']:.0f}", f"steal={found['steal']:.1%}"]
+    if found["cpu_pressure"] is not None:
+        words.append(f"cpu_pressure={found['cpu_pressure']:.0%}")
+    words.append(f"bare_loop_ms={min(loops):.1f}..{max(loops):.1f}")
+    if "timer_p99_ms" in samples[0]:
+        words.append(f"timer_p99_ms={statistics.median(sample['timer_p99_ms'] for sample in samples):.2f}")
+    return " ".join(words if found["steady"] else [*words, "warm_up=incomplete"])

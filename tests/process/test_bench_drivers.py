@@ -1,0 +1,101 @@
+"""The comparing benchmarks run end to end against this build, at tiny sizes. No assertion depends on a measured time."""
+
+import json
+import os
+import runpy
+import sys
+
+import pytest
+
+from server import BINARY, ROOT
+
+sys.path.append(str(ROOT / "tests/bench"))
+
+import comparison
+import loads
+import memory
+import page
+import paired
+import servers
+
+TINY = ["--mb", "1", "--rows", "500", "--seconds", "1", "--buckets", "10", "--log", "2mb"]
+
+
+@pytest.fixture
+def drive(tmp_path, monkeypatch):
+    """Runs a driver in this process, without the steps that take the machine's memory or only wait."""
+    monkeypatch.setattr(comparison, "RESULTS", tmp_path)
+    monkeypatch.setattr(page, "PERFORMANCE", tmp_path / "never-written.md")
+    monkeypatch.setattr(memory, "fill", lambda: None)
+    monkeypatch.setattr(os, "sync", lambda: None)
+    monkeypatch.setattr(servers.Processes, "settle", lambda _: None)
+    monkeypatch.setattr(servers, "IDLE_WINDOWS", 0)
+    for name, value in {"IDLE_S": 0, "CHECKPOINT_S": 0, "LITTLE_MEMORY_GB": 1 << 20}.items():
+        monkeypatch.setattr(loads, name, value)
+
+    def run(script, *arguments):
+        monkeypatch.setattr(sys, "argv", [script, *map(str, arguments)])
+        runpy.run_path(str(ROOT / "tests/bench" / script), run_name="__main__")
+
+    return run
+
+
+def test_the_baseline_executable_serves_as_the_peer(drive, tmp_path, capsys):
+    baseline, calls = tmp_path / "other", tmp_path / "calls"
+    baseline.write_text(f'#!/bin/sh\necho "$1" >>"{calls}"\nexec "{BINARY}" "$@"\n')
+    baseline.chmod(0o755)
+    drive("run", *TINY, "--baseline", baseline, "--rounds", 2, "--only", "insert")
+    assert calls.read_text() == "server\n"
+    workloads = json.loads((tmp_path / "results-quick-baseline.json").read_text())["workloads"]
+    assert list(workloads) == ["insert"]
+    assert [len(workloads["insert"]["samples"][side]) for side in paired.SIDES] == [2, 2, 2]
+    assert "| Insert of 500 rows, in memory |" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("script", "arguments", "complaint"),
+    [
+        ("run", ["--baseline", "missing"], "not an executable file"),
+        ("run", ["--only", "nothing"], "valid values: usual"),
+        ("run", ["--rounds", "0"], "expected a positive integer"),
+        ("kafka_peer.py", ["--baseline", "alone", "--write"], "not allowed with"),
+        ("lake_tiering.py", ["--baseline", "alone"], "strom-lake not found"),
+    ],
+)
+def test_invalid_options_are_rejected(drive, tmp_path, monkeypatch, capsys, script, arguments, complaint):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "alone").touch(0o755)
+    with pytest.raises(SystemExit):
+        drive(script, *arguments)
+    assert complaint in capsys.readouterr().err
+
+
+def test_the_page_is_written_only_from_a_complete_run(drive, tmp_path, monkeypatch):
+    before = (page.DOCS / "performance.md").read_text()
+    monkeypatch.setattr(page, "PERFORMANCE", tmp_path / "performance.md")
+    page.PERFORMANCE.write_text(before)
+
+    def write_from(figures):
+        samples = {side: [{figure[0]: 1 for figure in figures}] * paired.MIN_PAIRS for side in paired.SIDES}
+        workload = {"date": "2030-01-01", "steady": True, "seconds": 1, "steal": 0, "samples": samples}
+        facts = {"machine": "a machine", "versions": "with Strom 9", "buckets": "10"}
+        (tmp_path / "clusters.json").write_text(json.dumps({"facts": facts, "workloads": {"made-up": workload}}))
+        drive("run", "--cluster", "--page")
+
+    with pytest.raises(SystemExit, match="run the whole benchmark first"):
+        drive("run", "--cluster", "--page")
+    with pytest.raises(SystemExit, match="is incomplete"):
+        write_from(page.CLUSTER_GROUPS[page.CLUSTER][1:])
+    assert page.PERFORMANCE.read_text() == before
+    write_from(page.CLUSTER_GROUPS[page.CLUSTER])
+    assert "- `./dev bench --cluster`: 9 pairs on 2030-01-01, with Strom 9, on a machine." in page.PERFORMANCE.read_text()
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize(("options", "groups"), [([], page.SERVER_GROUPS), (["--cluster"], page.CLUSTER_GROUPS)])
+def test_every_figure_of_the_page_is_measured_once(drive, tmp_path, options, groups):
+    drive("run", *TINY, *options, "--baseline", BINARY, "--rounds", 1)
+    [file] = tmp_path.glob("*.json")
+    measured = [row.name for row in page.rows_of(groups, json.loads(file.read_text()))]
+    assert measured == [figure[0] for figures in groups.values() for figure in figures]
