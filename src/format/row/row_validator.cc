@@ -1,6 +1,7 @@
 #include "format/row/row_validator.h"
 
 #include <bit>
+#include <utility>
 
 #include "base/endian.h"
 #include "format/row/field_values.h"
@@ -25,40 +26,46 @@ constexpr size_t kLongestShortField = 128;  // with a length of one byte
   return length <= static_cast<size_t>(end - at) ? size + length : 0;
 }
 
-// The same for a short field, without regard to the end of the row. Other fields give 0.
+// Sets `rest` to the bytes of a short field after its first, without regard to the end of the row. Returns
+// false for other fields.
 template <FieldKind kKind>
-size_t short_field_size(const uint8_t* at) {
+bool is_short_field(const uint8_t* at, size_t& rest) {
   if constexpr (kKind == FieldKind::kLengthBefore) {
-    return *at < 0x80 ? size_t{1} + *at : 0;
+    rest = *at;
+    return rest < 0x80;
   } else {
     // A varint that ends within a word of its type's size always fits the type.
-    using Word = std::conditional_t<kKind == FieldKind::kVarint64, uint64_t, uint32_t>;
-    const Word last_bytes = ~load_le<Word>(at) & static_cast<Word>(0x8080'8080'8080'8080);
-    return last_bytes != 0 ? static_cast<size_t>(std::countr_zero(last_bytes)) / 8 + 1 : 0;
+    constexpr bool kLong = kKind == FieldKind::kVarint64;
+    const uint64_t word = kLong ? load_le<uint64_t>(at) : load_le<uint32_t>(at);
+    // Adding one carries up to the high bit of the first byte that lacks it, and overflows if there is none.
+    const uint64_t carried = (word | (kLong ? 0x7f7f'7f7f'7f7f'7f7f : 0xffff'ffff'7f7f'7f7f)) + 1;
+    if (carried == 0) return false;
+    rest = static_cast<size_t>(__builtin_ctzll(carried)) / 8;
+    return true;
   }
 }
 
 // The positions in the rows of a full group. They only grow, so a row that is overrun fails the final check.
 struct ColumnWalk {
   const RowCursors& ends;
-  RowCursors at;
+  RowCursors at;                                         // Each position is at[i] + skipped.
   std::array<uint64_t, RowValidator::kGroupRows> nulls;  // of the current 64 columns
-  size_t skipped = 0;                                    // bytes that all positions have yet to move
+  size_t skipped = 0;
 
   template <FieldKind kKind, bool kHasNulls>
   bool pass(uint64_t null_bit) {
-    const size_t skip = std::exchange(skipped, 0);
-#pragma clang loop unroll_count(16)
+    // Without nulls, the first byte of every field is skipped for all rows at once.
+    const size_t skip = std::exchange(skipped, skipped + !kHasNulls);
+#pragma clang loop unroll(full)
     for (size_t i = 0; i < at.size(); ++i) {
-      const uint8_t* const field = at[i] + skip;
-      if (kHasNulls && (nulls[i] & null_bit) != 0) {
-        at[i] = field;
-      } else if (const size_t size = short_field_size<kKind>(field); size != 0) [[likely]] {
-        at[i] = field + size;
-      } else {
-        at[i] = field + checked_field_size(kKind, field, ends[i]);
-        if (at[i] == field) return false;
+      if (kHasNulls && (nulls[i] & null_bit) != 0) continue;
+      size_t rest = 0;
+      if (!is_short_field<kKind>(at[i] + skip, rest)) [[unlikely]] {
+        const size_t size = checked_field_size(kKind, at[i] + skip, ends[i]);
+        if (size == 0) return false;
+        rest = size - 1;
       }
+      at[i] += rest + kHasNulls;
     }
     return true;
   }
