@@ -5,12 +5,15 @@
 
 #include "base/check.h"
 #include "base/logging.h"
+#include "log/journal.h"
 
 namespace strom::log {
 namespace {
 
 // What takes about as long to write as to wake the writer.
 constexpr size_t kLittle = 32 << 10;
+// A segment that gets more in one round is fsynced itself, which is cheaper than writing the bytes twice.
+constexpr size_t kMaxJournaledBytes = 32 << 10;
 
 }  // namespace
 
@@ -72,12 +75,19 @@ class AppendWriter::Round {
   GroupSync::Files write() {
     for (std::vector<size_t>& tasks : by_log()) run_log(tasks);
     GroupSync::Files files;
-    for (auto& [path, file] : dirty_) files.push_back(std::move(file));
+    std::shared_ptr<async::File> journal = write_journal();
+    for (auto& [path, segment] : dirty_) {
+      if (!journal || !segment.is_small()) files.push_back(std::move(segment.file));
+    }
+    dirty_.clear();
+    if (journal) files.push_back(std::move(journal));
     return files;
   }
 
   // When an fsync fails, no append of the round counts as written.
-  void finish(const Status& synced) {
+  void finish(Status synced) {
+    // A checkpoint shares the files, and the system reports a failed write to only one fsync.
+    if (auto failed = writer_.failure_.get(); failed && writer_.sync_ != nullptr) synced = *failed;
     if (!latched(synced).ok()) {
       for (size_t i = 0; i < tasks_.size(); ++i) {
         if (append_of(i) != nullptr) results_[i] = synced;
@@ -87,6 +97,31 @@ class AppendWriter::Round {
   }
 
  private:
+  struct DirtySegment {
+    bool is_small() const { return bytes <= kMaxJournaledBytes; }
+
+    std::shared_ptr<async::File> file;
+    size_t bytes = 0;
+    std::vector<size_t> tasks;
+  };
+
+  // Returns the journal's file if it now holds the appends to all small segments, and null otherwise.
+  std::shared_ptr<async::File> write_journal() {
+    const auto is_small = [](const auto& entry) { return entry.second.is_small(); };
+    if (std::ranges::count_if(dirty_, is_small) < 2) return nullptr;
+    std::vector<Journal::Append> appends;
+    for (const auto& [path, segment] : dirty_) {
+      if (!segment.is_small()) continue;
+      for (size_t task : segment.tasks)
+        appends.push_back(
+            {tasks_[task].log, &path, append_of(task)->position, append_of(task)->records.view()});
+    }
+    auto file = writer_.journal_->write(appends);
+    if (file.ok()) return *std::move(file);
+    std::ignore = latched(file.error());
+    return nullptr;
+  }
+
   // Indexes of the tasks of each log, in order; the logs in the order of their first tasks.
   std::vector<std::vector<size_t>> by_log() const {
     std::vector<std::vector<size_t>> groups;
@@ -134,7 +169,12 @@ class AppendWriter::Round {
     for (size_t task : tasks) parts.push_back(append_of(task)->records.view());
     auto file = STROM_TRY(writer_.files_.open(first.segment->log));
     STROM_TRY(file->write(first.position, parts));
-    if (writer_.sync_ != nullptr) dirty_[first.segment->log] = file;
+    if (writer_.sync_ != nullptr) {
+      DirtySegment& dirty = dirty_[first.segment->log];
+      dirty.file = std::move(file);
+      dirty.tasks.insert(dirty.tasks.end(), tasks.begin(), tasks.end());
+      for (ByteView part : parts) dirty.bytes += part.size();
+    }
     for (size_t task : tasks) {
       const SegmentAppend& one = *append_of(task);
       STROM_TRY(write_index(writer_.files_, one.segment->offset_index, one.offset_index));
@@ -181,7 +221,7 @@ class AppendWriter::Round {
   AppendWriter& writer_;
   std::vector<WriterTask> tasks_;
   std::vector<Status> results_;
-  std::map<std::string, std::shared_ptr<async::File>> dirty_;
+  std::map<std::string, DirtySegment> dirty_;
 };
 
 void AppendWriter::run_round() {
@@ -192,6 +232,7 @@ void AppendWriter::run_round() {
     queue_.reserve(tasks.size());  // as many may come again
     queued_bytes_ = 0;
   }
+  if (journal_ != nullptr) release_from_journal(tasks);
   Round round(*this, std::move(tasks));
   GroupSync::Files dirty = round.write();
   if (dirty.empty()) {
@@ -202,6 +243,21 @@ void AppendWriter::run_round() {
     round.finish(synced);
     end_round();
   });
+}
+
+// Takes these tasks out of the round, so that the other logs do not wait for a checkpoint.
+void AppendWriter::release_from_journal(std::vector<WriterTask>& tasks) {
+  const auto is_release = [](const WriterTask& task) {
+    return std::holds_alternative<JournalRelease>(task.work);
+  };
+  for (WriterTask& task : tasks) {
+    if (!is_release(task)) continue;
+    journal_->release(task.log,
+                      [loop = task.loop, done = std::move(task.done)](const Status& status) mutable {
+                        loop->post([done = std::move(done), status]() mutable { done(status); });
+                      });
+  }
+  std::erase_if(tasks, is_release);
 }
 
 void AppendWriter::end_round() {

@@ -49,20 +49,26 @@ struct SegmentAppend {
 // Anything else that must happen between the appends of a log: runs on the writer's thread.
 using WriterJob = std::move_only_function<Status()>;
 
+// Completes once the journal holds nothing of the log, so that its files may be changed in other ways than by
+// appends. No other task of the log may be pending.
+struct JournalRelease {};
+
+class Journal;
+
 struct WriterTask {
   const void* log = nullptr;  // the order is kept among tasks of one log
   async::EventLoop* loop = nullptr;
-  std::variant<SegmentAppend, WriterJob> work;
+  std::variant<SegmentAppend, WriterJob, JournalRelease> work;
   std::move_only_function<void(const Status&)> done;  // called on `loop`, in the order of the tasks
 };
 
 class AppendWriter {
  public:
-  // `failure` belongs to the directory, and is set when a write fails. With `sync`, appends are fsynced
-  // before they complete.
+  // `failure` belongs to the directory, and is set when a write fails. With `sync` and `journal`, appends
+  // are durable before they complete; both are null otherwise.
   AppendWriter(std::unique_ptr<async::Worker> worker, FileCache& files, FailureLatch& failure,
-               GroupSync* sync)
-      : worker_(std::move(worker)), files_(files), failure_(failure), sync_(sync) {}
+               GroupSync* sync, Journal* journal)
+      : worker_(std::move(worker)), files_(files), failure_(failure), sync_(sync), journal_(journal) {}
   // Nothing is pending by then.
   ~AppendWriter();
 
@@ -74,12 +80,14 @@ class AppendWriter {
   void end_turn();
   void begin_round();
   void run_round();
+  void release_from_journal(std::vector<WriterTask>& tasks);
   void end_round();
 
   std::unique_ptr<async::Worker> worker_;
   FileCache& files_;
   FailureLatch& failure_;
   GroupSync* const sync_;
+  Journal* const journal_;
   std::atomic<uint64_t> pending_bytes_ = 0;
   std::mutex mutex_;
   std::vector<WriterTask> queue_;

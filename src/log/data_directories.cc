@@ -17,6 +17,7 @@ Result<std::unique_ptr<DataDirectories>> DataDirectories::open(async::Runtime& r
                                       .server = config.server,
                                       .sync_before_ack = config.sync_before_ack,
                                       .threads = config.threads,
+                                      .journal_bytes = config.journal_bytes,
                                       .went_offline = config.went_offline});
     if (opened.ok()) {
       all->directories_.push_back(*std::move(opened));

@@ -29,6 +29,7 @@ class DataDirectories {
     model::ServerId server;
     bool sync_before_ack = false;
     WriterThreads threads = {};
+    uint64_t journal_bytes = kMaxJournalBytes;
     // Called once for each that goes offline after the start. Any thread.
     std::function<void()> went_offline = [] {};
   };

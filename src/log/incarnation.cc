@@ -16,9 +16,14 @@ std::string DirectoryLife::to_json() const {
                        {"incarnation", life.incarnation.value},
                        {"intact_since", life.intact_since.value},
                        {"boot_id", boot_id},
-                       {"synced", synced},
+                       {"synced", synced && journals == 0},
                        {"checked", checked},
                        {"stamp", stamp.value}};
+  // A release that cannot replay the journals must not believe that a power loss took nothing.
+  if (journals > 0) {
+    document["journals"] = journals;
+    document["synced_with_journals"] = synced;
+  }
   if (!companions.empty()) document["companions"] = model::json_of(companions);
   return model::dump_json(document);
 }
@@ -35,6 +40,9 @@ Result<DirectoryLife> DirectoryLife::parse_json(std::string_view json) {
   last.checked = STROM_TRY(object.boolean_or("checked", false));
   last.companions = STROM_TRY(object.texts_or_none("companions"));
   last.stamp = Incarnation(STROM_TRY(object.optional_int64("stamp")).value_or(last.life.incarnation.value));
+  last.journals =
+      static_cast<size_t>(std::max<int64_t>(STROM_TRY(object.optional_int64("journals")).value_or(0), 0));
+  if (last.journals > 0) last.synced = STROM_TRY(object.boolean_or("synced_with_journals", false));
   return last;
 }
 

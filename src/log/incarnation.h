@@ -28,6 +28,8 @@ struct DirectoryLife {
   std::vector<std::string> companions = {};
   // Grows with each startup that reaches the metadata store, which records it too: a copy has an older one.
   model::Incarnation stamp = model::kNoIncarnation;
+  // The number of journals that must be replayed before `synced` holds.
+  size_t journals = 0;
 
   std::string to_json() const;
   // kLogStorage.

@@ -225,6 +225,7 @@ class Log {
   async::Task<Status> sync_written(bool closing);
   async::Task<void> flush_in_background();
   async::Task<void> drain();
+  async::Task<Status> leave_journal();
   async::Task<void> stop_calls();
   async::Task<Status> finish();
 

@@ -4,6 +4,7 @@
 #include "base/logging.h"
 #include "base/uuid.h"
 #include "log/disk_properties.h"
+#include "log/journal.h"
 
 namespace strom::log {
 
@@ -51,11 +52,27 @@ Status LogDirectory::start() {
   for (const FoundBucket& found : found_)
     logs_[found.bucket] = {.path = found.path, .trust = trust, .unchecked = trust == Trust::kSynced};
   unchecked_ = trust == Trust::kSynced ? logs_.size() : 0;
-  if (config_.sync_before_ack) group_sync_ = std::make_unique<GroupSync>(runtime_, config_.threads.syncs);
+  return start_writers();
+}
+
+size_t LogDirectory::writer_count() const {
   const size_t writers = config_.threads.writers > 0 ? config_.threads.writers : (runtime_.shards() + 1) / 2;
-  while (writers_.size() < std::min(writers, runtime_.shards())) {
+  return std::min(writers, runtime_.shards());
+}
+
+Status LogDirectory::start_writers() {
+  if (config_.sync_before_ack) group_sync_ = std::make_unique<GroupSync>(runtime_, config_.threads.syncs);
+  for (size_t number = 0; number < writer_count(); ++number) {
+    Journal* journal = nullptr;
+    if (group_sync_) {
+      auto file = STROM_TRY(runtime_.disk().open(journal_path(path(), number), async::OpenMode::kReadWrite));
+      Journal::Environment environment{runtime_, files_, *group_sync_,
+                                       failure_, path(), config_.journal_bytes};
+      journal =
+          journals_.emplace_back(std::make_unique<Journal>(std::move(environment), std::move(file))).get();
+    }
     writers_.push_back(std::make_unique<AppendWriter>(runtime_.make_writer("log-writer"), files_, failure_,
-                                                      group_sync_.get()));
+                                                      group_sync_.get(), journal));
   }
   return {};
 }
@@ -111,6 +128,7 @@ Status LogDirectory::begin_incarnation() {
       log_warn("log", "recreating corrupt file path={} reason={}", file, parsed.error().message);
     }
   }
+  STROM_TRY(recover_from_journals(last));
   if (last) last_start_ = last->life.incarnation;
   const DirectoryStart start{.now = model::Timestamp(runtime_.clock().wall_ms()),
                              .boot_id = async::read_boot_id(disk),
@@ -119,10 +137,24 @@ Status LogDirectory::begin_incarnation() {
                              .failed_before = failed_before_,
                              .sync_before_ack = config_.sync_before_ack};
   life_ = begin_life(last, start);
+  life_.journals = config_.sync_before_ack ? writer_count() : 0;
   checked_ = life_.checked;
   // With group commit all that counts is on stable storage, and a start leaves it so.
   kept_by_system_ = !config_.sync_before_ack && has_all_that_was_written(last, start);
-  return disk.replace_file(file, as_bytes(life_.to_json()));
+  STROM_TRY(disk.replace_file(file, as_bytes(life_.to_json())));
+  return remove_journals(disk, path(), life_.journals);
+}
+
+// Replays the journals of the last process, and leaves empty ones. Journals that its incarnation file does
+// not count are stale: an older release has used the directory since.
+Status LogDirectory::recover_from_journals(std::optional<DirectoryLife>& last) {
+  async::Disk& disk = runtime_.disk();
+  const size_t found = STROM_TRY(count_journals(disk, path()));
+  if (!started_clean_) {
+    const bool complete = STROM_TRY(replay_journals(disk, path(), last ? last->journals : found));
+    if (last && !complete) last->synced = false;
+  }
+  return clear_journals(disk, path(), std::max(found, config_.sync_before_ack ? writer_count() : 0));
 }
 
 Status LogDirectory::join(const model::ServerLife& life, std::vector<std::string> companions) {
@@ -240,11 +272,14 @@ Status LogDirectory::finish() {
       return {};
     }
   }
+  for (const auto& journal : journals_) STROM_CHECK(journal->empty(), "a closed log is still in a journal");
   STROM_TRY(runtime_.disk().remove(join_path(path(), paths::kFailureMarker)));
   auto marker = STROM_TRY(
       runtime_.disk().open(join_path(path(), paths::kCleanShutdownMarker), async::OpenMode::kCreate));
   STROM_TRY(marker->sync());
-  return runtime_.disk().sync_directory(path());
+  STROM_TRY(runtime_.disk().sync_directory(path()));
+  // Only after the marker: without it, a missing journal counts as a loss.
+  return remove_journals(runtime_.disk(), path(), 0);
 }
 
 }  // namespace strom::log

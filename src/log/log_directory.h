@@ -22,6 +22,7 @@
 #include "log/failure_latch.h"
 #include "log/file_cache.h"
 #include "log/incarnation.h"
+#include "log/journal_files.h"
 #include "log/log_loader.h"
 #include "model/local_paths.h"
 
@@ -30,9 +31,10 @@ namespace strom::log {
 struct LogDirectoryConfig {
   std::string path;
   model::ServerId server;
-  // Group commit: an append completes only when it is on stable storage, one sync per file and round.
+  // Group commit: an append completes only when it is on stable storage.
   bool sync_before_ack = false;
   WriterThreads threads = {};
+  uint64_t journal_bytes = kMaxJournalBytes;  // per writer; at most the default
   // Called once, when it goes offline. Any thread.
   std::function<void()> went_offline = [] {};
 };
@@ -145,6 +147,9 @@ class LogDirectory {
   Status load_identity();
   Status make_identity(const std::string& file);
   Status begin_incarnation();
+  Status recover_from_journals(std::optional<DirectoryLife>& last);
+  size_t writer_count() const;
+  Status start_writers();
   Status note_checked();
   bool load_checkpoint(OffsetCheckpoint& checkpoint);
   Status remove_temporary_files();
@@ -188,6 +193,7 @@ class LogDirectory {
   bool checked_ = false;                  // each of them, since the last loss of power, or failure to write
   std::set<std::string> new_entries_in_;  // directories that are to be synced; all others are durable
   std::mutex entries_sync_mutex_;         // taken before layout_mutex_
+  std::vector<std::unique_ptr<Journal>> journals_;  // one per writer, with group commit
   std::vector<std::unique_ptr<AppendWriter>> writers_;
   std::unique_ptr<GroupSync> group_sync_;  // destroyed first: its threads end the writers' rounds
 };

@@ -55,6 +55,14 @@ async::Task<void> Log::drain() {
   while (tasks_ > 0) co_await changed_.wait(async::Deadline{});
 }
 
+// Ensures that a replay of the journal cannot undo a truncation or a deletion. No append may be in flight.
+async::Task<Status> Log::leave_journal() {
+  if (!directory_.sync_before_ack()) co_return Status();
+  WriterCall call(*this);
+  call.submit({.work = JournalRelease()});
+  co_return co_await call;
+}
+
 async::Task<Status> Log::roll() {
   Operation operation(*this);
   if (exclusive_) co_await wait_for_truncation();
@@ -177,6 +185,7 @@ async::Task<void> Log::stop_calls() {
   while (operations_ > 0) co_await changed_.wait(async::Deadline{});
   co_await scope_.stop();
   co_await drain();
+  std::ignore = co_await leave_journal();  // A failure is kept in error_, and the directory is offline.
 }
 
 async::Task<Status> Log::close() {

@@ -47,7 +47,12 @@ SimSite::~SimSite() {
 void SimSite::boot() {
   runtime = machine.boot();
   files = std::make_unique<FileCache>(runtime->disk(), 8);
-  directories = DataDirectories::open(*runtime, *files, {paths, model::ServerId(0), sync_before_ack}).value();
+  directories = DataDirectories::open(*runtime, *files,
+                                      {.paths = paths,
+                                       .server = model::ServerId(0),
+                                       .sync_before_ack = sync_before_ack,
+                                       .journal_bytes = journal_bytes})
+                    .value();
   directory = directories->all().front().get();
 }
 

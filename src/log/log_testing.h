@@ -76,6 +76,7 @@ class SimSite {
   async::SimMachine& machine;
   LogConfig config;
   bool sync_before_ack;
+  uint64_t journal_bytes = kMaxJournalBytes;  // from the next boot() on
   std::unique_ptr<async::SimRuntime> runtime;
   std::unique_ptr<FileCache> files;
   std::vector<std::string> paths{"/data"};  // from the next boot() on

@@ -114,6 +114,7 @@ async::Task<Status> Log::change_files(Offset recovery_point, WriterJob change) {
   directory_.recovery_points().set(spec_.bucket, recovery_point);
   // Before the change, on disk: what is appended after it may be torn, and must be checked then.
   STROM_CO_TRY(co_await directory_.checkpoint_recovery_points(loop_));
+  STROM_CO_TRY(co_await leave_journal());
   WriterCall call(*this);
   call.submit({.work = std::move(change)});
   STROM_CO_TRY(co_await call);

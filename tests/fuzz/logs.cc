@@ -2,6 +2,7 @@
 
 #include "async/sim.h"
 #include "async/sim_disk.h"
+#include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/uuid.h"
 #include "format/log_batch_builder.h"
@@ -9,6 +10,7 @@
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/incarnation.h"
+#include "log/journal_record.h"
 #include "log/log_loader.h"
 #include "log/log_reader.h"
 #include "log/writer_snapshot.h"
@@ -192,8 +194,22 @@ void incarnation(std::string_view text) {
   check_written(again, again.ok() && again->life == last->life);
 }
 
+// The input is also taken as the body of a record with a valid checksum, which mutations would break.
+void journal(std::string_view text) {
+  Buffer framed = log::encode_journal_record(1, {});
+  append(framed, as_bytes(text));
+  store_le(framed.data() + 16, static_cast<uint32_t>(text.size()));
+  store_le(framed.data() + 4, crc32c(ByteView(framed).subspan(8)));
+  for (const ByteView input : {as_bytes(text), ByteView(framed)}) {
+    const auto entries = log::parse_journal(input);
+    const Buffer again = log::encode_journal_record(1, entries);
+    STROM_CHECK(log::parse_journal(again).size() == entries.size(),
+                "journal entries are lost when written again");
+  }
+}
+
 constexpr void (*kSmallFiles[])(std::string_view) = {checkpoint, writer_snapshot, disk_properties,
-                                                     incarnation};
+                                                     incarnation, journal};
 
 }  // namespace
 
@@ -208,7 +224,10 @@ std::vector<Buffer> small_file_seeds() {
   for (int32_t i = 0; i < 7; ++i)
     writers.restore(WriterId(i % 2), {BatchSequence(i), Offset(10 * i), i, Timestamp(1000 + i)});
   const std::string snapshot = log::make_writer_snapshot(writers, Offset(1000)).json;
-  return {seed({0}, log::render_checkpoint({{{TableId(7), PartitionId(1), BucketId(0)}, Offset(5)},
+  const log::JournalEntry entry{"db/t-7/log-0/00000000000000000000.log", 48, as_bytes(snapshot)};
+  const Buffer record = log::encode_journal_record(1, std::span(&entry, 1));
+  return {seed({4}, record), seed({4}, ByteView(record).subspan(log::kJournalHeaderBytes)),
+          seed({0}, log::render_checkpoint({{{TableId(7), PartitionId(1), BucketId(0)}, Offset(5)},
                                             {{TableId(7), std::nullopt, BucketId(1)}, Offset(6)}})),
           seed({1}, snapshot),
           // As Fluss writes it, without a checksum that mutations would break.

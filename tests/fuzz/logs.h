@@ -10,7 +10,7 @@ namespace strom::fuzz {
 void log_files(ByteView input);
 std::vector<Buffer> log_file_seeds();
 
-// Checkpoints, writer snapshots, disk.properties.
+// Checkpoints, writer snapshots, disk.properties, journals.
 void small_files(ByteView input);
 std::vector<Buffer> small_file_seeds();
 

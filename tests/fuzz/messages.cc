@@ -26,6 +26,7 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/proto/status.pb.h"
 #include "rpc/proto/table.pb.h"
+#include "rpc/proto/table_offsets.pb.h"
 #include "server/convert/metadata.h"
 #include "tests/golden/fixtures.h"
 

@@ -1,0 +1,29 @@
+// The journal files of a data directory, at startup and shutdown. All functions block, and require that no
+// log is open. Format: docs/formats/journal.md. Upstream has no counterpart.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "async/disk.h"
+
+namespace strom::log {
+
+inline constexpr uint64_t kMaxJournalBytes = 4 << 20;
+
+std::string journal_path(const std::string& directory, size_t number);
+
+// Writes the appends in the first `count` journals to their segments again, and fsyncs those. Returns false
+// if a journal is missing, so that acknowledged rows may be lost.
+Result<bool> replay_journals(async::Disk& disk, const std::string& directory, size_t count);
+
+// Returns one more than the highest number of a journal in the directory.
+Result<size_t> count_journals(async::Disk& disk, const std::string& directory);
+
+// Creates or empties the first `count` journals, durably.
+Status clear_journals(async::Disk& disk, const std::string& directory, size_t count);
+
+// Removes the journals from `first` on, which hold nothing that is still needed.
+Status remove_journals(async::Disk& disk, const std::string& directory, size_t first);
+
+}  // namespace strom::log
