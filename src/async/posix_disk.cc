@@ -146,8 +146,11 @@ class PosixFile final : public File {
     return {};
   }
 
+  // Linux reports a failed write to only one fsync of a descriptor, so the error is kept for the others.
   Status sync() override {
-    if (::fdatasync(fd_.get()) != 0) return system_error("failed to fsync", path_, errno);
+    std::lock_guard lock(sync_mutex_);
+    if (sync_error_ == 0 && ::fdatasync(fd_.get()) != 0) sync_error_ = errno;
+    if (sync_error_ != 0) return system_error("failed to fsync", path_, sync_error_);
     return {};
   }
 
@@ -188,6 +191,8 @@ class PosixFile final : public File {
   const std::shared_ptr<std::atomic_flag> told_;
   mutable std::atomic<bool> has_nowait_ = true;  // not on overlayfs and tmpfs
   RecentWrites recent_;
+  std::mutex sync_mutex_;
+  int sync_error_ = 0;
 };
 
 class PosixLock final : public DirectoryLock {

@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/logging.h"
-#include "log/journal_record.h"
+#include "log/journal_files.h"
 
 namespace strom::log {
 namespace {
@@ -64,36 +64,58 @@ bool Journal::empty() const {
   return end_ == 0;
 }
 
+struct Journal::Checkpoint {
+  Buffer content;
+  std::map<std::string_view, std::vector<JournalEntry>> entries;  // views of `content`
+  std::vector<std::string> segments;                              // not fsynced yet
+};
+
 // Requires the lock.
 void Journal::start_checkpoint() {
   checkpointing_ = true;
-  std::vector<std::string> paths(segments_.begin(), segments_.end());
-  environment_.runtime.pool().submit(
-      [this, paths = std::move(paths)]() mutable { sync_segments(std::move(paths)); });
+  auto checkpoint = std::make_unique<Checkpoint>();
+  checkpoint->segments.assign(segments_.begin(), segments_.end());
+  environment_.runtime.pool().submit([this, size = end_, checkpoint = std::move(checkpoint)]() mutable {
+    checkpoint->content.resize(size);
+    if (auto read = file_->read(0, checkpoint->content); !read.ok()) return finish_checkpoint(read.error());
+    checkpoint->entries = journal_entries_by_segment(checkpoint->content);
+    sync_segments(std::move(checkpoint));
+  });
 }
 
-void Journal::sync_segments(std::vector<std::string> paths) {
+// An fsync does not report a failed write that was reported to another descriptor before this one was opened.
+// So the checkpoint writes the entries again, through a descriptor of its own.
+Result<std::shared_ptr<async::File>> Journal::rewrite(const Checkpoint& checkpoint,
+                                                      const std::string& segment) const {
+  std::shared_ptr<async::File> file =
+      STROM_TRY(environment_.runtime.disk().open(segment, async::OpenMode::kReadWrite));
+  const auto found = checkpoint.entries.find(std::string_view(segment).substr(prefix_.size()));
+  if (found == checkpoint.entries.end() || STROM_TRY(rewrite_entries(*file, found->second))) return file;
+  return make_error(ErrorCode::kLogStorage, "{} is shorter than what was written to it", segment);
+}
+
+void Journal::sync_segments(std::unique_ptr<Checkpoint> checkpoint) {
   GroupSync::Files files;
-  for (; !paths.empty() && files.size() < kSegmentsPerSync; paths.pop_back()) {
-    auto file = environment_.files.open(paths.back());
+  for (auto& left = checkpoint->segments; !left.empty() && files.size() < kSegmentsPerSync; left.pop_back()) {
+    auto file = rewrite(*checkpoint, left.back());
     if (file.ok()) {
       files.push_back(*std::move(file));
-    } else if (!was_deleted(paths.back())) {
+    } else if (!was_deleted(left.back())) {
       return finish_checkpoint(file.error());
     }
   }
   if (files.empty()) return finish_checkpoint({});
-  environment_.sync.sync(std::move(files), [this, paths = std::move(paths)](Status synced) mutable {
+  environment_.sync.sync(std::move(files), [this, checkpoint = std::move(checkpoint)](Status synced) mutable {
     if (!synced.ok()) return finish_checkpoint(std::move(synced));
     environment_.runtime.pool().submit(
-        [this, paths = std::move(paths)]() mutable { sync_segments(std::move(paths)); });
+        [this, checkpoint = std::move(checkpoint)]() mutable { sync_segments(std::move(checkpoint)); });
   });
 }
 
 // True if retention has deleted the segment, and a power loss cannot bring it back without its journaled
 // rows.
 bool Journal::was_deleted(const std::string& path) const {
-  async::Disk& disk = environment_.files.disk();
+  async::Disk& disk = environment_.runtime.disk();
   return !disk.exists(path) && disk.sync_directory(async::parent_path(path)).ok();
 }
 

@@ -14,7 +14,6 @@
 
 #include "async/runtime.h"
 #include "log/failure_latch.h"
-#include "log/file_cache.h"
 #include "log/group_sync.h"
 
 namespace strom::log {
@@ -24,7 +23,6 @@ class Journal {
   // The references outlive the journal. A failed checkpoint sets `failure`.
   struct Environment {
     async::Runtime& runtime;
-    FileCache& files;
     GroupSync& sync;
     FailureLatch& failure;
     std::string directory;  // the data directory
@@ -52,8 +50,11 @@ class Journal {
   bool empty() const;
 
  private:
+  struct Checkpoint;
   void start_checkpoint();
-  void sync_segments(std::vector<std::string> paths);
+  Result<std::shared_ptr<async::File>> rewrite(const Checkpoint& checkpoint,
+                                               const std::string& segment) const;
+  void sync_segments(std::unique_ptr<Checkpoint> checkpoint);
   bool was_deleted(const std::string& path) const;
   void finish_checkpoint(Status synced);
 

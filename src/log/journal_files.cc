@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <map>
 
 #include "base/logging.h"
 #include "log/journal_record.h"
@@ -11,7 +10,6 @@
 namespace strom::log {
 namespace {
 
-constexpr std::string_view kJournalPrefix = ".strom_journal.";
 // The upper bound of strom.log.writers.
 constexpr size_t kMaxJournals = 1024;
 
@@ -25,27 +23,10 @@ bool is_segment_path(std::string_view path) {
   return file && file->kind == paths::LogFileKind::kLog && paths::parse_bucket_dir(path.substr(0, slash));
 }
 
-Status replay_segment(async::Disk& disk, const std::string& path, const std::vector<JournalEntry>& entries) {
-  // Retention has deleted it. If anything else did, the loader or the log inventory reports the loss.
-  if (!disk.exists(path)) return {};
-  const auto file = STROM_TRY(disk.open(path, async::OpenMode::kReadWrite));
-  uint64_t size = STROM_TRY(file->size());
-  for (const JournalEntry& entry : entries) {
-    if (entry.position > size) {
-      log_warn("log", "segment is shorter than its journal expects path={} bytes={} expected={}", path, size,
-               entry.position);
-      break;
-    }
-    STROM_TRY(file->write(entry.position, entry.bytes));
-    size = std::max(size, entry.position + entry.bytes.size());
-  }
-  return file->sync();
-}
-
-Status replay_journal(async::Disk& disk, const std::string& directory, const std::string& journal) {
+Result<bool> replay_journal(async::Disk& disk, const std::string& directory, const std::string& journal) {
   const Buffer content = STROM_TRY(disk.read_file(journal, kMaxJournalBytes));
-  std::map<std::string_view, std::vector<JournalEntry>> by_segment;
-  for (const JournalEntry& entry : parse_journal(content)) by_segment[entry.segment].push_back(entry);
+  const auto by_segment = journal_entries_by_segment(content);
+  bool complete = true;
   for (const auto& [segment, entries] : by_segment) {
     if (!is_segment_path(segment)) {
       return make_error(ErrorCode::kLogStorage,
@@ -53,11 +34,19 @@ Status replay_journal(async::Disk& disk, const std::string& directory, const std
                         "delete the journal and accept the loss of its rows",
                         journal);
     }
-    STROM_TRY(replay_segment(disk, async::join_path(directory, segment), entries));
+    const std::string path = async::join_path(directory, segment);
+    // Retention has deleted it. If anything else did, the loader or the log inventory reports the loss.
+    if (!disk.exists(path)) continue;
+    const auto file = STROM_TRY(disk.open(path, async::OpenMode::kReadWrite));
+    if (!STROM_TRY(rewrite_entries(*file, entries))) {
+      log_warn("log", "segment is shorter than its journal expects, rows may be lost path={}", path);
+      complete = false;
+    }
+    STROM_TRY(file->sync());
   }
   if (!by_segment.empty())
     log_info("log", "replayed journal path={} segments={}", journal, by_segment.size());
-  return {};
+  return complete;
 }
 
 }  // namespace
@@ -66,12 +55,29 @@ std::string journal_path(const std::string& directory, size_t number) {
   return async::join_path(directory, fmt::format("{}{}", kJournalPrefix, number));
 }
 
+Result<bool> rewrite_entries(async::File& segment, std::span<const JournalEntry> entries) {
+  uint64_t size = STROM_TRY(segment.size());
+  for (size_t next = 0; next < entries.size();) {
+    const uint64_t begin = entries[next].position;
+    if (begin > size) return false;
+    uint64_t end = begin;
+    std::vector<ByteView> parts;
+    for (; next < entries.size() && entries[next].position == end; ++next) {
+      parts.push_back(entries[next].bytes);
+      end += parts.back().size();
+    }
+    STROM_TRY(segment.write(begin, parts));
+    size = std::max(size, end);
+  }
+  return true;
+}
+
 Result<bool> replay_journals(async::Disk& disk, const std::string& directory, size_t count) {
   bool complete = true;
   for (size_t number = 0; number < std::min(count, kMaxJournals); ++number) {
     const std::string path = journal_path(directory, number);
     if (disk.exists(path)) {
-      STROM_TRY(replay_journal(disk, directory, path));
+      complete = STROM_TRY(replay_journal(disk, directory, path)) && complete;
     } else {
       log_warn("log", "journal not found, rows that were not fsynced in their segments may be lost path={}",
                path);
@@ -91,6 +97,18 @@ Result<size_t> count_journals(async::Disk& disk, const std::string& directory) {
     if (whole && number < kMaxJournals) count = std::max(count, number + 1);
   }
   return count;
+}
+
+Status set_journals_aside(async::Disk& disk, const std::string& directory, size_t first) {
+  for (size_t number = STROM_TRY(count_journals(disk, directory)); number > first; --number) {
+    const std::string path = journal_path(directory, number - 1);
+    if (!disk.exists(path) || parse_journal(STROM_TRY(disk.read_file(path, kMaxJournalBytes))).empty())
+      continue;
+    log_warn("log", "journal not replayed because another release has used the directory since path={}.stale",
+             path);
+    STROM_TRY(disk.rename(path, path + ".stale"));
+  }
+  return {};
 }
 
 Status clear_journals(async::Disk& disk, const std::string& directory, size_t count) {

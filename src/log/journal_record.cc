@@ -74,4 +74,10 @@ std::vector<JournalEntry> parse_journal(ByteView journal) {
   return entries;
 }
 
+std::map<std::string_view, std::vector<JournalEntry>> journal_entries_by_segment(ByteView journal) {
+  std::map<std::string_view, std::vector<JournalEntry>> by_segment;
+  for (const JournalEntry& entry : parse_journal(journal)) by_segment[entry.segment].push_back(entry);
+  return by_segment;
+}
+
 }  // namespace strom::log

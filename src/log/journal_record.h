@@ -2,6 +2,7 @@
 // Upstream has no counterpart.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -25,5 +26,8 @@ Buffer encode_journal_record(uint64_t generation, std::span<const JournalEntry> 
 // Returns the entries of the records at the start of `journal` that are intact and have the first record's
 // generation. What follows them is a torn write or left from an earlier generation.
 std::vector<JournalEntry> parse_journal(ByteView journal);
+
+// The same, grouped by segment.
+std::map<std::string_view, std::vector<JournalEntry>> journal_entries_by_segment(ByteView journal);
 
 }  // namespace strom::log

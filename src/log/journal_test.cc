@@ -174,6 +174,34 @@ TEST(JournalTest, MissingJournalCountsAsALoss) {
   EXPECT_EQ(test.site.directory->life().intact_since, test.site.directory->life().incarnation);
 }
 
+TEST(JournalTest, SegmentThatLostFsyncedBytesCountsAsALoss) {
+  JournalSite test(1);
+  testing::try_append(test.site, *test.logs[0], 1000).value();
+  test.round();
+  const auto segment = segment_paths(test.logs[0]->path(), model::Offset(0))->log;
+  {
+    const auto file = test.site.runtime->disk().open(segment, async::OpenMode::kReadWrite).value();
+    ASSERT_TRUE(file->truncate(0).ok() && file->sync().ok());
+  }
+  test.crash(async::Crash::kPowerLoss);
+  test.site.boot();
+  EXPECT_EQ(test.site.directory->life().intact_since, test.site.directory->life().incarnation);
+}
+
+// The system drops the rows of a segment whose write-back fails, and tells only another descriptor.
+TEST(JournalTest, CheckpointSurvivesAWriteErrorThatItIsNotTold) {
+  JournalSite test(1);
+  test.round();
+  const auto segment = segment_paths(test.logs[0]->path(), model::Offset(0))->log;
+  test.site.disk().fail_next_sync();
+  ASSERT_FALSE(test.site.runtime->disk().open(segment, async::OpenMode::kRead).value()->sync().ok());
+  ASSERT_TRUE(test.site.run(test.logs[1]->truncate_to(model::Offset(0))).ok());
+  test.cut(1, 0);
+  ASSERT_EQ(test.journaled(), 0u);
+  test.crash(async::Crash::kPowerLoss);
+  test.restart_and_verify();
+}
+
 // An older release ignores the journal, may change the segments, and rewrites the incarnation file.
 TEST(JournalTest, IsDiscardedAfterAnOlderReleaseUsedTheDirectory) {
   JournalSite test(1);
@@ -188,6 +216,7 @@ TEST(JournalTest, IsDiscardedAfterAnOlderReleaseUsedTheDirectory) {
   test.cut(0, 0);
   test.crash(async::Crash::kProcess);
   test.restart_and_verify();
+  EXPECT_TRUE(test.site.runtime->disk().exists(journal_path("/data", 0) + ".stale"));
 }
 
 // Whatever follows or interrupts the records of one generation, the parser returns whole records before it.

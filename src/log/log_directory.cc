@@ -66,8 +66,7 @@ Status LogDirectory::start_writers() {
     Journal* journal = nullptr;
     if (group_sync_) {
       auto file = STROM_TRY(runtime_.disk().open(journal_path(path(), number), async::OpenMode::kReadWrite));
-      Journal::Environment environment{runtime_, files_, *group_sync_,
-                                       failure_, path(), config_.journal_bytes};
+      Journal::Environment environment{runtime_, *group_sync_, failure_, path(), config_.journal_bytes};
       journal =
           journals_.emplace_back(std::make_unique<Journal>(std::move(environment), std::move(file))).get();
     }
@@ -150,10 +149,12 @@ Status LogDirectory::begin_incarnation() {
 Status LogDirectory::recover_from_journals(std::optional<DirectoryLife>& last) {
   async::Disk& disk = runtime_.disk();
   const size_t found = STROM_TRY(count_journals(disk, path()));
-  if (!started_clean_) {
-    const bool complete = STROM_TRY(replay_journals(disk, path(), last ? last->journals : found));
-    if (last && !complete) last->synced = false;
+  const size_t current = started_clean_ ? 0 : last ? last->journals : found;
+  if (!STROM_TRY(replay_journals(disk, path(), current)) && last) {
+    last->synced = false;  // This is recorded before the evidence is cleared.
+    STROM_TRY(disk.replace_file(join_path(path(), paths::kIncarnation), as_bytes(last->to_json())));
   }
+  STROM_TRY(set_journals_aside(disk, path(), current));
   return clear_journals(disk, path(), std::max(found, config_.sync_before_ack ? writer_count() : 0));
 }
 

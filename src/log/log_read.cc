@@ -117,8 +117,8 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
 
     SegmentIo io(files, Mode::kCached);
     ColdRead<SegmentRead> found{read_cached(io, segment, view, request, start), io.damaged()};
-    if (io.evicted()) segment.note_eviction();
     if (io.missed()) {
+      segment.note_eviction();
       ++counters_.cold_reads;
       auto work = [&files, view = std::move(view), request, start] {
         return read_cold(files, view, request, start);

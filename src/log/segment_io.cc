@@ -19,7 +19,7 @@ Status SegmentIo::read(const std::string& path, uint64_t offset, MutableBytes in
   if (last_file_ == nullptr) return missed_ = true, miss;
   if (mode_ == Mode::kCached) {
     std::optional<Result<size_t>> count = last_file_->read_cached(offset, into);
-    if (!count || !count->ok() || **count < into.size()) return missed_ = evicted_ = true, miss;
+    if (!count || !count->ok() || **count < into.size()) return missed_ = true, miss;
     return {};
   }
   size_t count = STROM_TRY(last_file_->read(offset, into));

@@ -24,8 +24,6 @@ class SegmentIo {
 
   // A read would have had to wait: repeat on a worker.
   bool missed() const { return missed_; }
-  // The reason for the miss is that an open file's data was not in the page cache.
-  bool evicted() const { return evicted_; }
   // What was read can't be: the file is damaged, says the returned error.
   bool damaged() const { return damaged_; }
   // Takes it back: what could not be read is not needed.
@@ -40,7 +38,6 @@ class SegmentIo {
   const Mode mode_ = Mode::kBlocking;
   ByteView content_;
   bool missed_ = false;
-  bool evicted_ = false;
   bool damaged_ = false;
   std::string last_path_;
   std::shared_ptr<async::File> last_file_;
