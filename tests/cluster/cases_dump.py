@@ -96,6 +96,31 @@ def a_data_directory(directory):
 
 
 @case()
+def journal_restores_segments(directory):
+    """A journal lists its appends, and a start replays them into segments that lost their unsynced bytes."""
+    options = {"strom.log.sync-before-ack": "true", "strom.shards": "1"}
+    batch = wire.indexed_batch([(1, "row")])
+    with Server(directory).with_options(options).start() as server:
+        with server.client() as client:
+            client.create_database("db")
+            table = client.new_table("db.t", buckets=3)
+            parts = b"".join(wire.blob(4, wire.number(2, bucket) + wire.blob(3, batch)) for bucket in range(3))
+            client.send(wire.PRODUCE_LOG, wire.number(1, -1) + wire.number(2, table) + wire.number(3, 10_000) + parts)
+            for bucket in wire.answer(client.receive())[1]:
+                wire.bucket_answer(bucket, error=3)
+        server.kill()
+        [journal] = pathlib.Path(directory).rglob(".strom_journal.0")
+        appends = dump(journal)["appends"]
+        assert [(entry["position"], entry["bytes"]) for entry in appends] == 3 * [(0, len(batch))], appends
+        for entry in appends:
+            (journal.parent / entry["segment"]).write_bytes(b"")
+        with server.start().client() as client:
+            assert [len(client.fetch(table, 0, bucket=bucket)) for bucket in range(3)] == 3 * [len(batch)]
+        server.stop()
+        assert not journal.exists()
+
+
+@case()
 def files_of_fluss(directory):
     """What Fluss writes: its batches in all log formats, its padded indexes, its snapshots. A file is known by its name, or
     by its content."""

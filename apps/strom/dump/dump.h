@@ -36,6 +36,7 @@ Result<bool> writer_snapshot(const Source& source, Report& report);
 Result<bool> offset_checkpoint(const Source& source, Report& report);
 Result<bool> disk_properties(const Source& source, Report& report);
 Result<bool> incarnation(const Source& source, Report& report);
+Result<bool> journal(const Source& source, Report& report);
 Result<bool> cluster_marker(const Source& source, Report& report);
 Result<bool> marker(const Source& source, Report& report);
 Result<bool> kv_snapshot(const Source& source, Report& report);

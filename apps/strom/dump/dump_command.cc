@@ -4,6 +4,7 @@
 #include "async/posix_disk.h"
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
+#include "log/journal_files.h"
 #include "log/writer_snapshot.h"
 #include "model/cluster_marker.h"
 #include "model/kv_snapshot.h"
@@ -33,6 +34,7 @@ enum class Kind {
   kOffsetCheckpoint,
   kDiskProperties,
   kIncarnation,
+  kJournal,
   kClusterMarker,
   kMarker,
   kKvSnapshot,
@@ -46,6 +48,7 @@ std::optional<Kind> kind_of_name(const Source& source, std::string_view name) {
     return Kind::kOffsetCheckpoint;
   if (name == local_paths::kDiskProperties) return Kind::kDiskProperties;
   if (name == local_paths::kIncarnation) return Kind::kIncarnation;
+  if (name.starts_with(log::kJournalPrefix)) return Kind::kJournal;
   if (name == model::ClusterMarker::kFile) return Kind::kClusterMarker;
   if (name == local_paths::kLockFile || name == local_paths::kCleanShutdownMarker) return Kind::kMarker;
   if (name == model::remote_paths::kSnapshotDocument) return Kind::kKvSnapshot;
@@ -105,6 +108,8 @@ Result<bool> print(const Arguments& arguments, Kind kind, const Source& source, 
       return dump::disk_properties(source, report);
     case Kind::kIncarnation:
       return dump::incarnation(source, report);
+    case Kind::kJournal:
+      return dump::journal(source, report);
     case Kind::kClusterMarker:
       return dump::cluster_marker(source, report);
     case Kind::kMarker:

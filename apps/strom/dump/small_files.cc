@@ -5,6 +5,7 @@
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/incarnation.h"
+#include "log/journal_files.h"
 #include "log/writer_snapshot.h"
 #include "model/cluster_marker.h"
 #include "strom/dump/dump.h"
@@ -77,6 +78,16 @@ Result<bool> incarnation(const Source& source, Report& report) {
   report.fact("boot_id", last->boot_id);
   report.fact("synced", last->synced);
   if (!last->companions.empty()) report.fact("companions", last->companions);
+  return true;
+}
+
+Result<bool> journal(const Source& source, Report& report) {
+  const Buffer content = STROM_TRY(source.disk.read_file(source.path, log::kMaxJournalBytes));
+  report.fact("kind", "journal");
+  report.begin_list("appends", {"segment", "position", "bytes"});
+  for (const log::JournalEntry& entry : log::parse_journal(content))
+    report.entry({std::string(entry.segment), entry.position, entry.bytes.size()});
+  report.end_list();
   return true;
 }
 
