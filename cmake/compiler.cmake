@@ -44,14 +44,13 @@ if(STROM_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
-# The libraries then hold bitcode, which only this compiler can link. They get no symbol index: mold needs none, and the
-# archiver may belong to an older LLVM that cannot read them.
+# The libraries that requests pass through (cmake/module.cmake) then hold bitcode, which only this compiler can link. Archives get
+# no symbol index: mold needs none, and the archiver may belong to an older LLVM that cannot read bitcode.
 option(STROM_THIN_LTO "Optimize across modules at link time; requires mold" OFF)
 if(STROM_THIN_LTO)
   if(NOT STROM_MOLD)
     message(FATAL_ERROR "STROM_THIN_LTO requires the mold linker. Install it, or pass -DSTROM_THIN_LTO=OFF.")
   endif()
-  add_compile_options(-flto=thin)
   add_link_options(-flto=thin -Wl,-plugin-opt=cache-dir=${PROJECT_BINARY_DIR}/lto-cache)
   foreach(language C CXX)
     set(CMAKE_${language}_ARCHIVE_CREATE "<CMAKE_AR> qcS <TARGET> <LINK_FLAGS> <OBJECTS>")

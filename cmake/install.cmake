@@ -10,6 +10,13 @@ install(PROGRAMS deploy/make_secrets DESTINATION ${CMAKE_INSTALL_DATADIR}/strom 
 install(DIRECTORY deploy/grafana deploy/prometheus DESTINATION ${CMAKE_INSTALL_DATADIR}/strom COMPONENT server
         PATTERN "*_test.yml" EXCLUDE)
 
+target_compile_features(strom_client INTERFACE cxx_std_23)
+add_library(strom::client ALIAS strom_client)
+if(STROM_THIN_LTO) # Other projects could not link these libraries.
+  install(CODE [[message(STATUS "The C++ client is not installed from a build with STROM_THIN_LTO")]] COMPONENT client)
+  return()
+endif()
+
 set(client_modules base async tls model auth format fs rpc client)
 foreach(module IN LISTS client_modules ITEMS rpc_proto)
   set_target_properties(strom_${module} PROPERTIES EXPORT_NAME ${module})
@@ -21,8 +28,6 @@ foreach(module IN LISTS client_modules)
 endforeach()
 install(DIRECTORY ${PROJECT_BINARY_DIR}/src/rpc/proto DESTINATION include/strom/rpc COMPONENT client
         FILES_MATCHING PATTERN "*.pb.h")
-target_compile_features(strom_client INTERFACE cxx_std_23)
-add_library(strom::client ALIAS strom_client)
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/strom)
 write_basic_package_version_file(strom-config-version.cmake COMPATIBILITY AnyNewerVersion)
