@@ -16,7 +16,7 @@ constexpr Millis kShortestCountedRound = std::chrono::minutes(1);
 std::vector<model::TableId> tables_to_evict(std::vector<CachedTable> tables, size_t budget_bytes) {
   size_t bytes = 0;
   for (const CachedTable& table : tables) bytes += table.bytes;
-  if (bytes <= budget_bytes) return {};
+  if (bytes <= budget_bytes || tables.size() == 1) return {};
   std::ranges::sort(tables, std::greater(), [budget_bytes](const CachedTable& table) {
     const auto idle = std::chrono::duration_cast<Millis>(table.idle);
     const bool is_abandoned =

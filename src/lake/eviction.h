@@ -18,7 +18,8 @@ struct CachedTable {
 
 // Rounds visit the tables in rotation, so evicting the least recently used one would reopen every table in
 // every round. This evicts tables that exceed the budget alone, then those that have missed many rounds, such
-// as dropped ones, and then those whose next round is furthest away.
+// as dropped ones, and then those whose next round is furthest away. A worker's only table stays, since
+// its rounds need that memory anyway.
 std::vector<model::TableId> tables_to_evict(std::vector<CachedTable> tables, size_t budget_bytes);
 
 }  // namespace strom::lake
