@@ -14,6 +14,8 @@ namespace {
 // A record starts with the number of bytes after that number, and the attribute byte.
 constexpr size_t kRecordLengthBytes = sizeof(uint32_t);
 constexpr size_t kRecordHeadBytes = kRecordLengthBytes + 1;
+// The bytes are still in the L1 cache when they are patched and checked.
+constexpr size_t kCopiedAhead = 4000;
 
 }  // namespace
 
@@ -66,6 +68,7 @@ bool RowPatcher::patch_records(ByteView records, size_t count, uint8_t* to) cons
   const uint8_t new_bits = head_[null_bytes_ - 1];
   const uint8_t* at = records.data();
   const uint8_t* const end = at + records.size();
+  const uint8_t* copied = at;  // Rows that keep their size are copied many at a time, up to here.
   RowValidator::Group group;
   for (; count > 0; count -= group.size) {
     group.size = std::min(count, RowValidator::kGroupRows);
@@ -81,8 +84,10 @@ bool RowPatcher::patch_records(ByteView records, size_t count, uint8_t* to) cons
         to[kRecordLengthBytes] = at[kRecordLengthBytes];
         if (!write_head({group.begins[i], group.ends[i]}, to + kRecordHeadBytes)) return false;
         std::memcpy(to + least_size + growth_, at + least_size, size - least_size);
-      } else {
-        std::memcpy(to, at, size);
+      } else if (at + size > copied) [[unlikely]] {
+        const size_t ahead = std::min(std::max(size, kCopiedAhead), left);
+        std::memcpy(to, at, ahead);
+        copied = at + ahead;
       }
       to[patched_byte] = static_cast<uint8_t>((at[patched_byte] & kept_bits) | new_bits);
       at += size;

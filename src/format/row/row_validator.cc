@@ -130,6 +130,7 @@ bool RowValidator::is_compacted_by_column(const Group& group) const {
     if (column / 64 != loaded_word) {
       loaded_word = column / 64;
       any_null = 0;
+#pragma clang loop unroll(full)
       for (size_t i = 0; i < kGroupRows; ++i) {
         walk.nulls[i] = load_le<uint64_t>(group.begins[i] + loaded_word * sizeof(uint64_t));
         any_null |= walk.nulls[i];
