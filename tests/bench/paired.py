@@ -18,8 +18,9 @@ MIN_PAIRS, DEFAULT_PAIRS = 9, 10
 CONFIDENCE = 0.95
 CONTROL_LOW, CONTROL_HIGH = 0.9, 1.1
 STEADY_SLICES, STEADY_SPREAD = 3, 1.1
-# A difference of two readings, such as memory per bucket, can be zero or negative. It then counts as this cost.
-SMALLEST = 1e-6
+# A difference of two readings, such as memory per bucket, can be zero or negative. It then counts as this cost, which is
+# below the resolution of every figure.
+SMALLEST = 1e-4
 
 
 class Estimate(NamedTuple):

@@ -130,7 +130,7 @@ class Processes:
             time.sleep(IDLE_WINDOW_S)
             before, last = last, self.cpu_s()
             if last - before < IDLE_SHARE * IDLE_WINDOW_S:
-                break
+                return before - begin
         return last - begin
 
     def user_cpu_s(self):
