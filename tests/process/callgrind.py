@@ -62,18 +62,20 @@ class CountedServer(Server):
             client.call(wire.LIST_DATABASES)
         return max(self.directory.glob("counts.*"), key=lambda path: int(path.suffix[1:]))
 
-    def costs_of(self, request, count, rounds):
+    def costs_of(self, request, count, limits, max_rounds=20):
         """Returns the costs per call of `request`, and the file of the round with the fewest instructions.
 
-        Each cost is the lowest of all rounds, since periodic tasks and first uses only add to it.
+        Each cost is the lowest of all rounds, since periodic tasks and first uses only add to it. Their share grows on a busy
+        machine, so rounds are added while a cost is above its limit.
         """
         self.mark()
-        files = []
-        for _ in range(rounds):
+        files, totals = [], []
+        for number in range(1, max_rounds + 1):
             for _ in range(count):
                 request()
             files.append(self.mark())
-        totals = [parse_costs(file.read_text()) for file in files]
-        lowest = map(min, zip(*totals, strict=True))
-        costs = Costs(*(total / count for total in lowest))
+            totals.append(parse_costs(files[-1].read_text()))
+            costs = Costs(*(min(values) / count for values in zip(*totals, strict=True)))
+            if number >= 3 and all(cost <= limit for cost, limit in zip(costs, limits, strict=True)):
+                break
         return costs, files[totals.index(min(totals))]

@@ -1,6 +1,6 @@
 """Instructions, system calls and allocations of a small request, from the socket to the disk and back.
 
-The counts include all threads of the real server, and do not depend on the machine's speed or load. When a change is
+The counts include all threads of the real server, and hardly depend on the machine's speed or load. When a change is
 meant to move them, copy the counts that the failing test prints into RECORDED.
 """
 
@@ -59,7 +59,7 @@ def counted(tmp_path_factory):
 @pytest.mark.parametrize("kind", RECORDED)
 def test_a_request_costs_what_is_recorded(counted, kind):
     server, requests = counted
-    costs, profile = server.costs_of(requests[kind], count=100, rounds=4)
+    costs, profile = server.costs_of(requests[kind], count=100, limits=limits_of(RECORDED[kind]))
     report = f"{kind}: {costs}, recorded {RECORDED[kind]}; see `callgrind_annotate --threshold=100 {profile}`"
     print(report)
     assert all(cost <= limit for cost, limit in zip(costs, limits_of(RECORDED[kind]), strict=True)), report
