@@ -49,6 +49,7 @@ fuzz_sources(kv puts.cc src/kv/changelog.cc src/kv/pre_write_buffer.cc src/kv/pu
              src/kv/merge/next_id.cc src/kv/merge/partial_update.cc src/kv/merge/versioned.cc
              src/kv/merge/written_rows.cc)
 fuzz_sources(log src/async/disk.cc src/async/sim.cc src/async/sim_disk.cc src/async/sim_net.cc src/async/stop.cc
+             src/async/file_range.cc src/async/frame_pool.cc src/async/net.cc
              src/async/timer_queue.cc src/async/wait_list.cc src/log/checkpoint.cc src/log/disk_properties.cc
              src/log/file_cache.cc src/log/incarnation.cc src/log/index_file.cc src/log/log_loader.cc src/log/log_reader.cc
              src/log/choosing_reader.cc src/log/segment.cc src/log/segment_io.cc src/log/segment_loader.cc
