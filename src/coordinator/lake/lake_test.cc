@@ -21,6 +21,12 @@ class FakeLakePort final : public LakePort {
     co_await async::sleep_until(loop_, async::Deadline::after(loop_, 1s));
     co_return Status();
   }
+  Task<Result<std::optional<model::LakeSighting>>> inspect(model::TableInfo table, bool, model::Properties,
+                                                           async::Deadline) override {
+    if (!lake_schema) co_return std::optional<model::LakeSighting>();
+    co_await async::sleep_until(loop_, async::Deadline::after(loop_, 5s));
+    co_return std::optional(model::LakeSighting{.damage = table.schema_id < *lake_schema ? "newer" : ""});
+  }
   Task<std::string> run_worker(std::string, model::Properties, async::StopSource& stop) override {
     ++starts;
     co_await async::sleep_until(loop_, async::Deadline::after(loop_, lifetime, &stop));
@@ -28,6 +34,7 @@ class FakeLakePort final : public LakePort {
   }
 
   std::vector<LakeDdl> applied;
+  std::optional<model::SchemaId> lake_schema;
   int starts = 0;
   async::Duration lifetime = 24h;
 
@@ -91,6 +98,19 @@ TEST_F(LakeTest, AColumnAddedWhileTheLakeIsBeingEnabledReachesTheCatalog) {
   EXPECT_EQ(port_.applied.back().descriptor,
             table_info(*instance_.coordinator->state().find_table(TableId(0))).descriptor());
   EXPECT_NE(port_.applied.back().descriptor.schema.find("late"), nullptr);
+}
+
+TEST_F(LakeTest, AnAlterDuringAVerificationIsNotMistakenForARestore) {
+  create_lake_table();
+  port_.lake_schema = model::SchemaId(2);
+  EXPECT_FALSE(run(lake_->verifier().verify(TableId(0), LakeVerifier::Depth::kMetadata)).ok());
+  std::optional<Status> verified;
+  begin(lake_->verifier().verify(TableId(0), LakeVerifier::Depth::kMetadata), verified);
+  world_.run_for(1ms);
+  run(lake_->submit_ddl(AlterTable{{"fluss", "t"}, {}, {}, {.add = {{{"late", model::DataType::string()}}}}}))
+      .value();
+  ASSERT_TRUE(world_.run_until([&] { return verified.has_value(); }, 1min));
+  EXPECT_TRUE(verified->ok());
 }
 
 TEST_F(LakeTest, LogsAreFsyncedBeforeTheLakeCommitAndAllReplicasHearOfIt) {

@@ -15,6 +15,7 @@ using model::LakeLineage;
 namespace {
 
 constexpr size_t kVerifierLanes = 4;
+constexpr int32_t kMaxLooks = 10;
 constexpr async::Duration kVerifierTick = std::chrono::milliseconds(250);
 // A Strom worker's rounds come sooner than this margin, so its tables cost no further requests.
 constexpr async::Duration kRoutineCheckMargin = std::chrono::seconds(20);
@@ -82,7 +83,7 @@ Task<Status> LakeVerifier::verify(TableId table, Depth depth) {
   // A doubt is dispelled only by a look as deep as the one that raised it.
   if (previous.doubt) depth = std::max(depth, previous.depth);
   const uint64_t began = requests_;
-  const Result<Finding> finding = co_await look(table, depth);
+  const Result<Finding> finding = co_await look(table, depth, kMaxLooks);
   if (finding.code() == ErrorCode::kNotCoordinatorLeader) co_return finding.error();
   if (finding.ok()) co_await settle_hold(table, *finding, !previous.has_seen_lake);
   checks_[table].began = began;
@@ -91,9 +92,10 @@ Task<Status> LakeVerifier::verify(TableId table, Depth depth) {
   co_return checks_[table].outcome;
 }
 
-Task<Result<LakeVerifier::Finding>> LakeVerifier::look(TableId table, Depth depth) {
+Task<Result<LakeVerifier::Finding>> LakeVerifier::look(TableId table, Depth depth, int32_t attempts) {
   const model::LakeRecord before = STROM_CO_TRY(co_await registry_.record(table));
   const TableState& found = *coordinator_.state().find_table(table);
+  const model::SchemaId schema = found.schema_id;
   const Options& options = coordinator_.settings().options;
   if (port_ == nullptr || !options.get(option::kLakeVerify) || !can_be_verified(found)) co_return Finding();
   const std::optional<model::LakeSighting> seen = STROM_CO_TRY(
@@ -102,6 +104,9 @@ Task<Result<LakeVerifier::Finding>> LakeVerifier::look(TableId table, Depth dept
                               scope_.deadline_after(options.get(option::kLakeCatalogTimeout))));
   if (!seen) co_return Finding();
   const model::LakeRecord after = STROM_CO_TRY(co_await registry_.record(table));
+  // The lake may have followed an ALTER TABLE that this look did not know of.
+  if (!seen->damage.empty() && coordinator_.state().find_table(table)->schema_id != schema && attempts > 1)
+    co_return co_await look(table, depth, attempts - 1);
   const LakeLineage lineage = model::judge_lineage(before, after, *seen);
   co_return Finding{lineage, model::check_lineage(lineage, after, *seen)};
 }

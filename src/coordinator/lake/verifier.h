@@ -60,7 +60,7 @@ class LakeVerifier {
     Status outcome;
   };
 
-  async::Task<Result<Finding>> look(TableId table, Depth depth);
+  async::Task<Result<Finding>> look(TableId table, Depth depth, int32_t attempts);
   async::Task<void> settle_hold(TableId table, const Finding& finding, bool is_first);
   void conclude(TableId table, const Result<Finding>& finding);
   async::Instant next_routine_check(TableId table) const;
