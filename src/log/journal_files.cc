@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/logging.h"
+#include "log/journal_damage.h"
 #include "log/journal_record.h"
 #include "model/local_paths.h"
 
@@ -27,6 +28,13 @@ Result<bool> replay_journal(async::Disk& disk, const std::string& directory, con
   const Buffer content = STROM_TRY(disk.read_file(journal, kMaxJournalBytes));
   const auto by_segment = journal_entries_by_segment(content);
   bool complete = true;
+  if (const auto damage = find_journal_damage(content)) {
+    log_warn(
+        "log",
+        "journal is corrupt, rows that were not fsynced in their segments may be lost path={} position={}",
+        journal, *damage);
+    complete = false;
+  }
   for (const auto& [segment, entries] : by_segment) {
     if (!is_segment_path(segment)) {
       return make_error(ErrorCode::kLogStorage,

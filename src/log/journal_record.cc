@@ -1,11 +1,13 @@
 #include "log/journal_record.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "log/journal_damage.h"
 
 namespace strom::log {
 namespace {
@@ -72,6 +74,21 @@ std::vector<JournalEntry> parse_journal(ByteView journal) {
     journal = journal.subspan(size);
   }
   return entries;
+}
+
+std::optional<size_t> find_journal_damage(ByteView journal) {
+  if (journal.size() < kJournalHeaderBytes) return std::nullopt;
+  const auto generation = load_le<uint64_t>(journal.data() + kJournalGenerationAt);
+  if (generation == 0) return std::nullopt;
+  const std::vector<JournalEntry> intact = parse_journal(journal);
+  const size_t end =
+      intact.empty() ? 0 : static_cast<size_t>(std::to_address(intact.back().bytes.end()) - journal.data());
+  for (size_t at = end + 1; at + kJournalHeaderBytes <= journal.size(); ++at) {
+    if (load_le<uint32_t>(journal.data() + at) == kJournalMagic &&
+        load_le<uint64_t>(journal.data() + at + kJournalGenerationAt) == generation)
+      return end;
+  }
+  return std::nullopt;
 }
 
 std::map<std::string_view, std::vector<JournalEntry>> journal_entries_by_segment(ByteView journal) {

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "async/join.h"
+#include "log/journal_damage.h"
 #include "log/journal_record.h"
 #include "log/log_testing.h"
 #include "model/local_paths.h"
@@ -174,6 +175,20 @@ TEST(JournalTest, MissingJournalCountsAsALoss) {
   EXPECT_EQ(test.site.directory->life().intact_since, test.site.directory->life().incarnation);
 }
 
+TEST(JournalTest, CorruptRecordCountsAsALoss) {
+  JournalSite test(1);
+  test.round();
+  test.round();
+  {
+    const auto file =
+        test.site.runtime->disk().open(journal_path("/data", 0), async::OpenMode::kReadWrite).value();
+    ASSERT_TRUE(file->write(kJournalHeaderBytes, Buffer(4, 0xff)).ok() && file->sync().ok());
+  }
+  test.crash(async::Crash::kPowerLoss);
+  test.site.boot();
+  EXPECT_EQ(test.site.directory->life().intact_since, test.site.directory->life().incarnation);
+}
+
 TEST(JournalTest, SegmentThatLostFsyncedBytesCountsAsALoss) {
   JournalSite test(1);
   testing::try_append(test.site, *test.logs[0], 1000).value();
@@ -238,8 +253,15 @@ TEST(JournalRecordTest, ParsingStopsAtADamagedOrOlderRecord) {
 
     const size_t at = random() % (records * record.size());
     EXPECT_EQ(parse_journal(ByteView(journal).first(at)).size(), at / record.size() * entries.size());
+    EXPECT_EQ(find_journal_damage(journal), std::nullopt);
+    EXPECT_EQ(find_journal_damage(ByteView(journal).first(at)), std::nullopt);
     journal[at] ^= 1U << random() % 8;
     EXPECT_EQ(parse_journal(journal).size(), at / record.size() * entries.size());
+    // Without the first record's generation, the later records cannot be told from older ones.
+    if (at >= 8 && at < 16) continue;
+    const size_t damaged = at / record.size();
+    EXPECT_EQ(find_journal_damage(journal),
+              damaged + 1 < records ? std::optional(damaged * record.size()) : std::nullopt);
   }
 }
 

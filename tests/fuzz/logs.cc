@@ -10,6 +10,7 @@
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/incarnation.h"
+#include "log/journal_damage.h"
 #include "log/journal_record.h"
 #include "log/log_loader.h"
 #include "log/log_reader.h"
@@ -202,6 +203,7 @@ void journal(std::string_view text) {
   store_le(framed.data() + 4, crc32c(ByteView(framed).subspan(8)));
   for (const ByteView input : {as_bytes(text), ByteView(framed)}) {
     const auto entries = log::parse_journal(input);
+    STROM_CHECK(log::find_journal_damage(input).value_or(0) <= input.size(), "damage past the journal's end");
     const Buffer again = log::encode_journal_record(1, entries);
     STROM_CHECK(log::parse_journal(again).size() == entries.size(),
                 "journal entries are lost when written again");

@@ -148,7 +148,7 @@ Command add_dump_command(CLI::App& app) {
       "dump", "Print a file from a Strom or Fluss data directory. Exits with status 1 if it is corrupt.");
   command
       ->add_option("FILE", arguments->path,
-                   "Path of a segment, index, snapshot, checkpoint or metadata store.")
+                   "Path of a segment, index, snapshot, checkpoint, journal or metadata store.")
       ->required();
   add_output_option(*command, arguments->output);
   command->add_flag("--rows", arguments->rows.wanted, "Also print the rows in a segment's batches.");

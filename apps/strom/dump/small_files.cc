@@ -5,6 +5,7 @@
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/incarnation.h"
+#include "log/journal_damage.h"
 #include "log/journal_files.h"
 #include "log/writer_snapshot.h"
 #include "model/cluster_marker.h"
@@ -88,7 +89,9 @@ Result<bool> journal(const Source& source, Report& report) {
   for (const log::JournalEntry& entry : log::parse_journal(content))
     report.entry({std::string(entry.segment), entry.position, entry.bytes.size()});
   report.end_list();
-  return true;
+  const std::optional<size_t> damage = log::find_journal_damage(content);
+  if (damage) report.fact("corrupt_at", *damage);
+  return !damage;
 }
 
 Result<bool> cluster_marker(const Source& source, Report& report) {
