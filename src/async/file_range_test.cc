@@ -42,12 +42,8 @@ class FileRanges : public testing::TestWithParam<std::string> {
     file_->write(0, as_bytes(content_)).value();
     test_->run([this] { return connect(); });
   }
-  ~FileRanges() override {
-    test_->run([this]() -> Task<void> {
-      sender_.reset();
-      receiver_.reset();
-      co_return;
-    });
+  void TearDown() override {
+    test_->run([this] { return disconnect(); });
   }
 
   EventLoop& loop() { return test_->runtime().loop(0); }
@@ -72,20 +68,41 @@ class FileRanges : public testing::TestWithParam<std::string> {
     co_return sent;
   }
 
+  Task<void> disconnect() {
+    sender_.reset();
+    receiver_.reset();
+    co_return;
+  }
+
+  Task<void> send_and_receive(FileRange range, std::function<void()> meanwhile, Status& status) {
+    auto sending = start(loop(), send_and_close(range));
+    meanwhile();
+    Buffer buffer(64 << 10);
+    while (true) {
+      const Result<size_t> count = co_await receiver_->read(buffer, {});
+      if (!count.ok() || *count == 0) break;
+      received_ += as_text(ByteView(buffer).first(*count));
+    }
+    status = co_await sending.join();
+  }
+
+  Task<void> expect_unreadable(FileRange range) {
+    EXPECT_EQ((co_await read_range(loop(), range)).code(), ErrorCode::kLogStorage);
+  }
+
+  Task<void> send_to_closed_peer() {
+    receiver_.reset();
+    for (int attempt = 0; attempt < 2; ++attempt) {
+      const Deadline deadline = Deadline::after(loop(), std::chrono::seconds(10));
+      const Status sent = co_await send_range(*sender_, loop(), range_of(file_, Instant::never()), deadline);
+      EXPECT_EQ(sent.code(), ErrorCode::kNetwork);
+    }
+  }
+
   // Starts to send `range`, calls `meanwhile` before the receiver has read anything, and receives the rest.
   Status transfer(FileRange range, const std::function<void()>& meanwhile = [] {}) {
     Status status;
-    test_->run([&]() -> Task<void> {
-      auto sending = start(loop(), send_and_close(range));
-      meanwhile();
-      Buffer buffer(64 << 10);
-      while (true) {
-        const Result<size_t> count = co_await receiver_->read(buffer, {});
-        if (!count.ok() || *count == 0) break;
-        received_ += as_text(ByteView(buffer).first(*count));
-      }
-      status = co_await sending.join();
-    });
+    test_->run([&] { return send_and_receive(range, meanwhile, status); });
     return status;
   }
 
@@ -128,9 +145,7 @@ TEST_P(FileRanges, RevocationStopsTheTransfer) {
   EXPECT_EQ(transfer(range, [this] { *revoked_ = true; }).code(), ErrorCode::kLogStorage);
   EXPECT_LT(received_.size(), size_);
   EXPECT_TRUE(content_.starts_with(received_));
-  test_->run([&]() -> Task<void> {
-    EXPECT_EQ((co_await read_range(loop(), range)).code(), ErrorCode::kLogStorage);
-  });
+  test_->run([&] { return expect_unreadable(range); });
 }
 
 TEST_P(FileRanges, AShortFileIsAnError) {
@@ -141,14 +156,7 @@ TEST_P(FileRanges, AShortFileIsAnError) {
 
 // This process does not ignore SIGPIPE, which the second attempt would raise.
 TEST_P(FileRanges, AClosedPeerRaisesNoSignal) {
-  test_->run([this]() -> Task<void> {
-    receiver_.reset();
-    for (int attempt = 0; attempt < 2; ++attempt) {
-      const Deadline deadline = Deadline::after(loop(), std::chrono::seconds(10));
-      const Status sent = co_await send_range(*sender_, loop(), range_of(file_, Instant::never()), deadline);
-      EXPECT_EQ(sent.code(), ErrorCode::kNetwork);
-    }
-  });
+  test_->run([this] { return send_to_closed_peer(); });
 }
 
 TEST(PosixDisk, KnowsWhatIsInThePageCache) {

@@ -50,26 +50,28 @@ TEST(WatchedSocket, SeesAnEndThatCameWithData) {
   }
 }
 
+Task<void> read_between_events(TestRuntime* test) {
+  EventLoop& loop = test->runtime().loop(0);
+  auto listener = test->runtime().network().listen(loop, {"127.0.0.1", 0}).value();
+  const int peer = connect_raw(listener->local().port);
+  const auto connection = (co_await listener->accept(loop)).value();
+  Buffer buffer(2);
+  EXPECT_FALSE((co_await connection->read(buffer, {loop.now()})).ok());
+  EXPECT_EQ(::send(peer, "abc", 3, 0), 3);
+  co_await sleep_until(loop, {loop.now()});  // the timer takes the loop through epoll
+  EXPECT_EQ((co_await connection->read(buffer, {})).value(), 2u);
+  EXPECT_EQ((co_await connection->read(buffer, {})).value(), 1u);
+  auto reading = start(loop, connection->read(buffer, {}));
+  connection->close();
+  EXPECT_FALSE((co_await reading.join()).ok());
+  ::close(peer);
+  listener->close();
+}
+
 // Data that arrives while no read is pending is found by the next one, and close() ends a pending read.
 TEST(WatchedSocket, RemembersEventsBetweenReads) {
   const auto test = make_test_runtime("system");
-  test->run([&]() -> Task<void> {
-    EventLoop& loop = test->runtime().loop(0);
-    auto listener = test->runtime().network().listen(loop, {"127.0.0.1", 0}).value();
-    const int peer = connect_raw(listener->local().port);
-    const auto connection = (co_await listener->accept(loop)).value();
-    Buffer buffer(2);
-    EXPECT_FALSE((co_await connection->read(buffer, {loop.now()})).ok());
-    EXPECT_EQ(::send(peer, "abc", 3, 0), 3);
-    co_await sleep_until(loop, {loop.now()});  // the timer takes the loop through epoll
-    EXPECT_EQ((co_await connection->read(buffer, {})).value(), 2u);
-    EXPECT_EQ((co_await connection->read(buffer, {})).value(), 1u);
-    auto reading = start(loop, connection->read(buffer, {}));
-    connection->close();
-    EXPECT_FALSE((co_await reading.join()).ok());
-    ::close(peer);
-    listener->close();
-  });
+  test->run([&] { return read_between_events(test.get()); });
 }
 
 }  // namespace

@@ -23,6 +23,7 @@ int hits_of_rotation(int count, size_t budget, Millis freshness) {
     if (now >= 4 * count && last_used.contains(table)) ++hits;
     last_used[table] = now;
     std::vector<CachedTable> cached;
+    cached.reserve(last_used.size());
     for (const auto& [id, used] : last_used) cached.push_back({id, 1, seconds(now - used), freshness});
     for (const TableId id : tables_to_evict(cached, budget)) last_used.erase(id);
   }

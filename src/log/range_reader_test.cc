@@ -15,7 +15,7 @@ using model::SchemaId;
 class RangeReads : public ::testing::Test {
  protected:
   RangeReads() { site_.disk().cache_miss_chance = 0; }
-  ~RangeReads() override { site_.close(std::move(log_)); }
+  void TearDown() override { site_.close(std::move(log_)); }
 
   // Appends `count` batches of one row.
   void add(size_t count, size_t row_bytes, int16_t schema = 1) {
@@ -54,7 +54,7 @@ TEST_F(RangeReads, MatchCopyingReads) {
     run % 2 == 0 ? add(world.random(300, 1500), world.random(1, 600))
                  : add(world.random(1, 4), world.random(10'000, 150'000));
   }
-  const auto offset = [&] { return Offset(world.random(0, log_->end_offset().value)); };
+  const auto offset = [&] { return Offset(static_cast<int64_t>(world.random(0, log_->end_offset().value))); };
   int ranges = 0;
   for (int i = 0; i < 300; ++i) {
     if (i == 150) site_.run(log_->flush()).value();  // moves the index to its file

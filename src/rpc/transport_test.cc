@@ -66,21 +66,7 @@ class TransportOutput : public ::testing::Test {
     while (transport_.writing()) co_await transport_.progress().wait({});
   }
 
-  std::unique_ptr<async::TestRuntime> test_ = async::make_test_runtime("simulated");
-  async::EventLoop& loop_ = test_->runtime().loop(0);
-  const Limits limits_;
-  const RpcMetrics metrics_;
-  std::shared_ptr<async::Budget> budget_ = async::Budget::create(loop_, 1 << 20);
-  std::shared_ptr<async::Account> account_ = budget_->open_account();
-  RecordingConnection* connection_ = new RecordingConnection(loop_);
-  Transport transport_{loop_, limits_, metrics_, std::unique_ptr<async::Connection>(connection_), {}};
-  std::string content_;
-  std::shared_ptr<std::atomic<bool>> revoked_ = std::make_shared<std::atomic<bool>>(false);
-  std::shared_ptr<const async::RangeSource> source_;
-};
-
-TEST_F(TransportOutput, FileRangesGiveTheSameBytesAsCopies) {
-  test_->run([this]() -> async::Task<void> {
+  async::Task<void> compare_ranges_with_copies() {
     for (int round = 0; round < 20; ++round) {
       std::string expected;
       for (int i = 0; i < 3; ++i) {
@@ -96,27 +82,18 @@ TEST_F(TransportOutput, FileRangesGiveTheSameBytesAsCopies) {
       EXPECT_TRUE(std::exchange(connection_->written, {}) == expected) << round;
       EXPECT_EQ(budget_->used(), 0u);
     }
-  });
-  EXPECT_EQ(source_.use_count(), 1);
-}
+  }
 
-TEST_F(TransportOutput, ARevokedRangeClosesTheConnection) {
-  test_->run([this]() -> async::Task<void> {
+  async::Task<void> send_revoked_range() {
     Payload frame(Slice::own(std::string("head")));
     frame.add(async::FileRange{source_, 0, 100'000});
     frame.add(Slice::own(std::string("tail")));
     *revoked_ = true;
     transport_.send(frame, account_->charge(frame.size()), /*more_follows=*/false);
     co_await drain();
-  });
-  EXPECT_EQ(connection_->written, "head");
-  EXPECT_TRUE(transport_.closed());
-  EXPECT_EQ(budget_->used(), 0u);
-}
+  }
 
-// INV-10: a response without a reservation counts as soon as it has to wait.
-TEST_F(TransportOutput, OnlyUnsentFramesAreCharged) {
-  test_->run([this]() -> async::Task<void> {
+  async::Task<void> check_charges() {
     for (const size_t used : {0, 100, 200}) {
       transport_.send(Slice::own(std::string(100, 'x')), {}, /*more_follows=*/false);
       transport_.charge_if_unsent(*account_);
@@ -126,7 +103,36 @@ TEST_F(TransportOutput, OnlyUnsentFramesAreCharged) {
     connection_->stalled = false;
     connection_->resumed.notify_all();
     co_await drain();
-  });
+  }
+
+  std::unique_ptr<async::TestRuntime> test_ = async::make_test_runtime("simulated");
+  async::EventLoop& loop_ = test_->runtime().loop(0);
+  const Limits limits_;
+  const RpcMetrics metrics_;
+  std::shared_ptr<async::Budget> budget_ = async::Budget::create(loop_, 1 << 20);
+  std::shared_ptr<async::Account> account_ = budget_->open_account();
+  RecordingConnection* connection_ = new RecordingConnection(loop_);
+  Transport transport_{loop_, limits_, metrics_, std::unique_ptr<async::Connection>(connection_), {}};
+  std::string content_;
+  std::shared_ptr<std::atomic<bool>> revoked_ = std::make_shared<std::atomic<bool>>(false);
+  std::shared_ptr<const async::RangeSource> source_;
+};
+
+TEST_F(TransportOutput, FileRangesGiveTheSameBytesAsCopies) {
+  test_->run([this] { return compare_ranges_with_copies(); });
+  EXPECT_EQ(source_.use_count(), 1);
+}
+
+TEST_F(TransportOutput, ARevokedRangeClosesTheConnection) {
+  test_->run([this] { return send_revoked_range(); });
+  EXPECT_EQ(connection_->written, "head");
+  EXPECT_TRUE(transport_.closed());
+  EXPECT_EQ(budget_->used(), 0u);
+}
+
+// INV-10: a response without a reservation counts as soon as it has to wait.
+TEST_F(TransportOutput, OnlyUnsentFramesAreCharged) {
+  test_->run([this] { return check_charges(); });
   EXPECT_EQ(connection_->written.size(), 300u);
   EXPECT_EQ(budget_->used(), 0u);
 }
