@@ -20,7 +20,7 @@ std::string journal_path(const std::string& directory, size_t number);
 Result<bool> rewrite_entries(async::File& segment, std::span<const JournalEntry> entries);
 
 // Writes the appends in the first `count` journals to their segments again, and fsyncs those. Returns false
-// if a journal is missing or a segment is too short, so that acknowledged rows may be lost.
+// if a journal is missing or corrupt, or a segment is too short, so that acknowledged rows may be lost.
 Result<bool> replay_journals(async::Disk& disk, const std::string& directory, size_t count);
 
 // Returns one more than the highest number of a journal in the directory.

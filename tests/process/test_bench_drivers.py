@@ -78,7 +78,7 @@ def test_the_page_is_written_only_from_a_complete_run(drive, tmp_path, monkeypat
     def write_from(figures):
         samples = {side: [{figure[0]: 1 for figure in figures}] * paired.MIN_PAIRS for side in paired.SIDES}
         workload = {"date": "2030-01-01", "steady": True, "seconds": 1, "steal": 0, "samples": samples}
-        facts = {"machine": "a machine", "versions": "with Strom 9", "buckets": "10"}
+        facts = {"machine": "a machine", "versions": "with Strom 9", "buckets": "10", "mb": 7}
         (tmp_path / "clusters.json").write_text(json.dumps({"facts": facts, "workloads": {"made-up": workload}}))
         drive("run", "--cluster", "--page")
 
@@ -88,7 +88,8 @@ def test_the_page_is_written_only_from_a_complete_run(drive, tmp_path, monkeypat
         write_from(page.CLUSTER_GROUPS[page.CLUSTER][1:])
     assert page.PERFORMANCE.read_text() == before
     write_from(page.CLUSTER_GROUPS[page.CLUSTER])
-    assert "- `./dev bench --cluster`: 9 pairs on 2030-01-01, with Strom 9, on a machine." in page.PERFORMANCE.read_text()
+    line = "- `./dev bench --cluster`: 9 pairs on 2030-01-01, with `--mb 7`, with Strom 9, on a machine."
+    assert line in page.PERFORMANCE.read_text()
 
 
 @pytest.mark.full
