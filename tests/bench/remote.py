@@ -90,6 +90,8 @@ class Tiering:
 
     def build_backlog(self, table, mb):
         """The store is paused meanwhile, so that the cost of the appends is not counted as that of uploads."""
+        # Fluss may need the store before it serves a new table. One megabyte closes no segment.
+        self.server.bench(APPEND, table=table, mb=1)
         self.minio.pause()
         try:
             self.server.bench(APPEND, table=table, mb=mb)
