@@ -4,7 +4,6 @@
 #include <charconv>
 
 #include "base/logging.h"
-#include "log/journal_damage.h"
 #include "log/journal_record.h"
 #include "model/local_paths.h"
 

@@ -7,7 +7,6 @@
 #include "base/check.h"
 #include "base/crc32c.h"
 #include "base/endian.h"
-#include "log/journal_damage.h"
 
 namespace strom::log {
 namespace {

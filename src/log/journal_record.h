@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -29,5 +30,9 @@ std::vector<JournalEntry> parse_journal(ByteView journal);
 
 // The same, grouped by segment.
 std::map<std::string_view, std::vector<JournalEntry>> journal_entries_by_segment(ByteView journal);
+
+// Returns the position of a record that cannot be read although its generation has a later record. A record
+// is fsynced before the next one is written, so no crash leaves that.
+std::optional<size_t> find_journal_damage(ByteView journal);
 
 }  // namespace strom::log

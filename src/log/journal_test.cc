@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 
 #include "async/join.h"
-#include "log/journal_damage.h"
 #include "log/journal_record.h"
 #include "log/log_testing.h"
 #include "model/local_paths.h"

@@ -10,7 +10,6 @@
 #include "log/checkpoint.h"
 #include "log/disk_properties.h"
 #include "log/incarnation.h"
-#include "log/journal_damage.h"
 #include "log/journal_record.h"
 #include "log/log_loader.h"
 #include "log/log_reader.h"
