@@ -1,13 +1,19 @@
 """`strom lake repair` brings back every row that still exists, and gives up none without --accept-loss."""
 
+import fcntl
+import os
+import pathlib
 import shutil
+import subprocess
 
 import pytest
 
 import cli
 import wire
+from harness import poll
 from lake import FORMATS
 from lake_site import FULL_KEYED, FULL_LOG, KEYED, LOG, started_site
+from server import BINARY
 
 site = pytest.fixture(started_site, params=FORMATS, name="site")
 
@@ -33,6 +39,25 @@ def test_a_lake_table_that_was_moved_away_is_built_again(site, keyed):
     site.alter("table.datalake.enabled=true")
     site.round([3])
     assert site.keys() == site.lake_keys() == [0, 1, 2, 3]
+
+
+def test_a_repair_does_not_undo_an_alter_that_follows_its_plan(site):
+    first = site.create().round(range(3))
+    site.round(range(3, 6))
+    site.other("rollback", snapshot=first)
+    # A full pipe stops the command where it prints its plan.
+    reader, writer = os.pipe()
+    os.write(writer, b" " * fcntl.fcntl(writer, fcntl.F_GETPIPE_SZ))
+    command = [BINARY, "lake", "repair", "t", "--yes", "--server", f"localhost:{site.server.port}"]
+    with subprocess.Popen(command, stdout=writer, stderr=subprocess.PIPE, text=True) as repair, open(reader, "rb") as output:
+        os.close(writer)
+        call = pathlib.Path(f"/proc/{repair.pid}/syscall")
+        poll(lambda: call.read_text().split()[1:2] == ["0x1"], "the plan is not written to standard output", 60)
+        cli.strom(site.server, "table", "alter", "t", "--add-column", "late INT")
+        output.read()
+        assert "was altered or replaced during the repair" in repair.stderr.read()
+    site.repair()
+    assert [row["late"] for row in site.other("read")] == [None] * 6
 
 
 def test_released_rows_come_back_from_the_registered_snapshot_or_need_an_accepted_loss(site):

@@ -61,6 +61,15 @@ Status LakeRepair::keep_paused() {
   });
 }
 
+// The lake follows an ALTER TABLE, and an outdated schema would mistake that for damage and undo it.
+Status LakeRepair::check_not_altered() {
+  client::Admin admin(connection_);
+  const auto now = STROM_TRY(ask([&](Deadline until) { return admin.table(table_.path, until); }));
+  if (now.table_id == table_.table_id && now.schema_id == table_.schema_id) return {};
+  return make_error(ErrorCode::kInvalidTable,
+                    "table {} was altered or replaced during the repair; run it again", table_.path);
+}
+
 Status LakeRepair::diagnose() {
   const auto read_record = [this](Deadline until) { return coordinator_.tiered_record(table_, until); };
   record_ = STROM_TRY(ask(read_record));
@@ -71,6 +80,7 @@ Status LakeRepair::diagnose() {
   if (!was_held_) was_held_ = record_.node.holds_writes;
   sighted_ = STROM_TRY(sight_table(*warehouse_.catalog, table_, true));
   lineage_ = model::judge_lineage(record_, STROM_TRY(ask(read_record)), sighted_.seen);
+  STROM_TRY(check_not_altered());
   if (lineage_ == LakeLineage::kForeign && !options_.take_over) {
     return make_error(
         ErrorCode::kLakeTableAlreadyExist,
@@ -138,6 +148,7 @@ Result<RepairPlan> LakeRepair::plan() {
 }
 
 Status LakeRepair::restore_columns() {
+  STROM_TRY(check_not_altered());
   return warehouse_.catalog->evolve_table(
       model::lake_path(table_.path, table_.properties),
       evolution_of(table_, lake::Evolution::Mode::kRestore, record_.owner));
@@ -156,6 +167,7 @@ Status LakeRepair::register_interrupted_round() {
 
 Status LakeRepair::prepare_lake_table() {
   if (sighted_.lake == nullptr) {
+    STROM_TRY(check_not_altered());
     // The server adds the catalog's options to what it reports of a table.
     const std::string catalog = fmt::format("table.datalake.{}.", to_string(*table_.options.lake_format));
     model::TableDescriptor descriptor = table_.descriptor();

@@ -57,6 +57,7 @@ class LakeRepair {
  private:
   template <class F>
   auto ask(F make);
+  Status check_not_altered();
   Status diagnose();
   Status register_interrupted_round();
   Status prepare_lake_table();
