@@ -201,6 +201,8 @@ def test_the_count_is_that_of_stored_rows(tables, command):
     said = run(tables.server, command, table, path, "--skip-rows", 2500, "--skip-bad-rows").stderr
     assert "499 rows" in said
     assert "1 bad rows skipped" in said
+    assert "warning" not in run(tables.server, command, table, path, "--skip-rows", 3000).stderr
+    assert "which has 3000 rows" in run(tables.server, command, table, path, "--skip-rows", 3001).stderr
     assert sorted(row["id"] for row in scan(tables.server, table)) == [n for n in range(3000) if n != 2500]
 
 

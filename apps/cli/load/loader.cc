@@ -153,6 +153,11 @@ Status Loader::run() {
         "{} rows have only empty fields and count as rows of nulls; use --skip-empty-rows to leave them out",
         notices_.empty_rows_kept));
   }
+  if (read.ok() && records_ < file_.arguments().skip_rows) {
+    notices_.warnings.push_back(
+        fmt::format("--skip-rows {} is beyond the end of {}, which has {} rows; resume with the same input",
+                    file_.arguments().skip_rows, file_.name(), records_));
+  }
   print_warnings();
   progress_.clear();
   const uint64_t acknowledged = writer_.totals().rows_written;
