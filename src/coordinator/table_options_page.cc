@@ -213,14 +213,27 @@ std::string table_options_section(std::string_view title, std::span<const Docume
   return text;
 }
 
+std::string topic_options_section() {
+  std::string text =
+      "\n## Kafka topics\n\nOnly the table of a [topic](kafka.md#topic-settings) may have these.\n\n"
+      "| Key | Default | Alterable | Description |\n|---|---|---|---|\n";
+  for (const model::TopicOption& option : model::topic_options()) {
+    text += fmt::format("| `{}` | {} | {} | {} |\n", option.key,
+                        option.default_text.empty() ? "not set" : default_cell(option.default_text),
+                        model::is_alterable_table_option(option.key) ? "yes" : "no", option.description);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string render_table_options_page() {
-  return fmt::format("{}{}{}{}{}{}", kTableOptionsIntroduction,
+  return fmt::format("{}{}{}{}{}{}{}", kTableOptionsIntroduction,
                      table_options_section("Log and retention", kDocumentedLogOptions),
                      table_options_section("Primary-key tables", kDocumentedKvOptions),
                      table_options_section("Auto-partitioning", kDocumentedPartitionOptions),
-                     table_options_section("Lake", kDocumentedLakeOptions), kCustomPropertiesSection);
+                     table_options_section("Lake", kDocumentedLakeOptions), topic_options_section(),
+                     kCustomPropertiesSection);
 }
 
 }  // namespace strom::coordinator

@@ -186,13 +186,19 @@ Result<TableOptions> TableOptions::parse(const Properties& properties) {
   TableOptions options;
   for (const auto& [key, value] : properties) {
     if (const Option* option = find_option(key)) STROM_TRY(option->read(key, value, options));
+    const TopicOption* setting = find_topic_option(key);
+    if (setting != nullptr && !setting->read(value, options.topic))
+      return wrong(key, value, setting->expected);
   }
   return options;
 }
 
-bool is_known_table_option(std::string_view key) { return find_option(key) != nullptr; }
+bool is_known_table_option(std::string_view key) {
+  return find_option(key) != nullptr || find_topic_option(key) != nullptr;
+}
 
 bool is_alterable_table_option(std::string_view key) {
+  if (find_topic_option(key) != nullptr) return key != kStartOffsetsKey;
   const Option* option = find_option(key);
   return option != nullptr && option->alterable;
 }
@@ -200,6 +206,7 @@ bool is_alterable_table_option(std::string_view key) {
 std::vector<std::string_view> known_table_options() {
   std::vector<std::string_view> keys;
   for (const Option& option : kOptions) keys.push_back(option.key);
+  for (const TopicOption& option : topic_options()) keys.push_back(option.key);
   return keys;
 }
 

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "model/auto_partition.h"
 #include "model/properties.h"
+#include "model/topic_options.h"
 
 namespace strom::model {
 
@@ -56,6 +57,7 @@ struct TableOptions {
   int32_t tiered_local_segments = 2;
   AutoPartitionOptions auto_partition;
   StatisticsColumns statistics;
+  TopicOptions topic;
 
   KvFormat kv_format = KvFormat::kCompacted;
   std::optional<int32_t> kv_format_version;
