@@ -12,7 +12,8 @@ namespace {
 
 constexpr std::array<std::string_view, 7> kOperationNames = {"ALL",  "READ",  "WRITE",   "CREATE",
                                                              "DROP", "ALTER", "DESCRIBE"};
-constexpr std::array<std::string_view, 3> kResourceTypeNames = {"CLUSTER", "DATABASE", "TABLE"};
+constexpr std::array<std::string_view, kResourceTypes.size()> kResourceTypeNames = {
+    "CLUSTER", "DATABASE", "TABLE", "GROUP", "TRANSACTIONAL_ID"};
 constexpr size_t kFirstWireValue = 2;
 
 template <class Enum, size_t kCount>
@@ -32,6 +33,7 @@ Status validate_rule_text(std::string_view what, std::string_view text) {
 
 Status validate_resource(const Resource& resource) {
   if (resource.name == kWildcard) return {};
+  if (!is_fluss_type(resource.type)) return validate_rule_text("resource name", resource.name);
   std::string_view expected = kClusterName;
   bool valid = resource.name == kClusterName;
   if (resource.type == ResourceType::kDatabase) {
@@ -65,8 +67,10 @@ Result<Operation> parse_operation(std::string_view text) {
 
 Result<ResourceType> parse_resource_type(std::string_view text) {
   if (const auto found = find_named<ResourceType>(kResourceTypeNames, text)) return *found;
-  return make_error(ErrorCode::kInvalidConfig,
-                    "invalid resource type '{}'; valid values: cluster, database, table", excerpt(text));
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "invalid resource type '{}'; valid values: cluster, database, table, group, transactional_id",
+      excerpt(text));
 }
 
 Result<Principal> Principal::parse(std::string_view text) {
@@ -93,6 +97,7 @@ Status Acl::validate() const {
 }
 
 bool AclFilter::matches(const Acl& acl, bool ignore_case) const {
+  if (fluss_types_only && !is_fluss_type(acl.resource.type)) return false;
   if (resource_type && *resource_type != acl.resource.type) return false;
   if (resource_name && *resource_name != acl.resource.name) return false;
   if (host && *host != acl.host) return false;

@@ -2,6 +2,7 @@
 // rules. Values; any thread. Format: docs/formats/access-control.md. Upstream counterpart: security/acl.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -13,9 +14,15 @@
 
 namespace strom::auth {
 
-// Both as on the wire.
+// Both as on the wire, except for the types that Fluss does not have (rpc/acl_messages.h).
 enum class Operation : uint8_t { kAll = 2, kRead, kWrite, kCreate, kDrop, kAlter, kDescribe };
-enum class ResourceType : uint8_t { kCluster = 2, kDatabase, kTable };
+enum class ResourceType : uint8_t { kCluster = 2, kDatabase, kTable, kGroup, kTransactionalId };
+
+inline constexpr std::array kResourceTypes = {ResourceType::kCluster, ResourceType::kDatabase,
+                                              ResourceType::kTable, ResourceType::kGroup,
+                                              ResourceType::kTransactionalId};
+// Fluss clients fail on any other type, so rules on those are hidden from them.
+constexpr bool is_fluss_type(ResourceType type) { return type <= ResourceType::kTable; }
 
 inline constexpr std::string_view kWildcard = "*";
 inline constexpr std::string_view kClusterName = "fluss-cluster";
@@ -39,12 +46,14 @@ struct Principal {
 
 struct Resource {
   ResourceType type = ResourceType::kCluster;
-  std::string name{kClusterName};  // "db" or "db.table"; in a rule also kWildcard
+  std::string name{kClusterName};  // "db", "db.table" or an ID; in a rule also kWildcard
 
   friend auto operator<=>(const Resource&, const Resource&) = default;
   static Resource cluster() { return {}; }
   static Resource database(std::string name) { return {ResourceType::kDatabase, std::move(name)}; }
   static Resource table(const model::TablePath& path) { return {ResourceType::kTable, path.to_string()}; }
+  static Resource group(std::string id) { return {ResourceType::kGroup, std::move(id)}; }
+  static Resource transactional_id(std::string id) { return {ResourceType::kTransactionalId, std::move(id)}; }
   // "the cluster", "database db", "table db.t"
   std::string to_string() const;
 };
@@ -68,6 +77,7 @@ struct AclFilter {
   std::optional<Principal> principal = std::nullopt;
   std::optional<std::string> host = std::nullopt;
   std::optional<Operation> operation = std::nullopt;
+  bool fluss_types_only = false;
 
   // `ignore_case`: of the principal.
   bool matches(const Acl& acl, bool ignore_case) const;

@@ -1,9 +1,8 @@
 // AclIndex: all ACLs of the cluster, indexed by principal and resource, so that a check costs a few hash
 // look-ups however many rules there are. Immutable; any thread. Upstream counterpart: DefaultAuthorizer.
 //
-// A rule on the cluster covers every database and table, and a rule on a database covers its tables. The name
-// "*" covers the resources of its own type only. ALL implies every operation; every operation implies
-// DESCRIBE.
+// A rule on the cluster covers every resource, and a rule on a database covers its tables. The name "*"
+// covers the resources of its own type only. ALL implies every operation; every operation implies DESCRIBE.
 #pragma once
 
 #include <array>
@@ -59,7 +58,7 @@ class AclIndex {
   };
   // Of one principal, by resource type and name.
   struct Rules {
-    std::array<ByText<Entry>, 3> by_type;
+    std::array<ByText<Entry>, kResourceTypes.size()> by_type;
 
     const ByText<Entry>& of(ResourceType type) const;
     Operations on(ResourceType type, std::string_view name, std::string_view host) const;

@@ -76,6 +76,41 @@ TEST(AclIndex, AgreesWithANaiveModel) {
   }
 }
 
+TEST(AclIndex, GroupsAreCoveredByTheirOwnRulesAndByTheCluster) {
+  const auto allows_group = [](Resource granted) {
+    const AclIndex index({{std::move(granted), {.name = "alice"}, "*", Operation::kRead}}, false);
+    return contains(index.allowed({.principal_name = "alice"}, Resource::group("shop.web")),
+                    Operation::kRead);
+  };
+  EXPECT_TRUE(allows_group(Resource::group("shop.web")));
+  EXPECT_TRUE(allows_group(Resource::group("*")));
+  EXPECT_TRUE(allows_group(Resource::cluster()));
+  EXPECT_FALSE(allows_group(Resource::group("shop")));
+  EXPECT_FALSE(allows_group(Resource::database("shop")));
+  EXPECT_FALSE(allows_group({ResourceType::kTable, "*"}));
+  EXPECT_FALSE(allows_group(Resource::transactional_id("shop.web")));
+}
+
+TEST(AclFilter, HidesGroupsFromFlussClients) {
+  const Acl rule{Resource::group("g"), {.name = "alice"}};
+  EXPECT_TRUE(AclFilter().matches(rule, false));
+  EXPECT_FALSE(AclFilter{.fluss_types_only = true}.matches(rule, false));
+}
+
+TEST(AclNodes, EveryGroupHasExactlyOneNode) {
+  std::mt19937 random(59);
+  const std::string parent = acl_type_path(ResourceType::kGroup) + "/";
+  for (int round = 0; round < 1000; ++round) {
+    std::string id(1 + random() % 6, '\0');
+    for (char& c : id) c = round % 2 == 0 ? static_cast<char>(random()) : "%./2Ea"[random() % 6];
+    const std::string path = acl_path(Resource::group(id));
+    EXPECT_EQ(path.find_first_of("/.", parent.size()), std::string::npos) << path;
+    EXPECT_EQ(parse_acl_path(path), Resource::group(id)) << path;
+  }
+  for (const char* name : {"%61", "%2e", "%", "%2", "%zz", "a.b"})
+    EXPECT_FALSE(parse_acl_path(parent + name)) << name;
+}
+
 TEST(AclIndex, MatchesEveryNotationOfAnAddress) {
   const AclIndex index({{Resource::cluster(), {"User", "al"}, "0:0:0:0:0:0:0:1", Operation::kRead},
                         {Resource::cluster(), {"User", "al"}, "10.0.0.1", Operation::kWrite}},

@@ -1,5 +1,7 @@
 #include "auth/nodes.h"
 
+#include <charconv>
+
 #include <nlohmann/json.hpp>
 
 #include "model/json.h"
@@ -46,21 +48,50 @@ std::optional<std::string> child_name(std::string_view path, std::string_view pa
   return std::string(path.substr(parent.size() + 1));
 }
 
+// An ID may contain slashes, dots and other characters that the name of a node cannot have.
+std::string escape_node_name(std::string_view id) {
+  std::string name;
+  for (const char c : id) {
+    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+                       c == '-' || c == '_' || c == '*';
+    name += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<uint8_t>(c));
+  }
+  return name;
+}
+
+// Returns nothing unless escape_node_name() gives `name`, so that a resource has exactly one node.
+std::optional<std::string> unescape_node_name(std::string_view name) {
+  std::string id;
+  for (size_t i = 0; i < name.size(); ++i) {
+    auto byte = static_cast<uint8_t>(name[i]);
+    if (name[i] == '%' && i + 2 < name.size()) {
+      std::from_chars(&name[i + 1], &name[i + 1] + 2, byte, 16);
+      i += 2;
+    }
+    id += static_cast<char>(byte);
+  }
+  return escape_node_name(id) == name ? std::optional(id) : std::nullopt;
+}
+
 }  // namespace
 
 std::string acl_type_path(ResourceType type) {
-  return fmt::format("{}/{}", model::node_paths::kAcls, name_of(type));
+  return fmt::format("{}/{}", is_fluss_type(type) ? model::node_paths::kAcls : kOwnAclsPath, name_of(type));
 }
 
 std::string acl_path(const Resource& resource) {
+  if (!is_fluss_type(resource.type))
+    return acl_type_path(resource.type) + "/" + escape_node_name(resource.name);
   return model::node_paths::acl(name_of(resource.type), resource.name);
 }
 
 std::string user_path(std::string_view name) { return fmt::format("{}/{}", kUsersPath, name); }
 
 std::optional<Resource> parse_acl_path(std::string_view path) {
-  for (const ResourceType type : {ResourceType::kCluster, ResourceType::kDatabase, ResourceType::kTable}) {
-    if (auto name = child_name(path, acl_type_path(type))) return Resource{type, *std::move(name)};
+  for (const ResourceType type : kResourceTypes) {
+    std::optional<std::string> name = child_name(path, acl_type_path(type));
+    if (name && !is_fluss_type(type)) name = unescape_node_name(*name);
+    if (name) return Resource{type, *std::move(name)};
   }
   return std::nullopt;
 }

@@ -14,6 +14,7 @@
 namespace strom::auth {
 
 inline constexpr std::string_view kUsersPath = "/strom/users";
+inline constexpr std::string_view kOwnAclsPath = "/strom/acls";  // on the resource types that Fluss lacks
 inline constexpr std::string_view kAccessChangesPath = "/strom/access";
 
 std::string acl_type_path(ResourceType type);

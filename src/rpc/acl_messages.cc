@@ -7,6 +7,9 @@ namespace {
 
 constexpr int32_t kAclAny = 1;
 constexpr int32_t kAclAllow = 2;
+// These are far above the numbers of Fluss, which may add types of its own.
+constexpr int32_t kAclGroup = 1001;
+constexpr int32_t kAclTransactionalId = 1002;
 constexpr std::array kVerifierMechanisms = {auth::Mechanism::kScramSha256, auth::Mechanism::kScramSha512};
 
 template <class Enum>
@@ -18,7 +21,14 @@ Result<Enum> read_acl_number(std::string_view field, int32_t number, Enum last) 
 }
 
 Result<auth::ResourceType> read_resource_type(int32_t number) {
+  if (number == kAclGroup) return auth::ResourceType::kGroup;
+  if (number == kAclTransactionalId) return auth::ResourceType::kTransactionalId;
   return read_acl_number("resource type", number, auth::ResourceType::kTable);
+}
+
+int32_t resource_type_number(auth::ResourceType type) {
+  if (is_fluss_type(type)) return static_cast<int32_t>(type);
+  return type == auth::ResourceType::kGroup ? kAclGroup : kAclTransactionalId;
 }
 
 Result<auth::Operation> read_acl_operation(int32_t number) {
@@ -38,7 +48,7 @@ Result<auth::Acl> read_acl(const proto::PbAclInfo& message) {
 }
 
 void write_acl(const auth::Acl& acl, proto::PbAclInfo& message) {
-  message.set_resource_type(static_cast<int32_t>(acl.resource.type));
+  message.set_resource_type(resource_type_number(acl.resource.type));
   message.set_resource_name(acl.resource.name);
   message.set_principal_type(acl.principal.type);
   message.set_principal_name(acl.principal.name);
@@ -56,6 +66,8 @@ Result<auth::AclFilter> read_acl_filter(const proto::PbAclFilter& message) {
   if (message.resource_type() != kAclAny) {
     filter.resource_type = STROM_TRY(read_resource_type(message.resource_type()));
     if (message.has_resource_name()) filter.resource_name = message.resource_name();
+  } else {
+    filter.fluss_types_only = !message.strom_all_types();
   }
   if (message.has_principal_name() || message.has_principal_type()) {
     filter.principal = auth::Principal{message.principal_type(), message.principal_name()};
@@ -67,7 +79,8 @@ Result<auth::AclFilter> read_acl_filter(const proto::PbAclFilter& message) {
 }
 
 void write_acl_filter(const auth::AclFilter& filter, proto::PbAclFilter& message) {
-  message.set_resource_type(filter.resource_type ? static_cast<int32_t>(*filter.resource_type) : kAclAny);
+  message.set_resource_type(filter.resource_type ? resource_type_number(*filter.resource_type) : kAclAny);
+  if (!filter.resource_type && !filter.fluss_types_only) message.set_strom_all_types(true);
   if (filter.resource_name) message.set_resource_name(*filter.resource_name);
   if (filter.principal) {
     message.set_principal_type(filter.principal->type);

@@ -24,6 +24,8 @@ struct AclArguments {
   bool cluster = false;
   std::optional<std::string> database;
   std::optional<std::string> table;
+  std::optional<std::string> group;
+  std::optional<std::string> transactional_id;
   std::optional<std::string> host;
   bool if_exists = false;
 };
@@ -32,6 +34,8 @@ std::optional<auth::Resource> acl_resource(const AclArguments& arguments) {
   std::optional<auth::Resource> resource;
   if (arguments.cluster) resource = auth::Resource::cluster();
   if (arguments.database) resource = auth::Resource::database(*arguments.database);
+  if (arguments.group) resource = auth::Resource::group(*arguments.group);
+  if (arguments.transactional_id) resource = auth::Resource::transactional_id(*arguments.transactional_id);
   if (arguments.table) {
     // Not validated here, so that rules with names that Fluss accepted can be listed and revoked.
     const bool qualified = *arguments.table == auth::kWildcard || arguments.table->contains('.');
@@ -104,6 +108,12 @@ Status check_rule_can_match(const auth::AclFilter& rule) {
     return make_error(ErrorCode::kInvalidConfig,
                       "CREATE has no effect on a table; grant it with --database to allow creating tables");
   }
+  if (!is_fluss_type(*rule.resource_type) && rule.resource_name != auth::kWildcard &&
+      rule.resource_name->ends_with('*')) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "'{}' looks like a prefix, but names match exactly; grant on each name, or on *",
+                      excerpt(*rule.resource_name));
+  }
   return {};
 }
 
@@ -117,8 +127,9 @@ Status grant_acls(const AclArguments& arguments, Session& session) {
   std::vector<auth::Acl> acls;
   for (const auth::AclFilter& filter : filters) {
     if (!filter.resource_type) {
-      return make_error(ErrorCode::kInvalidConfig,
-                        "no resource is named; specify --cluster, --database or --table");
+      return make_error(
+          ErrorCode::kInvalidConfig,
+          "no resource is named; specify --cluster, --database, --table, --group or --transactional-id");
     }
     STROM_TRY(check_rule_can_match(filter));
     acls.push_back(
@@ -132,7 +143,7 @@ Status revoke_acls(const AclArguments& arguments, Session& session) {
   if (!filters.front().principal && !filters.front().resource_type) {
     return make_error(ErrorCode::kInvalidConfig,
                       "this would revoke rules of every principal on every resource; specify --principal, "
-                      "--cluster, --database or --table");
+                      "--cluster, --database, --table, --group or --transactional-id");
   }
   const auto dropped =
       STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.drop_acls(filters, until); }));
@@ -154,16 +165,23 @@ CLI::App* add_acl_subcommand(CLI::App& group, const std::string& name, std::stri
                    "Comma-separated list of read, write, describe, create, alter, drop, or all.")
       ->delimiter(',')
       ->required(grants);
-  CLI::Option* cluster =
-      command->add_flag("--cluster", arguments.cluster, "The cluster, with all databases and tables.");
+  CLI::Option* cluster = command->add_flag("--cluster", arguments.cluster,
+                                           "The cluster, with all databases, tables and groups.");
   CLI::Option* database =
       command
           ->add_option("--database", arguments.database,
                        "A database with all its tables, or * for all databases without their tables.")
           ->excludes(cluster);
-  command->add_option("--table", arguments.table, "A table (database.table), or * for all tables.")
-      ->excludes(cluster)
-      ->excludes(database);
+  CLI::Option* table =
+      command->add_option("--table", arguments.table, "A table (database.table), or * for all tables.")
+          ->excludes(cluster, database);
+  CLI::Option* consumer_group =
+      command->add_option("--group", arguments.group, "A consumer group, or * for all groups.")
+          ->excludes(cluster, database, table);
+  command
+      ->add_option("--transactional-id", arguments.transactional_id,
+                   "A Kafka producer's transactional ID, or * for all of them.")
+      ->excludes(cluster, database, table, consumer_group);
   command->add_option("--host", arguments.host, "IP address of the client; by default any.");
   if (!grants) add_output_option(*command, arguments.output);
   add_server_options(*command, arguments.server);
@@ -174,8 +192,8 @@ CLI::App* add_acl_subcommand(CLI::App& group, const std::string& name, std::stri
 
 Command add_acl_command(CLI::App& app) {
   auto arguments = std::make_shared<AclArguments>();
-  CLI::App* group =
-      app.add_subcommand("acl", "List, grant and revoke access to the cluster, databases and tables.");
+  CLI::App* group = app.add_subcommand(
+      "acl", "List, grant and revoke access to the cluster, databases, tables and groups.");
   group->require_subcommand(1);
   CLI::App* list =
       add_acl_subcommand(*group, "list", "List the ACLs that match all given flags.", *arguments);

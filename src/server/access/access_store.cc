@@ -102,10 +102,9 @@ Task<Status> AccessStore::load() {
 }
 
 Task<Result<std::set<std::string>>> AccessStore::all_paths() {
-  using enum auth::ResourceType;
   std::vector<std::string> parents{std::string(auth::kUsersPath)};
   if (access_.authorizes()) {
-    for (const auto type : {kCluster, kDatabase, kTable}) parents.push_back(auth::acl_type_path(type));
+    for (const auto type : auth::kResourceTypes) parents.push_back(auth::acl_type_path(type));
   }
   std::set<std::string> paths;
   for (const std::string& parent : parents) {

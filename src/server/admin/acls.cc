@@ -1,5 +1,5 @@
 // CREATE_ACLS, LIST_ACLS, DROP_ACLS. Changing a rule needs ALL on its database, or on the cluster for a rule
-// on the cluster. Upstream counterpart: DefaultAuthorizer.
+// outside any database. Upstream counterpart: DefaultAuthorizer.
 #include <algorithm>
 
 #include "rpc/acl_messages.h"
@@ -39,10 +39,9 @@ Status check_acl_request_size(int entries, int limit) {
 
 Status authorize_acl_change(const auth::AccessControl& access, const rpc::RequestContext& context,
                             const auth::Resource& resource) {
-  const auth::Resource owner =
-      resource.type == auth::ResourceType::kTable
-          ? auth::Resource::database(resource.name.substr(0, resource.name.find('.')))
-          : resource;
+  auth::Resource owner = is_fluss_type(resource.type) ? resource : auth::Resource::cluster();
+  if (resource.type == auth::ResourceType::kTable)
+    owner = auth::Resource::database(resource.name.substr(0, resource.name.find('.')));
   return access.authorize(context.connection->session, auth::Operation::kAll, owner,
                           rpc::api_name(context.api));
 }
