@@ -27,6 +27,10 @@ void tell_table(const State& state, const TableState& table, Plan& plan) {
 
 Result<Plan> alter_columns(const State& state, const Settings& settings, const TableState& table,
                            const AlterTable& event) {
+  if (table.registration.properties.contains(model::kKafkaTopicKey)) {
+    return make_error(ErrorCode::kInvalidAlterTable,
+                      "table {} is a Kafka topic, whose columns cannot be changed", table.path);
+  }
   STROM_TRY(check_field_ids(table.schema));
   TableState altered = table;
   altered.schema = STROM_TRY(change_columns(table_info(table), event.columns));

@@ -7,6 +7,7 @@
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
+#include "model/topic.h"
 
 namespace strom::coordinator {
 
@@ -18,6 +19,7 @@ namespace {
 Result<model::TableDescriptor> check_descriptor(const State& state, const Settings& settings,
                                                 const CreateTable& event) {
   STROM_TRY(event.path.validate());
+  STROM_TRY(model::validate_topic_table(event.path.table, event.descriptor));
   const bool has_key = event.descriptor.has_primary_key();
   if (!(has_key ? settings.allow_kv_tables : settings.allow_log_tables)) {
     return make_error(

@@ -9,7 +9,10 @@
 namespace strom::model {
 
 const Features& supported_features() {
-  static const Features features{std::string(feature::kPeerIdentity)};
+  static const Features features{
+      std::string(feature::kKafkaTopics),
+      std::string(feature::kPeerIdentity),
+  };
   return features;
 }
 

@@ -17,6 +17,8 @@ namespace strom::model {
 namespace feature {
 // Servers accept no peer that does not identify itself. Using any other feature has this effect too.
 inline constexpr std::string_view kPeerIdentity = "peer-identity";
+// A table may be a Kafka topic, whose log has batches with schema ID 0.
+inline constexpr std::string_view kKafkaTopics = "kafka-topics";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

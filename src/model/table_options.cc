@@ -198,7 +198,7 @@ bool is_known_table_option(std::string_view key) {
 }
 
 bool is_alterable_table_option(std::string_view key) {
-  if (find_topic_option(key) != nullptr) return key != kStartOffsetsKey;
+  if (find_topic_option(key) != nullptr) return key != kStartOffsetsKey && key != kKafkaTopicKey;
   const Option* option = find_option(key);
   return option != nullptr && option->alterable;
 }

@@ -63,6 +63,8 @@ bool read_start_offsets(std::string_view text, TopicOptions& to) {
 
 #define STROM_READ_TOPIC(call) [](std::string_view value, TopicOptions& to) { return call; }
 constexpr auto kTopicOptions = std::to_array<TopicOption>({
+    {kKafkaTopicKey, "", "the name of a topic", STROM_READ_TOPIC(!(to.name = value).empty()),
+     "Name of the topic. The server sets it when a Kafka client creates the topic."},
     {"table.kafka.cleanup.policy", "delete", "delete, compact, or both separated by a comma",
      read_cleanup_policy,
      "`delete` applies `table.log.ttl` and the size limit, and `compact` keeps the latest record of each "

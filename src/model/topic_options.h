@@ -17,12 +17,15 @@
 namespace strom::model {
 
 inline constexpr std::string_view kTopicOptionPrefix = "table.kafka.";
+// This property makes a table a topic (topic.h). Its value is the topic's name.
+inline constexpr std::string_view kKafkaTopicKey = "table.kafka.topic";
 // Only the coordinator sets this property, for DeleteRecords.
 inline constexpr std::string_view kStartOffsetsKey = "table.kafka.start-offsets";
 
 using StartOffsets = std::map<BucketId, Offset>;
 
 struct TopicOptions {
+  std::string name;  // empty: the table is not a topic
   // The two parts of cleanup.policy. Without `deletes`, no record expires by age or by size.
   bool deletes = true;
   bool compacts = false;

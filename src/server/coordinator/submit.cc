@@ -1,8 +1,10 @@
 #include "server/coordinator/submit.h"
 
+#include "coordinator/feature_gate.h"
 #include "coordinator/lake/historical.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/rescale.h"
+#include "model/topic.h"
 
 namespace strom::server {
 
@@ -20,12 +22,23 @@ async::Task<void> await_historical_partition(coordinator::Coordinator& active, m
     (void)co_await active.submit(*std::move(event));
 }
 
+// A table that is not a valid topic must not close the cluster to older releases.
+async::Task<Status> enable_topics(coordinator::Coordinator& active, coordinator::CreateTable event) {
+  STROM_CO_TRY(model::validate_topic_table(event.path.table, event.descriptor));
+  co_return co_await coordinator::require_feature(active, model::feature::kKafkaTopics);
+}
+
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return no_coordinator();
+  if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
+      create != nullptr && create->descriptor.properties.contains(model::kKafkaTopicKey)) {
+    STROM_CO_TRY(co_await enable_topics(*coordinator, *create));
+  }
   if (std::holds_alternative<coordinator::CreateTable>(event) ||
       std::holds_alternative<coordinator::AlterTable>(event)) {
     const auto lake = home.lake;
+    if (lake == nullptr || home.coordinator != coordinator) co_return no_coordinator();
     if (auto* alter = std::get_if<coordinator::AlterTable>(&event); alter != nullptr && alter->rescale)
       co_return co_await coordinator::submit_rescale(*coordinator, *lake, std::move(*alter),
                                                      std::move(client));
