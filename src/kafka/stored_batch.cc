@@ -1,0 +1,83 @@
+#include "kafka/stored_batch.h"
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "base/endian.h"
+#include "format/log_batch_layout.h"
+#include "model/topic.h"
+
+namespace strom::kafka {
+namespace {
+
+// Smaller batches are cheaper to copy than to send as pieces of their own.
+constexpr size_t kMinSharedBody = 4096;
+
+}  // namespace
+
+void write_stored_header(uint8_t* to, const RecordBatch& batch, const StoredFields& fields) {
+  namespace layout = format::layout;
+  constexpr layout::Fields kAt = layout::of(format::LogMagic::kV0);
+  STROM_CHECK(batch.header.last_offset_delta < INT32_MAX && batch.body.size() < INT32_MAX - kAt.header_size);
+  const size_t length = kAt.header_size - format::kLogBatchOverhead + batch.body.size();
+  store_le(to + layout::kBaseOffset, batch.header.base_offset.value);
+  store_le(to + layout::kLength, static_cast<int32_t>(length));
+  to[layout::kMagic] = static_cast<uint8_t>(format::LogMagic::kV0);
+  store_le(to + layout::kCommitTimestamp, fields.commit_timestamp.value);
+  store_le(to + kAt.schema, static_cast<int16_t>(model::kKafkaSchema.value));
+  to[kAt.attributes] = 1;  // append-only
+  store_le(to + kAt.last_offset_delta, batch.header.last_offset_delta);
+  store_le(to + kAt.writer, fields.writer.value);
+  store_le(to + kAt.sequence, fields.sequence.value);
+  store_le(to + kAt.record_count, batch.header.last_offset_delta + 1);
+  const uint32_t header_crc = crc32c({to + kAt.schema, to + kAt.header_size});
+  store_le(to + kAt.crc, joined_crc32c(header_crc, batch.body_crc(), batch.body.size()));
+}
+
+Buffer to_stored(const RecordBatch& batch, const StoredFields& fields) {
+  Buffer stored;
+  stored.reserve(format::kMinLogBatchHeaderSize + batch.body.size());
+  stored.resize(format::kMinLogBatchHeaderSize);
+  write_stored_header(stored.data(), batch, fields);
+  append(stored, batch.body);
+  return stored;
+}
+
+Result<RecordBatch> parse_stored(const format::LogBatchView& stored) {
+  const auto corrupt = [&stored](std::string_view reason) {
+    return make_error(ErrorCode::kCorruptRecord, "corrupt Kafka batch at offset {}: {}", stored.base_offset(),
+                      reason);
+  };
+  if (stored.schema() != model::kKafkaSchema) return corrupt("its schema ID is not 0");
+  auto batch = RecordBatch::parse_body(stored.records(), stored.base_offset());
+  if (!batch.ok()) return corrupt(batch.error().message);
+  if (batch->header.last_offset() != stored.last_offset()) return corrupt("its last offsets differ");
+  return batch;
+}
+
+Result<std::vector<Slice>> to_fetched(const Slice& stored) {
+  std::vector<Slice> parts;
+  // All copied bytes share one allocation, of which only the written part is touched.
+  const SharedBuffer copied(stored.size());
+  const Slice copies(copied);
+  size_t begin = 0;
+  size_t end = 0;
+  format::LogBatchIterator batches(stored.view(), format::PartialTail::kError);
+  while (STROM_TRY(batches.next())) {
+    const RecordBatch batch = STROM_TRY(parse_stored(batches.batch()));
+    write_batch_prefix(copied.data() + end, batch.header.base_offset, batch.body.size());
+    end += kBatchPrefixBytes;
+    if (batch.body.size() < kMinSharedBody) {
+      std::ranges::copy(batch.body, copied.data() + end);
+      end += batch.body.size();
+      continue;
+    }
+    parts.push_back(copies.sub(begin, end - begin));
+    parts.emplace_back(stored.owner(), batch.body);
+    begin = end;
+  }
+  if (end > begin) parts.push_back(copies.sub(begin, end - begin));
+  return parts;
+}
+
+}  // namespace strom::kafka
