@@ -2,6 +2,7 @@
 
 #include "base/logging.h"
 #include "rpc/messages/fetch_log.h"
+#include "rpc/protocol.h"
 #include "rpc/throttle.h"
 #include "rpc/yield.h"
 
@@ -68,7 +69,10 @@ ServerConnection::ServerConnection(ConnectionShared& shared, MovingConnection fr
       others_(shared.others),
       answers_(shared.answers->open_account()),
       requests_(shared.loop),
-      affinity_(shared.shard) {}
+      affinity_(shared.shard),
+      protocol_(info_->other_protocol ? shared.protocol : nullptr) {
+  STROM_CHECK(!info_->other_protocol || protocol_ != nullptr, "listener {} has no protocol", info_->listener);
+}
 
 Task<void> ServerConnection::serve(async::StopSource& stop) {
   // Its waits come and go with each request: in the list of `stop` they would be between those of others.
@@ -80,15 +84,18 @@ Task<void> ServerConnection::serve(async::StopSource& stop) {
   if (!end) transport_.stop_sending();
   co_await requests_.stop();
   if (end) {
-    if (shared_.closed.open(shared_.loop.now().ns)) {
-      log_warn("rpc", "connection closed peer={} connection={} suppressed={} error=\"{}\"", info_->peer,
-               info_->id, shared_.closed.held_back(), end->message);
-    }
+    log_closed(*end);
     co_await say_failure(std::move(*end));
   }
   transport_.stop_sending();
   if (!leaves_for_) transport_.close();
   co_await transport_.join();
+}
+
+void ServerConnection::log_closed(const Error& reason) {
+  if (!shared_.closed.open(shared_.loop.now().ns)) return;
+  log_warn("rpc", "connection closed peer={} connection={} suppressed={} error=\"{}\"", info_->peer,
+           info_->id, shared_.closed.held_back(), reason.message);
 }
 
 MovingConnection ServerConnection::move_to(async::EventLoop& target) {
@@ -105,6 +112,7 @@ Task<ServerConnection::End> ServerConnection::read_requests() {
       if (!co_await wait_for_head(end)) co_return end;
       turn_began = transport_.last_activity();
     }
+    if (protocol_ != nullptr && !co_await wait_for_turn(end)) co_return end;
     const Instant now = shared_.loop.now();
     if (now > turn_began + kTurn) {
       co_await Yield{shared_.loop};
@@ -201,15 +209,21 @@ Task<bool> ServerConnection::wait_for_head(End& end) {
   co_return true;
 }
 
+ApiKind ServerConnection::kind_of(int16_t api_key) const {
+  if (protocol_ != nullptr) return protocol_->traits(api_key)->kind;
+  const ApiRow* row = find_api(api_key);
+  return row != nullptr ? row->kind : ApiKind::kAdmin;
+}
+
 // Reads the body and starts the handler. False as above.
 Task<bool> ServerConnection::start_request(Arrival arrival, End& end) {
-  const ApiRow* row = find_api(arrival.header.api_key);
-  if (is_metered(shared_.access, row) &&
-      !co_await wait_for_quota(*shared_.access, shared_.loop, info_, row->kind, arrival.body_size,
+  arrival.kind = kind_of(arrival.header.api_key);
+  if (is_metered(shared_.access, arrival.kind) &&
+      !co_await wait_for_quota(*shared_.access, shared_.loop, info_, arrival.kind, arrival.body_size,
                                requests_.stop_source())) {
     co_return false;
   }
-  RequestAccounts& accounts = row != nullptr && row->kind == ApiKind::kWrite ? writes_ : others_;
+  RequestAccounts& accounts = arrival.kind == ApiKind::kWrite ? writes_ : others_;
   // A connection's only request needs no slot: the limit on connections bounds those.
   std::optional<async::Reservation> slot = async::Reservation();
   if (in_progress_ > 0) slot = accounts.requests->try_reserve(1);
@@ -222,14 +236,30 @@ Task<bool> ServerConnection::start_request(Arrival arrival, End& end) {
     if (!read.ok()) {
       // Who waits is told; who is gone is not.
       if (read.code() == ErrorCode::kRequestTimeOut) {
-        end = make_error(ErrorCode::kUnknownServerError, "incomplete {} request: {}",
-                         ApiKey(arrival.header.api_key), read.error().message);
+        const std::string api =
+            protocol_ != nullptr ? info_->listener : fmt::format("{}", ApiKey(arrival.header.api_key));
+        end = make_error(ErrorCode::kUnknownServerError, "incomplete {} request: {}", api,
+                         read.error().message);
       }
       co_return false;
     }
     body = std::move(*read);
   }
+  if (protocol_ != nullptr)
+    co_return requests_.spawn(run_in_order(arrival, std::move(body), std::move(*slot)));
   co_return requests_.spawn(run_request(arrival, std::move(body), std::move(*slot)));
+}
+
+RequestContext ServerConnection::context_for(const RequestHeader& header,
+                                             std::shared_ptr<AnswerMemory> memory) {
+  return {.connection = info_,
+          .api = ApiKey(header.api_key),
+          .version = header.version,
+          .deadline = requests_.deadline_after(shared_.limits.request_timeout),
+          .memory = std::move(memory),
+          .affinity = &affinity_,
+          .current = &info_,
+          .accepts_file_ranges = transport_.is_zero_copy()};
 }
 
 Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice body,
@@ -239,15 +269,7 @@ Task<Response> ServerConnection::dispatch(const RequestHeader& header, Slice bod
     identified->client_software = client_software_of(body);
     info_ = std::move(identified);
   }
-  RequestContext context{.connection = info_,
-                         .api = ApiKey(header.api_key),
-                         .version = header.version,
-                         .deadline = requests_.deadline_after(shared_.limits.request_timeout),
-                         .memory = std::move(memory),
-                         .affinity = &affinity_,
-                         .current = &info_,
-                         .accepts_file_ranges = transport_.is_zero_copy()};
-  return shared_.dispatcher.dispatch(std::move(context), std::move(body));
+  return shared_.dispatcher.dispatch(context_for(header, std::move(memory)), std::move(body));
 }
 
 Task<void> ServerConnection::run_request(Arrival arrival, Slice body, async::Reservation slot) {
@@ -267,31 +289,38 @@ Task<void> ServerConnection::run_request(Arrival arrival, Slice body, async::Res
   answer(arrival, started_ns, response, *memory);
 }
 
-void ServerConnection::answer(const Arrival& arrival, int64_t started_ns, const Response& response,
-                              AnswerMemory& memory) {
-  const RequestMetrics& metrics = shared_.metrics.of(arrival.header.api_key, arrival.from_follower);
-  int64_t now_ns = shared_.loop.now().ns;
+int64_t ServerConnection::measure(const RequestMetrics& metrics, const Arrival& arrival,
+                                  int64_t started_ns) const {
+  const int64_t now_ns = shared_.loop.now().ns;
   metrics.requests.add();
   metrics.bytes.observe(static_cast<double>(arrival.body_size));
   metrics.queue_ms.observe(milliseconds(arrival.at_ns, started_ns));
   metrics.process_ms.observe(milliseconds(started_ns, now_ns));
   metrics.total_ms.observe(milliseconds(arrival.at_ns, now_ns));
+  return now_ns;
+}
+
+void ServerConnection::answer(const Arrival& arrival, int64_t started_ns, const Response& response,
+                              AnswerMemory& memory) {
+  const RequestMetrics& metrics = shared_.metrics.of(arrival.header.api_key, arrival.from_follower);
+  const int64_t now_ns = measure(metrics, arrival, started_ns);
   if (!response.ok()) {
     metrics.errors.add();
     if (!transport_.closed()) log_failure(shared_, *info_, ApiKey(arrival.header.api_key), response.error());
   }
-  const Payload frame = encode_response(arrival.header.id, response);
-  if (shared_.access != nullptr && shared_.access->quotas().active()) {
-    charge_response(*shared_.access, Instant{now_ns}, info_->session, ApiKey(arrival.header.api_key),
-                    frame.size());
-  }
+  respond(encode_response(arrival.header.id, response), arrival.kind, now_ns, memory);
+  transport_.progress().notify_all();
+}
+
+void ServerConnection::respond(const Payload& frame, ApiKind kind, int64_t now_ns, AnswerMemory& memory) {
+  if (shared_.access != nullptr && shared_.access->quotas().active())
+    charge_response(*shared_.access, Instant{now_ns}, info_->session, kind, frame.size());
   if (memory.reserved() == 0 && frame.size() < OutputQueue::kCopyBelow) {
     send(frame, {});  // most small responses are written before this returns
     transport_.charge_if_unsent(*answers_);
   } else {
     send(frame, memory.settle(frame.size()));
   }
-  transport_.progress().notify_all();
 }
 
 void ServerConnection::send(const Payload& frame, async::Reservation memory) {
@@ -319,10 +348,12 @@ void ServerConnection::make_way() {
   transport_.close();
 }
 
-// The last frame.
+// The last frame. Other protocols have none.
 Task<void> ServerConnection::say_failure(Error error) {
-  const Payload frame = encode_server_failure(error);
-  send(frame, answers_->charge(frame.size()));
+  if (protocol_ == nullptr) {
+    const Payload frame = encode_server_failure(error);
+    send(frame, answers_->charge(frame.size()));
+  }
   co_await transport_.linger(Deadline::after(shared_.loop, kFarewell));
 }
 

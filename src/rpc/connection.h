@@ -6,7 +6,8 @@
 // Stops reading while the client has too many open requests, does not take its answers, or has its share of
 // the shard's memory in use. A frame that can't be one (negative, too short, too long) or stays half: server
 // failure, then the end. Between two requests, it may leave for the shard that has their data, where another
-// ServerConnection goes on. Lives on: one shard. Format: docs/formats/rpc.md. Upstream
+// ServerConnection goes on. With another protocol (protocol.h), responses keep the order of the requests.
+// Lives on: one shard. Format: docs/formats/rpc.md. Upstream
 // counterpart: NettyServerHandler.
 #pragma once
 
@@ -32,6 +33,8 @@ class AccessControl;
 }  // namespace strom::auth
 
 namespace strom::rpc {
+
+class Protocol;
 
 // A shard's memory for one class of requests.
 struct RequestReserve {
@@ -68,6 +71,7 @@ struct ConnectionShared {
   std::shared_ptr<async::Budget> answers;
   std::function<bool(size_t shard)> take_place;
   auth::AccessControl* access = nullptr;                    // for quotas; may be null
+  Protocol* protocol = nullptr;                             // of connections with `other_protocol`
   LogGate refused;                                          // connections beyond the limit
   LogGate closed;                                           // connections that did what none may
   std::map<std::pair<int16_t, ErrorCode>, LogGate> failed;  // requests, by key and code: what went wrong here
@@ -108,6 +112,7 @@ class ServerConnection {
     size_t body_size = 0;
     int64_t at_ns = 0;
     bool from_follower = false;  // for metrics
+    ApiKind kind = ApiKind::kAdmin;
   };
 
   async::Task<End> read_requests();
@@ -116,14 +121,23 @@ class ServerConnection {
   async::Task<bool> can_leave_for(size_t shard);
   async::Task<bool> comes_to_rest();
   async::Task<bool> start_request(Arrival arrival, End& end);
+  ApiKind kind_of(int16_t api_key) const;
+  RequestContext context_for(const RequestHeader& header, std::shared_ptr<AnswerMemory> memory);
   async::Task<Response> dispatch(const RequestHeader& header, Slice body,
                                  std::shared_ptr<AnswerMemory> memory);
   async::Task<void> run_request(Arrival arrival, Slice body, async::Reservation slot);
   void answer(const Arrival& arrival, int64_t started_ns, const Response& response, AnswerMemory& memory);
+  // Returns the time.
+  int64_t measure(const RequestMetrics& metrics, const Arrival& arrival, int64_t started_ns) const;
+  void respond(const Payload& frame, ApiKind kind, int64_t now_ns, AnswerMemory& memory);
   void send(const Payload& frame, async::Reservation memory);
+  void log_closed(const Error& reason);
   async::Task<void> say_failure(Error error);
   bool has_room() const;
   bool is_idle_at(async::Instant now) const;
+  // connection_protocol.cc
+  async::Task<bool> wait_for_turn(End& end);
+  async::Task<void> run_in_order(Arrival arrival, Slice body, async::Reservation slot);
 
   ConnectionShared& shared_;
   Transport transport_;
@@ -136,6 +150,9 @@ class ServerConnection {
   size_t fetches_ = 0;  // of those in progress
   Affinity affinity_;
   std::optional<size_t> leaves_for_;
+  Protocol* const protocol_;  // null for Fluss's, which needs neither of the next two
+  uint64_t answered_ = 0;
+  bool runs_alone_ = false;  // the request in progress is not pipelined
 };
 
 }  // namespace strom::rpc

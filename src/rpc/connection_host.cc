@@ -50,7 +50,9 @@ void ConnectionHost::protect(auth::AccessControl& access, async::Worker* worker,
 }
 
 Task<void> ConnectionHost::log_in(std::unique_ptr<async::Connection> connection, ConnectionInfo info) {
-  auto admitted = co_await logins_->admit(std::move(connection), std::move(info), scope_.stop_source());
+  const Protocol* protocol = info.other_protocol ? shared_.protocol : nullptr;
+  auto admitted =
+      co_await logins_->admit(std::move(connection), std::move(info), scope_.stop_source(), protocol);
   if (admitted) {
     go_on(*std::move(admitted));
   } else {
@@ -161,7 +163,8 @@ Task<void> Acceptor::accept_all() {
     ConnectionInfo info{.id = {},
                         .peer = (*accepted)->peer(),
                         .listener = options_.listener_name,
-                        .session = {.internal = options_.internal}};
+                        .session = {.internal = options_.internal},
+                        .other_protocol = options_.other_protocol};
     host->loop().post(
         [host, connection = std::move(*accepted), info = std::move(info), listener = options_.tls]() mutable {
           if (listener == nullptr) return host->serve(std::move(connection), std::move(info));

@@ -34,6 +34,9 @@ class ConnectionHost {
   // Before the first connection.
   void know(std::vector<ConnectionHost*> hosts) { hosts_ = std::move(hosts); }
 
+  // Sets what listeners with `other_protocol` speak. Before the first connection; it outlives them all.
+  void speak(Protocol& protocol) { shared_.protocol = &protocol; }
+
   // From here on, connections log in as their listener requires, and quotas apply. Before the first
   // connection. `access` and `worker` outlive the connections.
   void protect(auth::AccessControl& access, async::Worker* worker, const LoginLimits& limits);
@@ -83,6 +86,7 @@ class Acceptor {
     std::string listener_name;
     bool internal = false;  // connections of this listener are other servers
     std::shared_ptr<const ListenerTls> tls = nullptr;
+    bool other_protocol = false;  // see ConnectionHost::speak()
   };
   // `hosts` outlive the acceptor.
   Acceptor(async::EventLoop& loop, std::unique_ptr<async::Listener> listener,

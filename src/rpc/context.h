@@ -30,6 +30,7 @@ struct ConnectionInfo {
   async::Instant opened{0};           // when it was accepted
   bool encrypted = false;             // by TLS
   std::string certificate_name = {};  // of the verified client certificate, if the listener requires one
+  bool other_protocol = false;        // the listener speaks the host's Protocol instead of Fluss's
 };
 
 struct RequestContext {

@@ -4,9 +4,11 @@
 #include <atomic>
 
 #include "auth/sasl_server.h"
+#include "base/endian.h"
 #include "rpc/codec.h"
 #include "rpc/frame_input.h"
 #include "rpc/proto/connection.pb.h"
+#include "rpc/protocol.h"
 
 namespace strom::rpc {
 
@@ -37,7 +39,30 @@ class Logins::Exchange {
       if (!sent || state_->evicted) break;
       if (succeeded_) co_return Buffer(input_.buffered().begin(), input_.buffered().end());
     }
-    if (!client_closed_ && !deadline_.stopped()) logins_.access_.metrics().dropped_logins.add();
+    count_dropped();
+    co_return std::nullopt;
+  }
+
+  // The same in another protocol.
+  Task<std::optional<Buffer>> run(std::shared_ptr<ProtocolLogin> login) {
+    for (size_t count = 0; login != nullptr && count < kMaxLoginRequests; ++count) {
+      std::optional<Slice> frame = co_await read_frame();
+      if (!frame) break;
+      auto work = [login, state = state_, frame = *std::move(frame)] {
+        return state->evicted ? ProtocolLogin::Step{.failed = true} : login->step(frame);
+      };
+      ProtocolLogin::Step step = co_await async::run_on(*logins_.worker_, logins_.loop_, std::move(work));
+      const bool sent = step.response.empty() || co_await send(step.response);
+      if (!sent || state_->evicted) break;
+      if (step.failed) {
+        if (!step.response.empty()) co_await linger();
+        co_return std::nullopt;
+      }
+      if (!step.session) continue;
+      info_.session = *std::move(step.session);
+      co_return Buffer(input_.buffered().begin(), input_.buffered().end());
+    }
+    count_dropped();
     co_return std::nullopt;
   }
 
@@ -69,6 +94,19 @@ class Logins::Exchange {
       input_.filled(*count);
     }
     co_return true;
+  }
+
+  void count_dropped() const {
+    if (!client_closed_ && !deadline_.stopped()) logins_.access_.metrics().dropped_logins.add();
+  }
+
+  Task<std::optional<Slice>> read_frame() {
+    if (!co_await buffer(kFrameLengthSize)) co_return std::nullopt;
+    const size_t size = load_be<uint32_t>(input_.buffered().data());
+    if (size > kMaxLoginFrame || !co_await buffer(kFrameLengthSize + size)) co_return std::nullopt;
+    Slice frame = Slice::copy(input_.buffered().subspan(kFrameLengthSize, size));
+    input_.consume(kFrameLengthSize + size);
+    co_return frame;
   }
 
   Task<std::optional<Request>> read_request() {
@@ -168,13 +206,14 @@ class Logins::Exchange {
 };
 
 Task<std::optional<MovingConnection>> Logins::admit(std::unique_ptr<async::Connection> connection,
-                                                    ConnectionInfo info, async::StopSource& stop) {
+                                                    ConnectionInfo info, async::StopSource& stop,
+                                                    const Protocol* other) {
   const auth::Protocol protocol = access_.config().protocol(info.listener);
   info.session.host = auth::host_of(info.peer);
   std::optional<Buffer> received = Buffer();
   if (protocol != auth::Protocol::kPlaintext) info.session.internal = false;
   if (protocol == auth::Protocol::kMutualTls && !log_in_by_certificate(info)) received.reset();
-  if (protocol == auth::Protocol::kSasl) received = co_await log_in_by_sasl(*connection, info, stop);
+  if (protocol == auth::Protocol::kSasl) received = co_await log_in_by_sasl(*connection, info, stop, other);
   if (!received) {
     connection->close();
     co_return std::nullopt;
@@ -194,14 +233,16 @@ bool Logins::log_in_by_certificate(ConnectionInfo& info) {
 }
 
 Task<std::optional<Buffer>> Logins::log_in_by_sasl(async::Connection& connection, ConnectionInfo& info,
-                                                   async::StopSource& stop) {
+                                                   async::StopSource& stop, const Protocol* other) {
   const std::string host = info.session.host;
   Exchange exchange(*this, connection, info, async::Deadline::after(loop_, limits_.timeout, &stop));
   if (pending_ >= limits_.max_pending) evict_one();
   by_host_[host].push_back(&exchange);
   ++pending_;
   access_.metrics().pending_logins.add(1);
-  std::optional<Buffer> received = co_await exchange.run();
+  Task<std::optional<Buffer>> login =
+      other != nullptr ? exchange.run(other->begin_login(info)) : exchange.run();
+  std::optional<Buffer> received = co_await std::move(login);
   forget(exchange, host);
   co_return received;
 }

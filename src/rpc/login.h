@@ -30,16 +30,17 @@ class Logins {
          async::Worker* worker, LoginLimits limits)
       : loop_(loop), dispatcher_(dispatcher), access_(access), worker_(worker), limits_(limits) {}
 
-  // The connection with its session, or nothing after it was closed.
+  // The connection with its session, or nothing after it was closed. `other` is null for Fluss's protocol.
   async::Task<std::optional<MovingConnection>> admit(std::unique_ptr<async::Connection> connection,
-                                                     ConnectionInfo info, async::StopSource& stop);
+                                                     ConnectionInfo info, async::StopSource& stop,
+                                                     const Protocol* other = nullptr);
 
  private:
   class Exchange;
 
   bool log_in_by_certificate(ConnectionInfo& info);
   async::Task<std::optional<Buffer>> log_in_by_sasl(async::Connection& connection, ConnectionInfo& info,
-                                                    async::StopSource& stop);
+                                                    async::StopSource& stop, const Protocol* other);
   void evict_one();
   void forget(Exchange& exchange, const std::string& host);
 

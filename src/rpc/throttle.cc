@@ -25,10 +25,9 @@ async::Task<bool> wait_for_quota(auth::AccessControl& access, async::EventLoop& 
   co_return !paid.stopped();
 }
 
-void charge_response(auth::AccessControl& access, async::Instant now, const Session& session, ApiKey api,
+void charge_response(auth::AccessControl& access, async::Instant now, const Session& session, ApiKind kind,
                      size_t bytes) {
-  const ApiRow* row = find_api(static_cast<int16_t>(api));
-  if (row == nullptr || row->kind != ApiKind::kRead) return;
+  if (kind != ApiKind::kRead) return;
   (void)access.quotas().charge(session, auth::Direction::kRead, bytes, now.ns);
 }
 

@@ -9,10 +9,10 @@
 
 namespace strom::rpc {
 
-// `access` and `row` may be null.
-inline bool is_metered(auth::AccessControl* access, const ApiRow* row) {
-  return access != nullptr && access->quotas().active() && row != nullptr &&
-         (row->kind == ApiKind::kWrite || row->kind == ApiKind::kRead);
+// `access` may be null.
+inline bool is_metered(auth::AccessControl* access, ApiKind kind) {
+  return access != nullptr && access->quotas().active() &&
+         (kind == ApiKind::kWrite || kind == ApiKind::kRead);
 }
 
 // False if `stop` ended the wait.
@@ -20,7 +20,7 @@ async::Task<bool> wait_for_quota(auth::AccessControl& access, async::EventLoop& 
                                  std::shared_ptr<const ConnectionInfo> connection, ApiKind kind,
                                  size_t request_bytes, async::StopSource& stop);
 
-void charge_response(auth::AccessControl& access, async::Instant now, const Session& session, ApiKey api,
+void charge_response(auth::AccessControl& access, async::Instant now, const Session& session, ApiKind kind,
                      size_t bytes);
 
 }  // namespace strom::rpc
