@@ -106,6 +106,58 @@ Status Options::apply(const OptionSetting& setting) {
   return {};
 }
 
+bool Options::is_kafka_listener(std::string_view name) const {
+  return get(option::kKafkaEnabled) &&
+         std::ranges::count(split(get(option::kKafkaListenerNames), ','), name) > 0;
+}
+
+Status Options::finish_listeners() {
+  Listeners& bound = std::get<Listeners>(values_[option::kBindListeners.row]);
+  if (bound.empty()) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "bind.listeners is empty; expected at least one NAME://host:port");
+  }
+  Listeners kafka;
+  std::erase_if(bound, [&](const Listener& listener) {
+    if (is_kafka_listener(listener.name)) kafka.push_back(listener);
+    return is_kafka_listener(listener.name);
+  });
+  const size_t fluss_listeners = bound.size();
+  bound.insert(bound.end(), kafka.begin(), kafka.end());
+  if (fluss_listeners == 0) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "bind.listeners has only Kafka listeners; add one for Fluss clients and other servers, "
+                      "such as FLUSS://localhost:9123");
+  }
+  if (get(option::kKafkaEnabled) && kafka.empty()) {
+    const std::string_view name = split(get(option::kKafkaListenerNames), ',').front();
+    if (name.empty())
+      return make_error(ErrorCode::kInvalidConfig,
+                        "kafka.listener.names must start with the name of a listener");
+    bound.push_back({std::string(name), {"localhost", 9092}});
+  }
+  for (const Listener& listener : get(option::kAdvertisedListeners)) {
+    if (has_listener(bound, listener.name)) continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "advertised.listeners names {}, which is not in bind.listeners; valid values: {}",
+                      listener.name, names_of(bound));
+  }
+  if (fluss_listeners == 1 && !is_set(option::kInternalListenerName))
+    std::get<std::string>(values_[option::kInternalListenerName.row]) = bound.front().name;
+  if (is_set(option::kInternalListenerName) && !has_listener(bound, get(option::kInternalListenerName))) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "internal.listener.name is {}, which is not in bind.listeners; valid values: {}",
+                      get(option::kInternalListenerName), names_of(bound));
+  }
+  if (is_kafka_listener(get(option::kInternalListenerName))) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "internal.listener.name is {}, which is a Kafka listener; name one that speaks the Fluss protocol",
+        get(option::kInternalListenerName));
+  }
+  return {};
+}
+
 // What several options must be together.
 Status Options::finish() {
   // What there is only once lies in the first of them.
@@ -115,24 +167,7 @@ Status Options::finish() {
     std::get<std::string>(values_[option::kRemoteDataDir.row]) =
         dirs.empty() ? get(option::kDataDir) + "/remote.data" : dirs.front().path;
   }
-  const Listeners& bound = get(option::kBindListeners);
-  if (bound.empty()) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "bind.listeners is empty; expected at least one NAME://host:port");
-  }
-  for (const Listener& listener : get(option::kAdvertisedListeners)) {
-    if (has_listener(bound, listener.name)) continue;
-    return make_error(ErrorCode::kInvalidConfig,
-                      "advertised.listeners names {}, which is not in bind.listeners; valid values: {}",
-                      listener.name, names_of(bound));
-  }
-  if (bound.size() == 1 && !is_set(option::kInternalListenerName))
-    std::get<std::string>(values_[option::kInternalListenerName.row]) = bound.front().name;
-  if (is_set(option::kInternalListenerName) && !has_listener(bound, get(option::kInternalListenerName))) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "internal.listener.name is {}, which is not in bind.listeners; valid values: {}",
-                      get(option::kInternalListenerName), names_of(bound));
-  }
+  STROM_TRY(finish_listeners());
   if (get(option::kDiskWriteRecoverRatio) > get(option::kDiskWriteLimitRatio)) {
     return make_error(
         ErrorCode::kInvalidConfig,

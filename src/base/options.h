@@ -83,6 +83,10 @@ class Options {
     return set_[option.row];
   }
 
+  // Whether kafka.enabled is true and kafka.listener.names has this name. In bind.listeners, such listeners
+  // follow all others, and the default one is included.
+  bool is_kafka_listener(std::string_view name) const;
+
   // These options with other values, or without a value, for some keys: as if the configuration said so.
   // Errors as from_settings().
   using Alterations = std::vector<std::pair<std::string, std::optional<std::string>>>;
@@ -96,6 +100,7 @@ class Options {
  private:
   Status apply(const OptionSetting& setting);
   Status finish();
+  Status finish_listeners();
 
   std::vector<OptionValue> values_;  // by row
   std::vector<bool> set_;

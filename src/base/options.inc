@@ -19,6 +19,19 @@ STROM_OPTION(kMaxQueuedRequests, "netty.server.max-queued-requests", int32_t, "5
 STROM_OPTION(kConnectionMaxIdleTime, "netty.connection.max-idle-time", Duration, "10 min", kServer,
              at_least(1), "Idle timeout after which the server closes a connection.")
 
+// Kafka clients.
+STROM_OPTION(
+    kKafkaEnabled, "kafka.enabled", bool, "false", kServer, {},
+    "Whether tablet servers serve Kafka clients. If bind.listeners has no Kafka listener, they listen on "
+    "localhost:9092.")
+STROM_OPTION(kKafkaListenerNames, "kafka.listener.names", std::string, "KAFKA", kServer, {},
+             "Comma-separated list of the listeners that speak the Kafka protocol if kafka.enabled is true.")
+STROM_OPTION(kKafkaDatabase, "kafka.database", std::string, "kafka", kTablet, {},
+             "Database that holds the tables of Kafka topics. It must be the same on all servers.")
+STROM_OPTION(
+    kKafkaAutoCreateTopics, "strom.kafka.auto-create-topics", bool, "true", kTablet, {},
+    "Whether a Kafka client's first use of a topic creates it, with default.bucket.number partitions.")
+
 // TLS.
 STROM_OPTION(kSslEnabledListeners, "security.ssl.enabled.listeners", std::string, "", kServer, {},
              "Comma-separated list of the listeners that use TLS. Servers connect to each other with TLS if "

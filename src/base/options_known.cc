@@ -54,7 +54,6 @@ struct Refused {
   std::string_view advice;
 };
 constexpr Refused kRefused[] = {
-    {"kafka.enabled", "false", "Kafka listeners are not supported yet; expected false"},
     {"config.providers", "", "configuration providers are not supported yet; set the values directly"},
     {"zookeeper.client.config-path", "",
      "SASL and TLS to ZooKeeper are not supported yet; remove the option, and set "

@@ -137,10 +137,27 @@ TEST(Options, SeveralDataDirectories) {
     EXPECT_THAT(error_of({{"data.dirs", overlap}}), HasSubstr("overlapping directories")) << overlap;
 }
 
+// Kafka listeners come last, are never internal, and replace the default one.
+TEST(Options, ArrangeKafkaListeners) {
+  const auto by_default = load({{"kafka.enabled", "true"}, {"bind.listeners", "A://h:1"}});
+  EXPECT_THAT(by_default->get(option::kBindListeners),
+              ElementsAre(Listener{"A", {"h", 1}}, Listener{"KAFKA", {"localhost", 9092}}));
+  EXPECT_EQ(by_default->get(option::kInternalListenerName), "A");
+  const auto named = load(
+      {{"kafka.enabled", "true"}, {"kafka.listener.names", "J, K"}, {"bind.listeners", "K://h:2,A://h:1"}});
+  EXPECT_THAT(named->get(option::kBindListeners),
+              ElementsAre(Listener{"A", {"h", 1}}, Listener{"K", {"h", 2}}));
+  EXPECT_EQ(named->get(option::kInternalListenerName), "A");
+  EXPECT_FALSE(load({{"bind.listeners", "KAFKA://h:1"}})->is_kafka_listener("KAFKA"));
+  EXPECT_THAT(error_of({{"kafka.enabled", "true"}, {"bind.listeners", "KAFKA://h:1"}}),
+              HasSubstr("only Kafka listeners"));
+  EXPECT_THAT(error_of({{"kafka.enabled", "true"}, {"internal.listener.name", "KAFKA"}}),
+              HasSubstr("is a Kafka listener"));
+}
+
 // A setting that turns on a feature that does not exist is refused; the same key with the harmless value is
 // not.
 TEST(Options, RefuseFeaturesThatAreMissing) {
-  EXPECT_THAT(error_of({{"kafka.enabled", "true"}}), HasSubstr("not supported yet"));
   EXPECT_THAT(error_of({{"remote.data.dirs", "/a,/b"},
                         {"remote.data.dirs.strategy", "WEIGHTED_ROUND_ROBIN"},
                         {"remote.data.dirs.weights", "1"}}),

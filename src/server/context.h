@@ -53,6 +53,7 @@ class AccessStore;
 class DynamicOptions;
 class HistoricalBuckets;
 class Identity;
+class KafkaShard;
 class Readiness;
 class Scanners;
 class ServerList;
@@ -91,7 +92,8 @@ struct TabletShard {
   StaleWrites stale_writes = {};
   bool read_through = true;                                 // strom.remote.read-through
   std::shared_ptr<HistoricalBuckets> historical = nullptr;  // created by the first request for one
-  bool has_roles = false;  // a coordinator has sent this process its roles and all metadata
+  bool has_roles = false;       // a coordinator has sent this process its roles and all metadata
+  KafkaShard* kafka = nullptr;  // null without a Kafka listener
 };
 
 // Facts about this process that don't change while it runs.

@@ -20,6 +20,7 @@
 #include "server/cluster/cluster_id.h"
 #include "server/cluster/readiness.h"
 #include "server/handlers.h"
+#include "server/kafka/lifecycle.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
 #include "server/status/status_service.h"
@@ -209,6 +210,12 @@ Task<Status> Server::join_cluster(const ClusterStorage& storage, metastore::Meta
 
 Status Server::listen() {
   for (const Listener& bound : options_.get(option::kBindListeners)) {
+    if (options_.is_kafka_listener(bound.name)) {
+      if (!roles_.tablet_server) continue;
+      if (const Status valid = model::validate_database_name(options_.get(option::kKafkaDatabase));
+          !valid.ok())
+        return make_error(ErrorCode::kInvalidConfig, "kafka.database: {}", valid.error().message);
+    }
     auto listener =
         STROM_TRY(runtime_.network().listen(runtime_.loop(0), {bound.address.host, bound.address.port}));
     model::Endpoint endpoint{bound.name, bound.address.host, listener->local().port};
@@ -267,6 +274,7 @@ void Server::make_shards() {
     if (roles_.coordinator) backup::serve_operator_apis(shard.dispatcher, *shard.services);
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
     access_->protect(shard, limits.max_connections);
+    if (tablet_ != nullptr && options_.get(option::kKafkaEnabled)) serve_kafka(shard, options_, scope);
   }
   home_->access = &access_->open_store(*metastore_);
 }
@@ -367,7 +375,10 @@ void Server::accept() {
     const bool internal = name == options_.get(option::kInternalListenerName);
     acceptors_.push_back(std::make_unique<rpc::Acceptor>(
         runtime_.loop(0), std::move(listener), hosts,
-        rpc::Acceptor::Options{.listener_name = name, .internal = internal, .tls = tls_->listener(name)}));
+        rpc::Acceptor::Options{.listener_name = name,
+                               .internal = internal,
+                               .tls = tls_->listener(name),
+                               .other_protocol = options_.is_kafka_listener(name)}));
     acceptors_.back()->start();
   }
   listeners_.clear();

@@ -4,6 +4,7 @@
 #include "base/logging.h"
 #include "coordinator/lake/lake.h"
 #include "server/cluster/readiness.h"
+#include "server/kafka/lifecycle.h"
 #include "server/server.h"
 #include "server/status/status_service.h"
 
@@ -27,6 +28,7 @@ Task<void> run_and_say(Task<void> work, Done done) {
 // Requests of one shard's connections wait for replicas of all.
 Task<void> stop_opening(Shard& shard) {
   if (shard.tablet != nullptr) shard.tablet->replicas.stop_opening();
+  request_kafka_stop(shard);
   co_return;
 }
 
@@ -37,6 +39,7 @@ Task<void> stop_connections(Shard& shard) {
 
 Task<void> stop_calls(Shard& shard) {
   co_await shard.scope.stop();
+  co_await stop_kafka(shard);
   if (shard.tablet != nullptr) {
     co_await shard.tablet->replicas.stop_fetching();
     co_await shard.tablet->isr.stop();

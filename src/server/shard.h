@@ -58,7 +58,8 @@ struct Shard {
   std::unique_ptr<TabletParts> tablet;  // null on a pure coordinator
   rpc::Dispatcher dispatcher;
   std::unique_ptr<Services> services;         // set by the server, which knows the other shards
-  std::unique_ptr<rpc::ConnectionHost> host;  // likewise
+  std::shared_ptr<KafkaShard> kafka;          // null without a Kafka listener
+  std::unique_ptr<rpc::ConnectionHost> host;  // set by the server
 };
 
 }  // namespace strom::server

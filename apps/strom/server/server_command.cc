@@ -94,8 +94,16 @@ void protect_files(const Arguments& arguments, const Options& options) {
 }
 
 void say_what_runs(const Arguments& arguments, const Options& options, const server::Server& server) {
+  const std::vector<model::Endpoint>& all = server.endpoints();
+  const auto kafka = std::ranges::find_if(all, [&options](const model::Endpoint& endpoint) {
+    return options.is_kafka_listener(endpoint.listener);
+  });
+  if (kafka != all.end()) {
+    log_info("server", "serving Kafka clients at {} database={}", to_string(std::span(kafka, all.end())),
+             options.get(option::kKafkaDatabase));
+  }
   log_info("server", "strom {} serves Fluss clients at {} role={} data={} remote={} shards={}", STROM_VERSION,
-           to_string(std::span(server.endpoints())), arguments.command,
+           to_string(std::span(all.begin(), kafka)), arguments.command,
            fmt::join(data_dirs(options).value(), ","), options.get(option::kRemoteDataDir), server.shards());
   for (const model::Endpoint& endpoint : server.endpoints()) {
     if (endpoint.host.find_first_not_of("0.:") != std::string::npos) continue;

@@ -140,7 +140,7 @@ Status ServerTls::open_listeners(const Options& options, const MetricScope& metr
     listeners_[name] = std::make_shared<const rpc::ListenerTls>(rpc::ListenerTls{
         .context = server_,
         .accept = {.require_certificate = client_auth.contains(name),
-                   .plaintext_reply = rpc::tls_required_response},
+                   .plaintext_reply = options.is_kafka_listener(name) ? nullptr : rpc::tls_required_response},
         .handshake_timeout = options.get(option::kSslHandshakeTimeout),
         .handshakes =
             metrics.counter("handshakes", "Number of completed TLS handshakes of incoming connections."),

@@ -83,6 +83,7 @@ class MetadataCache {
 
   const std::optional<ServerAddress>& coordinator() const { return coordinator_; }
   const std::map<model::ServerId, ServerAddress>& servers() const { return servers_; }
+  const std::unordered_map<model::TableId, Table>& tables() const { return tables_; }
   const Table* find(const model::TablePath& path) const;
   const Table* find(model::TableId id) const;
   // The name that a recently dropped table had; null for all others.

@@ -1,0 +1,44 @@
+#include "server/kafka/access_rules.h"
+
+namespace strom::server {
+
+const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
+  using enum kafka::ApiKey;
+  using enum KafkaRule::Subject;
+  using enum auth::Operation;
+  static constexpr KafkaRule kRules[] = {
+      {kApiVersions, kNothing, kAll},
+      {kMetadata, kTopic, kDescribe},
+      {kProduce, kTopic, kWrite},
+      {kFetch, kTopic, kRead},
+      {kListOffsets, kTopic, kDescribe},
+      {kInitProducerId, kAnyTopic, kWrite},
+
+      {kFindCoordinator, kGroup, kDescribe},
+      {kJoinGroup, kGroup, kRead},
+      {kSyncGroup, kGroup, kRead},
+      {kHeartbeat, kGroup, kRead},
+      {kLeaveGroup, kGroup, kRead},
+      {kOffsetCommit, kGroup, kRead},
+      {kOffsetFetch, kGroup, kDescribe},
+      {kDescribeGroups, kGroup, kDescribe},
+      {kListGroups, kGroup, kDescribe},
+      {kDeleteGroups, kGroup, kDrop},
+      {kOffsetDelete, kGroup, kDrop},
+
+      {kSaslHandshake, kNothing, kAll},
+      {kSaslAuthenticate, kNothing, kAll},
+      {kCreateTopics, kTopic, kCreate},
+      {kDeleteTopics, kTopic, kDrop},
+      {kDeleteRecords, kTopic, kDrop},
+      {kDescribeConfigs, kTopic, kDescribe},
+      {kCreatePartitions, kTopic, kAlter},
+      {kIncrementalAlterConfigs, kTopic, kAlter},
+  };
+  for (const KafkaRule& rule : kRules) {
+    if (rule.key == key) return &rule;
+  }
+  return nullptr;
+}
+
+}  // namespace strom::server

@@ -1,0 +1,47 @@
+// KafkaCall: one Kafka request on its way through its handler, and the checks of its permissions. A handler
+// reaches topics only through this, so it cannot skip their check. Lives on: the connection's shard.
+#pragma once
+
+#include "auth/access_control.h"
+#include "kafka/frame.h"
+#include "rpc/context.h"
+#include "server/kafka/access_rules.h"
+#include "server/kafka/topic_catalog.h"
+
+namespace strom::server {
+
+class KafkaShard;
+class Services;
+
+struct KafkaCall {
+  KafkaShard& shard;
+  const KafkaRule& rule;
+  rpc::RequestContext context;  // its `api` is meaningless
+  kafka::RequestHeader header;
+
+  Services& services() const;
+  auth::AccessControl& access() const;
+  const auth::Session& session() const { return context.connection->session; }
+  const std::string& listener() const { return context.connection->listener; }
+
+  // Returns a topic on which the session has the operation, by default that of the rule. Errors:
+  // TOPIC_AUTHORIZATION_FAILED, whether it exists or not, and those of TopicCatalog::resolve().
+  Result<Topic> topic(std::string_view name) const;
+  Result<Topic> topic(std::string_view name, auth::Operation operation) const;
+  // Returns the topics on which the session has the operation, sorted by name. Other tables are not listed.
+  std::vector<Topic> topics(auth::Operation operation) const;
+
+  // Checks the rule's operation on a group. GROUP_AUTHORIZATION_FAILED.
+  Status authorize_group(const std::string& group) const;
+  // Checks a rule whose subject is the cluster or any topic. CLUSTER_AUTHORIZATION_FAILED.
+  Status authorize_request() const;
+  // Checks any other permission. The error, which has been audited, has the code `denied`.
+  Status authorize(auth::Operation operation, const auth::Resource& resource, kafka::Code denied) const;
+  // Records a change of metadata and its outcome in the audit log.
+  void audit(auth::AuditFields fields, const Status& outcome) const;
+
+  // The error for a request that needs transactions. Its code is one that this client does not retry.
+  Error refuse_transactions() const;
+};
+
+}  // namespace strom::server

@@ -1,0 +1,27 @@
+#include "server/kafka/lifecycle.h"
+
+#include "server/kafka/kafka_shard.h"
+#include "server/kafka/requests.h"
+#include "server/shard.h"
+
+namespace strom::server {
+
+void serve_kafka(Shard& shard, const Options& options, const MetricScope& metrics) {
+  shard.kafka = std::make_shared<KafkaShard>(*shard.services, options, metrics, shard.dispatcher);
+  KafkaShard& kafka = *shard.kafka;
+  serve_kafka_api_versions(kafka);
+  serve_kafka_metadata(kafka);
+
+  shard.tablet->shared.kafka = &kafka;
+  shard.host->speak(kafka.dispatcher);
+}
+
+void request_kafka_stop(Shard& shard) {
+  if (shard.kafka != nullptr) shard.kafka->scope.request_stop();
+}
+
+async::Task<void> stop_kafka(Shard& shard) {
+  if (shard.kafka != nullptr) co_await shard.kafka->scope.stop();
+}
+
+}  // namespace strom::server

@@ -1,0 +1,69 @@
+#include "server/kafka/topic_catalog.h"
+
+#include <algorithm>
+
+#include "model/topic.h"
+
+namespace strom::server {
+
+Result<model::TableBucket> Topic::partition(int32_t index) const {
+  if (index >= 0 && index < table->bucket_count)
+    return model::TableBucket{table->table_id, std::nullopt, model::BucketId(index)};
+  return kafka::error(kafka::Code::kUnknownTopicOrPartition,
+                      "partition {} not found; topic {} has {} partitions", index, name, table->bucket_count);
+}
+
+const MetadataCache::Table* TopicCatalog::find(std::string_view name) const {
+  const MetadataCache::Table* in_place =
+      metadata_.find(model::TablePath{database_, model::topic_table_name(name)});
+  if (in_place != nullptr && in_place->info->options.topic.name == name) return in_place;
+  if (!name.contains('.')) return in_place;
+  const Result<model::TablePath> path = model::TablePath::parse(name);
+  const MetadataCache::Table* table = path.ok() ? metadata_.find(*path) : nullptr;
+  return table != nullptr && !table->info->is_topic() ? table : in_place;
+}
+
+Result<Topic> TopicCatalog::resolve(std::string_view name) const {
+  STROM_TRY(model::validate_topic_name(name));
+  const MetadataCache::Table* found = find(name);
+  if (found == nullptr)
+    return kafka::error(kafka::Code::kUnknownTopicOrPartition, "topic {} not found", name);
+  const model::TableInfo& table = *found->info;
+  if (table.is_topic() ? table.options.topic.name != name : table.path.to_string() != name) {
+    return kafka::error(kafka::Code::kInvalidTopic,
+                        "topic {} needs the table {}, which {}; choose another name", name, table.path,
+                        table.is_topic() ? "belongs to topic " + table.options.topic.name : "is not a topic");
+  }
+  if (table.is_partitioned()) {
+    return kafka::error(kafka::Code::kInvalidTopic,
+                        "table {} is partitioned, so it cannot be read as a topic; use a Fluss client", name);
+  }
+  return Topic{std::string(name), found->info};
+}
+
+std::optional<Topic> TopicCatalog::resolve(model::TableId table) const {
+  const MetadataCache::Table* known = metadata_.find(table);
+  if (known == nullptr) return std::nullopt;
+  const model::TableInfo& info = *known->info;
+  Result<Topic> topic = resolve(info.is_topic() ? info.options.topic.name : info.path.to_string());
+  if (!topic.ok() || topic->table->table_id != table) return std::nullopt;
+  return *std::move(topic);
+}
+
+Result<model::TablePath> TopicCatalog::path_of(std::string_view name) const {
+  STROM_TRY(model::validate_topic_name(name));
+  const MetadataCache::Table* found = find(name);
+  return found != nullptr ? found->info->path : model::TablePath{database_, model::topic_table_name(name)};
+}
+
+std::vector<Topic> TopicCatalog::list() const {
+  std::vector<Topic> topics;
+  for (const auto& [id, table] : metadata_.tables()) {
+    if (table.info->is_topic() && table.info->path.database == database_)
+      topics.push_back({table.info->options.topic.name, table.info});
+  }
+  std::ranges::sort(topics, {}, &Topic::name);
+  return topics;
+}
+
+}  // namespace strom::server

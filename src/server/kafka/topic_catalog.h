@@ -1,0 +1,48 @@
+// TopicCatalog: finds the table behind a topic name in the shard's metadata cache. It checks no permission;
+// handlers use KafkaCall::topic(). Lives on: one shard. Format: docs/formats/kafka.md.
+#pragma once
+
+#include "kafka/error.h"
+#include "server/metadata/metadata_cache.h"
+
+namespace strom::server {
+
+// What a Kafka client sees as a topic: a topic's table, or any other table under the name `database.table`.
+struct Topic {
+  std::string name;
+  std::shared_ptr<const model::TableInfo> table;
+
+  // Whether this is an ordinary table, which Kafka clients can only read.
+  bool is_table() const { return !table->is_topic(); }
+  // UNKNOWN_TOPIC_OR_PARTITION.
+  Result<model::TableBucket> partition(int32_t index) const;
+};
+
+class TopicCatalog {
+ public:
+  // `metadata` outlives it. `database` is kafka.database.
+  TopicCatalog(const MetadataCache& metadata, std::string database)
+      : metadata_(metadata), database_(std::move(database)) {}
+
+  const std::string& database() const { return database_; }
+
+  // A topic takes precedence over an ordinary table. UNKNOWN_TOPIC_OR_PARTITION if the topic could be
+  // created; INVALID_TOPIC if the name is invalid, another table has taken its place, or it names a
+  // partitioned table.
+  Result<Topic> resolve(std::string_view name) const;
+  // Returns nothing if the table is unknown, or no name resolves to it.
+  std::optional<Topic> resolve(model::TableId table) const;
+  // Returns the table that a name refers to, or else the table of a new topic. INVALID_TOPIC.
+  Result<model::TablePath> path_of(std::string_view name) const;
+  // Returns all topics, sorted by name, without ordinary tables.
+  std::vector<Topic> list() const;
+
+ private:
+  // Returns the table that a valid name refers to, or else the one in its place, or null.
+  const MetadataCache::Table* find(std::string_view name) const;
+
+  const MetadataCache& metadata_;
+  const std::string database_;
+};
+
+}  // namespace strom::server
