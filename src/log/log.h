@@ -47,6 +47,8 @@ struct AppendOptions {
   // Called with the offsets that the batches get, before a later append gets its own and before any of them
   // is written. Not called when nothing is appended: after an error, and for duplicates.
   std::move_only_function<void(model::Offset base, model::Offset next)> planned = nullptr;
+  // The commit timestamp is at least this, even if the clock is behind it.
+  model::Timestamp min_timestamp = model::kNoTimestamp;
 };
 
 struct AppendResult {
@@ -196,7 +198,7 @@ class Log {
 
   // log_append.cc
   async::Task<Result<AppendResult>> append(Slice records, AppendOrigin origin, AppendOptions options);
-  Result<AppendPlan> plan_append(ByteView records, AppendOrigin origin, bool check_crc);
+  Result<AppendPlan> plan_append(ByteView records, AppendOrigin origin, const AppendOptions& options);
   Result<AppendResult> begin_append(Slice records, AppendOrigin origin, AppendOptions options,
                                     WriterCall& call);
   void hand_over(Slice records, AppendPlan& plan, WriterCall& call);

@@ -51,7 +51,7 @@ async::Task<Result<AppendResult>> Log::append(Slice records, AppendOrigin origin
 Result<AppendResult> Log::begin_append(Slice records, AppendOrigin origin, AppendOptions options,
                                        WriterCall& call) {
   STROM_TRY(usable());
-  AppendPlan plan = STROM_TRY(plan_append(records.view(), origin, options.check_crc));
+  AppendPlan plan = STROM_TRY(plan_append(records.view(), origin, options));
   const Offset base = plan.originals.empty() ? plan.base : plan.originals.front().base_offset();
   if (plan.batches.empty()) {
     counters_.duplicates += plan.originals.size();
@@ -71,17 +71,19 @@ Result<AppendResult> Log::begin_append(Slice records, AppendOrigin origin, Appen
   return AppendResult{base, plan.next, plan.timestamp, false};
 }
 
-Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin, bool check_crc) {
-  AppendPlan plan(writers_, origin);
+Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin,
+                                         const AppendOptions& options) {
+  const model::Timestamp now(clock_.wall_ms());
+  AppendPlan plan(writers_, origin, now - spec_.config.writer_expiration.count());
   plan.base = plan.next = next_;
-  plan.timestamp = std::max(next_min_timestamp_, model::Timestamp(clock_.wall_ms()));
+  plan.timestamp = std::max({next_min_timestamp_, now, options.min_timestamp});
   plan.bytes = records.size();
   format::LogBatchIterator batches(records, format::PartialTail::kError);
   while (true) {
     auto more = batches.next();
     if (!more.ok()) return corrupt(more.error().message);
     if (!*more) break;
-    if (check_crc) STROM_TRY(batches.batch().check_crc());
+    if (options.check_crc) STROM_TRY(batches.batch().check_crc());
     LogBatchHeader batch = batches.batch().header();
     if (origin == AppendOrigin::kLeader) {
       if (static_cast<size_t>(batch.size) > format::kMaxLogBatchBytes) {

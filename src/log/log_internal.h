@@ -47,7 +47,8 @@ struct Log::AppendEffect {
 };
 
 struct Log::AppendPlan {
-  AppendPlan(WriterState& writers, AppendOrigin origin) : update(writers, origin) {}
+  AppendPlan(WriterState& writers, AppendOrigin origin, model::Timestamp expired_before)
+      : update(writers, origin, expired_before) {}
 
   std::vector<format::LogBatchHeader> batches;  // as they will be in the log
   model::Offset base;

@@ -29,12 +29,29 @@ std::vector<WrittenBatch> WriterWindow::batches() const {
 
 void WriterState::replay(const format::LogBatchHeader& batch) {
   if (!batch.has_writer()) return;
-  windows_[batch.writer].add(
-      {batch.sequence, batch.last_offset(), batch.last_offset_delta, batch.commit_timestamp});
+  restore(batch.writer,
+          {batch.sequence, batch.last_offset(), batch.last_offset_delta, batch.commit_timestamp});
+}
+
+void WriterState::restore(model::WriterId writer, const WrittenBatch& batch) {
+  windows_[writer].add(batch);
+  note_epoch(writer);
+}
+
+void WriterState::note_epoch(model::WriterId writer) {
+  if (!model::Producer::is_producer(writer)) return;
+  const model::Producer producer = model::Producer::of(writer);
+  int16_t& newest = epochs_[producer.id];
+  newest = std::max(newest, producer.epoch);
 }
 
 size_t WriterState::expire(model::Timestamp before) {
-  return std::erase_if(windows_, [&](const auto& entry) { return entry.second.last().timestamp < before; });
+  const size_t count =
+      std::erase_if(windows_, [&](const auto& entry) { return entry.second.last().timestamp < before; });
+  std::erase_if(epochs_, [this](const auto& entry) {
+    return !windows_.contains(model::Producer{entry.first, entry.second}.writer());
+  });
+  return count;
 }
 
 void WriterStateUpdate::turn_to(model::WriterId writer) {
@@ -48,14 +65,39 @@ void WriterStateUpdate::turn_to(model::WriterId writer) {
   }
 }
 
+// A leader appends one Kafka batch at a time, so the committed epochs are the newest.
+Status WriterStateUpdate::check_producer(model::Producer producer, model::BatchSequence first) const {
+  const auto known = state_.epochs_.find(producer.id);
+  if (known != state_.epochs_.end() && producer.epoch < known->second) {
+    return make_error(ErrorCode::kInvalidProducerId,
+                      "producer {} uses epoch {}, but has written with epoch {}", producer.id, producer.epoch,
+                      known->second);
+  }
+  if (!window_.empty() || first.value == 0) return {};
+  if (known != state_.epochs_.end()) {
+    return make_error(ErrorCode::kOutOfOrderSequence,
+                      "new epoch {} of producer {}: expected sequence 0, found {}", producer.epoch,
+                      producer.id, first);
+  }
+  if (producer.id / model::Producer::kIdsPerMillisecond < expired_before_.value) return {};
+  return make_error(ErrorCode::kUnknownWriterId, "unknown producer {}: expected sequence 0, found {}",
+                    producer.id, first);
+}
+
 Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId writer,
                                                            const WrittenBatch& batch) {
   if (writer != writer_) turn_to(writer);
+  const bool is_producer = model::Producer::is_producer(writer);
+  model::BatchSequence first = batch.sequence;
+  if (is_producer) {
+    first =
+        model::BatchSequence(static_cast<int32_t>((int64_t{first.value} - batch.offset_delta) & INT32_MAX));
+    if (origin_ == AppendOrigin::kLeader) STROM_TRY(check_producer(model::Producer::of(writer), first));
+  }
   if (window_.empty()) {
-    if (origin_ == AppendOrigin::kLeader && batch.sequence.value != 0) {
+    if (origin_ == AppendOrigin::kLeader && first.value != 0 && !is_producer) {
       return make_error(ErrorCode::kOutOfOrderSequence,
-                        "unknown writer {} (new or expired): expected sequence 0, found {}", writer,
-                        batch.sequence);
+                        "unknown writer {} (new or expired): expected sequence 0, found {}", writer, first);
     }
     window_.add(batch);
     return std::optional<WrittenBatch>();
@@ -63,23 +105,28 @@ Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId write
   const model::BatchSequence expected = next_sequence(window_.last().sequence);
   if (origin_ == AppendOrigin::kFollower) {
     // The leader had forgotten the writer, and so does this log now.
-    if (batch.sequence != expected) window_ = WriterWindow();
+    if (first != expected) window_ = WriterWindow();
     window_.add(batch);
     return std::optional<WrittenBatch>();
   }
-  if (auto original = window_.find(batch.sequence)) return original;
-  if (batch.sequence != expected) {
+  const std::optional<WrittenBatch> original = window_.find(batch.sequence);
+  if (original && (!is_producer || original->offset_delta == batch.offset_delta)) return original;
+  if (first != expected) {
     return make_error(ErrorCode::kOutOfOrderSequence,
                       "out of order sequence of writer {} at offset {}: expected {}, found {}", writer,
-                      batch.base_offset(), expected, batch.sequence);
+                      batch.base_offset(), expected, first);
   }
   window_.add(batch);
   return std::optional<WrittenBatch>();
 }
 
 void WriterStateUpdate::commit() {
-  for (auto& [writer, window] : others_) state_.windows_.insert_or_assign(writer, window);
-  if (!window_.empty()) state_.windows_.insert_or_assign(writer_, window_);
+  for (auto& [writer, window] : others_) {
+    state_.windows_.insert_or_assign(writer, window);
+    state_.note_epoch(writer);
+  }
+  if (!window_.empty() && state_.windows_.insert_or_assign(writer_, window_).second)
+    state_.note_epoch(writer_);
 }
 
 }  // namespace strom::log

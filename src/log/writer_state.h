@@ -1,5 +1,6 @@
 // WriterState: what a log remembers of each idempotent writer: its last five batches. It finds batches that
-// were sent twice and gaps in a writer's sequence (INV-5).
+// were sent twice and gaps in a writer's sequence (INV-5). A Kafka producer (model::Producer) numbers records
+// instead of batches, and a batch has the sequence of its last record.
 // Lives on: the bucket's shard (and on a worker while the log is loaded). Upstream counterparts:
 // server/log/{WriterStateManager,WriterStateEntry,WriterAppendInfo}.
 #pragma once
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "format/log_batch.h"
+#include "model/topic.h"
 
 namespace strom::log {
 
@@ -50,7 +52,7 @@ class WriterState {
   // Takes a batch that is in the log already, in any order of sequences (recovery).
   void replay(const format::LogBatchHeader& batch);
   // The next batch of a writer, from a snapshot.
-  void restore(model::WriterId writer, const WrittenBatch& batch) { windows_[writer].add(batch); }
+  void restore(model::WriterId writer, const WrittenBatch& batch);
   // Forgets writers that wrote nothing since `before`; returns how many.
   size_t expire(model::Timestamp before);
 
@@ -59,7 +61,10 @@ class WriterState {
 
  private:
   friend class WriterStateUpdate;
+  void note_epoch(model::WriterId writer);
+
   Windows windows_;
+  std::unordered_map<int64_t, int16_t> epochs_;  // the newest of each Kafka producer in windows_
 };
 
 // Who appends: a leader takes a new writer only from sequence 0 on; a follower takes what its leader took,
@@ -69,18 +74,25 @@ enum class AppendOrigin { kLeader, kFollower };
 // The effect of one append with all its batches, which happens as a whole or not at all.
 class WriterStateUpdate {
  public:
-  WriterStateUpdate(WriterState& state, AppendOrigin origin) : state_(state), origin_(origin) {}
+  // A Kafka producer whose ID was issued before `expired_before` may have been forgotten, so it can continue
+  // at any sequence.
+  WriterStateUpdate(WriterState& state, AppendOrigin origin,
+                    model::Timestamp expired_before = model::Timestamp(0))
+      : state_(state), origin_(origin), expired_before_(expired_before) {}
 
   // Looks at the next batch. Returns the original when the leader has it already. kOutOfOrderSequence: a gap,
-  // or a batch older than the window; on a leader only.
+  // or a batch older than the window. For a Kafka producer also kInvalidProducerId (an old epoch) and
+  // kUnknownWriterId. All on a leader only.
   Result<std::optional<WrittenBatch>> add(model::WriterId writer, const WrittenBatch& batch);
   void commit();
 
  private:
   void turn_to(model::WriterId writer);
+  Status check_producer(model::Producer producer, model::BatchSequence first) const;
 
   WriterState& state_;
   AppendOrigin origin_;
+  model::Timestamp expired_before_;
   // Most appends are of one writer, who needs no place in a table.
   model::WriterId writer_ = model::kNoWriter;  // of the last batch
   WriterWindow window_;                        // this writer's
