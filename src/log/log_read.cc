@@ -76,13 +76,15 @@ Result<SegmentRead> Log::read_cached(SegmentIo& io, const Segment& segment, cons
   if (request.file_range && request.from < request.file_range->stable_end && !request.filter &&
       !request.projection && !request.check_crc) {
     if (!start) start = STROM_TRY(locate(io, view, request.from));
-    if (const auto end = find_range_end(io, directory_.files(), segment, view, request, *start)) {
+    std::vector<BatchPosition> batches;
+    if (const auto end = find_range_end(io, directory_.files(), segment, view, request, *start, batches)) {
       STROM_CHECK(end->offset <= request.file_range->stable_end && end->position <= view.bytes,
                   "a file range of bucket {} reaches offset {}, past the stable end {} (INV-1)", spec_.bucket,
                   end->offset, request.file_range->stable_end);
       ReadResult result{.base_offset = start->offset,
                         .next_offset = end->offset,
-                        .range = lend_range(view.paths->log, *start, *end)};
+                        .range = lend_range(view.paths->log, *start, *end),
+                        .range_batches = std::move(batches)};
       if (result.range.size > 0) return SegmentRead{std::move(result), end->position};
     }
     if (io.missed()) return make_error(ErrorCode::kLogStorage, "the data is not in the page cache");

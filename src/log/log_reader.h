@@ -22,6 +22,9 @@ struct FileRangeTerms {
   // The high watermark. Later batches may be truncated, which would change pages that a socket refers to.
   model::Offset stable_end;
   model::SchemaId min_schema{0};  // the reader converts older batches, so it needs them in memory
+  // The reader replaces each batch's header, so it needs ReadResult::range_batches, and small batches in
+  // memory.
+  bool replaces_headers = false;
 };
 
 struct ReadRequest {
@@ -40,6 +43,12 @@ struct ReadRequest {
   std::optional<FileRangeTerms> file_range = std::nullopt;
 };
 
+// A place where a batch starts.
+struct BatchPosition {
+  model::Offset offset;
+  uint64_t position = 0;
+};
+
 struct ReadResult {
   Slice records;  // whole batches, perhaps none
   model::Offset
@@ -53,12 +62,8 @@ struct ReadResult {
   std::optional<model::SchemaId> unknown_schema = std::nullopt;
   // The batches, if the request allowed a file range and got one. Then `records` is empty.
   async::FileRange range = {};
-};
-
-// A place where a batch starts.
-struct BatchPosition {
-  model::Offset offset;
-  uint64_t position = 0;
+  // With `replaces_headers`: the batches of the range, whose headers all have magic 0.
+  std::vector<BatchPosition> range_batches = {};
 };
 
 struct SegmentRead {

@@ -6,6 +6,8 @@ namespace {
 // Reading a header costs about as much as copying a few KiB, so smaller batches are skipped with the index.
 constexpr uint64_t kMinBytesPerHeader = 8 << 10;
 constexpr uint64_t kFreeHeaders = 4;
+// A replaced header costs three system calls: one to read it, and one each to send it and the rest.
+constexpr uint64_t kMinBytesPerReplacedHeader = 32 << 10;
 // After the last index entry, the batches of one index interval remain. With the default interval they are
 // fewer than this, and fit in one piece.
 constexpr uint64_t kMaxHeadersAfterIndex = 128;
@@ -14,12 +16,13 @@ constexpr size_t kPieceAfterIndex = 4 << 10;
 class RangeFinder {
  public:
   RangeFinder(SegmentIo& io, FileCache& files, const Segment& segment, const SegmentView& view,
-              const ReadRequest& request, BatchPosition start)
+              const ReadRequest& request, BatchPosition start, std::vector<BatchPosition>& batches)
       : io_(io),
         files_(files),
         segment_(segment),
         view_(view),
         request_(request),
+        batches_(batches),
         start_(start),
         bound_(std::min(request.upper_bound, request.file_range->stable_end)),
         limit_(start.position + std::min<uint64_t>(request.max_bytes, view.bytes - start.position)),
@@ -29,6 +32,8 @@ class RangeFinder {
     HeaderWalk walk(io_, view_, start_);
     Step step = Step::kAdded;
     for (uint64_t headers = 0; step == Step::kAdded; ++headers) {
+      if (request_.file_range->replaces_headers && headers > bytes() / kMinBytesPerReplacedHeader)
+        return std::nullopt;
       if (headers > kFreeHeaders + bytes() / kMinBytesPerHeader) {
         step = add_small_batches(walk.position());
         break;
@@ -54,6 +59,10 @@ class RangeFinder {
     if ((walk.end().position > limit_ && !required) || batch.next_offset() > bound_) return Step::kComplete;
     if (batch.schema < request_.file_range->min_schema || !view_.is_checked(walk.position(), batch.size))
       return Step::kMustCopy;
+    if (request_.file_range->replaces_headers) {
+      if (batch.magic != format::LogMagic::kV0) return Step::kMustCopy;
+      batches_.push_back(end_);
+    }
     end_ = walk.end();
     // Below such a limit, only an oversized first batch makes a range.
     return limit_ - start_.position < kMinFileRangeBytes ? Step::kComplete : Step::kAdded;
@@ -99,6 +108,7 @@ class RangeFinder {
   const Segment& segment_;
   const SegmentView& view_;
   const ReadRequest& request_;
+  std::vector<BatchPosition>& batches_;
   const BatchPosition start_;
   const model::Offset bound_;
   const uint64_t limit_;  // the position at which `max_bytes` or the segment ends
@@ -109,9 +119,9 @@ class RangeFinder {
 
 std::optional<BatchPosition> find_range_end(SegmentIo& io, FileCache& files, const Segment& segment,
                                             const SegmentView& view, const ReadRequest& request,
-                                            BatchPosition start) {
+                                            BatchPosition start, std::vector<BatchPosition>& batches) {
   if (start.position + kMinFileRangeBytes > view.bytes) return std::nullopt;
-  const auto end = RangeFinder(io, files, segment, view, request, start).find();
+  const auto end = RangeFinder(io, files, segment, view, request, start, batches).find();
   io.forgive();  // the copying read reports corruption
   return end;
 }
