@@ -13,6 +13,11 @@ namespace {
 // Smaller batches are cheaper to copy than to send as pieces of their own.
 constexpr size_t kMinSharedBody = 4096;
 
+Error corrupt_stored(const format::LogBatchView& stored, std::string_view reason) {
+  return make_error(ErrorCode::kCorruptRecord, "corrupt Kafka batch at offset {}: {}", stored.base_offset(),
+                    reason);
+}
+
 }  // namespace
 
 void write_stored_header(uint8_t* to, const RecordBatch& batch, const StoredFields& fields) {
@@ -44,14 +49,11 @@ Buffer to_stored(const RecordBatch& batch, const StoredFields& fields) {
 }
 
 Result<RecordBatch> parse_stored(const format::LogBatchView& stored) {
-  const auto corrupt = [&stored](std::string_view reason) {
-    return make_error(ErrorCode::kCorruptRecord, "corrupt Kafka batch at offset {}: {}", stored.base_offset(),
-                      reason);
-  };
-  if (stored.schema() != model::kKafkaSchema) return corrupt("its schema ID is not 0");
+  if (stored.schema() != model::kKafkaSchema) return corrupt_stored(stored, "its schema ID is not 0");
   auto batch = RecordBatch::parse_body(stored.records(), stored.base_offset());
-  if (!batch.ok()) return corrupt(batch.error().message);
-  if (batch->header.last_offset() != stored.last_offset()) return corrupt("its last offsets differ");
+  if (!batch.ok()) return corrupt_stored(stored, batch.error().message);
+  if (batch->header.last_offset() != stored.last_offset())
+    return corrupt_stored(stored, "its last offsets differ");
   return batch;
 }
 
@@ -78,6 +80,23 @@ Result<std::vector<Slice>> to_fetched(const Slice& stored) {
   }
   if (end > begin) parts.push_back(copies.sub(begin, end - begin));
   return parts;
+}
+
+Result<std::optional<TimedOffset>> find_record(ByteView stored, TimedOffset least) {
+  RawBuffer scratch;
+  format::LogBatchIterator batches(stored, format::PartialTail::kError);
+  while (STROM_TRY(batches.next())) {
+    const RecordBatch batch = STROM_TRY(parse_stored(batches.batch()));
+    if (batch.header.max_timestamp < least.timestamp.value) continue;
+    Result<RecordReader> reader = RecordReader::open(batch, scratch);
+    for (Record record; reader.ok() && reader->next(record);) {
+      if (record.offset >= least.offset && record.timestamp >= least.timestamp.value)
+        return std::optional(TimedOffset{record.offset, model::Timestamp(record.timestamp)});
+    }
+    if (const Status read = reader.ok() ? reader->status() : reader.error(); !read.ok())
+      return corrupt_stored(batches.batch(), read.error().message);
+  }
+  return std::optional<TimedOffset>();
 }
 
 }  // namespace strom::kafka

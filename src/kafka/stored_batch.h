@@ -34,4 +34,12 @@ Result<RecordBatch> parse_stored(const format::LogBatchView& stored);
 // kCorruptRecord.
 Result<std::vector<Slice>> to_fetched(const Slice& stored);
 
+struct TimedOffset {
+  model::Offset offset;
+  model::Timestamp timestamp;
+};
+// Returns the first record in whole stored batches whose offset and timestamp are at least those of `least`.
+// kCorruptRecord.
+Result<std::optional<TimedOffset>> find_record(ByteView stored, TimedOffset least);
+
 }  // namespace strom::kafka

@@ -1,0 +1,35 @@
+// Validates the batch that a producer sent for one partition, and makes its stored form. Pure; any thread.
+// Format: docs/formats/kafka.md.
+#pragma once
+
+#include "kafka/stored_batch.h"
+
+namespace strom::kafka {
+
+// A record's timestamp may be this far ahead of the server's clock, as in Kafka 4.
+inline constexpr int64_t kMaxFutureMs = 60 * 60 * 1000;
+
+struct ProduceRules {
+  size_t max_batch_bytes = kMaxBatchBytes;         // as sent
+  size_t max_decompressed_bytes = kMaxBatchBytes;  // of its records
+  bool needs_keys = false;                         // the topic is compacted
+  model::Timestamp now{0};
+};
+
+struct ProducedBatch {
+  Slice stored;
+  model::Timestamp max_timestamp;
+  model::WriterId writer = model::kNoWriter;
+  bool starts_sequence = false;  // it is the first batch of its producer's epoch
+};
+
+// Returns kNoWriter unless the header has a valid producer ID and epoch.
+model::WriterId writer_of(const BatchHeader& header);
+
+// On success, `records` and the `headroom` bytes of the same buffer before it may have been overwritten; with
+// less than kStoredOverhead of them, the batch is copied. `scratch` keeps whatever was decompressed, also
+// after an error. Errors: CORRUPT_MESSAGE, INVALID_RECORD, INVALID_TIMESTAMP, MESSAGE_TOO_LARGE.
+Result<ProducedBatch> accept_batch(const Slice& records, size_t headroom, const ProduceRules& rules,
+                                   RawBuffer& scratch);
+
+}  // namespace strom::kafka
