@@ -128,12 +128,19 @@ void Replica::wake() {
 }
 
 Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Instant deadline) {
-  return append_as(shared_from_this(), std::move(records), acks, deadline);
+  return append_as(shared_from_this(), std::move(records), acks, deadline, std::nullopt);
 }
 
-// `self` keeps it until the end.
+Task<Result<AppendAnswer>> Replica::append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
+                                                    async::Instant deadline) {
+  STROM_CHECK(table_->is_topic(), "table {} is not a topic", path_);
+  return append_as(shared_from_this(), std::move(stored), acks, deadline, max_record_time);
+}
+
+// `self` keeps it until the end. Only Kafka batches have a `max_record_time`.
 Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/, Slice records, Acks acks,
-                                              async::Instant deadline) {
+                                              async::Instant deadline,
+                                              std::optional<model::Timestamp> max_record_time) {
   WriteTimer timer(loop_, writes_, table_traffic().writes, records.size());
   if (log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
   STROM_CO_TRY(check_leads());
@@ -141,10 +148,17 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
     co_return make_error(ErrorCode::kInvalidTable,
                          "table {} is a primary-key table: use upserts (PUT_KV), not appends", path_);
   }
+  if (table_->is_topic() && !max_record_time) {
+    co_return make_error(ErrorCode::kInvalidTable,
+                         "table {} is the Kafka topic {}: write to it with a Kafka producer", path_,
+                         table_->options.topic.name);
+  }
   STROM_CO_TRY(check_in_sync(acks));
   STROM_CO_TRY(check_not_sealed());
   const RunningWrite running(running_writes_);
-  auto append = log_->append_as_leader(std::move(records));
+  auto append = log_->append_as_leader(
+      std::move(records),
+      {.check_crc = !max_record_time, .min_timestamp = max_record_time.value_or(model::kNoTimestamp)});
   auto appended = co_await std::move(append);
   if (!appended.ok()) co_return refusal(std::move(appended).error());
   note_append();

@@ -61,6 +61,7 @@ struct FetchSpec {
   // Older batches are converted to this schema, and `projection` refers to it. Absent: the table's newest.
   std::optional<model::SchemaId> schema = std::nullopt;
   bool accepts_file_ranges = false;  // in FetchAnswer::records
+  bool kafka_batches = false;        // a topic's records come in Kafka's format instead of Arrow
 };
 struct FetchAnswer {
   model::Offset high_watermark;
@@ -69,7 +70,8 @@ struct FetchAnswer {
   model::Offset first;  // between `from` and here all was left out by the filter
   // Where the last batch below the watermark begins, if the filter left it out.
   std::optional<model::Offset> last_left_out = std::nullopt;
-  size_t too_large = 0;  // see log::ReadResult
+  size_t too_large = 0;        // see log::ReadResult
+  model::Offset log_start{0};  // Fluss clients are told 0, as by all Fluss servers; they ask LIST_OFFSETS
 };
 
 class Replica : public std::enable_shared_from_this<Replica> {
@@ -142,6 +144,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Appends as leader and waits as `acks` says. Errors: kNotLeaderOrFollower, kNotEnoughReplicas, those of
   // the log, kRequestTimeOut (the batch is in the log, but not known to be on all replicas).
   async::Task<Result<AppendAnswer>> append(Slice records, Acks acks, async::Instant deadline);
+  // The same for a topic, which takes only stored Kafka batches whose CRC is known to be right. They are
+  // committed no earlier than `max_record_time`, so that a search by commit time passes no later record.
+  async::Task<Result<AppendAnswer>> append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
+                                                    async::Instant deadline);
   // Whole batches below the high watermark. Errors: kNotLeaderOrFollower, kLogOffsetOutOfRange,
   // kInvalidColumnProjection, kCorruptRecord.
   async::Task<Result<FetchAnswer>> fetch(FetchSpec spec);
@@ -244,7 +250,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void wake();
   async::Task<Status> stop_leading();
   async::Task<Result<AppendAnswer>> append_as(std::shared_ptr<Replica> self, Slice records, Acks acks,
-                                              async::Instant deadline);
+                                              async::Instant deadline,
+                                              std::optional<model::Timestamp> max_record_time);
+  // replica_topic.cc
+  async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
+                                                  bool kafka_batches, rpc::Payload& records);
   // replica_leader.cc
   void lead(bool new_epoch);
   bool decides_alone(const model::LeaderAndIsr& role) const;

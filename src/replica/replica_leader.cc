@@ -59,8 +59,9 @@ void Replica::note_append() {
 // A leader that was replaced and has not heard of it lacks what its clients have from the next one. That they
 // are wrong is final for them: it is said only where nobody else can lead.
 Error Replica::refusal(Error error) const {
-  const bool may_lack_it =
-      error.code == ErrorCode::kOutOfOrderSequence || error.code == ErrorCode::kLogOffsetOutOfRange;
+  const bool may_lack_it = error.code == ErrorCode::kOutOfOrderSequence ||
+                           error.code == ErrorCode::kUnknownWriterId ||
+                           error.code == ErrorCode::kLogOffsetOutOfRange;
   if (!may_lack_it || (is_leader() && followers_->is_followed(state_, loop_.now()))) return error;
   return make_error(ErrorCode::kNotLeaderOrFollower,
                     "the leader of bucket {} may have changed; refresh the metadata: {}", bucket(),

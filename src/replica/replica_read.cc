@@ -77,10 +77,13 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                            .filter = arrow ? spec.filter : nullptr};
   if (spec.accepts_file_ranges) request.file_range = {.stable_end = watermark, .min_schema = target.id};
   const async::Instant began = loop_.now();
-  auto read = spec.project ? co_await read_projected(request, target) : co_await tiers_.read(request);
+  auto reading = table_->is_topic() ? read_topic(request, target, spec.kafka_batches, answer.records)
+                 : spec.project     ? read_projected(request, target)
+                                    : tiers_.read(request);
+  auto read = co_await std::move(reading);
   if (!read.ok()) co_return std::move(read).error();
   if (auto pending = ReadConversion::pending(target, read->records.view()); pending.empty()) {
-    answer.records = rpc::Payload(std::move(read->records));
+    answer.records.add(std::move(read->records));
     answer.records.add(std::move(read->range));
   } else {
     ReadConversion conversion(*schemas_, target, loop_, pool_of(config_));
@@ -144,9 +147,11 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
     const size_t left = max_bytes - records.size();
     const log::ReadRequest request{
         .from = from, .upper_bound = end, .max_bytes = std::min(left, kScanReadBytes), .largest_batch = left};
-    auto read = co_await tiers_.read(request);
+    rpc::Payload batches;
+    auto reading = table_->is_topic() ? read_topic(request, target, false, batches) : tiers_.read(request);
+    auto read = co_await std::move(reading);
     if (!read.ok()) co_return std::move(read).error();
-    rpc::Payload batches(read->records);
+    batches.add(read->records);
     if (auto pending = ReadConversion::pending(target, read->records.view()); !pending.empty())
       batches = STROM_CO_TRY(co_await conversion.convert(std::move(pending), request, *read));
     if (read->too_large > 0) {

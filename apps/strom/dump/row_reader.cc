@@ -5,9 +5,11 @@
 #include "format/arrow/reader.h"
 #include "format/log_batch_records.h"
 #include "format/row/row_codec.h"
+#include "kafka/arrow_batches.h"
 #include "metastore/embedded.h"
 #include "model/node_paths.h"
 #include "model/registration.h"
+#include "model/topic.h"
 #include "text/json_value.h"
 
 namespace strom::app::dump {
@@ -54,6 +56,21 @@ Result<std::vector<Json>> arrow_rows(const format::LogBatchView& batch, const mo
     found.push_back(json_of_record(batch.base_offset() + static_cast<int64_t>(i), *change,
                                    text::json_of(format::Value(rows[i]), type)));
   }
+  return found;
+}
+
+Result<std::vector<Json>> topic_rows(const format::LogBatchView& stored) {
+  const model::DataType type = model::topic_schema().row_type();
+  std::vector<Json> found;
+  const format::ConvertedBatches converted = STROM_TRY(kafka::to_arrow(stored.bytes(), {}));
+  for (const Slice& part : converted.parts) {
+    const format::LogBatchView batch = STROM_TRY(format::LogBatchView::parse(part.view()));
+    if (!batch.header().is_empty())
+      std::ranges::move(STROM_TRY(arrow_rows(batch, type)), std::back_inserter(found));
+  }
+  if (converted.stopped_at)
+    return make_error(ErrorCode::kCorruptRecord, "the records from offset {} on are corrupt",
+                      *converted.stopped_at);
   return found;
 }
 
@@ -117,6 +134,7 @@ Result<const model::DataType*> RowReader::row_type(model::SchemaId schema) const
 Result<std::vector<Json>> RowReader::rows(ByteView bytes) const {
   const format::LogBatchView batch = STROM_TRY(format::LogBatchView::parse(bytes));
   if (batch.header().is_empty()) return std::vector<Json>();
+  if (batch.schema() == model::kKafkaSchema) return topic_rows(batch);
   const model::DataType& type = *STROM_TRY(row_type(batch.schema()));
   switch (format_) {
     case model::LogFormat::kArrow:

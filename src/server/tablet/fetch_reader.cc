@@ -106,7 +106,7 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
     done.next = *start;
   }
   if (done.next < (*replica)->log().start_offset() && !part.read_through && !shard.read_through &&
-      (*replica)->is_leader()) {
+      (*replica)->is_leader() && !(*replica)->table().is_topic()) {
     const auto download = co_await clients_download((*replica)->tiers(), done.next, schema);
     if (!download.ok()) co_return failed(std::move(done), download.error());
     if (*download) co_return co_await read_remote_info(**replica, std::move(done), schema);
@@ -120,10 +120,12 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
                           .filter = part.filter,
                           .schema = schema,
                           .accepts_file_ranges = part.accepts_file_ranges};
-  auto read = co_await (*replica)->fetch(std::move(spec));
+  auto reading =
+      part.read != nullptr ? part.read(shard, *replica, std::move(spec)) : (*replica)->fetch(std::move(spec));
+  auto read = co_await std::move(reading);
   if (!read.ok()) co_return failed(std::move(done), std::move(read).error());
   done.answer.high_watermark = read->high_watermark;
-  done.answer.log_start_offset = model::Offset(0);  // as all Fluss servers: clients ask LIST_OFFSETS
+  done.answer.log_start_offset = read->log_start;
   done.too_large = read->too_large;
   done.rows = read->next - read->first;
   const bool more = read->next < read->high_watermark;
@@ -185,7 +187,7 @@ Task<FetchPartAnswers> read_parts(TabletShard& shard, std::vector<FetchPart> par
 FetchPartAnswer idle_answer(FetchPart part) {
   FetchPartAnswer done{part, {.partition = part.key.partition, .bucket = part.key.bucket}, part.from, true};
   done.answer.high_watermark = part.from;
-  done.answer.log_start_offset = model::Offset(0);
+  if (part.read == nullptr) done.answer.log_start_offset = model::Offset(0);
   if (part.filter) done.answer.filtered_end_offset = part.from;
   done.answer.records.emplace();
   return done;
@@ -270,6 +272,7 @@ Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& cont
     FetchPartAnswers idle;
     size_t asked = 0;
     for (FetchPart& part : parts_in_turn(context, request, filters, first)) {
+      part.read = read_;
       // A follower's fetch is also its heartbeat for each bucket.
       if (may_wait && !part.follower && waits.is_idle_at(part.key, part.from)) {
         idle.push_back(idle_answer(std::move(part)));

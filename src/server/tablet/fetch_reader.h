@@ -14,6 +14,11 @@
 
 namespace strom::server {
 
+// Reads for another protocol than Fluss's, in place of Replica::fetch(), on the bucket's shard.
+using ReadBucket = async::Task<Result<replica::FetchAnswer>> (*)(TabletShard& shard,
+                                                                 std::shared_ptr<replica::Replica> replica,
+                                                                 replica::FetchSpec spec);
+
 // One bucket of a fetch.
 struct FetchPart {
   size_t table = 0;  // index in the request
@@ -30,6 +35,7 @@ struct FetchPart {
   std::optional<int32_t> routing_bucket_count = std::nullopt;
   FetchOrigin origin = {};
   bool accepts_file_ranges = false;  // see rpc::RequestContext
+  ReadBucket read = nullptr;
 };
 
 struct FetchPartAnswer {
@@ -52,7 +58,7 @@ struct FetchLimits;
 
 class FetchReader {
  public:
-  explicit FetchReader(Services& services) : services_(services) {}
+  explicit FetchReader(Services& services, ReadBucket read = nullptr) : services_(services), read_(read) {}
 
   // Reads as much as there is memory for, and waits when that is not enough for a batch. The buckets have
   // their turn from the `first` on; those of shards that stop are missing. If the fetch `may_wait`, the
@@ -75,6 +81,7 @@ class FetchReader {
                                                     size_t max_bytes);
 
   Services& services_;
+  const ReadBucket read_;
 };
 
 }  // namespace strom::server
