@@ -9,7 +9,9 @@
 #include "metastore/tree.h"
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
+#include "model/features.h"
 #include "model/node_paths.h"
+#include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_tables.h"
 
@@ -206,8 +208,22 @@ Task<Status> Planner::drop_incomplete(model::NumbersKind kind, std::string_view 
   co_return Status();
 }
 
+// Descriptors bring tables back without the features that they use, and older releases must stay out.
+Status restore_features(Nodes& nodes, const std::string& cluster) {
+  const std::string prefix = fmt::format("{}/", model::kFeaturesNode);
+  for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
+    if (table.properties.contains(model::kKafkaTopicKey))
+      nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
+  }
+  const auto used = nodes.lower_bound(prefix);
+  if (used != nodes.end() && used->first.starts_with(prefix))
+    nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{cluster}.to_gated_json();
+  return {};
+}
+
 Status Planner::finish_nodes() {
   Nodes& nodes = plan_.nodes;
+  STROM_TRY(restore_features(nodes, plan_.cluster));
   // The inventory describes logs that have since grown, or are gone.
   for (const std::string_view stale :
        {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,
