@@ -19,6 +19,7 @@ inline constexpr std::string_view kDatabases = "/metadata/databases";
 inline constexpr std::string_view kTableIdCounter = "/metadata/table_seqid";
 inline constexpr std::string_view kPartitionIdCounter = "/metadata/partition_seqid";
 inline constexpr std::string_view kWriterIdCounter = "/metadata/writer_id";
+inline constexpr std::string_view kProducerIdCounter = "/strom/producer_id";
 std::string database(std::string_view database);
 std::string tables(std::string_view database);
 std::string table(const TablePath& path);

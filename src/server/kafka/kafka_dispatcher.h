@@ -14,7 +14,8 @@ namespace strom::server {
 
 class KafkaDispatcher final : public rpc::Protocol {
  public:
-  // Gets the bytes of the message, and returns what rpc::Protocol::serve() does.
+  // Gets the bytes of the message, which follow the client ID in their buffer, and returns what
+  // rpc::Protocol::serve() does.
   using FrameHandler = std::function<async::Task<rpc::Response>(KafkaCall call, Slice message)>;
 
   explicit KafkaDispatcher(KafkaShard& shard) : shard_(shard) {}

@@ -10,6 +10,10 @@ void serve_kafka(Shard& shard, const Options& options, const MetricScope& metric
   shard.kafka = std::make_shared<KafkaShard>(*shard.services, options, metrics, shard.dispatcher);
   KafkaShard& kafka = *shard.kafka;
   serve_kafka_api_versions(kafka);
+  serve_kafka_produce(kafka);
+  serve_kafka_fetch(kafka);
+  serve_kafka_list_offsets(kafka);
+  serve_kafka_init_producer_id(kafka);
   serve_kafka_metadata(kafka);
 
   shard.tablet->shared.kafka = &kafka;

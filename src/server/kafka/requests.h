@@ -9,6 +9,10 @@ class KafkaShard;
 // Data.
 void serve_kafka_api_versions(KafkaShard& shard);
 void serve_kafka_metadata(KafkaShard& shard);
+void serve_kafka_produce(KafkaShard& shard);
+void serve_kafka_fetch(KafkaShard& shard);
+void serve_kafka_list_offsets(KafkaShard& shard);
+void serve_kafka_init_producer_id(KafkaShard& shard);
 
 // Consumer groups.
 

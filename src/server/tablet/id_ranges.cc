@@ -44,6 +44,31 @@ Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t cou
   co_return start;
 }
 
+WriterIds::WriterIds(Services& services, Counter counter)
+    : services_(services), counter_(counter), refilled_(services.loop()) {}
+
+Task<Result<int64_t>> WriterIds::next(async::Deadline deadline) {
+  constexpr int64_t kRange = 1000;
+  if (services_.now().value - next_ / counter_.ids_per_ms > counter_.max_age.count()) next_ = end_;
+  while (next_ == end_) {
+    if (refilling_) {
+      if (co_await refilled_.wait(deadline) == async::WaitResult::kReady) continue;
+      co_return make_error(ErrorCode::kRequestTimeOut, "timed out reserving a writer ID; retry");
+    }
+    refilling_ = true;
+    const int64_t least = services_.now().value * counter_.ids_per_ms;
+    auto start = co_await services_.home([node = counter_.node, least](Home& home) {
+      return reserve_range(home, std::string(node), kRange, least);
+    });
+    refilling_ = false;
+    refilled_.notify_all();
+    if (!start.ok()) co_return std::move(start).error();
+    next_ = *start;
+    end_ = *start + kRange;
+  }
+  co_return next_++;
+}
+
 Task<Result<kv::IdRange>> ColumnIds::reserve_ids(model::TablePath path, int32_t column_id, int64_t count) {
   const std::string counter = model::node_paths::auto_increment_counter(path, column_id);
   const int64_t start = STROM_CO_TRY(

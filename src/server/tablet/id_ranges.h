@@ -5,6 +5,8 @@
 
 #include <string>
 
+#include "async/wait_list.h"
+#include "base/clock.h"
 #include "kv/ports.h"
 #include "metastore/metastore.h"
 
@@ -19,6 +21,29 @@ async::Task<Result<int64_t>> reserve_range(metastore::Metastore& store, std::str
                                            int64_t least = 0);
 // The same, queued behind this process's other reservations from the counter instead of racing them.
 async::Task<Result<int64_t>> reserve_range(Home& home, std::string counter, int64_t count, int64_t least = 0);
+
+// IDs of idempotent writers or producers. Restored metadata has an old counter, and a reissued ID would make
+// new batches look like duplicates, so the counter keeps up with the clock. Lives on: one shard.
+class WriterIds {
+ public:
+  struct Counter {
+    std::string_view node;
+    int64_t ids_per_ms = 0;
+    Millis max_age = Millis::max();  // of a range, after which the rest of it is skipped
+  };
+  WriterIds(Services& services, Counter counter);
+
+  // kRequestTimeOut, and the errors of the metadata store.
+  async::Task<Result<int64_t>> next(async::Deadline deadline);
+
+ private:
+  Services& services_;
+  const Counter counter_;
+  int64_t next_ = 0;
+  int64_t end_ = 0;
+  bool refilling_ = false;
+  async::WaitList refilled_;
+};
 
 // Ids for auto-increment columns: 1, 2, 3, … Lives on: one shard.
 class ColumnIds final : public kv::IdSource {

@@ -1,0 +1,172 @@
+// Fetch: whole batches of many partitions, or a wait until there are some. It reads as FETCH_LOG does, and
+// remote segments come through the server. There are no fetch sessions, so each request names all partitions.
+#include "kafka/messages/fetch.h"
+
+#include <algorithm>
+
+#include "server/kafka/kafka_shard.h"
+#include "server/kafka/partition_errors.h"
+#include "server/kafka/partition_reader.h"
+#include "server/kafka/requests.h"
+#include "server/tablet/fetch_reader.h"
+
+namespace strom::server {
+
+using async::Task;
+using kafka::FetchRequest;
+using kafka::FetchResponse;
+
+namespace {
+
+// Clients accept responses of about 100 MB by default.
+constexpr int32_t kMaxFetchBytes = 55 << 20;
+
+// One request, with a table of `read` for each of its topics.
+struct KafkaFetch {
+  FetchResponse response;
+  rpc::FetchLogRequest read;
+  std::vector<std::vector<size_t>> places;  // in the response's topic, by table and bucket of `read`
+  size_t buckets = 0;                       // of `read`
+  bool has_errors = false;
+};
+
+// Whether more data may come soon enough to be worth waiting for.
+bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers, size_t min_bytes) {
+  size_t bytes = 0;
+  bool can_grow = false;
+  for (const FetchPartAnswer& part : answers) {
+    if (part.answer.error || part.answer_full) return false;
+    bytes += part.bytes();
+    can_grow = can_grow || !part.held_back;
+  }
+  return bytes < min_bytes && can_grow && answers.size() == fetch.buckets;
+}
+
+// `records` has those of the response's partitions, in order.
+rpc::Payload fetch_frame(const kafka::RequestHeader& header, FetchResponse& response,
+                         const std::vector<rpc::Payload>& records) {
+  size_t detached = 0;
+  for (const rpc::Payload& batches : records) detached += batches.size();
+  kafka::Codec codec = kafka::begin_response(header);
+  codec(response);
+  STROM_CHECK(codec.gaps().size() == records.size());
+  const Slice fields = kafka::finish_frame(codec, detached);
+  rpc::Payload frame;
+  size_t sent = 0;
+  for (size_t i = 0; i < records.size(); ++i) {
+    frame.add(fields.sub(sent, codec.gaps()[i] - sent));
+    frame.add(records[i]);
+    sent = codec.gaps()[i];
+  }
+  frame.add(fields.sub(sent, fields.size() - sent));
+  return frame;
+}
+
+class KafkaFetchHandler {
+ public:
+  explicit KafkaFetchHandler(KafkaShard& shard)
+      : services_(shard.services),
+        reader_(shard.services, fetch_partition),
+        errors_(shard, kafka::ApiKey::kFetch, 6) {}
+
+  Task<rpc::Response> serve(KafkaCall call, FetchRequest request) {
+    if (request.session_id != 0)
+      co_return kafka::encode_response(call.header,
+                                       FetchResponse{.error = kafka::Code::kFetchSessionIdNotFound});
+    KafkaFetch fetch = plan(call, request);
+    const rpc::RequestContext& context = call.context;
+    const async::Deadline until =
+        context.deadline.earlier(services_.loop().now() + Millis(std::max(request.max_wait_ms, 0)));
+    const auto min_bytes = static_cast<size_t>(std::clamp(request.min_bytes, 0, fetch.read.max_bytes));
+    const std::vector<FetchFilters::Filter> no_filters(fetch.read.tables.size());
+    bool is_last = fetch.has_errors || min_bytes == 0;
+    while (true) {
+      // The last read asks every shard, so a response that is short of min_bytes is never out of date.
+      is_last = is_last || until.passed(services_.loop());
+      auto answers = co_await reader_.read(context, fetch.read, no_filters, 0, !is_last);
+      if (!answers.ok()) co_return std::move(answers).error();
+      if (is_last || !should_wait(fetch, *answers, min_bytes)) co_return respond(call, fetch, *answers);
+      std::vector<replica::FetchPosition> positions;
+      for (const FetchPartAnswer& part : *answers)
+        positions.push_back(
+            {part.part.key, std::max(part.next, part.answer.high_watermark.value_or(part.next))});
+      answers->clear();
+      context.memory->release();
+      is_last = !co_await services_.tablet().waits.wait(std::move(positions), until);
+    }
+  }
+
+ private:
+  KafkaFetch plan(const KafkaCall& call, const FetchRequest& request) {
+    KafkaFetch fetch{
+        .read = {.max_bytes = std::clamp(request.max_bytes, 1, kMaxFetchBytes), .read_through = true}};
+    for (const FetchRequest::Topic& asked : request.topics) {
+      const Result<Topic> topic = call.topic(asked.name);
+      auto& partitions = fetch.response.topics.emplace_back(FetchResponse::Topic{asked.name}).partitions;
+      std::vector<size_t>& places = fetch.places.emplace_back();
+      rpc::FetchLogRequest::Table& table = fetch.read.tables.emplace_back();
+      if (topic.ok()) table = {.table = topic->table->table_id, .reader_schema = topic->table->schema_id};
+      for (const FetchRequest::Partition& partition : asked.partitions) {
+        Result<model::TableBucket> bucket = topic.ok() ? topic->partition(partition.index) : topic.error();
+        if (bucket.ok() && partition.offset < 0)
+          bucket = make_error(ErrorCode::kLogOffsetOutOfRange, "offset {} is negative", partition.offset);
+        if (!bucket.ok()) {
+          partitions.push_back(
+              {partition.index, errors_.report(call, asked.name, partition.index, bucket.error())});
+          fetch.has_errors = true;
+          continue;
+        }
+        places.push_back(partitions.size());
+        // This error remains only if the bucket's shard is stopping.
+        partitions.push_back({partition.index, kafka::Code::kNotLeaderOrFollower});
+        table.buckets.push_back({.bucket = bucket->bucket,
+                                 .fetch_offset = model::Offset(partition.offset),
+                                 .max_fetch_bytes = partition.max_bytes});
+        ++fetch.buckets;
+      }
+    }
+    return fetch;
+  }
+
+  rpc::Payload respond(const KafkaCall& call, KafkaFetch& fetch, FetchPartAnswers& answers) {
+    std::ranges::sort(answers, {}, [](const FetchPartAnswer& done) { return done.part.turn; });
+    std::vector<rpc::Payload> records;
+    for (FetchPartAnswer& done : answers) {
+      FetchResponse::Topic& topic = fetch.response.topics[done.part.table];
+      FetchResponse::Partition& partition = topic.partitions[fetch.places[done.part.table][done.part.bucket]];
+      if (done.answer.error) {
+        partition.error = errors_.report(call, topic.name, partition.index, *done.answer.error);
+        continue;
+      }
+      partition.error = kafka::Code::kNone;
+      // Without transactions, all that is replicated is stable.
+      partition.high_watermark = partition.last_stable_offset = done.answer.high_watermark->value;
+      partition.log_start_offset = done.answer.log_start_offset.value_or(model::Offset(-1)).value;
+      partition.records.detached = done.bytes();
+      if (done.bytes() == 0) continue;
+      replica::Traffic& traffic = *services_.tablet().replicas.traffic().of(done.part.key.table);
+      traffic.bytes_out += static_cast<int64_t>(done.bytes());
+      traffic.rows_out += done.rows;
+      records.push_back(*std::move(done.answer.records));
+    }
+    return fetch_frame(call.header, fetch.response, records);
+  }
+
+  Services& services_;
+  FetchReader reader_;
+  PartitionErrors errors_;
+};
+
+}  // namespace
+
+void serve_kafka_fetch(KafkaShard& shard) {
+  shard.dispatcher.on_frame(FetchRequest::kKey, [handler = std::make_shared<KafkaFetchHandler>(shard)](
+                                                    KafkaCall call, Slice message) {
+    auto request = kafka::decode<FetchRequest>(call.header.key, call.header.version, std::move(message));
+    if (!request.ok())
+      return async::ready<rpc::Response>(KafkaDispatcher::invalid(call.header, request.error()));
+    return handler->serve(std::move(call), *std::move(request));
+  });
+}
+
+}  // namespace strom::server

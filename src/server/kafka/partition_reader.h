@@ -1,0 +1,25 @@
+// Reads one partition for a Kafka consumer. Lives on: the bucket's shard.
+#pragma once
+
+#include "kafka/stored_batch.h"
+#include "server/context.h"
+
+namespace strom::server {
+
+// Returns Kafka batches; see ReadBucket. The log start of the result is -1 if finding it needs remote
+// storage.
+async::Task<Result<replica::FetchAnswer>> fetch_partition(TabletShard& shard,
+                                                          std::shared_ptr<replica::Replica> replica,
+                                                          replica::FetchSpec spec);
+
+// Returns the first offset that a consumer can read.
+async::Task<Result<model::Offset>> partition_start(replica::Replica& replica);
+
+// Returns the first record below the high watermark with at least this timestamp. `replica` has caught up.
+// kRequestTimeOut.
+async::Task<Result<std::optional<kafka::TimedOffset>>> offset_at_time(TabletShard& shard,
+                                                                      replica::Replica& replica,
+                                                                      model::Timestamp time,
+                                                                      async::Instant deadline);
+
+}  // namespace strom::server

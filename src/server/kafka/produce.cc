@@ -1,0 +1,237 @@
+// Produce: validates one batch per partition and appends it. Each partition succeeds or fails on its own, and
+// the batches of a connection reach their logs in the order of its requests (INV-5).
+#include "kafka/messages/produce.h"
+
+#include <map>
+
+#include "server/kafka/batch_checks.h"
+#include "server/kafka/kafka_shard.h"
+#include "server/kafka/partition_errors.h"
+#include "server/kafka/refused_starts.h"
+#include "server/kafka/requests.h"
+#include "server/tablet/buckets.h"
+#include "server/tablet/writes.h"
+
+namespace strom::server {
+
+using async::Task;
+using kafka::ProduceRequest;
+using kafka::ProduceResponse;
+
+namespace {
+
+// A shard validates this much of a request itself. The rest goes to the I/O pool, in steps of about this
+// size.
+constexpr size_t kBytesCheckedAtOnce = 2 << 20;
+
+struct TopicAppend {
+  model::TableBucket bucket;
+  Slice stored;
+  model::Timestamp max_timestamp;
+  WriteTerms terms;
+};
+
+Task<Result<replica::AppendAnswer>> append_to_topic(TabletShard& shard, TopicAppend part) {
+  auto replica = shard.replicas.find_existing(part.bucket);
+  const Status accepted = replica.ok() ? take_room(shard, **replica, part.stored.size()) : replica.error();
+  if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(accepted.error());
+  return (*replica)->append_to_topic(std::move(part.stored), part.max_timestamp, part.terms.acks,
+                                     part.terms.deadline);
+}
+
+// A batch on its way to the log.
+struct ProduceTarget {
+  size_t topic = 0;  // its place in the response
+  size_t partition = 0;
+  model::TableBucket bucket;
+  model::WriterId writer = model::kNoWriter;
+  bool starts_sequence = false;
+};
+
+struct KafkaProduce {
+  ProduceResponse response;
+  WriteTerms terms{};
+  BatchChecks checks;
+  std::vector<ProduceTarget> targets;  // one per check, and later one per append
+  std::optional<Error> first_error;
+};
+
+Status check_produce_request(const KafkaCall& call, const ProduceRequest& request, WriteTerms& terms) {
+  if (call.header.version < 3)
+    return kafka::error(kafka::Code::kUnsupportedVersion,
+                        "Produce version {} is not supported; use a client for Kafka 0.11 or later",
+                        call.header.version);
+  if (!request.transactional_id.value_or("").empty()) return call.refuse_transactions();
+  terms = STROM_TRY(accept_write(call.services(), call.context, request.acks, Millis(request.timeout_ms)));
+  return {};
+}
+
+Result<Topic> writable_topic(const KafkaCall& call, std::string_view name) {
+  Result<Topic> topic = call.topic(name);
+  if (!topic.ok() || !topic->is_table()) return topic;
+  return kafka::error(kafka::Code::kInvalidTopic,
+                      "{} is a table, which Kafka clients can only read; write to it with a Fluss client",
+                      name);
+}
+
+kafka::ProduceRules produce_rules(const model::TopicOptions& options, model::Timestamp now) {
+  kafka::ProduceRules rules{.needs_keys = options.compacts, .now = now};
+  if (options.max_message_bytes) rules.max_batch_bytes = static_cast<size_t>(*options.max_message_bytes);
+  return rules;
+}
+
+class ProduceHandler {
+ public:
+  explicit ProduceHandler(KafkaShard& shard)
+      : services_(shard.services),
+        errors_(shard, ProduceRequest::kKey, 4),
+        pool_turns_(shard.services.loop()) {}
+
+  Task<rpc::Response> serve(KafkaCall call, Slice message) {
+    auto request = kafka::decode<ProduceRequest>(call.header.key, call.header.version, message);
+    if (!request.ok()) co_return KafkaDispatcher::invalid(call.header, request.error());
+    const bool wants_response = request->acks != 0;
+    // `message` keeps the request's memory reserved, also for batches that are copied.
+    KafkaProduce produce = plan(call, *std::move(request), message.data() - call.header.client_id.size());
+    produce.checks.run_within(kBytesCheckedAtOnce, scratch_);
+    const bool must_queue = !produce.checks.done() || queues_.contains(call.context.connection->id);
+    auto appending = must_queue ? append_in_turn(call, produce) : append(call, produce);
+    record(call, produce, co_await std::move(appending));
+    if (wants_response) co_return kafka::encode_response(call.header, std::move(produce.response));
+    // Only a closed connection makes such a producer refresh its metadata.
+    if (produce.first_error)
+      co_return make_error(produce.first_error->code, "a Kafka Produce request with acks=0 failed: {}",
+                           produce.first_error->message);
+    co_return rpc::Payload();
+  }
+
+ private:
+  using Appended = std::vector<Result<replica::AppendAnswer>>;
+
+  // The request's bytes from `unused` on have been decoded, so all but the batches may be overwritten.
+  KafkaProduce plan(const KafkaCall& call, ProduceRequest request, const uint8_t* unused) {
+    KafkaProduce produce;
+    const Status valid = check_produce_request(call, request, produce.terms);
+    for (ProduceRequest::Topic& sent : request.topics) {
+      const Result<Topic> topic = valid.ok() ? writable_topic(call, sent.name) : valid.error();
+      auto& partitions =
+          produce.response.topics.emplace_back(ProduceResponse::Topic{std::move(sent.name)}).partitions;
+      for (ProduceRequest::Partition& partition : sent.partitions) {
+        ProduceTarget target{produce.response.topics.size() - 1, partitions.size()};
+        partitions.push_back({partition.index});
+        const Slice& records = partition.records.bytes;
+        const Result<model::TableBucket> bucket =
+            topic.ok() ? topic->partition(partition.index) : topic.error();
+        if (!bucket.ok()) {
+          const auto batch = kafka::RecordBatch::parse(records.view());
+          if (batch.ok() && batch->header.base_sequence == 0)
+            refused_starts_.add(
+                {kafka::writer_of(batch->header), produce.response.topics.back().name, partition.index});
+          fail(call, produce, target, bucket.error());
+          continue;
+        }
+        target.bucket = *bucket;
+        produce.targets.push_back(target);
+        const model::TopicOptions& options = topic->table->options.topic;
+        partitions.back().log_start_offset = options.start_offset(bucket->bucket).value;
+        const size_t headroom = records.empty() ? 0 : static_cast<size_t>(records.data() - unused);
+        if (!records.empty()) unused = records.data() + records.size();
+        produce.checks.add(records, headroom, produce_rules(options, services_.now()));
+      }
+    }
+    return produce;
+  }
+
+  // The batches enter their shards' queues as soon as the task starts.
+  Task<Appended> append(const KafkaCall& call, KafkaProduce& produce) {
+    std::vector<TopicAppend> parts;
+    std::vector<ProduceTarget> valid;
+    for (size_t i = 0; i < produce.targets.size(); ++i) {
+      ProduceTarget& target = produce.targets[i];
+      Result<kafka::ProducedBatch>& batch = produce.checks.results()[i];
+      if (!batch.ok()) {
+        fail(call, produce, target, batch.error());
+        continue;
+      }
+      target.writer = batch->writer;
+      target.starts_sequence = batch->starts_sequence;
+      valid.push_back(target);
+      parts.push_back({target.bucket, std::move(batch->stored), batch->max_timestamp, produce.terms});
+    }
+    produce.targets = std::move(valid);
+    return on_owners(services_, call.context, std::move(parts), append_to_topic);
+  }
+
+  // The connection's later requests wait until this one has been validated and its appends have started.
+  Task<Appended> append_in_turn(const KafkaCall& call, KafkaProduce& produce) {
+    const rpc::ConnectionId connection = call.context.connection->id;
+    Queue& queue = queues_.try_emplace(connection, services_.loop()).first->second;
+    ++queue.requests;
+    auto turn = co_await queue.turns.next();
+    while (!produce.checks.done()) {
+      // One step per shard at a time bounds the memory, and lets connections alternate.
+      const auto pool_turn = co_await pool_turns_.next();
+      auto step = [checks = std::move(produce.checks)]() mutable {
+        checks.run_at_least_one(kBytesCheckedAtOnce);
+        return std::move(checks);
+      };
+      produce.checks = co_await async::run_on(services_.runtime().pool(), services_.loop(), std::move(step));
+    }
+    auto appending = async::start(services_.loop(), append(call, produce));
+    turn.end();
+    if (--queue.requests == 0) queues_.erase(connection);
+    co_return co_await appending.join();
+  }
+
+  void record(const KafkaCall& call, KafkaProduce& produce, const Appended& appended) {
+    for (size_t i = 0; i < appended.size(); ++i) {
+      const ProduceTarget& target = produce.targets[i];
+      ProduceResponse::Topic& topic = produce.response.topics[target.topic];
+      ProduceResponse::Partition& partition = topic.partitions[target.partition];
+      const RefusedStarts::Sequence sequence{target.writer, topic.name, partition.index};
+      if (appended[i].ok()) {
+        partition.base_offset = appended[i]->base_offset.value;
+        if (target.starts_sequence) refused_starts_.remove(sequence);
+        continue;
+      }
+      Error error = appended[i].error();
+      if (target.starts_sequence) refused_starts_.add(sequence);
+      if (error.code == ErrorCode::kUnknownWriterId && refused_starts_.contains(sequence))
+        error.code = ErrorCode::kOutOfOrderSequence;
+      fail(call, produce, target,
+           services_.metadata().with_table_name(std::move(error), target.bucket.table));
+    }
+  }
+
+  void fail(const KafkaCall& call, KafkaProduce& produce, const ProduceTarget& target, const Error& error) {
+    ProduceResponse::Topic& topic = produce.response.topics[target.topic];
+    ProduceResponse::Partition& partition = topic.partitions[target.partition];
+    partition.error = errors_.report(call, topic.name, partition.index, error);
+    partition.message = error.message;
+    if (!produce.first_error) produce.first_error = error;
+  }
+
+  struct Queue {
+    explicit Queue(async::EventLoop& loop) : turns(loop) {}
+    async::Turns turns;
+    size_t requests = 0;
+  };
+
+  Services& services_;
+  PartitionErrors errors_;
+  RawBuffer scratch_;
+  async::Turns pool_turns_;
+  std::map<rpc::ConnectionId, Queue> queues_;  // of connections with a request on the pool
+  RefusedStarts refused_starts_;
+};
+
+}  // namespace
+
+void serve_kafka_produce(KafkaShard& shard) {
+  shard.dispatcher.on_frame(ProduceRequest::kKey, [handler = std::make_shared<ProduceHandler>(shard)](
+                                                      KafkaCall call, Slice message) {
+    return handler->serve(std::move(call), std::move(message));
+  });
+}
+
+}  // namespace strom::server
