@@ -2,12 +2,8 @@
 """Runs equal log workloads on Strom and on one Apache Kafka broker, each with its own performance tools."""
 
 import argparse
-import hashlib
 import os
-import pathlib
 import re
-import socket
-import subprocess
 
 import comparison
 import memory
@@ -16,9 +12,8 @@ import paired
 import servers
 from comparison import Workload
 
-from server import free_port
+import kafka_broker
 
-POM = servers.ROOT / "tests/bench/kafka/pom.xml"
 RECORD_BYTES, BATCH_BYTES = 200, 1_000_000
 # Kafka's tool reports a mean that includes its own JVM's warm-up, so its slice cannot be as short as Strom's.
 LATENCY_RECORDS, LATENCY_S = 10_000, 3
@@ -29,17 +24,6 @@ FIGURES = [
     ("loaded_mb", "Memory after the workloads", "MB", False),
 ]
 TARGETS = {"out_cpu_s_per_gb": 1.2}
-
-
-def class_path():
-    cache = pathlib.Path(os.environ.get("STROM_CACHE", pathlib.Path.home() / ".cache/strom")) / "java"
-    jars = cache / f"jars-kafka-{hashlib.sha256(POM.read_bytes()).hexdigest()[:8]}"
-    if not jars.exists():
-        partial = jars.with_suffix(".partial")
-        goal = ["dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={partial}"]
-        subprocess.run(["mvn", "-q", "-B", "-f", POM, *goal], check=True)
-        partial.rename(jars)
-    return f"{jars}/*"
 
 
 class Strom(servers.Strom):
@@ -72,48 +56,16 @@ class Kafka(servers.Processes):
     jvm = True
 
     def __init__(self, directory):
-        self.directory = pathlib.Path(directory)
-        self.port = free_port()
-        self.address = f"localhost:{self.port}"
-        self.process = None
-
-    def java(self, name, *arguments):
-        command = ["java", "-Xmx512m", "-cp", class_path(), name, *map(str, arguments)]
-        return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
+        self.broker = kafka_broker.KafkaBroker(directory, jvm=["-Xms1g", "-Xmx1g", servers.JVM])
 
     def tool(self, name, *arguments):
-        return self.java(f"org.apache.kafka.tools.{name}", "--bootstrap-server", self.address, *arguments)
-
-    def listens(self):
-        with socket.socket() as probe:
-            return probe.connect_ex(("localhost", self.port)) == 0
+        return kafka_broker.output_of(kafka_broker.tool_command(self.broker.address, name, *arguments, jvm=["-Xmx512m"]))
 
     def start(self):
-        controller = f"localhost:{free_port()}"
-        settings = {
-            "process.roles": "broker,controller",
-            "node.id": 1,
-            "controller.quorum.voters": f"1@{controller}",
-            "controller.listener.names": "CONTROLLER",
-            "listeners": f"PLAINTEXT://{self.address},CONTROLLER://{controller}",
-            "log.dirs": self.directory / "data",
-            "offsets.topic.replication.factor": 1,
-            "group.initial.rebalance.delay.ms": 0,
-            "log.segment.delete.delay.ms": 0,  # a slice's topic is gone before the next slice
-        }
-        config = self.directory / "server.properties"
-        config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-        self.java("kafka.tools.StorageTool", "format", "--cluster-id", "c3Ryb20tYmVuY2gtcGVlcg", "--config", config)
-        command = ["java", "-Xms1g", "-Xmx1g", servers.JVM, "-cp", class_path(), "kafka.Kafka", config]
-        with open(self.directory / "kafka.log", "wb") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        self.pids = [self.process.pid]
-        servers.wait_until(self.listens, "Kafka does not listen")
+        self.pids = [self.broker.start().process.pid]
 
     def stop(self):
-        if self.process:
-            self.process.kill()
-            self.process.wait()
+        self.broker.stop()
 
     def create(self, name):
         self.tool("TopicCommand", "--create", "--topic", name)

@@ -1,9 +1,9 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The released jars that tests/bench/kafka_peer.py runs. -->
+<!-- The Kafka broker, its tools and Connect, for tests/support/kafka_broker.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>strom</groupId>
-  <artifactId>bench-kafka</artifactId>
+  <artifactId>kafka-broker</artifactId>
   <version>0</version>
   <packaging>pom</packaging>
   <dependencies>
@@ -16,6 +16,11 @@
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-tools</artifactId>
       <version>4.4.0</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>1.7.36</version>
     </dependency>
   </dependencies>
 </project>
