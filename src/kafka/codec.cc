@@ -151,8 +151,8 @@ void Codec::field(std::optional<Slice>& value) {
 }
 
 void Codec::field(Records& value) {
-  bytes(value.bytes, length(value.bytes.size() + value.detached, false).value_or(0));
-  if (!reads_ && value.detached > 0) gaps_.push_back(output_.size());
+  bytes(value.bytes, length(value.bytes.size() + value.external, false).value_or(0));
+  if (!reads_ && value.external > 0) gaps_.push_back(output_.size());
 }
 
 }  // namespace strom::kafka

@@ -28,7 +28,7 @@ using Uuid = std::array<uint8_t, 16>;
 struct Records {
   Slice bytes = {};
   // Only for writing: this many further bytes are sent from elsewhere, at a position in Codec::gaps().
-  size_t detached = 0;
+  size_t external = 0;
 };
 
 class Codec {
@@ -62,7 +62,7 @@ class Codec {
 
   // What was written. A string longer than kMaxStringBytes is cut.
   Buffer& output() { return output_; }
-  // The positions in output() of the Records with detached bytes, in order.
+  // The positions in output() of the Records with external bytes, in order.
   const std::vector<size_t>& gaps() const { return gaps_; }
 
  private:

@@ -63,9 +63,9 @@ Codec begin_response(const RequestHeader& request) {
   return codec;
 }
 
-Slice finish_frame(Codec& codec, size_t detached) {
+Slice finish_frame(Codec& codec, size_t external) {
   Buffer& frame = codec.output();
-  const size_t length = frame.size() - kFrameLengthBytes + detached;
+  const size_t length = frame.size() - kFrameLengthBytes + external;
   STROM_CHECK(length <= INT32_MAX, "a Kafka frame has {} bytes", length);
   store_be(frame.data(), static_cast<int32_t>(length));
   return Slice::own(std::move(frame));

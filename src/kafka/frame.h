@@ -37,8 +37,8 @@ Result<Message> decode(ApiKey key, int16_t version, Slice bytes) {
 // Each returns a codec that has written the header, for the message.
 Codec begin_request(const RequestHeader& header);
 Codec begin_response(const RequestHeader& request);
-// Sets the length, which includes `detached` bytes, and returns the frame.
-Slice finish_frame(Codec& codec, size_t detached = 0);
+// Sets the length, which includes `external` bytes, and returns the frame.
+Slice finish_frame(Codec& codec, size_t external = 0);
 
 template <class Message>
 Slice encode_response(const RequestHeader& request, Message message) {

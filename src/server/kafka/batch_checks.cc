@@ -16,7 +16,9 @@ Result<kafka::ProducedBatch> BatchChecks::check_next(size_t max_decompressed, Ra
   kafka::ProduceRules rules = batch.rules;
   rules.max_decompressed_bytes = max_decompressed;
   auto result = kafka::accept_batch(batch.records, batch.headroom, rules, scratch);
-  spent_ += std::max(batch.records.size(), scratch.size());
+  // Setting up a decoder costs about as much as this many bytes.
+  constexpr size_t kMinCost = 2048;
+  spent_ += std::max({batch.records.size(), scratch.size(), kMinCost});
   return result;
 }
 

@@ -45,12 +45,12 @@ bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers, size_
 // `records` has those of the response's partitions, in order.
 rpc::Payload fetch_frame(const kafka::RequestHeader& header, FetchResponse& response,
                          const std::vector<rpc::Payload>& records) {
-  size_t detached = 0;
-  for (const rpc::Payload& batches : records) detached += batches.size();
+  size_t external = 0;
+  for (const rpc::Payload& batches : records) external += batches.size();
   kafka::Codec codec = kafka::begin_response(header);
   codec(response);
   STROM_CHECK(codec.gaps().size() == records.size());
-  const Slice fields = kafka::finish_frame(codec, detached);
+  const Slice fields = kafka::finish_frame(codec, external);
   rpc::Payload frame;
   size_t sent = 0;
   for (size_t i = 0; i < records.size(); ++i) {
@@ -142,7 +142,7 @@ class KafkaFetchHandler {
       // Without transactions, all that is replicated is stable.
       partition.high_watermark = partition.last_stable_offset = done.answer.high_watermark->value;
       partition.log_start_offset = done.answer.log_start_offset.value_or(model::Offset(-1)).value;
-      partition.records.detached = done.bytes();
+      partition.records.external = done.bytes();
       if (done.bytes() == 0) continue;
       replica::Traffic& traffic = *services_.tablet().replicas.traffic().of(done.part.key.table);
       traffic.bytes_out += static_cast<int64_t>(done.bytes());

@@ -15,7 +15,8 @@ void KafkaDispatcher::on_frame(kafka::ApiKey key, FrameHandler handler) {
   route.handler = std::move(handler);
   const bool writes = key == kafka::ApiKey::kProduce;
   const bool reads = key == kafka::ApiKey::kFetch;
-  const std::string label = fmt::format("kafka{}", writes || reads ? name : "Other");
+  const std::string label =
+      fmt::format("kafka{}", writes || reads || key == kafka::ApiKey::kListOffsets ? name : "Other");
   route.metrics = rpc::RequestMetrics(shard_.metrics.child("request", {{"request", label}}));
   route.traits = {.kind = writes  ? rpc::ApiKind::kWrite
                           : reads ? rpc::ApiKind::kRead

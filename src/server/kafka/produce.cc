@@ -124,7 +124,8 @@ class ProduceHandler {
             topic.ok() ? topic->partition(partition.index) : topic.error();
         if (!bucket.ok()) {
           const auto batch = kafka::RecordBatch::parse(records.view());
-          if (batch.ok() && batch->header.base_sequence == 0)
+          if (batch.ok() && batch->header.base_sequence == 0 &&
+              kafka::code_of(bucket.error()) == kafka::Code::kUnknownTopicOrPartition)
             refused_starts_.add(
                 {kafka::writer_of(batch->header), produce.response.topics.back().name, partition.index});
           fail(call, produce, target, bucket.error());

@@ -31,7 +31,7 @@ class RefusedStarts {
   }
 
  private:
-  static constexpr size_t kMaxEntries = 1024;
+  static constexpr size_t kMaxEntries = 256;
   using Entry = std::pair<model::WriterId, size_t>;  // with a hash of the partition
 
   static Entry entry_of(const Sequence& sequence) {
