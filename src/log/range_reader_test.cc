@@ -84,6 +84,19 @@ TEST_F(RangeReads, MatchCopyingReads) {
   EXPECT_GT(ranges, 100);
 }
 
+TEST_F(RangeReads, ListLargeBatchesForAReaderThatReplacesHeaders) {
+  const FileRangeTerms terms{.stable_end = testing::kNoBound, .replaces_headers = true};
+  add(20, 10'000);
+  add(3, 50'000);
+  EXPECT_EQ(range_at(0, terms).size, 0u);
+  const ReadResult read = try_read(20, terms).value();
+  ASSERT_EQ(read.range_batches.size(), 3u);
+  for (size_t i = 0; i < 3; ++i) {
+    EXPECT_EQ(read.range_batches[i].offset, Offset(static_cast<int64_t>(20 + i)));
+    EXPECT_EQ(read.range_batches[i].position, read.range.offset + i * read.range.size / 3);
+  }
+}
+
 TEST_F(RangeReads, ReadLittleOfSmallBatches) {
   add(12'000, 50);
   const uint64_t before = site_.disk().read_bytes();

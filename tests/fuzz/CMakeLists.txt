@@ -18,6 +18,7 @@ fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake
              src/lake/avro_schema.cc src/lake/bounded_json.cc src/lake/column_map.cc src/lake/lake_field.cc)
 fuzz_sources(http http_requests.cc src/client/basic_credentials.cc src/http/api/cursor.cc src/http/message.cc
              src/http/origin.cc src/http/parser.cc)
+fuzz_sources(kafka kafka_inputs.cc)
 fuzz_sources(logins logins.cc src/rpc/messages/target_table.cc src/rpc/messages/lookup.cc)
 fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.cc src/iceberg/layout.cc
              src/iceberg/manifest_reader.cc src/iceberg/manifest_schema.cc src/iceberg/manifest_writer.cc
@@ -56,7 +57,7 @@ fuzz_sources(log src/async/disk.cc src/async/sim.cc src/async/sim_disk.cc src/as
              src/log/journal_record.cc src/log/segment_scan.cc src/log/writer_state.cc src/rpc/messages/produce_log.cc)
 
 target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/apps)
-target_link_libraries(strom_fuzz PRIVATE strom_auth strom_format strom_model strom_base_testing strom_rpc_proto
+target_link_libraries(strom_fuzz PRIVATE strom_auth strom_format strom_kafka strom_model strom_base_testing strom_rpc_proto
                                          nlohmann_json::nlohmann_json roaring::roaring z snappy)
 target_link_options(strom_fuzz PRIVATE -fsanitize=fuzzer)
 # Four times as many inputs a second; the rest, mostly JSON, would take as long to compile again and give little.

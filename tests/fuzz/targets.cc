@@ -7,6 +7,7 @@
 #include "tests/fuzz/http_requests.h"
 #include "tests/fuzz/iceberg_metadata.h"
 #include "tests/fuzz/input_files.h"
+#include "tests/fuzz/kafka_inputs.h"
 #include "tests/fuzz/logins.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
@@ -27,6 +28,8 @@ std::span<const Target> targets() {
       {"access_documents", access_documents, access_document_seeds},
       {"target_tables", target_tables, target_table_seeds},
       {"log_messages", log_messages, log_message_seeds},
+      {"kafka_requests", kafka_requests, kafka_request_seeds},
+      {"kafka_batches", kafka_batches, kafka_batch_seeds},
       {"metadata_updates", metadata_updates, metadata_update_seeds},
       {"filters", filters, filter_seeds},
       {"statistics", statistics, statistics_seeds},
