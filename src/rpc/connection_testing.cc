@@ -31,7 +31,7 @@ Task<void> stop_all(Acceptor* acceptor, ConnectionHost& host, bool& done) {
 
 }  // namespace
 
-TestServer::TestServer(const Limits& limits, uint64_t seed) : world_(seed) {
+TestServer::TestServer(const Limits& limits, uint64_t seed, bool other_protocol) : world_(seed) {
   server_ = world_.add_machine("server").boot();
   client_ = world_.add_machine("client").boot();
   async::EventLoop& loop = server_->loop(0);
@@ -40,8 +40,9 @@ TestServer::TestServer(const Limits& limits, uint64_t seed) : world_(seed) {
   register_handlers();
   host_ = std::make_unique<ConnectionHost>(loop, 0, dispatcher_, limits, RpcMetrics());
   auto listener = server_->network().listen(loop, {"server", 0}).value();
-  acceptor_ = std::make_unique<Acceptor>(loop, std::move(listener), std::vector{host_.get()},
-                                         Acceptor::Options{.listener_name = "CLIENT"});
+  acceptor_ = std::make_unique<Acceptor>(
+      loop, std::move(listener), std::vector{host_.get()},
+      Acceptor::Options{.listener_name = "CLIENT", .other_protocol = other_protocol});
   loop.post([this] { acceptor_->start(); });
 }
 

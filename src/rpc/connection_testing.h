@@ -14,7 +14,8 @@ namespace strom::rpc {
 //   FETCH_LOG         answer_bytes bytes, as soon as there is memory for them
 class TestServer {
  public:
-  explicit TestServer(const Limits& limits, uint64_t seed = 1);
+  // With `other_protocol`, the test must call host().speak().
+  explicit TestServer(const Limits& limits, uint64_t seed = 1, bool other_protocol = false);
   ~TestServer();
 
   async::SimWorld& world() { return world_; }
