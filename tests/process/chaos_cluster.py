@@ -1,4 +1,7 @@
-"""The system of the chaos test: three tablet servers, a coordinator and a lake worker on MinIO, with TLS and logins."""
+"""The system of the chaos test: three tablet servers with Kafka listeners, a coordinator and a lake worker on MinIO.
+
+All listeners need a login, and those for Fluss use TLS.
+"""
 
 import contextlib
 import json
@@ -7,6 +10,8 @@ import shutil
 
 from certificates import Authority
 from harness import poll
+from kafka_clients import Clients
+from kafka_fixtures import with_kafka_listener
 from lake import TierWorker, lake_options
 from restoring import try_restore
 from role_cluster import RoleCluster
@@ -30,6 +35,7 @@ OPTIONS = {
     "strom.preferred-leader.delay": "3s",
     "strom.shards": 1,
 }
+KAFKA_OPTIONS = {"kafka.database": "fluss", "security.protocol.map": "FLUSS:SASL,KAFKA:SASL"}
 PATIENCE_S = 150
 
 
@@ -48,6 +54,7 @@ class ChaosCluster(RoleCluster):
         self.names = [self.enter_context(Switch(tablet.port)) for tablet in self.tablets]
         for tablet, name in zip(self.tablets, self.names, strict=True):
             tablet.with_options({"advertised.listeners": f"FLUSS://localhost:{name.port}"})
+            with_kafka_listener(tablet).with_options(KAFKA_OPTIONS)
         self.admin, self.worker = self.user("admin"), None
         self.callback(lambda: self.worker and print(*self.worker.text().splitlines()[-25:], sep="\n"))
 
@@ -55,6 +62,12 @@ class ChaosCluster(RoleCluster):
         user = User(self, name, self.authority.path)
         user.environment["STROM_SERVER"] = ",".join(f"localhost:{role.port}" for role in self.roles)
         return user
+
+    def kafka(self, name):
+        """Returns the Kafka clients of a user."""
+        login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": name}
+        settings = {**login, "sasl.password": password(name), "reconnect.backoff.max.ms": 500, "log_level": 0}
+        return Clients(",".join(tablet.kafka_address for tablet in self.tablets), self, settings)
 
     def s3_flags(self):
         return [word for key, value in self.minio.options().items() if key.startswith("s3.") for word in ("-D", f"{key}={value}")]

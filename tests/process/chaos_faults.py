@@ -74,7 +74,7 @@ def exchange_addresses(run):
 
 def change_tables(run):
     admin, name = run.cluster.admin, f"extra{run.step}"
-    admin.strom("table", "alter", run.random.choice(run.writers).table, "--add-column", f"{name} STRING")
+    admin.strom("table", "alter", run.random.choice(run.table_writers).table, "--add-column", f"{name} STRING")
     admin.fill(name, [{"k": run.step, "v": name}], "--primary-key", "k")
     if len(run.extra_tables) > 1:
         admin.strom("table", "drop", run.extra_tables.pop(0))

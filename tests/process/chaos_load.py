@@ -5,6 +5,8 @@ import json
 import random
 import threading
 
+import confluent_kafka as ck
+
 from chaos_cluster import PATIENCE_S
 from harness import poll
 
@@ -17,6 +19,7 @@ class Writer(threading.Thread):
     """Writes batches until it is closed. Holding `turn` keeps it between two batches."""
 
     table = columns = None
+    selection = "*"  # gives the columns in SQL as `strom scan` prints them
 
     def __init__(self, user, seed):
         super().__init__(daemon=True)
@@ -76,6 +79,42 @@ class Appender(Writer):
         assert not (lost := self.certain - set(found)), f"{len(lost)} acknowledged rows are lost: {sorted(lost)[:5]}"
         assert not (extra := set(found) - self.certain - self.possible), f"rows that nobody wrote: {sorted(extra)[:5]}"
         self.certain = set(found)
+
+
+class Producer(Appender):
+    """An idempotent Kafka producer, which lives through the faults. A row is its value in hexadecimal."""
+
+    table, columns, selection = "clicks", ("value",), 'lower(hex("value")) AS "value"'
+
+    def __init__(self, cluster, seed):
+        super().__init__(None, seed)
+        self.cluster, self.producer = cluster, None
+
+    def create(self, admin):
+        self.cluster.kafka("admin").create(self.table, 2)
+        admin.strom("table", "alter", self.table, *TABLE[2:])
+
+    def write_batch(self):
+        settings = {"enable.idempotence": True, "compression.type": "lz4", "batch.num.messages": 8, "message.timeout.ms": 10_000}
+        if self.producer is None:
+            self.producer = self.cluster.kafka("writer").producer(settings)
+        values = [b"%09d" % (self.batches * 100 + n) for n in range(self.random.randint(1, 60))]
+        self.batches += 1
+        self.possible.update((value.hex(),) for value in values)
+        try:
+            for value in values:
+                self.producer.produce(self.table, value, partition=self.random.randrange(2), on_delivery=self.on_delivery)
+            self.producer.flush()
+        except ck.KafkaException as error:  # the producer has failed permanently
+            self.errors.append(str(error))
+            self.producer = None
+        self.acknowledged += all((value.hex(),) in self.certain for value in values)
+
+    def on_delivery(self, error, message):
+        if error:
+            self.errors.append(str(error))
+        else:
+            self.certain.add((message.value().hex(),))
 
 
 class Upserter(Writer):

@@ -23,9 +23,17 @@ def scan(cluster, writer):
 
 
 def sql(cluster, writer):
-    done = cluster.admin.run("sql", f"FROM {writer.table}", "--output", "json", *cluster.s3_flags())
+    done = cluster.admin.run("sql", f"SELECT {writer.selection} FROM {writer.table}", "--output", "json", *cluster.s3_flags())
     assert (done.returncode, done.stderr) == (0, ""), done.stderr
     return tuples(writer, map(json.loads, done.stdout.splitlines()))
+
+
+def consume(cluster, writer):
+    """Also checks that each partition has the order of its producer."""
+    clients = cluster.kafka("writer")
+    partitions = [clients.values(writer.table, partition) for partition in clients.partitions(writer.table)]
+    assert all(values == sorted(values) for values in partitions)
+    return sorted((value.hex(),) for values in partitions for value in values)
 
 
 def lookup(cluster, writer):

@@ -13,7 +13,7 @@ import pytest
 import chaos_faults as faults
 import chaos_readers as readers
 from chaos_cluster import ChaosCluster
-from chaos_load import Appender, Upserter
+from chaos_load import Appender, Producer, Upserter
 from harness import poll
 from lake import FORMATS
 from roles import ZooKeeper
@@ -43,7 +43,8 @@ class Run(contextlib.ExitStack):
         secret.write_text(password("writer"))
         admin.strom("user", "create", "writer", "--new-password-file", secret)
         admin.grant("writer", "write,read", "--database", "fluss")
-        self.writers = [kind(self.cluster.user("writer"), self.seed) for kind in (Appender, Upserter)]
+        self.table_writers = [kind(self.cluster.user("writer"), self.seed) for kind in (Appender, Upserter)]
+        self.writers = [*self.table_writers, Producer(self.cluster, self.seed)]
         for writer in self.writers:
             writer.create(admin)
             writer.start()
@@ -80,6 +81,9 @@ class Run(contextlib.ExitStack):
                 if isinstance(writer, Upserter):
                     assert readers.lookup(cluster, writer) == scanned
                 cluster.retry("lake", "sync", writer.table)
+                if isinstance(writer, Producer):
+                    assert readers.consume(cluster, writer) == readers.sql(cluster, writer) == scanned
+                    continue
                 with faults.paused(cluster.worker.process):
                     assert readers.lake(cluster, writer, self.lake_reader) == scanned
         assert set(re.findall(r"extra\d+", cluster.admin.strom("table", "list"))) == set(self.extra_tables)

@@ -10,29 +10,12 @@ import pytest
 
 import wire
 from cluster import REPLICATED
+from copied_bytes import CopiedBytes
 from harness import poll
 
 LARGE_BATCH = wire.indexed_batch([(number, "x" * 1000) for number in range(100)])
 SMALL_BATCH = wire.indexed_batch([(1, "one row")])
 MIB = 1 << 20
-
-
-class CopiedBytes:
-    """Counts the bytes that a process has read into its memory from files.
-
-    The kernel adds what sendfile moves to both `rchar` and `wchar`, file reads to `rchar` only, and sendmsg to neither.
-    """
-
-    def __init__(self, pid):
-        self.path = pathlib.Path(f"/proc/{pid}/io")
-        self.before = self.total()
-
-    def total(self):
-        counters = dict(line.split(": ") for line in self.path.read_text().splitlines())
-        return int(counters["rchar"]) - int(counters["wchar"])
-
-    def per_byte(self, fetched):
-        return (self.total() - self.before) / fetched
 
 
 def fill(client, table, batch, mebibytes):
