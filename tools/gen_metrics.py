@@ -29,6 +29,7 @@ Prometheus reporter. [Monitoring](operations/monitoring.md) suggests alerts.
 - Table and bucket series are sampled every 5 s, up to a [cardinality limit](operations/monitoring.md#cardinality).
   Only a bucket's leader exports its series. `partition` is empty for a table without partitions.
 - `server_id` is the server's ID, and `directory` is a data directory. `request` is one of {requests}.
+- The `kafka_*` metrics and the `request` values that start with `kafka` exist only with a Kafka listener.
 - The `tls_*` metrics exist only with a [certificate](tls.md). `certificate` is `server`, or `client` for the one that the
   server presents to other servers.
 - A standalone server exports all of them. `strom coordinator` exports those of the coordinator and the process, and
@@ -58,7 +59,8 @@ def scrape(binary: str) -> str:
     """Starts a server on an empty directory and returns its /metrics page."""
     with socket.create_server(("127.0.0.1", 0)) as probe:
         http = f"127.0.0.1:{probe.getsockname()[1]}"
-    command = [binary, "server", "-D", "bind.listeners=FLUSS://127.0.0.1:0", "-D", f"strom.http.listen={http}"]
+    listeners = "bind.listeners=FLUSS://127.0.0.1:0,KAFKA://127.0.0.1:0"
+    command = [binary, "server", "-D", listeners, "-D", "kafka.enabled=true", "-D", f"strom.http.listen={http}"]
     with (
         tempfile.TemporaryDirectory() as data,
         subprocess.Popen([*command, "-D", f"data.dir={data}", *tls_options(data)], stderr=subprocess.PIPE, text=True) as server,
