@@ -155,6 +155,10 @@ class Log {
   // segment out of service, as in read(); the scrub goes on behind it.
   async::Task<Result<ScrubStep>> scrub(ScrubStep last, size_t max_bytes);
 
+  // Overrides the configured segment size from the next append on. Without a value, that size applies again.
+  void set_segment_bytes(std::optional<uint64_t> bytes) {
+    segment_config_.segment_bytes = bytes.value_or(spec_.config.segment_bytes);
+  }
   // Ends the active segment, if it has batches.
   async::Task<Status> roll();
   // Syncs what was written when it was called, and moves the recovery point.
@@ -239,6 +243,7 @@ class Log {
   async::EventLoop& loop_;
   AppendWriter& writer_;
   const LogSpec spec_;
+  LogConfig segment_config_ = spec_.config;
   const Clock& clock_;
   std::deque<std::unique_ptr<Segment>> segments_;  // never empty; the last is the active one
   WriterState writers_;                            // with what is in flight

@@ -124,7 +124,7 @@ Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin,
 
 void Log::hand_over(Slice records, AppendPlan& plan, WriterCall& call) {
   // The snapshot that ends a segment must not know of what follows.
-  if (!active().has_room(plan.bytes, plan.next - 1, spec_.config)) start_segment();
+  if (!active().has_room(plan.bytes, plan.next - 1, segment_config_)) start_segment();
   plan.update.commit();
   SegmentAppend append{
       .segment = active().paths(), .position = active().assigned_bytes(), .records = std::move(records)};
@@ -177,7 +177,7 @@ bool Log::outruns_disk(uint64_t bytes) const {
 bool Log::is_behind(uint64_t bytes) const {
   const size_t count = segments_.size();
   return count > 1 && !segments_[count - 2]->sealed() &&
-         !segments_.back()->has_room(bytes, next_, spec_.config) && !write_error();
+         !segments_.back()->has_room(bytes, next_, segment_config_) && !write_error();
 }
 
 async::Task<void> Log::wait_for_disk(uint64_t bytes) {

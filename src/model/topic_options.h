@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "model/ids.h"
+#include "model/properties.h"
 
 namespace strom::model {
 
@@ -21,6 +22,8 @@ inline constexpr std::string_view kTopicOptionPrefix = "table.kafka.";
 inline constexpr std::string_view kKafkaTopicKey = "table.kafka.topic";
 // Only the coordinator sets this property, for DeleteRecords.
 inline constexpr std::string_view kStartOffsetsKey = "table.kafka.start-offsets";
+
+inline bool has_topic(const Properties& properties) { return properties.contains("table.kafka.topic"); }
 
 using StartOffsets = std::map<BucketId, Offset>;
 

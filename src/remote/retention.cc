@@ -45,4 +45,22 @@ size_t Retention::expired_count(const model::RemoteLogManifest& manifest) const 
   return count;
 }
 
+Offset size_bound(std::span<const log::SegmentInfo> local, const model::RemoteLogManifest* remote,
+                  uint64_t bytes) {
+  uint64_t newer = 0;
+  for (auto segment = local.rbegin(); segment != local.rend(); ++segment) {
+    if (!segment->active && newer >= bytes) return segment->end_offset;
+    newer += segment->bytes;
+  }
+  if (remote == nullptr) return Offset(0);
+  for (auto segment = remote->segments.rbegin(); segment != remote->segments.rend(); ++segment) {
+    if (segment->logical_end > local.front().base_offset) continue;
+    if (newer >= bytes) return segment->logical_end;
+    // The size of a file that overlaps another one would count some rows twice.
+    if (segment->start == segment->logical_start && segment->end == segment->logical_end)
+      newer += segment->bytes;
+  }
+  return Offset(0);
+}
+
 }  // namespace strom::remote

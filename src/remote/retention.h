@@ -31,8 +31,10 @@ struct Retention {
   // No tier deletes from here on: the high watermark, or the oldest KV snapshot's offset if that is lower.
   model::Offset keep_from;
   bool tiered = false;  // whether this server uploads segments
-  // Of a lake table. Rows from `lake_end` on do not expire; rows before `released` do, whatever their age.
+  // Of a lake table. Rows from here on do not expire.
   model::Offset lake_end{INT64_MAX};
+  // Rows before this offset expire whatever their age: the lake has had them for long enough, they exceed a
+  // topic's size limit, or DeleteRecords has deleted them.
   model::Offset released{0};
 
   // Whether rows up to this timestamp have exceeded the TTL.
@@ -50,5 +52,11 @@ struct Retention {
   // How many of the oldest remote segments may be deleted.
   size_t expired_count(const model::RemoteLogManifest& manifest) const;
 };
+
+// Returns the end of the newest segment that is followed by at least `bytes`, or 0 if there is none. A remote
+// segment counts only if it is entirely before the local log. `remote` may be null or stale, which can only
+// lower the result.
+model::Offset size_bound(std::span<const log::SegmentInfo> local, const model::RemoteLogManifest* remote,
+                         uint64_t bytes);
 
 }  // namespace strom::remote

@@ -1,6 +1,7 @@
 #include "replica/log_opener.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/contains.h"
 #include "base/logging.h"
@@ -26,6 +27,13 @@ model::Timestamp expired_before(const model::TableInfo& table, model::Timestamp 
   // A segment is released this long after it reached the lake, so its rows are at least as old.
   const std::optional<Millis> release = table.options.lake_release_log_after;
   return release ? std::max(expired, now - release->count()) : expired;
+}
+
+// Whether DeleteRecords or the size limit of a topic explains where the log starts.
+bool topic_may_have_trimmed(const model::TableInfo& table, const log::Log& log) {
+  const model::TopicOptions& topic = table.options.topic;
+  return log.start_offset() <= topic.start_offset(log.bucket().bucket) ||
+         (topic.retention_bytes >= 0 && std::cmp_greater_equal(log.size_bytes(), topic.retention_bytes));
 }
 
 }  // namespace
@@ -122,7 +130,7 @@ Task<Result<std::optional<std::string>>> LogOpener::shortfall() const {
   if (start > record.start) {
     // Segments that are in the remote log may have been deleted since the record was written.
     const std::optional<Offset> tiered = STROM_CO_TRY(co_await remote_end());
-    if (tiered >= start) {
+    if (tiered >= start || (!record.sealed && topic_may_have_trimmed(*request_.table, *log_))) {
       record.start = start;
       record.closed_bytes = 0;
     }

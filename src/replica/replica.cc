@@ -27,12 +27,16 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
       scope_(loop) {
   state_.leader_epoch = model::LeaderEpoch(-1);
   state_.bucket_epoch = model::BucketEpoch(-1);
+  apply_topic_options();
 }
 
 Replica::~Replica() { STROM_CHECK(closed_, "the replica of bucket {} was not closed", log_->bucket()); }
 
 void Replica::set_table(std::shared_ptr<const model::TableInfo> table) {
+  const size_t previous_min_in_sync = min_in_sync();
   table_ = model::table_as_stored(path_, std::move(table));
+  apply_topic_options();
+  if (min_in_sync() != previous_min_in_sync) set_min_in_sync(config_.in_sync.min_in_sync);
 }
 
 Status Replica::check_order(const model::LeaderAndIsr& next) const {
@@ -61,6 +65,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   if (next.leader_epoch > state_.leader_epoch) {
     tiers_.invalidate();
     if (leads) STROM_CO_TRY(co_await recover_from_remote_log(next));
+    if (leads) STROM_CO_TRY(co_await skip_deleted_offsets());
   }
   if (leads) STROM_CO_TRY(co_await open_state(next, stop));
   // A leader that opened its state again may have heard meanwhile who is in sync now.
@@ -74,6 +79,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   leads_ = leads;
   if (leads) {
     lead(new_epoch);
+    followers_->set_min_in_sync(min_in_sync());
     advance_high_watermark();
     if (!state_.eligible.empty()) review_in_sync();
   }
@@ -106,17 +112,23 @@ Status Replica::check_leads() const {
 }
 
 Status Replica::check_in_sync(Acks acks) const {
-  if (acks != Acks::kAll || state_.isr.size() >= config_.in_sync.min_in_sync) return {};
+  if (acks != Acks::kAll || state_.isr.size() >= min_in_sync()) return {};
   return make_error(ErrorCode::kNotEnoughReplicas,
-                    "bucket {} has {} in-sync replicas, fewer than the {} that "
-                    "log.replica.min-in-sync-replicas-number requires",
-                    bucket(), state_.isr.size(), config_.in_sync.min_in_sync);
+                    "bucket {} has {} in-sync replicas, fewer than the {} that {} requires", bucket(),
+                    state_.isr.size(), min_in_sync(),
+                    min_in_sync() > config_.in_sync.min_in_sync ? "the topic's min.insync.replicas"
+                                                                : "log.replica.min-in-sync-replicas-number");
+}
+
+size_t Replica::min_in_sync() const {
+  const auto of_topic = static_cast<size_t>(table_->options.topic.min_in_sync);
+  return std::max(config_.in_sync.min_in_sync, std::min(of_topic, replicas_.size()));
 }
 
 void Replica::set_min_in_sync(size_t count) {
   config_.in_sync.min_in_sync = count;
   if (!is_leader()) return;
-  followers_->set_min_in_sync(count);
+  followers_->set_min_in_sync(min_in_sync());
   advance_high_watermark();
   review_in_sync();
 }
@@ -155,6 +167,13 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   }
   STROM_CO_TRY(check_in_sync(acks));
   STROM_CO_TRY(check_not_sealed());
+  // Retention would delete these records. The next election skips the deleted offsets.
+  if (log_->next_offset() < deleted_before_) {
+    co_return make_error(
+        ErrorCode::kStorage,
+        "bucket {} ends at offset {}, but its records were deleted up to {}; restart its leader", bucket(),
+        log_->next_offset(), deleted_before_);
+  }
   const RunningWrite running(running_writes_);
   auto append = log_->append_as_leader(
       std::move(records),

@@ -119,6 +119,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // The local and the remote log as one.
   remote::TieredLog& tiers() { return tiers_; }
   remote::Retention retention(model::Timestamp now) const;
+  // The earliest offset for Fluss clients. It follows DeleteRecords, unless the table has a lake, which must
+  // get every row.
+  async::Task<Result<model::Offset>> readable_start();
   const model::LeaderAndIsr& state() const { return state_; }
   const std::vector<model::ServerId>& replicas() const { return replicas_; }
   const model::TableInfo& table() const { return *table_; }
@@ -130,6 +133,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void set_table(std::shared_ptr<const model::TableInfo> table);
 
   void set_min_in_sync(size_t count);
+  // The minimum of the server, or that of the topic if it is higher.
+  size_t min_in_sync() const;
   // Since the replica was opened.
   const WriteTraffic& writes() const { return writes_; }
   // Of all of the table's buckets on this shard.
@@ -285,6 +290,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   };
   Status check_not_sealed() const;
   // replica_tiers.cc
+  void apply_topic_options();
+  bool is_due_to_roll(const log::SegmentInfo& active, model::Timestamp now);
+  async::Task<Status> skip_deleted_offsets();
   async::Task<Status> recover_from_remote_log(const model::LeaderAndIsr& role);
   // replica_kv.cc
   Result<std::shared_ptr<kv::KvTablet>> open_kv() const;
@@ -336,6 +344,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::shared_ptr<kv::KvTablet> kv_;  // see state_if_open()
   std::shared_ptr<Standby> standby_;  // never together with kv_
   model::Offset min_retain_{0};       // of a primary-key table
+  model::Offset deleted_before_{0};   // by DeleteRecords
+  // The active segment of a topic, as it was when a retention check first found records in it.
+  std::optional<log::SegmentInfo> first_seen_active_;
   WriteTraffic writes_;
   LakeProgress lake_;
   model::Offset lake_cleared_{0};

@@ -127,7 +127,7 @@ Task<Result<Offset>> Replica::offset_at(model::Timestamp timestamp, model::Times
   }
   auto found = co_await tiers_.offset_for_timestamp(timestamp);
   if (!found.ok()) co_return std::move(found).error();
-  co_return std::min(found->value_or(high_watermark_), high_watermark_);
+  co_return std::min(std::max(found->value_or(high_watermark_), deleted_before_), high_watermark_);
 }
 
 Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes) {
@@ -138,7 +138,7 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
                          bucket(), limit);
   }
   const Offset end = high_watermark_;
-  Offset from = end - limit;
+  Offset from = std::max(end - limit, deleted_before_);
   if (from < log_->start_offset()) from = std::max(from, STROM_CO_TRY(co_await tiers_.start()));
   const ReadSchema target{.id = table_->schema_id, .format = table_->options.log_format};
   ReadConversion conversion(*schemas_, target, loop_, pool_of(config_));

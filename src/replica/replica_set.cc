@@ -317,8 +317,8 @@ ReplicaCounts ReplicaSet::counts() const {
       const size_t in_sync = replica->state().isr.size();
       ++counts.leaders;
       counts.under_replicated += in_sync < replica->replicas().size();
-      counts.under_min_isr += in_sync < config_.in_sync.min_in_sync;
-      counts.at_min_isr += in_sync == config_.in_sync.min_in_sync;
+      counts.under_min_isr += in_sync < replica->min_in_sync();
+      counts.at_min_isr += in_sync == replica->min_in_sync();
     }
     counts.writers += replica->log().writer_count();
     counts.log_bytes += replica->log().size_bytes();

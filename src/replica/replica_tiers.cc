@@ -13,17 +13,46 @@ remote::Retention Replica::retention(model::Timestamp now) const {
   // INV-7: a KV store is rebuilt from a snapshot and the changelog after it.
   const Offset keep_from = table_->has_primary_key() ? changelog_needed_from() : high_watermark_;
   const model::TableOptions& options = table_->options;
-  remote::Retention retention{.ttl = options.log_ttl,
+  remote::Retention retention{.ttl = options.topic.deletes ? options.log_ttl : Millis(0),
                               .local_ttl = options.log_local_ttl.value_or(options.log_ttl),
                               .local_segments = options.tiered_local_segments,
                               .now = now,
                               .keep_from = keep_from,
-                              .tiered = tiers_.uploads()};
+                              .tiered = tiers_.uploads(),
+                              .released = deleted_before_};
+  if (options.topic.deletes && options.topic.retention_bytes >= 0) {
+    const auto& copy = tiers_.last_remote();
+    const Offset excess = remote::size_bound(log_->segments(), copy != nullptr ? &copy->manifest : nullptr,
+                                             static_cast<uint64_t>(options.topic.retention_bytes));
+    retention.released = std::max(retention.released, excess);
+  }
   if (!options.lake_enabled) return retention;
   retention.lake_end = std::min(lake_.end().value_or(Offset(0)), lake_cleared_);
   if (options.lake_release_log_after)
-    retention.released = lake_.released(now, *options.lake_release_log_after);
+    retention.released = std::max(retention.released, lake_.released(now, *options.lake_release_log_after));
   return retention;
+}
+
+Task<Result<Offset>> Replica::readable_start() {
+  auto self = shared_from_this();
+  const Offset stored = STROM_CO_TRY(co_await tiers_.start());
+  if (table_->options.lake_enabled) co_return stored;
+  co_return std::max(stored, std::min(deleted_before_, log_->end_offset()));
+}
+
+void Replica::apply_topic_options() {
+  const model::TopicOptions& topic = table_->options.topic;
+  log_->set_segment_bytes(topic.segment_bytes);
+  deleted_before_ = topic.start_offset(bucket().bucket);
+}
+
+// A segment does not store when it began, so its age counts from the newest record that the first check saw.
+bool Replica::is_due_to_roll(const log::SegmentInfo& active, model::Timestamp now) {
+  const std::optional<Millis> age = table_->options.topic.segment_age;
+  if (!age || active.max_timestamp == model::kNoTimestamp) return false;
+  if (!first_seen_active_ || first_seen_active_->base_offset != active.base_offset)
+    first_seen_active_ = active;
+  return now - first_seen_active_->max_timestamp >= age->count();
 }
 
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
@@ -32,8 +61,9 @@ Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   release_changelog();
   const log::SegmentInfo active = log_->segments().back();
   const remote::Retention rule = retention(now);
+  roll_active = roll_active || model::has_topic(table_->properties);  // Kafka empties an idle partition too.
   // Only closed segments are deleted, so released rows must not stay in the active one.
-  if ((active.base_offset < rule.released && active.bytes > 0) ||
+  if ((active.base_offset < rule.released && active.bytes > 0) || is_due_to_roll(active, now) ||
       (roll_active && rule.is_locally_expired(active.max_timestamp) &&
        active.end_offset <= high_watermark_)) {
     STROM_CO_TRY(co_await log_->roll());
@@ -60,6 +90,21 @@ Task<Status> Replica::recover_from_remote_log(const model::LeaderAndIsr& role) {
   STROM_CO_TRY(co_await close_state(true));
   STROM_CO_TRY(co_await tiers_.restart_at(*end));
   high_watermark_ = *end;
+  co_return Status();
+}
+
+// After data loss or a restore, a topic's log may end before the offset up to which its records were deleted.
+// New records must not get offsets that retention treats as deleted.
+Task<Status> Replica::skip_deleted_offsets() {
+  const Offset start = deleted_before_;
+  if (start <= log_->next_offset()) co_return Status();
+  log_warn("replica", "log ends before its deleted records, continuing after them bucket={} end={} start={}",
+           bucket(), log_->next_offset(), start);
+  leads_ = false;
+  wake();
+  STROM_CO_TRY(co_await stop_leading());
+  STROM_CO_TRY(co_await log_->truncate_fully_and_start_at(start));
+  high_watermark_ = start;
   co_return Status();
 }
 

@@ -101,7 +101,7 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
     co_return failed(std::move(done), std::move(current).error());
   const model::SchemaId schema = part.origin.schema.value_or((*replica)->table().schema_id);
   if (part.from == rpc::kFetchFromEarliest && (*replica)->is_leader()) {
-    const auto start = co_await (*replica)->tiers().start();
+    const auto start = co_await (*replica)->readable_start();
     if (!start.ok()) co_return failed(std::move(done), start.error());
     done.next = *start;
   }

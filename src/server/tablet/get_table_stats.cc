@@ -23,7 +23,7 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
     const auto tablet = STROM_CO_TRY(replica->kv());
     co_return co_await tablet->count_rows();
   }
-  const model::Offset start = STROM_CO_TRY(co_await replica->tiers().start());
+  const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
   co_return replica->high_watermark() - start;
 }
 

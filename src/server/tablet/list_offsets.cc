@@ -35,7 +35,7 @@ Task<Result<Offset>> find_offset(TabletShard& shard, Question question) {
   if (!question.follower) STROM_CO_TRY(check_routing(shard, *replica, question.routing));
   switch (question.type) {
     case kEarliest:
-      co_return co_await replica->tiers().start();
+      co_return co_await replica->readable_start();
     case kLatest:
       if (question.follower) co_return replica->log().end_offset();
       STROM_CO_TRY(co_await replica->catch_up());

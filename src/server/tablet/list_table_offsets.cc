@@ -31,7 +31,7 @@ Task<Result<ReadableRange>> readable_range(TabletShard& shard, RoutedBucket aske
   if (!replica->is_leader())
     co_return Error{ErrorCode::kNotLeaderOrFollower, "this server is not the leader"};
   STROM_CO_TRY(check_routing(shard, *replica, asked.bucket_count));
-  const model::Offset start = STROM_CO_TRY(co_await replica->tiers().start());
+  const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
   STROM_CO_TRY(co_await replica->catch_up());
   co_return ReadableRange{start, replica->high_watermark()};
 }
