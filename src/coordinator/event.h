@@ -48,7 +48,8 @@ struct CreateTable {
   bool ignore_if_exists = false;
   std::optional<LakeDdl> applied = std::nullopt;  // what the lake catalog has done for this event
 };
-// Another bucket count for the partitions that are created from now on. See rescale.h.
+// Another bucket count for the partitions that are created from now on, or more buckets for a topic. See
+// rescale.h.
 struct Rescale {
   int32_t bucket_count = 0;
   bool fenced = false;  // all leaders refuse requests that carry no routing bucket count
@@ -150,6 +151,16 @@ struct CommitRemoteLog {
   std::string previous_path;  // of the committed manifest; empty if there is none
   LeaderEpoch leader_epoch;
 };
+// Raises the start offsets of a topic's buckets, all or none. Each offset is at most the high watermark that
+// the leader of that epoch had.
+struct DeleteRecords {
+  struct Start {
+    model::Offset offset;
+    LeaderEpoch leader_epoch;
+  };
+  TableId table;
+  std::map<BucketId, Start> buckets;
+};
 // Replaces the registered lake snapshots of a table, if they are still `previous`.
 struct CommitLakeSnapshot {
   TableId table;
@@ -231,12 +242,13 @@ struct ReplicasStopped {
   std::vector<TableBucket> stopped;
 };
 
-using Event = std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
-                           CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
-                           CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease,
-                           DropLease, RegisterProducer, DropProducer, GarbageDeleted, ServersChanged,
-                           StartRebalance, CancelRebalance, ContinueRebalance, TagServers, StopServer,
-                           CrashVerdict, MoveLeaders, ReplicasFailed, RetryReplicas, ReplicasStopped>;
+using Event =
+    std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
+                 CreatePartition, DropPartition, AlterClusterConfigs, AdjustIsr, ElectLeaders,
+                 CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease, DropLease,
+                 RegisterProducer, DropProducer, GarbageDeleted, ServersChanged, StartRebalance,
+                 CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
+                 ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

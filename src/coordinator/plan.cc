@@ -37,6 +37,7 @@ struct Planner {
     return plan_commit_kv_snapshot(state, settings, event);
   }
   Plan operator()(const CommitRemoteLog& event) const { return plan_commit_remote_log(state, event); }
+  Plan operator()(const DeleteRecords& event) const { return plan_delete_records(state, event); }
   Plan operator()(const CommitLakeSnapshot& event) const { return plan_commit_lake_snapshot(state, event); }
   Plan operator()(const EndKvSnapshots& event) const { return plan_end_kv_snapshots(state, settings, event); }
   Plan operator()(const SaveLease& event) const { return plan_save_lease(state, event); }
@@ -79,6 +80,7 @@ struct Name {
   std::string_view operator()(const MoveLeaders&) const { return "move leaders"; }
   std::string_view operator()(const CommitKvSnapshot&) const { return "commit snapshot"; }
   std::string_view operator()(const CommitRemoteLog&) const { return "commit remote log manifest"; }
+  std::string_view operator()(const DeleteRecords&) const { return "delete records"; }
   std::string_view operator()(const CommitLakeSnapshot&) const { return "commit lake snapshot"; }
   std::string_view operator()(const EndKvSnapshots&) const { return "expire snapshots"; }
   std::string_view operator()(const SaveLease&) const { return "save lease"; }

@@ -81,6 +81,7 @@ Plan plan_elect_leaders(const State& state, const Settings& settings, const Elec
 Plan plan_move_leaders(const State& state, const MoveLeaders& event);
 Plan plan_commit_kv_snapshot(const State& state, const Settings& settings, const CommitKvSnapshot& event);
 Plan plan_commit_remote_log(const State& state, const CommitRemoteLog& event);
+Plan plan_delete_records(const State& state, const DeleteRecords& event);
 Plan plan_commit_lake_snapshot(const State& state, const CommitLakeSnapshot& event);
 Plan plan_end_kv_snapshots(const State& state, const Settings& settings, const EndKvSnapshots& event);
 Plan plan_save_lease(const State& state, const SaveLease& event);
@@ -102,6 +103,9 @@ Plan plan_retry_replicas(const State& state, const Settings& settings, Timestamp
 Plan plan_replicas_stopped(const State& state, const ReplicasStopped& event);
 
 // --- what several of them use
+// Plans `event.rescale` for a topic, whose bucket count differs.
+Result<Plan> plan_add_buckets(const State& state, const Settings& settings, const TableState& table,
+                              const AlterTable& event, Timestamp now);
 // kNoRebalanceInProgress unless the last rebalance has this id.
 Status check_is_last_rebalance(const State& state, const std::string& id);
 // datalake.format as it is now: written into new tables that name none, since it decides how keys are

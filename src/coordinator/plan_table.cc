@@ -20,6 +20,9 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
                                                 const CreateTable& event) {
   STROM_TRY(event.path.validate());
   STROM_TRY(model::validate_topic_table(event.path.table, event.descriptor));
+  if (event.descriptor.properties.contains(model::kStartOffsetsKey))
+    return make_error(ErrorCode::kInvalidConfig, "'{}' is set by the server; remove it",
+                      model::kStartOffsetsKey);
   const bool has_key = event.descriptor.has_primary_key();
   if (!(has_key ? settings.allow_kv_tables : settings.allow_log_tables)) {
     return make_error(

@@ -4,6 +4,8 @@
 // A client that sends no routing bucket count hashes keys with the table's count. The first rescale of a
 // table with a bucket key therefore has two steps: all leaders learn to refuse such clients, and then the
 // count changes.
+//
+// A Kafka topic has no bucket key and no partitions. It gets more buckets in one step, and no row moves.
 #pragma once
 
 #include <string>

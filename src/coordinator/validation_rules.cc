@@ -266,6 +266,15 @@ Status check_tiering_options(const TableOptions& options) {
   return {};
 }
 
+Status check_topic_options(const TableOptions& options, const model::Properties& properties) {
+  for (const auto& [key, value] : properties) {
+    if (model::find_topic_option(key) != nullptr && !model::has_topic(properties))
+      return make_error(kConfig, "'{}' is for Kafka topics only", key);
+  }
+  if (options.topic.min_compaction_lag <= options.topic.max_compaction_lag) return {};
+  return make_error(kConfig, "min.compaction.lag.ms must not exceed max.compaction.lag.ms");
+}
+
 Status check_partitioning(const TableOptions& options, const TableDescriptor& table) {
   const AutoPartitionOptions& automatic = options.auto_partition;
   if (!table.is_partitioned()) {
