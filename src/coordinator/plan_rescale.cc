@@ -73,7 +73,7 @@ Result<Plan> plan_rescale(const State& state, const Settings& settings, const Ta
   const int32_t count = event.rescale->bucket_count;
   const model::TableInfo info = table_info(table);
   if (count == info.bucket_count) return Plan();
-  if (model::has_topic(info.properties)) return plan_add_buckets(state, settings, table, event, now);
+  if (info.is_topic()) return plan_add_buckets(state, settings, table, event, now);
   if (count < 1) {
     return make_error(ErrorCode::kInvalidAlterTable,
                       "the bucket count of table {} must be at least 1, found {}", table.path, count);

@@ -65,7 +65,7 @@ void store_topic(const State& state, TableState table, std::vector<BucketLeaders
 
 Result<Plan> raise_start_offsets(const State& state, const DeleteRecords& event) {
   const TableState* table = state.find_table(event.table);
-  if (table == nullptr || !model::has_topic(table->registration.properties))
+  if (table == nullptr || !table->registration.properties.contains(model::kKafkaTopicKey))
     return make_error(ErrorCode::kUnknownTableOrBucket, "no topic has the table ID {}", event.table);
   model::TopicOptions topic = table_info(*table).options.topic;
   bool raised = false;

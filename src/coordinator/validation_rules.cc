@@ -268,7 +268,7 @@ Status check_tiering_options(const TableOptions& options) {
 
 Status check_topic_options(const TableOptions& options, const model::Properties& properties) {
   for (const auto& [key, value] : properties) {
-    if (model::find_topic_option(key) != nullptr && !model::has_topic(properties))
+    if (model::find_topic_option(key) != nullptr && options.topic.name.empty())
       return make_error(kConfig, "'{}' is for Kafka topics only", key);
   }
   if (options.topic.min_compaction_lag <= options.topic.max_compaction_lag) return {};

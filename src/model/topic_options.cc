@@ -77,7 +77,7 @@ constexpr auto kTopicOptions = std::to_array<TopicOption>({
     {"table.kafka.segment.bytes", "", "a 32-bit integer of at least 1048576",
      STROM_READ_TOPIC(read_in_range(value, to.segment_bytes, kMinTopicSegmentBytes)),
      "Size of a log segment in bytes, at least 1 MiB. If not set, `log.segment.file-size` applies."},
-    {"table.kafka.segment.ms", "", "a 64-bit integer of at least 1",
+    {"table.kafka.segment.ms", "604800000", "a 64-bit integer of at least 1",
      STROM_READ_TOPIC(read_milliseconds(value, to.segment_age, 1)),
      "Age in milliseconds at which the next retention check closes the active segment."},
     {"table.kafka.max.message.bytes", "", "a 32-bit integer of at least 0",

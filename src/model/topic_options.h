@@ -13,7 +13,6 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "model/ids.h"
-#include "model/properties.h"
 
 namespace strom::model {
 
@@ -22,8 +21,6 @@ inline constexpr std::string_view kTopicOptionPrefix = "table.kafka.";
 inline constexpr std::string_view kKafkaTopicKey = "table.kafka.topic";
 // Only the coordinator sets this property, for DeleteRecords.
 inline constexpr std::string_view kStartOffsetsKey = "table.kafka.start-offsets";
-
-inline bool has_topic(const Properties& properties) { return properties.contains("table.kafka.topic"); }
 
 using StartOffsets = std::map<BucketId, Offset>;
 
@@ -39,8 +36,8 @@ struct TopicOptions {
   std::optional<int32_t> max_message_bytes;  // unset: the server's limit
   int64_t retention_bytes = -1;              // per bucket; negative: unlimited
   std::optional<int32_t> segment_bytes;      // unset: log.segment.file-size
-  std::optional<Millis> segment_age;         // unset: unlimited
-  int32_t min_in_sync = 1;                   // the server's minimum applies if it is higher
+  Millis segment_age{7LL * 24 * 60 * 60 * 1000};
+  int32_t min_in_sync = 1;  // the server's minimum applies if it is higher
   StartOffsets start_offsets;
 
   // Returns the offset below which DeleteRecords has deleted the bucket's records, or 0. It may be inside a

@@ -48,11 +48,10 @@ void Replica::apply_topic_options() {
 
 // A segment does not store when it began, so its age counts from the newest record that the first check saw.
 bool Replica::is_due_to_roll(const log::SegmentInfo& active, model::Timestamp now) {
-  const std::optional<Millis> age = table_->options.topic.segment_age;
-  if (!age || active.max_timestamp == model::kNoTimestamp) return false;
+  if (!table_->is_topic() || active.max_timestamp == model::kNoTimestamp) return false;
   if (!first_seen_active_ || first_seen_active_->base_offset != active.base_offset)
     first_seen_active_ = active;
-  return now - first_seen_active_->max_timestamp >= age->count();
+  return now - first_seen_active_->max_timestamp >= table_->options.topic.segment_age.count();
 }
 
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
@@ -61,7 +60,7 @@ Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   release_changelog();
   const log::SegmentInfo active = log_->segments().back();
   const remote::Retention rule = retention(now);
-  roll_active = roll_active || model::has_topic(table_->properties);  // Kafka empties an idle partition too.
+  roll_active = roll_active || table_->is_topic();  // Kafka empties an idle partition too.
   // Only closed segments are deleted, so released rows must not stay in the active one.
   if ((active.base_offset < rule.released && active.bytes > 0) || is_due_to_roll(active, now) ||
       (roll_active && rule.is_locally_expired(active.max_timestamp) &&
