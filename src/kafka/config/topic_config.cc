@@ -1,0 +1,186 @@
+#include "kafka/config/topic_config.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include <fmt/ranges.h>
+
+#include "base/display_text.h"
+#include "base/options_value.h"
+#include "kafka/record_batch.h"
+#include "model/table_options.h"
+
+namespace strom::kafka {
+namespace {
+
+Error invalid_setting(const Setting& setting, std::string_view value, std::string_view expected) {
+  return error(Code::kInvalidConfig, "invalid value '{}' for the topic setting {}; expected {}",
+               excerpt(value), setting.name, expected);
+}
+
+// Returns the value as Kafka would describe it, after checking its type.
+Result<std::string> canonical_setting(const Setting& setting, std::string_view text) {
+  text = trim(text);
+  if (setting.type == ConfigType::kList) return fmt::to_string(fmt::join(split(text, ','), ","));
+  if (setting.type == ConfigType::kBoolean) {
+    std::string word = to_lower(text);
+    if (word != "true" && word != "false") return invalid_setting(setting, text, "true or false");
+    return word;
+  }
+  if (setting.type != ConfigType::kInt && setting.type != ConfigType::kLong) return std::string(text);
+  int64_t number = 0;
+  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (failure != std::errc{} || end != text.data() + text.size())
+    return invalid_setting(setting, text, "an integer");
+  return fmt::to_string(number);
+}
+
+// Kafka's unlimited retention is -1, and Fluss's is 0. A local retention of -1 or -2 is as long as the total.
+Result<std::optional<std::string>> ttl_property(const Setting& setting, const std::string& value) {
+  const int64_t ms = std::stoll(value);
+  const bool local = setting.kind == Setting::Kind::kLocalTtl;
+  if (ms < (local ? -2 : -1)) return invalid_setting(setting, value, local ? "at least -2" : "at least -1");
+  if (ms < 0) return local ? std::nullopt : std::optional<std::string>("0ms");
+  return std::optional(fmt::format("{}ms", std::max<int64_t>(ms, 1)));
+}
+
+Status check_topic_option(const Setting& setting, std::string_view value) {
+  const model::TopicOption& option = *model::find_topic_option(setting.property());
+  model::TopicOptions read;
+  if (!option.read(value, read)) return invalid_setting(setting, value, option.expected);
+  if (static_cast<size_t>(read.max_message_bytes.value_or(0)) > kMaxBatchBytes)
+    return invalid_setting(setting, value, fmt::format("at most {}, which is Strom's limit", kMaxBatchBytes));
+  return {};
+}
+
+// A server that syncs before every acknowledgement meets any demand for flushes.
+bool follows_fixed(const Setting& setting, std::string_view value, const BrokerSettings& broker) {
+  return value == setting.default_value(broker) ||
+         (broker.syncs_before_ack && setting.name.starts_with("flush."));
+}
+
+// Returns what to store under the setting's property, or nothing to reset it.
+Result<std::optional<std::string>> property_value(const Setting& setting, const std::string& value,
+                                                  const BrokerSettings& broker) {
+  using enum Setting::Kind;
+  if (setting.kind == kTtl || setting.kind == kLocalTtl) return ttl_property(setting, value);
+  if (setting.kind == kTuning) return std::optional<std::string>();
+  if (setting.kind == kFixed && !follows_fixed(setting, value, broker)) {
+    return error(Code::kInvalidConfig, "{}={} is not supported, only {}; {}", setting.name, excerpt(value),
+                 setting.default_value(broker), setting.advice);
+  }
+  if (setting.kind == kTopicOption) STROM_TRY(check_topic_option(setting, value));
+  return std::optional(value);
+}
+
+// Appends to, or subtracts from, a comma-separated list.
+std::string edit_list(std::string_view current, std::string_view items, bool append) {
+  std::vector<std::string_view> list = split(current, ',');
+  for (const std::string_view item : split(items, ',')) {
+    if (!append) std::erase(list, item);
+    if (append && std::ranges::count(list, item) == 0) list.push_back(item);
+  }
+  std::erase(list, "");
+  return fmt::to_string(fmt::join(list, ","));
+}
+
+// Returns the value that a change other than a deletion asks for.
+Result<std::string> wanted_value(const Setting& setting, const ConfigChange& change,
+                                 std::string_view current) {
+  using enum ConfigChange::Operation;
+  if (!change.value) return error(Code::kInvalidConfig, "the topic setting {} needs a value", setting.name);
+  if (change.value->size() > kMaxSettingBytes)
+    return invalid_setting(setting, *change.value, fmt::format("at most {} bytes", kMaxSettingBytes));
+  if (change.operation == kSet) return canonical_setting(setting, *change.value);
+  if (change.operation != kAppend && change.operation != kSubtract) {
+    return error(Code::kInvalidRequest, "invalid operation {} on the topic setting {}; expected 0 to 3",
+                 static_cast<int>(change.operation), setting.name);
+  }
+  if (setting.type != ConfigType::kList)
+    return error(Code::kInvalidConfig, "the topic setting {} is not a list; set or delete it", setting.name);
+  return edit_list(current, *change.value, change.operation == kAppend);
+}
+
+// Returns null unless the topic has a value of its own, and that value is in effect.
+const std::string* stored_setting(const Setting& setting, const model::TableDescriptor& table,
+                                  const BrokerSettings& broker) {
+  if (setting.kind == Setting::Kind::kTuning) return nullptr;
+  if (setting.kind != Setting::Kind::kFixed) return table.properties.find(setting.property());
+  const std::string* value = table.custom_properties.find(setting.property());
+  return value != nullptr && follows_fixed(setting, *value, broker) ? value : nullptr;
+}
+
+}  // namespace
+
+void PropertyChanges::apply_to(model::TableDescriptor& table) const {
+  const auto target = [&table](std::string_view key) -> model::Properties& {
+    return model::is_table_property(key) ? table.properties : table.custom_properties;
+  };
+  for (const auto& [key, value] : set) target(key).set(key, value);
+  for (const std::string& key : reset) target(key).erase(key);
+}
+
+Result<PropertyChanges> translate_changes(const model::TableDescriptor& table,
+                                          std::span<const ConfigChange> changes,
+                                          const BrokerSettings& broker) {
+  PropertyChanges result;
+  for (const ConfigChange& change : changes) {
+    const Setting* setting = find_topic_setting(change.name);
+    if (setting == nullptr)
+      return error(Code::kInvalidConfig, "unknown topic setting '{}'", excerpt(change.name));
+    const std::string key = setting->property();
+    const std::string* current = result.set.find(key);
+    const bool was_reset = std::erase(result.reset, key) > 0;
+    if (current == nullptr && !was_reset) current = stored_setting(*setting, table, broker);
+    std::erase(result.without_effect, setting->name);
+    std::optional<std::string> stored;
+    if (change.operation != ConfigChange::Operation::kDelete) {
+      const std::string fallback = setting->default_value(broker);
+      const std::string wanted =
+          STROM_TRY(wanted_value(*setting, change, current != nullptr ? *current : fallback));
+      stored = STROM_TRY(property_value(*setting, wanted, broker));
+      if (setting->kind == Setting::Kind::kTuning && wanted != fallback)
+        result.without_effect.push_back(setting->name);
+    }
+    if (stored) {
+      result.set.set(key, *stored);
+    } else if (setting->kind != Setting::Kind::kTuning) {
+      result.set.erase(key);
+      result.reset.push_back(key);
+    }
+  }
+  return result;
+}
+
+std::vector<ConfigChange> delete_all_settings() {
+  std::vector<ConfigChange> changes;
+  for (const Setting& setting : topic_settings())
+    changes.push_back({.name = std::string(setting.name), .operation = ConfigChange::Operation::kDelete});
+  return changes;
+}
+
+std::vector<DescribedSetting> describe_settings(const model::TableDescriptor& table,
+                                                const BrokerSettings& broker) {
+  const model::TableOptions options = model::TableOptions::parse(table.properties).value();
+  // A local TTL of zero disables all expiry.
+  const Millis local_ttl = options.log_local_ttl.value_or(options.log_ttl);
+  const bool expires = options.log_ttl > Millis(0) && local_ttl > Millis(0);
+  std::vector<DescribedSetting> described;
+  for (const Setting& setting : topic_settings()) {
+    const std::string* own = stored_setting(setting, table, broker);
+    std::string value = own != nullptr ? *own : setting.default_value(broker);
+    if (setting.kind == Setting::Kind::kTtl) value = fmt::to_string(expires ? options.log_ttl.count() : -1);
+    if (setting.kind == Setting::Kind::kLocalTtl && own != nullptr)
+      value = fmt::to_string(local_ttl > Millis(0) ? local_ttl.count() : -1);
+    if (setting.name == "min.insync.replicas")
+      value = fmt::to_string(std::max(options.topic.min_in_sync, broker.min_in_sync));
+    described.push_back({.name = setting.name,
+                         .value = std::move(value),
+                         .type = setting.type,
+                         .overridden = own != nullptr,
+                         .read_only = setting.kind == Setting::Kind::kTuning});
+  }
+  return described;
+}
+
+}  // namespace strom::kafka

@@ -1,0 +1,55 @@
+// Translates between the configuration of a Kafka topic and the properties of its table. A setting either
+// takes effect, is refused, or is reported as having no effect. Pure; any thread.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "kafka/config/settings.h"
+#include "kafka/error.h"
+#include "model/table_descriptor.h"
+
+namespace strom::kafka {
+
+inline constexpr size_t kMaxSettingBytes = 1024;  // of a value
+
+struct ConfigChange {
+  // The numbers are those of the wire, where any other may appear too.
+  enum class Operation : int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
+  std::string name;
+  std::optional<std::string> value = std::nullopt;
+  Operation operation = Operation::kSet;
+};
+
+// Changes of table properties and custom properties. No key is both set and reset.
+struct PropertyChanges {
+  model::Properties set;
+  std::vector<std::string> reset;
+  std::vector<std::string_view> without_effect;  // names of the tuning settings that Strom does not follow
+
+  void apply_to(model::TableDescriptor& table) const;
+};
+
+// Translates the changes in order, starting from the properties of `table`. INVALID_CONFIG names the setting
+// and what is expected; INVALID_REQUEST is for an unknown operation. Rules that relate several settings are
+// the coordinator's.
+Result<PropertyChanges> translate_changes(const model::TableDescriptor& table,
+                                          std::span<const ConfigChange> changes,
+                                          const BrokerSettings& broker);
+
+// Returns the changes that delete every setting.
+std::vector<ConfigChange> delete_all_settings();
+
+struct DescribedSetting {
+  std::string_view name;
+  std::string value;  // the one in effect
+  ConfigType type = ConfigType::kString;
+  bool overridden = false;  // by the topic
+  bool read_only = false;
+};
+
+// Describes every setting of a table whose properties are valid.
+std::vector<DescribedSetting> describe_settings(const model::TableDescriptor& table,
+                                                const BrokerSettings& broker);
+
+}  // namespace strom::kafka
