@@ -167,6 +167,22 @@ TEST_F(Login, EachMechanismAcceptsOnlyTheRightPassword) {
   EXPECT_FALSE(access.log_in("HTTP", "10.0.0.2:7", "alice", std::string("right\0", 6)).ok());
 }
 
+TEST_F(Login, ScramAcceptsARepeatedClientNonceButNoOtherPrefix) {
+  const auto accepts_prefix = [this](const std::string& prefix) {
+    SaslServer server(access, "CLIENT", "10.0.0.1:7");
+    const std::string challenge = server.step("SCRAM-SHA-256", "n,,n=alice,r=abc").value().challenge;
+    const std::string salt = access.users()->verifier("CLIENT", "alice", Hash::kSha256).salt;
+    const std::string client_key = derive_keys(Hash::kSha256, "right", salt, kScramIterations).client_key;
+    const std::string final = "c=biws,r=" + prefix + challenge.substr(2, challenge.find(',') - 2);
+    const std::string signature =
+        hmac(Hash::kSha256, digest(Hash::kSha256, client_key), "n=alice,r=abc," + challenge + "," + final);
+    return server.step("SCRAM-SHA-256", final + ",p=" + to_base64(exclusive_or(client_key, signature))).ok();
+  };
+  EXPECT_TRUE(accepts_prefix(""));
+  EXPECT_TRUE(accepts_prefix("abc"));
+  EXPECT_FALSE(accepts_prefix("abd"));
+}
+
 TEST_F(Login, ClientRejectsAServerWithoutTheVerifier) {
   SaslServer server(access, "CLIENT", "10.0.0.1:7");
   const auto client = make_sasl_client({"SCRAM-SHA-256", "alice", "right"}).value();

@@ -79,6 +79,7 @@ Result<SaslServer::Step> SaslServer::scram_first(Mechanism mechanism, std::strin
   Scram scram{.mechanism = mechanism,
               .user = *user,
               .header = std::string(token.substr(0, header_end + 1)),
+              .client_nonce = std::string(client_nonce),
               .nonce = std::string(client_nonce) + random_hex(16),
               .transcript = "",
               .verifier = access_.users()->verifier(listener_, *user, hash_of(mechanism))};
@@ -97,8 +98,10 @@ Result<SaslServer::Step> SaslServer::scram_final(const Scram& scram, std::string
       proof_at == std::string_view::npos ? std::nullopt : from_base64(token.substr(proof_at + 3));
   std::string_view rest = token;
   const bool same_header = take_attribute(rest, 'c') == to_base64(scram.header);
-  if (!proof || proof->size() != digest_size(hash) || !same_header ||
-      take_attribute(rest, 'r') != scram.nonce) {
+  const auto nonce = take_attribute(rest, 'r');
+  // Older versions of librdkafka send their own part twice. The proof covers the nonce in either form.
+  const bool same_nonce = nonce == scram.nonce || nonce == scram.client_nonce + scram.nonce;
+  if (!proof || proof->size() != digest_size(hash) || !same_header || !same_nonce) {
     return reject(scram.user, "malformed final SCRAM message");
   }
   const std::string transcript = scram.transcript + std::string(token.substr(0, proof_at));

@@ -31,7 +31,8 @@ class SaslServer {
     Mechanism mechanism;
     std::string user;
     std::string header;  // of the client's first message
-    std::string nonce;
+    std::string client_nonce;
+    std::string nonce;  // the client's and the server's
     std::string transcript;
     Verifier verifier;
   };
