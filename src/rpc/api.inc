@@ -136,5 +136,7 @@ STROM_API(kBackupStatus, 20071, "STROM_BACKUP_STATUS", 0, 0, kCoordinator, kAdmi
           BackupStatus)
 STROM_API(kBackupFlush, 20072, "STROM_BACKUP_FLUSH", 0, 0, kTablet, kControl, kInternal, kCluster,
           BackupFlush)
+STROM_API(kDeleteRecords, 20075, "STROM_DELETE_RECORDS", 0, 0, kCoordinator, kControl, kInternal, kCluster,
+          DeleteRecords)
 STROM_API(kListTableOffsets, 20080, "STROM_LIST_TABLE_OFFSETS", 0, 0, kTablet, kRead, kDescribe, kTable,
           ListTableOffsets)

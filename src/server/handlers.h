@@ -66,6 +66,7 @@ void serve_elect_leader(rpc::Dispatcher& dispatcher, Services& services);
 void serve_commit_kv_snapshot(rpc::Dispatcher& dispatcher, Services& services);
 void serve_list_kv_snapshots(rpc::Dispatcher& dispatcher, Services& services);
 void serve_remote_log_manifests(rpc::Dispatcher& dispatcher, Services& services);
+void serve_delete_records(rpc::Dispatcher& dispatcher, Services& services);  // in start_offsets.cc
 void serve_kv_snapshot_leases(rpc::Dispatcher& dispatcher, Services& services);
 void serve_producer_offsets(rpc::Dispatcher& dispatcher, Services& services);
 void serve_alter_acls(rpc::Dispatcher& dispatcher, Services& services);
