@@ -33,7 +33,10 @@ const KafkaRule* find_kafka_rule(kafka::ApiKey key) {
       {kDeleteRecords, kTopic, kDrop},
       {kDescribeConfigs, kTopic, kDescribe},
       {kCreatePartitions, kTopic, kAlter},
+      {kAlterConfigs, kTopic, kAlter},
       {kIncrementalAlterConfigs, kTopic, kAlter},
+      {kDescribeCluster, kNothing, kAll},
+      {kDescribeLogDirs, kCluster, kDescribe},
   };
   for (const KafkaRule& rule : kRules) {
     if (rule.key == key) return &rule;

@@ -16,6 +16,15 @@ void serve_kafka(Shard& shard, const Options& options, const MetricScope& metric
   serve_kafka_init_producer_id(kafka);
   serve_kafka_metadata(kafka);
 
+  serve_kafka_logins(kafka);
+  serve_kafka_create_topics(kafka);
+  serve_kafka_delete_topics(kafka);
+  serve_kafka_create_partitions(kafka);
+  serve_kafka_delete_records(kafka);
+  serve_kafka_describe_configs(kafka);
+  serve_kafka_alter_configs(kafka);
+  serve_kafka_describe_cluster(kafka);
+
   shard.tablet->shared.kafka = &kafka;
   shard.host->speak(kafka.dispatcher);
 }

@@ -17,5 +17,13 @@ void serve_kafka_init_producer_id(KafkaShard& shard);
 // Consumer groups.
 
 // Logins and administration.
+void serve_kafka_logins(KafkaShard& shard);
+void serve_kafka_create_topics(KafkaShard& shard);
+void serve_kafka_delete_topics(KafkaShard& shard);
+void serve_kafka_create_partitions(KafkaShard& shard);
+void serve_kafka_delete_records(KafkaShard& shard);
+void serve_kafka_describe_configs(KafkaShard& shard);
+void serve_kafka_alter_configs(KafkaShard& shard);
+void serve_kafka_describe_cluster(KafkaShard& shard);
 
 }  // namespace strom::server

@@ -1,0 +1,72 @@
+// CreatePartitions raises the bucket count of each topic's table.
+#include "kafka/messages/create_partitions.h"
+
+#include "rpc/proto/table.pb.h"
+#include "rpc/typed.h"
+#include "server/convert/names.h"
+#include "server/kafka/kafka_shard.h"
+#include "server/kafka/requests.h"
+#include "server/kafka/topic_admin.h"
+
+namespace strom::server {
+
+using async::Task;
+using kafka::CreatePartitionsRequest;
+
+namespace {
+
+Result<Topic> topic_to_grow(const KafkaCall& call, const CreatePartitionsRequest::Topic& wanted,
+                            const KafkaDefaults& defaults) {
+  Topic topic = STROM_TRY(topic_to_change(call, wanted.name));
+  if (wanted.assignments && !wanted.assignments->empty())
+    return kafka::error(kafka::Code::kInvalidReplicaAssignment,
+                        "replica assignments are not supported; give only the partition count");
+  if (wanted.count <= topic.table->bucket_count) {
+    return kafka::error(kafka::Code::kInvalidPartitions,
+                        "topic {} has {} partitions; expected a higher count, found {}", topic.name,
+                        topic.table->bucket_count, wanted.count);
+  }
+  if (wanted.count > defaults.max_partitions) {
+    return kafka::error(kafka::Code::kInvalidPartitions,
+                        "the partition count {} exceeds the limit of {} (max.bucket.num)", wanted.count,
+                        defaults.max_partitions);
+  }
+  return topic;
+}
+
+Task<Status> grow_topic(const KafkaCall& call, const Topic& topic, int32_t count) {
+  proto::AlterTableRequest request;
+  write(topic.table->path, *request.mutable_table_path());
+  request.set_ignore_if_not_exists(false);
+  request.mutable_modify_bucket_count()->set_new_bucket_count(count);
+  const auto altered = co_await rpc::call<rpc::ApiKey::kAlterTable>(
+      call.shard.coordinator(), std::move(request), call.context.deadline);
+  Status outcome = altered.ok() ? Status() : Status(altered.error());
+  call.audit({{"topic", topic.name}, {"partitions", fmt::to_string(count)}}, outcome);
+  // Another request has added more partitions meanwhile.
+  if (outcome.code() == ErrorCode::kInvalidAlterTable)
+    co_return Error{kafka::embed(kafka::Code::kInvalidPartitions), outcome.error().message};
+  co_return outcome;
+}
+
+Task<Result<kafka::CreatePartitionsResponse>> handle_create_partitions(KafkaCall call,
+                                                                       CreatePartitionsRequest request) {
+  const KafkaDefaults defaults = STROM_CO_TRY(co_await begin_admin_request(call, request.topics.size()));
+  kafka::CreatePartitionsResponse response;
+  for (const CreatePartitionsRequest::Topic& wanted : request.topics) {
+    const Result<Topic> topic = topic_to_grow(call, wanted, defaults);
+    Status outcome = topic.ok() ? Status() : Status(topic.error());
+    if (topic.ok() && !request.validate_only) outcome = co_await grow_topic(call, *topic, wanted.count);
+    response.topics.push_back({.name = wanted.name});
+    set_admin_outcome(response.topics.back(), outcome);
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_kafka_create_partitions(KafkaShard& shard) {
+  shard.dispatcher.on<CreatePartitionsRequest>(handle_create_partitions);
+}
+
+}  // namespace strom::server

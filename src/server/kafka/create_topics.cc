@@ -1,0 +1,115 @@
+// CreateTopics. The coordinator places the replicas, so a request cannot.
+#include "kafka/messages/create_topics.h"
+
+#include "rpc/yield.h"
+#include "server/kafka/kafka_shard.h"
+#include "server/kafka/requests.h"
+#include "server/kafka/topic_admin.h"
+#include "server/kafka/topic_creation.h"
+
+namespace strom::server {
+
+using async::Task;
+using kafka::CreateTopicsRequest;
+using kafka::CreateTopicsResponse;
+
+namespace {
+
+// The settings are optional in a response, and far larger than the request.
+constexpr size_t kMaxTopicsWithSettings = 1000;
+
+Result<model::TableDescriptor> new_topic_layout(const CreateTopicsRequest::Topic& topic) {
+  if (!topic.assignments.empty()) {
+    return kafka::error(
+        kafka::Code::kInvalidReplicaAssignment,
+        "replica assignments are not supported; give a partition count and a replication factor");
+  }
+  if (topic.partitions < 1 && topic.partitions != -1) {
+    return kafka::error(kafka::Code::kInvalidPartitions,
+                        "invalid partition count {}; expected at least 1, or -1 for the default",
+                        topic.partitions);
+  }
+  if (topic.replication_factor < 1 && topic.replication_factor != -1) {
+    return kafka::error(kafka::Code::kInvalidReplicationFactor,
+                        "invalid replication factor {}; expected at least 1, or -1 for the default",
+                        topic.replication_factor);
+  }
+  model::TableDescriptor descriptor = model::topic_descriptor(topic.name);
+  if (topic.partitions > 0) descriptor.distribution = model::Distribution{topic.partitions, {}};
+  if (topic.replication_factor > 0)
+    descriptor.properties.set(model::kReplicationFactorKey, fmt::to_string(topic.replication_factor));
+  return descriptor;
+}
+
+void describe_new_settings(const model::TableDescriptor& descriptor, const KafkaDefaults& defaults,
+                           CreateTopicsResponse::Topic& entry) {
+  entry.configs.emplace();
+  for (kafka::DescribedSetting& setting : kafka::describe_settings(descriptor, defaults.broker)) {
+    entry.configs->push_back(
+        {.name = std::string(setting.name),
+         .value = std::move(setting.value),
+         .read_only = setting.read_only,
+         .source = setting.overridden ? kafka::kTopicConfigSource : kafka::kDefaultConfigSource});
+  }
+}
+
+Task<Status> create_requested_topic(const KafkaCall& call, const CreateTopicsRequest::Topic& topic,
+                                    bool validate_only, const KafkaDefaults& defaults,
+                                    CreateTopicsResponse::Topic& entry) {
+  STROM_CO_TRY(check_new_topic(call, topic.name));
+  model::TableDescriptor descriptor = STROM_CO_TRY(new_topic_layout(topic));
+  std::vector<kafka::ConfigChange> settings;
+  for (const auto& config : topic.configs) settings.push_back({config.name, config.value});
+  const kafka::PropertyChanges changes =
+      STROM_CO_TRY(kafka::translate_changes(descriptor, settings, defaults.broker));
+  changes.apply_to(descriptor);
+  const int32_t factor =
+      topic.replication_factor > 0 ? topic.replication_factor : defaults.replication_factor;
+  if (validate_only) {
+    STROM_CO_TRY(validate_topic_descriptor(descriptor, defaults));
+    if (const auto servers = std::ssize(call.services().metadata().servers()); factor > servers) {
+      co_return kafka::error(kafka::Code::kInvalidReplicationFactor,
+                             "the replication factor is {}, but only {} tablet servers are available", factor,
+                             servers);
+    }
+  } else {
+    if (call.context.deadline.passed(call.services().loop()) || call.context.deadline.stopped())
+      co_return kafka::error(kafka::Code::kRequestTimedOut,
+                             "the request timed out before it reached topic {}", topic.name);
+    STROM_CO_TRY(co_await create_topic(call, descriptor, call.context.deadline));
+    report_settings_without_effect(call, topic.name, changes);
+  }
+  entry.partitions = descriptor.bucket_count().value_or(defaults.partitions);
+  entry.replication_factor = static_cast<int16_t>(factor);
+  // The coordinator may have other defaults than this server.
+  if (const Result<Topic> created = call.shard.topics.resolve(topic.name);
+      created.ok() && !created->is_table()) {
+    entry.partitions = created->table->bucket_count;
+    entry.replication_factor = static_cast<int16_t>(created->table->options.replication_factor.value_or(1));
+  }
+  describe_new_settings(descriptor, defaults, entry);
+  co_return Status();
+}
+
+Task<Result<CreateTopicsResponse>> handle_create_topics(KafkaCall call, CreateTopicsRequest request) {
+  const KafkaDefaults defaults = STROM_CO_TRY(co_await begin_admin_request(call, request.topics.size()));
+  CreateTopicsResponse response;
+  for (const CreateTopicsRequest::Topic& topic : request.topics) {
+    CreateTopicsResponse::Topic entry{.name = topic.name};
+    const Status outcome =
+        co_await create_requested_topic(call, topic, request.validate_only, defaults, entry);
+    set_admin_outcome(entry, outcome);
+    if (response.topics.size() >= kMaxTopicsWithSettings) entry.configs.reset();
+    response.topics.push_back(std::move(entry));
+    co_await rpc::Yield{call.services().loop()};
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_kafka_create_topics(KafkaShard& shard) {
+  shard.dispatcher.on<CreateTopicsRequest>(handle_create_topics);
+}
+
+}  // namespace strom::server
