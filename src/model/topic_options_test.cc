@@ -22,7 +22,8 @@ TEST(TopicOptions, DocumentedDefaultsAreTheDefaults) {
     if (!option.default_text.empty()) EXPECT_TRUE(option.read(option.default_text, read)) << option.key;
     EXPECT_EQ(read, TopicOptions()) << option.key;
     EXPECT_TRUE(is_known_table_option(option.key));
-    EXPECT_EQ(is_alterable_table_option(option.key), option.key != kStartOffsetsKey);
+    EXPECT_EQ(is_alterable_table_option(option.key),
+              option.key != kStartOffsetsKey && option.key != kKafkaTopicKey);
   }
 }
 
