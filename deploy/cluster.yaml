@@ -6,8 +6,9 @@ remote.data.dir: /var/lib/strom-remote
 default.replication.factor: 3
 log.replica.min-in-sync-replicas-number: 2
 
-# Containers use INTERNAL, and clients on the Docker host use CLIENT.
-bind.listeners: INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123
+# Containers use INTERNAL, and clients on the Docker host use CLIENT or KAFKA.
+bind.listeners: INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123,KAFKA://0.0.0.0:9092
+kafka.enabled: true
 internal.listener.name: INTERNAL
 strom.http.listen: 0.0.0.0:9249
 

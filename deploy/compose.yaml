@@ -1,5 +1,6 @@
 # A cluster of three tablet servers on one machine, with Prometheus and Grafana: docker compose --file deploy/compose.yaml up
-# Clients connect to localhost:9123. The console is at http://localhost:9249, and Grafana at http://localhost:3000.
+# Fluss clients connect to localhost:9123, and Kafka clients to localhost:9092.
+# The console is at http://localhost:9249, and Grafana at http://localhost:3000.
 name: strom
 
 # Clients open KV snapshots and lake files by the path that the servers report, so the host has them at the same path.
@@ -53,8 +54,8 @@ services:
       - tablet
       - --config=/etc/strom/cluster.yaml
       - -Dtablet-server.id=0
-      - -Dadvertised.listeners=INTERNAL://tablet-0:9122,CLIENT://localhost:9124
-    ports: ["127.0.0.1:9124:9123"]
+      - -Dadvertised.listeners=INTERNAL://tablet-0:9122,CLIENT://localhost:9124,KAFKA://localhost:9092
+    ports: ["127.0.0.1:9124:9123", "127.0.0.1:9092:9092"]
     volumes: [tablet-0:/var/lib/strom, *remote]
 
   tablet-1:
@@ -63,8 +64,8 @@ services:
       - tablet
       - --config=/etc/strom/cluster.yaml
       - -Dtablet-server.id=1
-      - -Dadvertised.listeners=INTERNAL://tablet-1:9122,CLIENT://localhost:9125
-    ports: ["127.0.0.1:9125:9123"]
+      - -Dadvertised.listeners=INTERNAL://tablet-1:9122,CLIENT://localhost:9125,KAFKA://localhost:9093
+    ports: ["127.0.0.1:9125:9123", "127.0.0.1:9093:9092"]
     volumes: [tablet-1:/var/lib/strom, *remote]
 
   tablet-2:
@@ -73,8 +74,8 @@ services:
       - tablet
       - --config=/etc/strom/cluster.yaml
       - -Dtablet-server.id=2
-      - -Dadvertised.listeners=INTERNAL://tablet-2:9122,CLIENT://localhost:9126
-    ports: ["127.0.0.1:9126:9123"]
+      - -Dadvertised.listeners=INTERNAL://tablet-2:9122,CLIENT://localhost:9126,KAFKA://localhost:9094
+    ports: ["127.0.0.1:9126:9123", "127.0.0.1:9094:9092"]
     volumes: [tablet-2:/var/lib/strom, *remote]
 
   prometheus:

@@ -10,6 +10,9 @@ data.dir: /var/lib/strom
 # docs/security.md in share/doc/strom.
 bind.listeners: FLUSS://localhost:9123
 
+# Also serve Kafka clients, on localhost:9092 unless bind.listeners has a listener named KAFKA. See docs/kafka.md.
+# kafka.enabled: true
+
 # The web console, the JSON API, /metrics and /health.
 strom.http.listen: localhost:9249
 

@@ -204,8 +204,14 @@ void add_warnings(const Options& options, SecurityConfig& config) {
   const std::vector<std::string_view> with_tls = list_entries(tls_names, ',');
   const bool plain = std::ranges::count(config.mechanisms, Mechanism::kPlain) > 0;
   for (const Listener& listener : options.get(option::kBindListeners)) {
-    if (is_loopback_host(listener.address.host)) continue;
     const Protocol protocol = config.protocol(listener.name);
+    // kafka.enabled can add a listener that the operator has never named.
+    if (protocol == Protocol::kPlaintext && options.is_kafka_listener(listener.name) && !config.authorizer) {
+      config.warnings.push_back(fmt::format(
+          "the Kafka listener has no login and gives full access, set security.protocol.map listener={}",
+          listener.name));
+    }
+    if (is_loopback_host(listener.address.host)) continue;
     if (protocol == Protocol::kSasl && plain && std::ranges::count(with_tls, listener.name) == 0) {
       config.warnings.push_back(fmt::format(
           "PLAIN passwords cross the network unencrypted, set security.ssl.enabled.listeners listener={}",

@@ -125,6 +125,22 @@ def test_the_secured_helm_chart_renders():
     assert rendered.count("--config /etc/strom-secrets/secrets.yaml") == 2
 
 
+@pytest.mark.full
+def test_the_helm_chart_secures_the_kafka_listener_that_it_adds():
+    helm, chart = conda_program("helm", "kubernetes-helm"), DEPLOY / "helm/strom"
+    values = "zookeeper.address=zk:2181,remoteStorage.url=s3://a,security.secret=passwords,security.tlsSecret=certificate"
+    assert "kafka" not in run_tool(helm, "template", chart, "--set", values).lower()
+    rendered = run_tool(helm, "template", chart, "--set", f"{values},kafka.enabled=true")
+    assert "security.protocol.map: INTERNAL:SASL,CLIENT:SASL,KAFKA:SASL\n" in rendered
+    assert "security.ssl.enabled.listeners: INTERNAL,CLIENT,KAFKA\n" in rendered
+    assert rendered.count("KAFKA://$host:9092") == 1
+
+
+def test_the_secured_compose_file_leaves_no_listener_open():
+    [bound] = re.findall(r"^bind.listeners: (.*)", (DEPLOY / "cluster.yaml").read_text(), re.M)
+    assert re.findall(r"(\w+)://", bound) == re.findall(r"(\w+):SASL", (DEPLOY / "secure.yaml").read_text())
+
+
 def dashboard_queries():
     dashboard = json.loads((DEPLOY / "grafana/strom.json").read_text())
     queries = [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]

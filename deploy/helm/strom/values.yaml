@@ -26,6 +26,12 @@ security:
   # With CLIENT too, Fluss's clients need `strom proxy`.
   tlsListeners: INTERNAL,CLIENT
 
+kafka:
+  # Serves Kafka clients on port 9092 of the tablet servers; see docs/kafka.md. With security.secret, they must log in.
+  enabled: false
+  # With security.tlsSecret: whether this listener uses TLS.
+  tls: true
+
 # Options of all servers; see docs/config.md.
 config:
   default.replication.factor: 3

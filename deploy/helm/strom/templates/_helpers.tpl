@@ -21,23 +21,26 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 {{- $service := include "strom.name" . -}}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace -}}
+{{- $kafka := .Values.kafka | default dict -}}
 {{- $options := dict
       "zookeeper.address" (required "set zookeeper.address to the host:port list of a ZooKeeper ensemble" .Values.zookeeper.address)
       "data.dir" "/var/lib/strom/data"
       "remote.data.dir" ($remote.url | default "/var/lib/strom-remote")
-      "bind.listeners" "INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123"
+      "bind.listeners" (print "INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123" (ternary "" ",KAFKA://0.0.0.0:9092" (empty $kafka.enabled)))
       "internal.listener.name" "INTERNAL"
       "strom.http.listen" "0.0.0.0:9249"
       "strom.http.allowed-hosts" (printf "%s,%s,%s.svc,%s.svc.%s" $service $qualified $qualified $qualified .Values.clusterDomain) -}}
+{{- if $kafka.enabled }}{{ $_ := set $options "kafka.enabled" "true" }}{{ end -}}
 {{- if .Values.security.secret -}}
 {{- $_ := merge $options (dict
-      "security.protocol.map" "INTERNAL:SASL,CLIENT:SASL"
+      "security.protocol.map" (print "INTERNAL:SASL,CLIENT:SASL" (ternary "" ",KAFKA:SASL" (empty $kafka.enabled)))
       "authorizer.enabled" "true"
       "super.users" "User:admin") -}}
 {{- end -}}
 {{- if .Values.security.tlsSecret -}}
+{{- $withTls := append (splitList "," .Values.security.tlsListeners) (ternary "" "KAFKA" (empty (and $kafka.enabled $kafka.tls))) -}}
 {{- $_ := merge $options (dict
-      "security.ssl.enabled.listeners" .Values.security.tlsListeners
+      "security.ssl.enabled.listeners" ($withTls | compact | uniq | join ",")
       "security.ssl.certificate.path" "/etc/strom-tls/tls.crt"
       "security.ssl.key.path" "/etc/strom-tls/tls.key"
       "security.ssl.ca.path" "/etc/strom-tls/ca.crt"

@@ -4,6 +4,7 @@
 {{- $scheme := ternary "HTTP" "HTTPS" (empty $security.tlsSecret) }}
 {{- range $role := list "coordinator" "tablet" }}
 {{- $values := index $.Values $role }}
+{{- $kafka := and ($.Values.kafka).enabled (eq $role "tablet") }}
 {{- /* Without limits, the server would size itself for the whole node. */}}
 {{- $resources := deepCopy ($values.resources | default dict) }}
 {{- $requests := $resources.requests | default dict }}
@@ -78,7 +79,7 @@ spec:
               {{- if $shardsFromRequest }}
                 -D "strom.shards=$REQUESTED_CORES" \
               {{- end }}
-                -D "advertised.listeners=INTERNAL://$host:9122,CLIENT://$host:9123"
+                -D "advertised.listeners=INTERNAL://$host:9122,CLIENT://$host:9123{{ if $kafka }},KAFKA://$host:9092{{ end }}"
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
@@ -94,6 +95,9 @@ spec:
           ports:
             - { name: internal, containerPort: 9122 }
             - { name: client, containerPort: 9123 }
+            {{- if $kafka }}
+            - { name: kafka, containerPort: 9092 }
+            {{- end }}
             - { name: http, containerPort: 9249 }
           # Log recovery after a crash can take minutes.
           startupProbe:

@@ -10,6 +10,9 @@ spec:
     app.kubernetes.io/component: tablet
   ports:
     - { name: client, port: 9123 }
+    {{- if (.Values.kafka).enabled }}
+    - { name: kafka, port: 9092 }
+    {{- end }}
     - { name: http, port: 9249 }
 ---
 # Gives each pod its advertised name, which must resolve before the pod is ready.
