@@ -4,7 +4,7 @@ import contextlib
 import uuid
 
 import confluent_kafka as ck
-from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic, OffsetSpec
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, OffsetSpec
 
 import kafka_broker
 from harness import poll
@@ -30,6 +30,15 @@ def error_of(call):
 def refusal(futures):
     """Returns the name of the error of an admin call about one resource, such as INVALID_CONFIG."""
     return error_of(lambda: result(futures)).name()
+
+
+def alter(clients, topic, changes, operation=AlterConfigOpType.SET, **options):
+    entries = [ConfigEntry(name, value, incremental_operation=operation) for name, value in changes.items()]
+    return clients.admin.incremental_alter_configs([ConfigResource("topic", topic, incremental_configs=entries)], **options)
+
+
+def delete_records(clients, topic, offset, partition=0):
+    return clients.admin.delete_records([ck.TopicPartition(topic, partition, offset)])
 
 
 class Clients:
