@@ -1,22 +1,24 @@
 #!/usr/bin/env python3
-"""Runs equal log workloads on Strom and on one Apache Kafka broker, each with its own performance tools."""
+"""Runs equal workloads on Strom and on one Apache Kafka broker.
+
+`topics` uses Kafka's clients for both servers. `tables` uses Strom's own client and a log table for Strom.
+"""
 
 import argparse
 import os
 import re
 
 import comparison
+import kafka_topics
 import memory
 import page
 import paired
 import servers
 from comparison import Workload
+from kafka_topics import BATCH_BYTES, LATENCY_RECORDS, RECORD_BYTES
 
-import kafka_broker
-
-RECORD_BYTES, BATCH_BYTES = 200, 1_000_000
 # Kafka's tool reports a mean that includes its own JVM's warm-up, so its slice cannot be as short as Strom's.
-LATENCY_RECORDS, LATENCY_S = 10_000, 3
+LATENCY_S = 3
 FIGURES = [
     ("in_cpu_s_per_gb", "Append, CPU time per GB", "s", False),
     ("out_cpu_s_per_gb", "Scan, CPU time per GB", "s", False),
@@ -50,40 +52,7 @@ class Strom(servers.Strom):
         return {"latency_ms": found["p50_ms"]}
 
 
-class Kafka(servers.Processes):
-    """Broker and KRaft controller in one process, with the heap and collector of Kafka's start script."""
-
-    jvm = True
-
-    def __init__(self, directory):
-        self.broker = kafka_broker.KafkaBroker(directory, jvm=["-Xms1g", "-Xmx1g", servers.JVM])
-
-    def tool(self, name, *arguments):
-        return kafka_broker.output_of(kafka_broker.tool_command(self.broker.address, name, *arguments, jvm=["-Xmx512m"]))
-
-    def start(self):
-        self.pids = [self.broker.start().process.pid]
-
-    def stop(self):
-        self.broker.stop()
-
-    def create(self, name):
-        self.tool("TopicCommand", "--create", "--topic", name)
-
-    def delete(self, name):
-        self.tool("TopicCommand", "--delete", "--topic", name)
-
-    def append(self, name, records):
-        size = ["--num-records", records, "--record-size", RECORD_BYTES, "--throughput", -1]
-        producer = ["acks=all", "compression.type=none", f"batch.size={BATCH_BYTES}", "linger.ms=100"]
-        self.tool("ProducerPerformance", "--topic", name, *size, "--command-property", *producer)
-        return records
-
-    def scan(self, name, records):
-        report = self.tool("ConsumerPerformance", "--topic", name, "--num-records", records, "--hide-header")
-        assert int(report.splitlines()[-1].split(",")[4]) == records, report
-        return records
-
+class Kafka(kafka_topics.Kafka):
     def latency(self, name):
         size = ["--num-records", LATENCY_RECORDS, "--record-size", RECORD_BYTES]
         report = self.tool("EndToEndLatency", "--topic", name, *size, "--producer-acks", "all")
@@ -97,7 +66,9 @@ def cpu_s_per_gb(server, work, name, records):
     return (server.cpu_s() - before) / (done * RECORD_BYTES / 1e9)
 
 
-def workloads(records):
+def workloads(records, prefix, latency_figure):
+    """`prefix` starts the names of the workloads and of their figures."""
+
     def append(server):
         server.slices += 1
         name = f"appended{server.slices}"
@@ -107,7 +78,7 @@ def workloads(records):
         cost = cpu_s_per_gb(server, server.append, name, records)
         server.delete(name)
         server.drain()
-        return {"in_cpu_s_per_gb": cost}
+        return {f"{prefix}in_cpu_s_per_gb": cost}
 
     def fill(server):
         server.append("rows", records)
@@ -116,30 +87,42 @@ def workloads(records):
     def scan(server):
         cost = cpu_s_per_gb(server, server.scan, "rows", records)
         server.drain()
-        return {"out_cpu_s_per_gb": cost}
+        return {f"{prefix}out_cpu_s_per_gb": cost}
+
+    def create(server):
+        if prefix:  # The other latency tools create what they need.
+            server.create("steady")
 
     def latency(server):
         figures = server.latency("steady")
         server.drain()
-        return figures | {"loaded_mb": server.memory_mb()}
+        return {prefix + name: value for name, value in (figures | {"loaded_mb": server.memory_mb()}).items()}
 
     return [
-        Workload("append", append, warm_up_by="in_cpu_s_per_gb"),
-        Workload("scan", scan, prepare=fill, warm_up_by="out_cpu_s_per_gb"),
-        Workload("latency", latency, warm_up_by="latency_ms", latency=True),
+        Workload(f"{prefix}append", append, warm_up_by=f"{prefix}in_cpu_s_per_gb"),
+        Workload(f"{prefix}scan", scan, prepare=fill, warm_up_by=f"{prefix}out_cpu_s_per_gb"),
+        Workload(f"{prefix}latency", latency, prepare=create, warm_up_by=prefix + latency_figure, latency=True),
     ]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--mb", type=comparison.positive, default=2000, help="payload of each slice (default: %(default)s)")
+    parser.add_argument("--only", choices=["topics", "tables"], help="run only this part")
     comparison.add_options(parser)
     options = parser.parse_args()
-    run, groups = comparison.Run("kafka", options), {page.KAFKA: FIGURES}
-    with servers.all_running(servers.kinds(Strom, Kafka, options.baseline)) as sides:
-        for workload in workloads(options.mb * 1_000_000 // RECORD_BYTES):
-            run.measure(workload, sides, jvm=sides[paired.PEER].jvm)
-    run.report(groups, TARGETS)
+    if options.only and options.write:
+        parser.error("--only is not allowed with --write, which replaces the rows of both parts")
+    run, groups = comparison.Run("kafka", options), {page.KAFKA: FIGURES + kafka_topics.FIGURES}
+    records = options.mb * 1_000_000 // RECORD_BYTES
+    parts = {"tables": (Strom, Kafka, "", "latency_ms"), "topics": (kafka_topics.Strom, kafka_topics.Kafka, "topic_", "p50_ms")}
+    for strom, kafka, prefix, latency_figure in [parts[options.only]] if options.only else parts.values():
+        with servers.all_running(servers.kinds(strom, kafka, options.baseline)) as sides:
+            for workload in workloads(records, prefix, latency_figure):
+                run.measure(workload, sides, jvm=sides[paired.PEER].jvm)
+    run.report(groups, TARGETS | kafka_topics.TARGETS)
+    if options.only != "tables":
+        kafka_topics.report_memory(records)
     run.finish("./dev bench kafka", groups, f"with `--mb {options.mb}`")
 
 
