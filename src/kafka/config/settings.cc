@@ -15,7 +15,8 @@ constexpr auto all_topic_settings() {
   using enum ConfigType;
   using enum Setting::Kind;
   constexpr std::string_view kNever = "9223372036854775807";
-  constexpr std::string_view kTimestamps = "Strom keeps the producer's timestamps and does not check them";
+  constexpr std::string_view kTimestamps = "Strom keeps the producer's timestamps, however old they are";
+  constexpr std::string_view kSameLimit = "the limit is the same for all topics";
   constexpr std::string_view kFlushes = "set the server option strom.log.sync-before-ack instead";
   constexpr std::string_view kTiering = "the server option remote.data.dir decides this for all topics";
   return std::to_array<Setting>({
@@ -36,9 +37,9 @@ constexpr auto all_topic_settings() {
        "set the table option table.log.tiered.local-segments instead"},
       {"local.retention.ms", kLong, kLocalTtl, "-2"},
       {"max.compaction.lag.ms", kLong, kTopicOption},
-      {"max.decompressed.message.bytes", kInt, kFixed, "", "the limit is the same for all topics"},
+      {"max.decompressed.message.bytes", kInt, kFixed, "", kSameLimit},
       {"max.message.bytes", kInt, kTopicOption},
-      {"message.timestamp.after.max.ms", kLong, kFixed, kNever, kTimestamps},
+      {"message.timestamp.after.max.ms", kLong, kFixed, "3600000", kSameLimit},
       {"message.timestamp.before.max.ms", kLong, kFixed, kNever, kTimestamps},
       {"message.timestamp.type", kString, kFixed, "CreateTime", kTimestamps},
       {"min.cleanable.dirty.ratio", kDouble, kTopicOption},
