@@ -19,6 +19,7 @@ fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake
 fuzz_sources(http http_requests.cc src/client/basic_credentials.cc src/http/api/cursor.cc src/http/message.cc
              src/http/origin.cc src/http/parser.cc)
 fuzz_sources(kafka kafka_inputs.cc)
+fuzz_sources(kafka_admin kafka_admin.cc src/server/kafka/sasl_login.cc)
 fuzz_sources(logins logins.cc src/rpc/messages/target_table.cc src/rpc/messages/lookup.cc)
 fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.cc src/iceberg/layout.cc
              src/iceberg/manifest_reader.cc src/iceberg/manifest_schema.cc src/iceberg/manifest_writer.cc

@@ -7,6 +7,7 @@
 #include "tests/fuzz/http_requests.h"
 #include "tests/fuzz/iceberg_metadata.h"
 #include "tests/fuzz/input_files.h"
+#include "tests/fuzz/kafka_admin.h"
 #include "tests/fuzz/kafka_inputs.h"
 #include "tests/fuzz/logins.h"
 #include "tests/fuzz/logs.h"
@@ -26,6 +27,8 @@ std::span<const Target> targets() {
       {"messages", messages, message_seeds},
       {"sasl_logins", sasl_logins, sasl_login_seeds},
       {"access_documents", access_documents, access_document_seeds},
+      {"kafka_logins", kafka_logins, kafka_login_seeds},
+      {"kafka_admin_requests", kafka_admin_requests, kafka_admin_request_seeds},
       {"target_tables", target_tables, target_table_seeds},
       {"log_messages", log_messages, log_message_seeds},
       {"kafka_requests", kafka_requests, kafka_request_seeds},
