@@ -80,11 +80,11 @@ TEST(TopicReplica, ALogThatLostRecordsNeverReusesDeletedOffsets) {
 TEST(TopicReplica, RollsTheActiveSegmentAtItsAge) {
   ReplicaSite site;
   const auto replica = site.leader();
+  ASSERT_TRUE(site.append(*replica, 2).ok());  // A topic would refuse this Fluss batch.
   alter_topic(site, *replica, [](auto& topic) {
     topic.name = "t";
     topic.segment_age = Millis(1000);
   });
-  ASSERT_TRUE(site.append(*replica, 2).ok());
   check_retention_after(site, *replica, 999);
   EXPECT_EQ(replica->log().segments().size(), 1U);
   check_retention_after(site, *replica, 1000);
