@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/check.h"
 #include "model/json.h"
 
 namespace strom::model {
@@ -20,7 +21,28 @@ Json remote_segment_to_json(const RemoteSegment& segment) {
   json["max_timestamp"] = segment.max_timestamp.value;
   json["size_in_bytes"] = segment.bytes;
   if (segment.min_schema) json["min_schema_id"] = segment.min_schema->value;
+  if (segment.compacted) {
+    Json& compacted = json["compacted"] = Json::object();
+    if (segment.compacted->records) compacted["records"] = *segment.compacted->records;
+    if (segment.compacted->oldest_tombstone != kNoTimestamp)
+      compacted["oldest_tombstone"] = segment.compacted->oldest_tombstone.value;
+  }
   return json;
+}
+
+Result<CompactedSegment> parse_compacted_segment(const Json& json, int64_t offsets) {
+  const JsonObject object(json, kBadManifest, "compacted segment");
+  STROM_TRY(object.check());
+  const auto records = STROM_TRY(object.optional_int64("records"));
+  const Timestamp tombstone(
+      STROM_TRY(object.optional_int64("oldest_tombstone")).value_or(kNoTimestamp.value));
+  if (records.value_or(0) >= 0 && records.value_or(0) <= offsets && tombstone >= kNoTimestamp)
+    return CompactedSegment{records, tombstone};
+  return make_error(
+      kBadManifest,
+      "a compacted segment has {} records and tombstone time {}; expected 0 to {} records and a "
+      "time that is not negative",
+      records.value_or(0), tombstone, offsets);
 }
 
 Result<RemoteSegment> parse_remote_segment(const Json& json) {
@@ -50,6 +72,8 @@ Result<RemoteSegment> parse_remote_segment(const Json& json) {
   segment.bytes = static_cast<uint64_t>(bytes);
   if (const auto schema = STROM_TRY(object.optional_int32("min_schema_id")))
     segment.min_schema.emplace(*schema);
+  if (const Json* compacted = object.find("compacted"))
+    segment.compacted = STROM_TRY(parse_compacted_segment(*compacted, segment.end - segment.start));
   return segment;
 }
 
@@ -78,6 +102,37 @@ void RemoteLogManifest::append(RemoteSegment segment) {
   if (segment.logical_start >= segment.logical_end) return;
   copied_end = std::max(copied_end, segment.logical_end);
   segments.push_back(std::move(segment));
+}
+
+void RemoteLogManifest::replace(RemoteSegment segment) {
+  const Offset from = segment.logical_start;
+  const Offset to = segment.logical_end;
+  STROM_CHECK(from < to && contiguous_start(to) <= from,
+              "INV-7: bucket {} lacks some of the offsets {} to {}", bucket, from, to - 1);
+  auto first = std::ranges::upper_bound(segments, from, {}, &RemoteSegment::logical_end);
+  const auto last = std::ranges::upper_bound(segments, to, {}, &RemoteSegment::logical_end);
+  if (first->logical_start < from) {
+    STROM_CHECK(first != last, "segment {} of bucket {} would be split", first->id, bucket);
+    (first++)->logical_end = from;
+  }
+  if (last != segments.end()) last->logical_start = std::max(last->logical_start, to);
+  segments.insert(segments.erase(first, last), std::move(segment));
+}
+
+Offset RemoteLogManifest::base_end() const {
+  for (auto segment = segments.rbegin(); segment != segments.rend(); ++segment) {
+    if (segment->compacted) return segment->logical_end;
+  }
+  return Offset(0);
+}
+
+int64_t RemoteLogManifest::removed_records(Offset from) const {
+  int64_t removed = 0;
+  for (const RemoteSegment& segment : segments) {
+    const auto records = segment.compacted_records();
+    if (records && segment.start >= from) removed += segment.end - segment.start - *records;
+  }
+  return removed;
 }
 
 std::string RemoteLogManifest::to_json() const {

@@ -14,6 +14,13 @@
 
 namespace strom::model {
 
+// What a manifest records about a segment that compaction wrote. Format: docs/formats/compaction.md.
+struct CompactedSegment {
+  std::optional<int64_t> records = std::nullopt;  // in the file; absent: unknown
+  Timestamp oldest_tombstone = kNoTimestamp;      // when the first of its tombstones entered the base
+  friend bool operator==(const CompactedSegment&, const CompactedSegment&) = default;
+};
+
 // Replicas roll at different offsets, so files may overlap after a failover. Logical ranges never do.
 //     file A  [0 ........ 100)             logical [0, 100)
 //     file B  [0 ................ 130)     logical [100, 130)
@@ -26,6 +33,12 @@ struct RemoteSegment {
   Timestamp max_timestamp;
   uint64_t bytes = 0;
   std::optional<SchemaId> min_schema = std::nullopt;  // the lowest of its batches; absent: unknown
+  std::optional<CompactedSegment> compacted = std::nullopt;
+
+  // The number of records in the logical range of a compacted segment, if it is known.
+  std::optional<int64_t> compacted_records() const {
+    return compacted && logical_start == start && logical_end == end ? compacted->records : std::nullopt;
+  }
   friend bool operator==(const RemoteSegment&, const RemoteSegment&) = default;
 };
 
@@ -48,6 +61,13 @@ struct RemoteLogManifest {
   Offset contiguous_start(Offset offset) const;
   // Adds the part of `segment` that follows end(), if there is one.
   void append(RemoteSegment segment);
+  // Serves the logical range of `segment` from it. The manifest must have that whole range, and no segment
+  // that exceeds it on both sides.
+  void replace(RemoteSegment segment);
+  // The end of the last compacted segment; 0 if there is none.
+  Offset base_end() const;
+  // How many of the offsets from `from` on have lost their records to compaction, as far as that is known.
+  int64_t removed_records(Offset from) const;
 
   std::string to_json() const;
   // Accepts overlapping segments in any order, and omits those that others cover. kCorruptRecord.

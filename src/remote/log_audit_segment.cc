@@ -108,6 +108,8 @@ Task<Status> LogAudit::check_hints(const RemoteLog& remote, const RemoteSegment&
   for (const std::string& name :
        {log_file(LogFileKind::kWriterSnapshot, segment.end), log_file(LogFileKind::kTimeIndex, segment.start),
         log_file(LogFileKind::kIndex, segment.start)}) {
+    // Compaction may end a segment where no writer snapshot was taken.
+    if (segment.compacted && name == log_file(LogFileKind::kWriterSnapshot, segment.end)) continue;
     if (find_entry(entries, name) == nullptr) absent = name;
   }
   if (absent.empty()) without_hints_.erase(segment.id);

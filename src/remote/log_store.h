@@ -19,6 +19,8 @@ class LogStore {
   virtual BlockCache& cache() = 0;
   // Whether this server uploads segments. Existing remote logs are readable either way.
   virtual bool uploads() const = 0;
+  // Whether it uploads those of compacted topics, which need a remote log even where other tables have none.
+  virtual bool compacts() const { return uploads(); }
   // The root directory for a new remote log of this table or partition.
   virtual async::Task<Result<std::string>> root_of(model::PhysicalTablePath) { co_return files().root(); }
   // Whether the server reads the segments in this directory for clients, which otherwise download them.

@@ -90,6 +90,20 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   co_return uploaded;
 }
 
+Task<Status> LogUploader::replace(std::shared_ptr<const RemoteLog> current, RemoteSegment segment) {
+  base_ = std::move(current);
+  Listing obsolete;
+  for (const RemoteSegment& old : base_->manifest.segments) {
+    if (old.logical_start >= segment.logical_start && old.logical_end <= segment.logical_end)
+      obsolete.segments.push_back(old.id);
+  }
+  std::vector<std::string> added{segment.id};
+  RemoteLogManifest next = base_->manifest;
+  next.replace(std::move(segment));
+  STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
+  co_return co_await remove(std::move(obsolete));
+}
+
 Task<Result<LogUploader::Listing>> LogUploader::list_orphans() {
   std::set<std::string> used{std::string(model::remote_paths::kManifestDir)};
   for (const RemoteSegment& segment : base_->manifest.segments) used.insert(segment.id);

@@ -58,6 +58,11 @@ class LogUploader {
   // Whether run() changed the manifest's segments.
   bool changed() const { return changed_; }
 
+  // Commits `segment`, whose files exist, in place of its offsets in `current`, and deletes the segments that
+  // are no longer used. The caller has held the audit's turn since before it wrote those files.
+  async::Task<Status> replace(std::shared_ptr<const RemoteLog> current, model::RemoteSegment segment);
+  static Error cancelled_error();
+
   // These follow a check of the log's audit, in the same turn.
   // Repairs the damage that loses no row: uploads local segments again, and replaces a lost manifest.
   async::Task<Status> repair();
@@ -74,7 +79,6 @@ class LogUploader {
     model::RemoteLogManifest manifest;
     std::vector<std::string> added = {};  // the IDs of the uploaded segments
   };
-  static Error cancelled_error();
   std::string new_id() const;
   async::Task<Result<Listing>> list_orphans();
   async::Task<Status> clean_up(bool has_work);
@@ -87,6 +91,7 @@ class LogUploader {
   // log_uploader_repair.cc
   async::Task<Status> use_equal_segments(Repair& repair);
   async::Task<Status> heal(Repair& repair);
+  async::Task<Status> heal_base(Repair& repair);
   async::Task<Result<std::vector<model::RemoteSegment>>> upload_range(OffsetRange range, Repair& repair);
   async::Task<Status> commit_repair(Repair repair);
   async::Task<Status> keep_unused_segments(const Repair& repair);

@@ -76,8 +76,10 @@ Task<Status> LogUploader::use_equal_segments(Repair& repair) {
     if (used.contains(id) && !damage.contains(id)) continue;
     const auto found = STROM_CO_TRY(co_await describe_segment(store_, base_->directory, id));
     const auto equal = std::ranges::find_if(repair.manifest.segments, [&](const RemoteSegment& segment) {
-      return found && damage.contains(segment.id) && segment.start == found->start &&
-             segment.end == found->end && segment.max_timestamp == found->max_timestamp &&
+      // Compaction leaves different records under the same bounds.
+      if (!found || (segment.id != id && (segment.compacted || found->compacted))) return false;
+      return damage.contains(segment.id) && segment.start == found->start && segment.end == found->end &&
+             segment.max_timestamp == found->max_timestamp &&
              (segment.id == id ? segment.bytes != found->bytes : !used.contains(id));
     });
     if (equal == repair.manifest.segments.end()) continue;
@@ -90,8 +92,11 @@ Task<Status> LogUploader::use_equal_segments(Repair& repair) {
 }
 
 Task<Status> LogUploader::heal(Repair& repair) {
+  STROM_CO_TRY(co_await heal_base(repair));
   log::Log& local = log_.local();
+  const Offset base_end = base_->manifest.base_end();
   for (const RemoteSegment& segment : base_->manifest.segments) {
+    if (segment.logical_end <= base_end) continue;
     const OffsetRange range{std::max(segment.logical_start, local.start_offset()), segment.logical_end};
     const auto damage = log_.audit().damage().find(segment.id);
     if (damage == log_.audit().damage().end() || !damage->second.overlaps(range)) continue;
@@ -102,6 +107,31 @@ Task<Status> LogUploader::heal(Repair& repair) {
     STROM_CO_TRY(co_await local.flush());
     auto copies = STROM_CO_TRY(co_await upload_range(range, repair));
     replace_tail(repair.manifest, segment.id, range.from, std::move(copies));
+  }
+  co_return Status();
+}
+
+// Local records replace the whole rest of the base. Otherwise they could follow the removal of their
+// tombstones from a later segment, and deleted keys would come back.
+Task<Status> LogUploader::heal_base(Repair& repair) {
+  log::Log& local = log_.local();
+  OffsetRange range{local.start_offset(), base_->manifest.base_end()};
+  const auto first = std::ranges::find_if(base_->manifest.segments, [&](const RemoteSegment& segment) {
+    const auto damage = log_.audit().damage().find(segment.id);
+    return damage != log_.audit().damage().end() && damage->second.overlaps(range);
+  });
+  if (first == base_->manifest.segments.end()) co_return Status();
+  range.from = std::max(range.from, first->logical_start);
+  if (range.from >= range.to || base_->manifest.contiguous_start(range.to) > range.from) co_return Status();
+  if (round_.cancelled()) co_return cancelled_error();
+  if (local.segments().back().base_offset < range.to) STROM_CO_TRY(co_await local.roll());
+  STROM_CO_TRY(co_await local.flush());
+  std::vector<RemoteSegment> copies = STROM_CO_TRY(co_await upload_range(range, repair));
+  // From the last on, so that each ends where a segment does.
+  for (auto copy = copies.rbegin(); copy != copies.rend(); ++copy) {
+    copy->logical_start = std::max(copy->start, range.from);
+    copy->logical_end = std::exchange(range.to, copy->logical_start);
+    repair.manifest.replace(*copy);
   }
   co_return Status();
 }

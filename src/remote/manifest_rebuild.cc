@@ -4,7 +4,9 @@
 #include <tuple>
 
 #include "model/remote_log_paths.h"
+#include "remote/compaction/base_writer.h"
 #include "remote/loss.h"
+#include "remote/segment_files.h"
 #include "remote/segment_reader.h"
 
 namespace strom::remote {
@@ -55,15 +57,17 @@ class SegmentChain {
   Task<Result<std::optional<RemoteSegment>>> choose(const std::vector<RemoteSegment>& candidates,
                                                     Offset end) {
     std::optional<RemoteSegment> best;
-    std::tuple<Agreement, int64_t, int64_t> best_rank;
+    std::tuple<bool, Agreement, int64_t, int64_t> best_rank;
+    // Before a compacted segment, the original one may have records whose tombstones are gone.
+    const bool is_in_base = !chosen_.empty() && chosen_.back().compacted;
     for (const RemoteSegment& segment : candidates) {
       const Agreement agreement = STROM_CO_TRY(co_await compare(segment));
       if (agreement == Agreement::kDiffers) continue;
       // It was not committed, and nothing shows that its rows are those of this log.
       if (agreement == Agreement::kUnknown && segment.end > committed_.to) continue;
-      Batch last;
-      if (candidates.size() > 1) last = STROM_CO_TRY(co_await remote_batch(segment, end - 1));
-      const std::tuple rank(agreement, last ? last->commit_timestamp.value : -1, -segment.start.value);
+      int64_t time = -1;
+      if (candidates.size() > 1) time = STROM_CO_TRY(co_await time_of(segment, end - 1));
+      const std::tuple rank(is_in_base && segment.compacted, agreement, time, -segment.start.value);
       if (best && rank <= best_rank) continue;
       best = segment;
       best_rank = rank;
@@ -71,8 +75,23 @@ class SegmentChain {
     co_return best;
   }
 
+  // The commit timestamp at `offset`, or -1. Compacted segments share theirs, so the file's time tells which
+  // round came last.
+  Task<Result<int64_t>> time_of(const RemoteSegment& segment, Offset offset) {
+    if (!segment.compacted) {
+      const Batch batch = STROM_CO_TRY(co_await remote_batch(segment, offset));
+      co_return batch ? batch->commit_timestamp.value : -1;
+    }
+    const auto entries =
+        STROM_CO_TRY(co_await store_.files().list(store_.loop(), directory_ + "/" + segment.id));
+    const fs::FileEntry* records = find_entry(
+        entries, model::local_paths::log_file(model::local_paths::LogFileKind::kLog, segment.start));
+    co_return records != nullptr ? records->modified_ms : -1;
+  }
+
   // Two logs that have the same batch at an offset also have the same batches before it.
   Task<Result<Agreement>> compare(const RemoteSegment& segment) {
+    if (segment.compacted) co_return Agreement::kUnknown;
     const Offset offset = std::min(segment.end, std::max(local_.end_offset(), committed_.to)) - 1;
     const Batch known = STROM_CO_TRY(co_await known_batch(offset));
     if (!known) co_return Agreement::kUnknown;
@@ -93,7 +112,8 @@ class SegmentChain {
     }
     const auto holder = std::ranges::partition_point(
         chosen_, [offset](const RemoteSegment& segment) { return segment.logical_start > offset; });
-    if (holder == chosen_.end() || offset >= holder->logical_end || is_placeholder(*holder))
+    if (holder == chosen_.end() || offset >= holder->logical_end || is_placeholder(*holder) ||
+        holder->compacted)
       co_return Batch();
     co_return co_await remote_batch(*holder, offset);
   }
@@ -161,6 +181,7 @@ Task<Result<std::optional<RemoteSegment>>> describe_segment(LogStore& store, std
     segment.end = segment.logical_end = end.at.offset;
     segment.bytes = end.at.position;
     segment.max_timestamp = end.timestamp;
+    if (time_in_base(end.last) != model::kNoTimestamp) segment.compacted.emplace();
     co_return std::optional(std::move(segment));
   }
   co_return std::optional<RemoteSegment>();

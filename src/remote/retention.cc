@@ -26,7 +26,8 @@ Offset Retention::local_bound(std::span<const log::SegmentInfo> segments, Offset
   auto remaining = static_cast<int64_t>(segments.size());
   for (const log::SegmentInfo& segment : segments) {
     if (segment.active || segment.end_offset > keep_from) break;
-    const bool surplus = remaining > local_segments || is_locally_expired(segment.max_timestamp);
+    const bool surplus = remaining > local_segments || segment.end_offset <= base_end ||
+                         is_locally_expired(segment.max_timestamp);
     if (!may_drop(segment.end_offset, segment.max_timestamp) &&
         !(surplus && segment.end_offset <= copied_end))
       break;

@@ -36,6 +36,8 @@ struct Retention {
   // Rows before this offset expire whatever their age: the lake has had them for long enough, they exceed a
   // topic's size limit, or DeleteRecords has deleted them.
   model::Offset released{0};
+  // Of a compacted topic. Earlier offsets are read from the base, so their local segments are surplus.
+  model::Offset base_end{0};
 
   // Whether rows up to this timestamp have exceeded the TTL.
   bool is_expired(model::Timestamp max_timestamp) const;

@@ -80,7 +80,7 @@ Task<Result<bool>> restore_segment(LogStore& store, log::Log& local, std::string
     return !one.active && one.base_offset == segment.start && one.end_offset == segment.end &&
            one.bytes == segment.bytes && one.max_timestamp == segment.max_timestamp;
   };
-  if (std::ranges::none_of(local.segments(), is_same)) co_return false;
+  if (segment.compacted || std::ranges::none_of(local.segments(), is_same)) co_return false;
   STROM_CO_TRY(co_await local.flush());
   const auto paths = log::segment_paths(local.path(), segment.start);
   const auto upload = [&](const std::string& path, LogFileKind kind) {

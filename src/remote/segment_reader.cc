@@ -248,7 +248,7 @@ Task<Result<SegmentReader::End>> SegmentReader::walk_to_end(BatchPosition from) 
     const auto header = co_await header_at(end.at);
     if (header.code() == ErrorCode::kCorruptRecord) break;
     if (!header.ok()) co_return header.error();
-    end = {{header->next_offset(), end.at.position + header->size}, header->commit_timestamp};
+    end = {{header->next_offset(), end.at.position + header->size}, header->commit_timestamp, *header};
   }
   co_return end;
 }

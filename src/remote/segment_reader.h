@@ -48,6 +48,7 @@ class SegmentReader {
   struct End {
     log::BatchPosition at;  // the position is 0 if the file has no batch
     model::Timestamp timestamp;
+    format::LogBatchHeader last = {};
   };
   // Finds the end of the last whole batch, for a segment whose end offset is not known.
   async::Task<Result<End>> find_end();

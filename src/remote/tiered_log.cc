@@ -25,6 +25,18 @@ TieredLog::TieredLog(async::EventLoop& loop, LogStore* store, model::PhysicalTab
 
 TieredLog::~TieredLog() = default;
 
+bool TieredLog::uploads() const {
+  if (store_ == nullptr) return false;
+  // A topic that is no longer compacted needs tiering until its remote segments have expired.
+  const bool has_remote_topic =
+      kind_ == Kind::kTopic && remote_ != nullptr && !remote_->manifest.segments.empty();
+  return kind_ == Kind::kCompactedTopic || has_remote_topic ? store_->compacts() : store_->uploads();
+}
+
+Offset TieredLog::base_end() const {
+  return kind_ != Kind::kTable && remote_ != nullptr ? remote_->manifest.base_end() : Offset(0);
+}
+
 std::string TieredLog::directory_in(const std::string& root) const {
   return root + "/" + model::remote_paths::log_bucket_dir(path_, local_.bucket());
 }
@@ -44,6 +56,7 @@ void TieredLog::invalidate() {
   ++version_;
   current_ = false;
   verified_end_ = Offset(0);
+  node_end_.reset();
 }
 
 void TieredLog::adopt(const RemoteLog& previous, RemoteLogRef committed) {
@@ -173,8 +186,9 @@ Task<Result<bool>> TieredLog::verify_copy(const RemoteLog& remote, log::SegmentI
     const auto theirs = co_await reader.read(last);
     if (!theirs.ok()) co_return read_failed(copy, last.from, theirs.error());
     const auto ours = co_await local_.read(last);
-    // A local segment that is unreadable or already deleted has nothing to add to its copy.
-    if (ours.ok() && !std::ranges::equal(ours->records.view(), theirs->records.view())) {
+    // A local segment that is unreadable or already deleted has nothing to add to its copy, and a compacted
+    // copy has other batches.
+    if (ours.ok() && !copy.compacted && !std::ranges::equal(ours->records.view(), theirs->records.view())) {
       co_return make_error(
           ErrorCode::kCorruptRecord,
           "the local and remote logs of bucket {} differ at offset {}; keeping the local segments",

@@ -1,7 +1,7 @@
 // TieredLog: a bucket's whole log, local and remote (INV-7). Reads, offset lookups, retention and KV recovery
-// go through it. The manifest is loaded on first use, so writes and local reads never depend on remote
-// storage. It does not upload: see log_uploader.h. Lives on: the bucket's shard. Upstream counterparts:
-// log/remote/{RemoteLogTablet,RemoteLogManager}.
+// go through it. The manifest is loaded on first use, so writes and local reads (other than those of a
+// compacted topic's uploaded offsets) never depend on remote storage. It does not upload: see log_uploader.h.
+// Lives on: the bucket's shard. Upstream counterparts: log/remote/{RemoteLogTablet,RemoteLogManager}.
 #pragma once
 
 #include <memory>
@@ -43,14 +43,20 @@ class TieredLog final : public kv::Changelog {
   LogAudit& audit() const { return *audit_; }
   log::Log& local() const { return local_; }
   LogStore* store() const { return store_; }
-  bool uploads() const { return store_ != nullptr && store_->uploads(); }
+  bool uploads() const;
+  // A topic may have a compacted base (docs/formats/compaction.md), also after its policy has changed.
+  enum class Kind : uint8_t { kTable, kTopic, kCompactedTopic };
+  Kind kind() const { return kind_; }
+  void set_kind(Kind kind) { kind_ = kind; }
+  // The end of the base in the last manifest that was loaded; 0 if there is none.
+  model::Offset base_end() const;
 
   TieringStats stats(const Retention& retention, model::Offset high_watermark) const;  // tiering_stats.cc
   TieringActivity& activity() { return activity_; }
 
   // The earliest readable offset.
   async::Task<Result<model::Offset>> start() override;
-  // Like log::Log::read(), from either tier.
+  // Like log::Log::read(), from either tier. Offsets of the base are read from it even while they are local.
   async::Task<Result<log::ReadResult>> read(log::ReadRequest request) override;
   // Like log::Log::offset_for_timestamp().
   async::Task<Result<std::optional<model::Offset>>> offset_for_timestamp(model::Timestamp timestamp);
@@ -90,6 +96,7 @@ class TieredLog final : public kv::Changelog {
   // Asks the audit to look at the segment, and returns the error for the reader.
   Error read_failed(const model::RemoteSegment& segment, model::Offset offset, Error error);
   async::Task<Result<std::shared_ptr<const RemoteLog>>> remote_containing(model::Offset offset);
+  async::Task<Result<bool>> is_in_base(model::Offset offset);
   async::Task<Result<bool>> verify_copy(const RemoteLog& remote, log::SegmentInfo segment);
   std::string directory_in(const std::string& root) const;
 
@@ -100,6 +107,8 @@ class TieredLog final : public kv::Changelog {
   bool current_ = false;
   uint64_t version_ = 0;  // a load or verification that spans a change of it is discarded
   model::Offset verified_end_{0};
+  Kind kind_ = Kind::kTable;
+  std::optional<model::Offset> node_end_;  // what the metadata node said in this version
   async::Turns loading_;
   TieringActivity activity_;
   std::unique_ptr<LogAudit> audit_;

@@ -31,7 +31,7 @@ Error TieredLog::read_failed(const RemoteSegment& segment, Offset offset, Error 
                     describe_ranges(damage->second.ranges), local_.bucket(), damage->second.reason);
 }
 
-// `offset` is before the local start.
+// `offset` is before the local start, or in the base.
 Task<Result<std::shared_ptr<const RemoteLog>>> TieredLog::remote_containing(Offset offset) {
   Offset first = local_.start_offset();
   if (store_ != nullptr) {
@@ -43,18 +43,47 @@ Task<Result<std::shared_ptr<const RemoteLog>>> TieredLog::remote_containing(Offs
                        local_.bucket(), first, local_.end_offset(), offset);
 }
 
-Task<Result<log::ReadResult>> TieredLog::read(log::ReadRequest request) {
-  if (request.from >= local_.start_offset()) {
-    auto read = co_await local_.read(request);
-    if (read.ok() || request.from >= local_.start_offset()) co_return read;
+// A former follower may still have records that left the base long ago. A reader who began with those, and
+// went on in the base, could miss their tombstones. The metadata node bounds the base, so reads of the tail
+// do not wait for remote storage.
+Task<Result<bool>> TieredLog::is_in_base(Offset offset) {
+  if (!current_ && kind_ != Kind::kCompactedTopic) co_return false;
+  while (!current_ && !node_end_) {
+    const uint64_t version = version_;
+    const auto node = co_await store_->read_node(local_.bucket());
+    if (!node.ok() && remote_ != nullptr && offset >= remote_->manifest.end()) co_return false;
+    if (!node.ok()) {
+      co_return make_error(ErrorCode::kStorage, "failed to load the remote log of bucket {}: {}",
+                           local_.bucket(), node.error().message);
+    }
+    if (version == version_) node_end_ = *node ? (*node)->end : Offset(0);
   }
-  const auto committed = STROM_CO_TRY(co_await remote_containing(request.from));
+  if (!current_ && offset >= *node_end_) co_return false;
+  const auto committed = STROM_CO_TRY(co_await remote());
+  const RemoteSegment* segment = committed->manifest.find(offset);
+  co_return segment != nullptr && segment->compacted;
+}
+
+Task<Result<log::ReadResult>> TieredLog::read(log::ReadRequest request) {
   const Offset from = request.from;
-  const RemoteSegment& segment = *committed->manifest.find(from);
-  SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, segment);
-  auto read = co_await reader.read(std::move(request));
-  if (!read.ok()) co_return read_failed(segment, from, std::move(read).error());
-  co_return read;
+  bool is_local = from >= local_.start_offset();
+  if (is_local && kind_ != Kind::kTable && store_ != nullptr)
+    is_local = !STROM_CO_TRY(co_await is_in_base(from));
+  if (is_local) {
+    auto read = co_await local_.read(request);
+    if (read.ok() || from >= local_.start_offset()) co_return read;
+  }
+  while (true) {
+    const auto committed = STROM_CO_TRY(co_await remote_containing(from));
+    const RemoteSegment& segment = *committed->manifest.find(from);
+    SegmentReader reader(store_->loop(), store_->files(), &store_->cache(), committed->directory, segment);
+    auto read = co_await reader.read(request);
+    if (read.ok()) co_return read;
+    // Compaction may have replaced the segment during the read.
+    const RemoteSegment* successor = current_ ? remote_->manifest.find(from) : nullptr;
+    if (successor == nullptr || successor->id == segment.id)
+      co_return read_failed(segment, from, std::move(read).error());
+  }
 }
 
 Task<Result<std::optional<Offset>>> TieredLog::offset_for_timestamp(model::Timestamp timestamp) {

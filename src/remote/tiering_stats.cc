@@ -20,6 +20,7 @@ TieringStats TieredLog::stats(const Retention& retention, model::Offset high_wat
   if (!manifest.segments.empty() && manifest.end() >= local_.start_offset()) {
     stats.remote_start = manifest.contiguous_start(manifest.end());
     stats.remote_end = manifest.end();
+    stats.removed_records = manifest.removed_records(*stats.remote_start);
   }
   return stats;
 }

@@ -22,8 +22,10 @@ struct TieringActivity {
   uint64_t errors = 0;             // failed rounds
   std::string last_error;          // of the last round; empty if it succeeded
   // Why the last round failed; at most one is set.
-  bool unshared = false;  // another server cannot see the bucket's remote directory
-  bool failing = false;   // any other reason, such as an outage of the store
+  bool unshared = false;          // another server cannot see the bucket's remote directory
+  bool failing = false;           // any other reason, such as an outage of the store
+  std::string compaction_error;   // of the last compaction round; empty if it succeeded
+  bool may_have_orphans = false;  // a compaction round has failed since the last orphan cleanup
 };
 
 struct TieringStats : TieringActivity {
@@ -35,6 +37,7 @@ struct TieringStats : TieringActivity {
   std::optional<model::Offset> remote_start;
   std::optional<model::Offset> remote_end;
   uint64_t remote_bytes = 0;
+  int64_t removed_records = 0;  // the readable offsets whose records compaction has removed
 };
 
 }  // namespace strom::remote

@@ -64,7 +64,7 @@ constexpr const char* kRemoteLogManifest =
     R"("bucket_id":0,"highest_copied_end_offset":40,"remote_log_segments":[)"
     R"({"segment_id":"b","start_offset":5,"end_offset":30,"max_timestamp":9,"size_in_bytes":900},)"
     R"({"segment_id":"a","start_offset":0,"end_offset":25,"logical_start_offset":2,"logical_end_offset":20,)"
-    R"("max_timestamp":8,"size_in_bytes":700}]})";
+    R"("max_timestamp":8,"size_in_bytes":700,"compacted":{"records":3,"oldest_tombstone":9}}]})";
 
 // Whatever the file lists, each offset belongs to at most one segment.
 void remote_log_manifest(std::string_view json) {
