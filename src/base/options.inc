@@ -315,7 +315,7 @@ STROM_OPTION(kLogRetentionRollActiveSegment, "log.retention.roll-active-segment.
 STROM_OPTION(
     kRemoteLogTaskInterval, "remote.log.task-interval-duration", Duration, "1 min", kTablet, at_least(0),
     "Interval between uploads of closed log segments to remote.data.dir; 0 disables uploads. Nothing "
-    "is uploaded unless remote.data.dir is set.")
+    "but compacted Kafka topics is uploaded unless remote.data.dir is set.")
 STROM_OPTION(kRemoteLogMaxUploadSegments, "remote.log.task-max-upload-segments", int32_t, "5", kTablet,
              at_least(1), "Maximum number of segments that a bucket uploads per manifest commit.")
 STROM_OPTION(
@@ -324,6 +324,9 @@ STROM_OPTION(
     "is true if remote.data.dir is a file path, and while clients get no S3 token.")
 STROM_OPTION(kRemoteCacheSize, "strom.remote.cache-size", MemorySize, "64mb", kTablet, at_least(0),
              "Memory for cached blocks and indexes of remote log segments, divided among the shards.")
+STROM_OPTION(kCompactionMapSize, "strom.log.compaction.map-size", MemorySize, "32mb", kTablet, at_least(1024),
+             "Memory for the keys of one compaction round of a Kafka topic, at 30 bytes per key. A "
+             "partition with more new keys takes several rounds.")
 STROM_OPTION(kHighWatermarkCheckpointInterval, "log.replica.high-watermark.checkpoint-interval", Duration,
              "5 s", kTablet, at_least(1), "Interval between high watermark checkpoints.")
 STROM_OPTION(kMinInSyncReplicas, "log.replica.min-in-sync-replicas-number", int32_t, "1", kServer,

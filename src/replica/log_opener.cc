@@ -20,7 +20,7 @@ constexpr std::string_view kRestoreDirectory = "restore.tmp";
 
 // The shorter of the two TTLs decides when a segment may leave the disk.
 model::Timestamp expired_before(const model::TableInfo& table, model::Timestamp now) {
-  int64_t ttl = table.options.log_ttl.count();
+  int64_t ttl = table.options.topic.deletes ? table.options.log_ttl.count() : 0;
   const int64_t local = table.options.log_local_ttl.value_or(Millis(0)).count();
   if (local > 0 && (ttl <= 0 || local < ttl)) ttl = local;
   const model::Timestamp expired = ttl > 0 ? now - ttl : model::kNoTimestamp;

@@ -4,6 +4,7 @@
 
 #include "format/log_batch.h"
 #include "model/lake_lineage.h"
+#include "remote/compaction/plan.h"
 #include "replica/replica.h"
 
 namespace strom::replica {
@@ -57,6 +58,10 @@ std::optional<Offset> Replica::request_lake_clearance(model::Timestamp now) {
   if (const auto& remote = tiers_.last_remote(); remote != nullptr && is_leader()) {
     if (const size_t expired = rule.expired_count(remote->manifest); expired > 0)
       due = std::max(due, remote->manifest.segments[expired - 1].logical_end);
+    // Compaction removes rows too, and the lake is to have every one of them.
+    if (const auto plan =
+            remote::plan_compaction(remote->manifest, log_->start_offset(), table_->options.topic, rule))
+      due = std::max(due, std::min(plan->dirty_end, rule.lake_end));
   }
   lake_cleared_ = std::min(lake_cleared_, due);
   return due > lake_cleared_ ? std::optional(due) : std::nullopt;

@@ -19,7 +19,8 @@ remote::Retention Replica::retention(model::Timestamp now) const {
                               .now = now,
                               .keep_from = keep_from,
                               .tiered = tiers_.uploads(),
-                              .released = deleted_before_};
+                              .released = deleted_before_,
+                              .base_end = tiers_.base_end()};
   if (options.topic.deletes && options.topic.retention_bytes >= 0) {
     const auto& copy = tiers_.last_remote();
     const Offset excess = remote::size_bound(log_->segments(), copy != nullptr ? &copy->manifest : nullptr,
@@ -44,6 +45,8 @@ void Replica::apply_topic_options() {
   const model::TopicOptions& topic = table_->options.topic;
   log_->set_segment_bytes(topic.segment_bytes);
   deleted_before_ = topic.start_offset(bucket().bucket);
+  using Kind = remote::TieredLog::Kind;
+  if (table_->is_topic()) tiers_.set_kind(topic.compacts ? Kind::kCompactedTopic : Kind::kTopic);
 }
 
 // A segment does not store when it began, so its age counts from the newest record that the first check saw.

@@ -52,6 +52,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Put the files back, or export the rows that are still readable and run that command. Find out what "
      "changed the files, such as a lifecycle rule."},
     {"kv_snapshot_lost", "Correct the cause; the server then uploads a new snapshot by itself."},
+    {"compaction_failing",
+     "Correct the cause; compaction resumes by itself. The topic keeps every record meanwhile."},
     {"backup_failing",
      "Correct the cause; backups resume by themselves. No remote file is deleted meanwhile."},
     {"descriptors_failing", "Give the coordinators access to remote.data.dir."},

@@ -17,17 +17,30 @@ struct BucketLossText {
   std::string message;
 };
 
-std::vector<BucketLossText> remote_log_losses(TabletShard& shard) {
+using DescribeReplica = std::optional<std::string> (*)(replica::Replica&);
+
+std::vector<BucketLossText> describe_on_shard(TabletShard& shard, DescribeReplica describe) {
   std::vector<BucketLossText> losses;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (auto message = describe_remote_loss(*replica))
-      losses.push_back({replica->path().path, *std::move(message)});
+    if (auto message = describe(*replica)) losses.push_back({replica->path().path, *std::move(message)});
   }
   return losses;
 }
 
+async::Task<std::vector<BucketLossText>> describe_replicas(const Services& services,
+                                                           DescribeReplica describe) {
+  std::vector<BucketLossText> losses;
+  const auto on_shard = [describe](TabletShard& shard) { return describe_on_shard(shard, describe); };
+  for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
+    std::ranges::move(co_await services.tablet(shard, on_shard, std::vector<BucketLossText>()),
+                      std::back_inserter(losses));
+  }
+  co_return losses;
+}
+
 void add_bucket_losses(std::string_view code, const std::vector<BucketLossText>& losses,
-                       model::ServerId server, proto::PbServerStatus& status) {
+                       model::ServerId server, proto::PbServerStatus& status,
+                       std::string_view condition = "have lost files in remote storage") {
   for (size_t i = 0; i < std::min(losses.size(), kNamedLostBuckets + 1); ++i) {
     proto::PbHealthIssue& issue = *status.add_issues();
     issue.set_code(std::string(code));
@@ -38,9 +51,8 @@ void add_bucket_losses(std::string_view code, const std::vector<BucketLossText>&
       issue.set_count(1);
       write(losses[i].table, *issue.mutable_table());
     } else {
-      issue.set_message(
-          fmt::format("{} more buckets of tablet server {} have lost files in remote storage; see its log",
-                      losses.size() - i, server));
+      issue.set_message(fmt::format("{} more buckets of tablet server {} {}; see its log", losses.size() - i,
+                                    server, condition));
       issue.set_count(static_cast<int64_t>(losses.size() - i));
     }
   }
@@ -50,11 +62,7 @@ void add_bucket_losses(std::string_view code, const std::vector<BucketLossText>&
 
 async::Task<void> add_remote_loss_issues(const Services& services, std::vector<KvSnapshots::Lost> snapshots,
                                          proto::PbServerStatus& status) {
-  std::vector<BucketLossText> losses;
-  for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
-    std::ranges::move(co_await services.tablet(shard, remote_log_losses, std::vector<BucketLossText>()),
-                      std::back_inserter(losses));
-  }
+  std::vector<BucketLossText> losses = co_await describe_replicas(services, describe_remote_loss);
   add_bucket_losses("remote_log_lost", losses, services.facts().server, status);
   losses.clear();
   for (const KvSnapshots::Lost& lost : snapshots) {
@@ -63,6 +71,8 @@ async::Task<void> add_remote_loss_issues(const Services& services, std::vector<K
                                      lost.path, lost.bucket.bucket, lost.reason)});
   }
   add_bucket_losses("kv_snapshot_lost", losses, services.facts().server, status);
+  losses = co_await describe_replicas(services, describe_compaction_failure);
+  add_bucket_losses("compaction_failing", losses, services.facts().server, status, "are not being compacted");
 }
 
 }  // namespace strom::server

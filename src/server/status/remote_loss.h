@@ -1,5 +1,5 @@
-// The health issues of a tablet server's buckets that have lost files in remote storage. Runs on: the home
-// shard.
+// The health issues of a tablet server's buckets that have lost files in remote storage, or cannot be
+// compacted there. Runs on: the home shard.
 #pragma once
 
 #include <vector>

@@ -87,7 +87,7 @@ ReplicaSample sample_replica(replica::Replica& replica, model::Timestamp now) {
     sample.kv_bytes = static_cast<int64_t>(store->store_bytes());
     sample.rows = store->mark().row_count;
   } else if (!replica.table().has_primary_key() && !replica.is_historical() && sample.log_start) {
-    sample.rows = sample.high_watermark - start;
+    sample.rows = std::max<int64_t>(sample.high_watermark - start - sample.remote.removed_records, 0);
   }
   return sample;
 }

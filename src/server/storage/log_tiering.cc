@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "async/join.h"
 #include "base/logging.h"
@@ -24,11 +25,22 @@ constexpr size_t kTieredBucketsAtOnce = 2;
 constexpr async::Duration kManifestCommitTimeout = std::chrono::seconds(30);
 constexpr async::Duration kRemoteNotifyTimeout = std::chrono::seconds(10);
 
-// Logs that have never rolled need no tiering.
-std::vector<TableBucket> rolled_buckets(TabletShard& shard) {
+bool needs_tiering(const remote::TieredLog& log) {
+  using Kind = remote::TieredLog::Kind;
+  if (log.kind() == Kind::kCompactedTopic)
+    return log.uploads() && log.local().end_offset() > model::Offset(0);
+  // Only its manifest tells whether a topic was compacted earlier.
+  if (log.kind() == Kind::kTopic && log.last_remote() == nullptr &&
+      log.local().start_offset() > model::Offset(0))
+    return true;
+  // Logs that have never rolled need no tiering.
+  return log.uploads() && log.local().segments().back().base_offset > model::Offset(0);
+}
+
+std::vector<TableBucket> tiered_buckets(TabletShard& shard) {
   std::vector<TableBucket> buckets;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (replica->log().segments().back().base_offset > model::Offset(0)) buckets.push_back(bucket);
+    if (needs_tiering(replica->tiers())) buckets.push_back(bucket);
   }
   return buckets;
 }
@@ -55,6 +67,9 @@ Request remote_log_request(const TableBucket& bucket, model::CoordinatorEpoch ep
 Task<Status> free_local_segments(std::shared_ptr<replica::Replica> replica, model::Timestamp now) {
   if (!replica->tiers().uploads()) co_return Status();
   if (!replica->is_leader()) replica->tiers().invalidate();  // only the leader knows of each commit
+  // The base decides which segments are surplus.
+  if (replica->tiers().kind() == remote::TieredLog::Kind::kCompactedTopic)
+    (void)co_await replica->tiers().remote();
   const Status verified = co_await replica->tiers().verify_copies(replica->retention(now));
   STROM_CO_TRY(co_await replica->expire_segments(now, false));
   co_return verified;
@@ -68,6 +83,7 @@ LogTiering::LogTiering(const Services& services, rpc::Channel& coordinator, repl
       interval_(options.get(option::kRemoteLogTaskInterval)),
       max_segments_(static_cast<size_t>(options.get(option::kRemoteLogMaxUploadSegments))),
       enabled_(uploads_log_segments(options)),
+      compaction_map_bytes_(static_cast<size_t>(options.get(option::kCompactionMapSize).bytes)),
       scrub_interval_(options.get(option::kScrubInterval)),
       scrub_bytes_per_second_(options.get(option::kScrubRate).bytes),
       metrics_(server),
@@ -75,9 +91,10 @@ LogTiering::LogTiering(const Services& services, rpc::Channel& coordinator, repl
       home_({this}, {&scope_}) {}
 
 void LogTiering::start() {
-  if (!enabled_) return;
+  if (interval_ == async::Duration(0)) return;
   scope_.spawn(run());
-  scope_.spawn(watch());
+  watching_ = enabled_;
+  if (watching_) scope_.spawn(watch());
 }
 
 void LogTiering::run_soon() {
@@ -91,8 +108,10 @@ Task<void> LogTiering::stop() {
 }
 
 Task<void> LogTiering::run() {
-  for (const std::string& root : co_await configured_roots(services_))
-    (void)co_await write_server_marker(services_, root);  // check_roots() retries and reports
+  if (enabled_) {
+    for (const std::string& root : co_await configured_roots(services_))
+      (void)co_await write_server_marker(services_, root);  // check_roots() retries and reports
+  }
   while (!scope_.stopping()) {
     if (!wanted_ && co_await wake_.wait(scope_.deadline_after(interval_)) == async::WaitResult::kStopped)
       break;
@@ -103,15 +122,17 @@ Task<void> LogTiering::run() {
 }
 
 Task<bool> LogTiering::run_round() {
-  const auto roots = std::make_shared<const Roots>(co_await check_roots());
   std::vector<Bucket> buckets;
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
     for (const TableBucket& id :
-         co_await services_.tablet(shard, rolled_buckets, std::vector<TableBucket>())) {
+         co_await services_.tablet(shard, tiered_buckets, std::vector<TableBucket>())) {
       const auto known = buckets_.find(id);
       buckets.push_back(known != buckets_.end() ? known->second : Bucket{.id = id});
     }
   }
+  if (!watching_ && buckets.empty()) co_return false;
+  if (!std::exchange(watching_, true)) scope_.spawn(watch());
+  const auto roots = std::make_shared<const Roots>(co_await check_roots());
   auto on_owner = [this, roots](const Bucket& bucket) {
     return services_.tablet(
         services_.owner(bucket.id),
@@ -122,14 +143,18 @@ Task<bool> LogTiering::run_round() {
   buckets_.clear();
   uint64_t backlog = 0;
   uint64_t size = 0;
+  uint64_t dirty = 0;
   for (const Bucket& bucket : buckets) {
     backlog += bucket.backlog_bytes;
     size += bucket.remote_bytes;
+    dirty += bucket.dirty_bytes;
     buckets_.emplace(bucket.id, bucket);
   }
   metrics_.backlog.set(static_cast<double>(backlog));
   metrics_.size.set(static_cast<double>(size));
   metrics_.lost.set(static_cast<double>(std::ranges::count_if(buckets, &Bucket::has_loss)));
+  metrics_.compaction_backlog.set(static_cast<double>(dirty));
+  start_compaction();
   co_return std::ranges::any_of(buckets, &Bucket::has_more);
 }
 
@@ -171,9 +196,11 @@ Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
   const auto found = shard.replicas.find(bucket.id);
   if (!found.ok() || stopping_) co_return Bucket{.id = bucket.id};
   const std::shared_ptr<replica::Replica>& replica = *found;
-  bucket.has_more = false;
+  bucket = {.id = bucket.id, .clean_in = bucket.clean_in};
   Status done = co_await check_root_of(replica->tiers(), *roots);
-  const bool usable = done.ok();
+  const bool usable = done.ok() && replica->tiers().uploads();
+  if (usable && replica->tiers().kind() != remote::TieredLog::Kind::kTable)
+    (void)co_await roll_for_compaction(*replica, services_.now());  // The log reports its own failures.
   if (usable && replica->is_leader()) done = co_await upload(replica, bucket);
   if (usable && !stopping_) {
     Status freed = co_await free_local_segments(replica, services_.now());
@@ -186,6 +213,7 @@ Task<LogTiering::Bucket> LogTiering::tier(TabletShard& shard, Bucket bucket,
   bucket.remote_bytes = replica->is_leader() ? stats.remote_bytes : 0;
   bucket.has_more = bucket.has_more && bucket.backlog_bytes > 0;
   bucket.has_loss = replica->is_leader() && replica->tiers().audit().loss();
+  if (usable) plan_compaction(*replica, bucket);
   record_round(replica->tiers().activity(), done);
   const auto is_reported = [&](const auto& root) {  // by check_roots()
     return !root.second.ok() && root.second.error().message == done.error().message;
@@ -222,7 +250,8 @@ remote::LogUploader::Round LogTiering::round_of(replica::Replica& replica) {
 Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket) {
   const auto turn = co_await replica->tiers().audit().take_turn();
   const Status audited = co_await audit(*replica, remote::LogAudit::Depth::kRound);
-  if (!audited.ok()) bucket.clean_in.reset();
+  if (std::exchange(replica->tiers().activity().may_have_orphans, false) || !audited.ok())
+    bucket.clean_in.reset();
   if (!replica->is_leader() || (!audited.ok() && fs::is_transient(audited.error()))) co_return audited;
   const model::LeaderEpoch epoch = replica->leader_epoch();
   // What looks like an orphan may be needed for a repair.

@@ -1,6 +1,7 @@
 // LogTiering: once per remote.log.task-interval-duration, leaders upload closed segments and expire remote
-// ones, and all replicas delete local segments whose copies they have verified. Lives on: the home shard; the
-// work for a bucket runs on the bucket's shard. Upstream counterpart: log/remote/RemoteLogManager.
+// ones, and all replicas delete local segments whose copies they have verified. Leaders then compact the
+// remote logs of compacted topics. Lives on: the home shard; the work for a bucket runs on the bucket's
+// shard. Upstream counterpart: log/remote/RemoteLogManager.
 #pragma once
 
 #include <atomic>
@@ -18,6 +19,10 @@ namespace strom::server {
 // Deletes the local segments that the table does not keep and that have a remote copy. On the bucket's shard.
 async::Task<Status> free_local_segments(std::shared_ptr<replica::Replica> replica, model::Timestamp now);
 
+// Closes the active segment of a topic if it holds back compaction, or the deletion of compacted offsets. On
+// the bucket's shard.
+async::Task<Status> roll_for_compaction(replica::Replica& replica, model::Timestamp now);
+
 struct TieringMetrics {
   explicit TieringMetrics(const MetricScope& server)
       : upload{server.rate("remoteLogCopyBytesPerSecond",
@@ -33,7 +38,17 @@ struct TieringMetrics {
                               "Number of tablet servers that do not share this server's remote directory. "
                               "Uploads pause while it is not 0.")),
         lost(server.gauge("remoteLogLostBucketCount",
-                          "Number of buckets this server leads that have lost offsets in remote storage.")) {}
+                          "Number of buckets this server leads that have lost offsets in remote storage.")),
+        compaction_backlog(
+            server.gauge("logCompactionBacklogBytes",
+                         "Bytes of uploaded segments of compacted topics that are not compacted yet.")),
+        compacted_bytes(
+            server.counter("logCompactionBytesTotal", "Bytes of segments that log compaction wrote.")),
+        compacted_records(server.counter("logCompactionRemovedRecordsTotal",
+                                         "Number of records that log compaction removed.")),
+        compaction_errors(
+            server.counter("logCompactionErrorCount",
+                           "Number of failed log compaction rounds; the server log gives the reason.")) {}
 
   remote::UploadMetrics upload;
   Counter errors;
@@ -41,11 +56,18 @@ struct TieringMetrics {
   Gauge size;
   Gauge unshared;
   Gauge lost;
+  Gauge compaction_backlog;
+  Counter compacted_bytes;
+  Counter compacted_records;
+  Counter compaction_errors;
 };
 
 // Returns one line with the lost offsets of the replica's remote log and the command that gives them up, or
 // nothing if none is known. On the bucket's shard.
 std::optional<std::string> describe_remote_loss(replica::Replica& replica);
+// Returns one line with the reason why a compacted topic's bucket that this server leads is not compacted, or
+// nothing. On the bucket's shard.
+std::optional<std::string> describe_compaction_failure(replica::Replica& replica);
 
 class LogTiering {
  public:
@@ -82,6 +104,8 @@ class LogTiering {
     std::optional<model::LeaderEpoch> clean_in;
     uint64_t backlog_bytes = 0;
     uint64_t remote_bytes = 0;
+    uint64_t dirty_bytes = 0;
+    bool needs_compaction = false;
     bool has_loss = false;
     bool has_more = false;  // it made progress, and more segments are waiting
   };
@@ -115,12 +139,20 @@ class LogTiering {
   async::Task<Result<Acceptance>> accept_on_owner(TabletShard& shard, model::TableBucket bucket,
                                                   int64_t request, std::shared_ptr<const Roots> roots);
 
+  // log_tiering_compaction.cc
+  void start_compaction();
+  async::Task<void> compact(std::vector<model::TableBucket> buckets);
+  // These run on the bucket's shard.
+  void plan_compaction(replica::Replica& replica, Bucket& bucket) const;
+  async::Task<bool> compact_on_owner(TabletShard& shard, model::TableBucket bucket);
+
   const Services& services_;
   rpc::Channel& coordinator_;
   replica::Peers& peers_;
   const async::Duration interval_;
   const size_t max_segments_;
-  const bool enabled_;
+  const bool enabled_;  // for all tables; otherwise only topics that need a remote log are tiered
+  const size_t compaction_map_bytes_;
   const async::Duration scrub_interval_;
   const int64_t scrub_bytes_per_second_;
   const TieringMetrics metrics_;
@@ -129,6 +161,8 @@ class LogTiering {
   RootHealth root_health_;
   std::atomic<bool> stopping_ = false;
   bool wanted_ = false;
+  bool watching_ = false;
+  bool compacting_ = false;
   async::WaitList wake_{services_.loop()};
   async::TaskScope scope_;
   async::Sharded<LogTiering> home_;

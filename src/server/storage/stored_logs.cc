@@ -19,6 +19,7 @@ void StoredLogs::connect(const Services& services, const Options& options) {
   const auto cache_bytes = static_cast<size_t>(options.get(option::kRemoteCacheSize).bytes);
   cache_ = remote::BlockCache(cache_bytes / services.runtime().shards());
   uploads_ = uploads_log_segments(options);
+  compacts_ = options.get(option::kRemoteLogTaskInterval).count() > 0;
   const std::string& mode = options.get(option::kRemoteReadThrough);
   if (mode == "true" || mode == "false") read_through_ = mode == "true";
 }

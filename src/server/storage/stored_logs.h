@@ -24,6 +24,7 @@ class StoredLogs final : public remote::LogStore {
   fs::FileSystem& files() const override;
   remote::BlockCache& cache() override { return cache_; }
   bool uploads() const override { return uploads_; }
+  bool compacts() const override { return compacts_; }
   async::Task<Result<std::string>> root_of(model::PhysicalTablePath path) override;
   bool reads_through(const std::string& directory) const override;
   async::Task<Result<std::optional<model::RemoteLogNode>>> read_node(model::TableBucket bucket) override;
@@ -32,6 +33,7 @@ class StoredLogs final : public remote::LogStore {
   const Services* services_ = nullptr;
   remote::BlockCache cache_{0};
   bool uploads_ = false;
+  bool compacts_ = false;
   std::optional<bool> read_through_;  // unset: depends on the directory
 };
 

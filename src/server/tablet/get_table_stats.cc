@@ -1,5 +1,5 @@
 // GET_TABLE_STATS: the number of rows of buckets. In a log table that is what lies between its start and its
-// watermark; the state of a primary-key table counts its own.
+// watermark, less what compaction has removed; the state of a primary-key table counts its own.
 #include "async/join.h"
 #include "rpc/proto/scan.pb.h"
 #include "rpc/typed.h"
@@ -24,7 +24,10 @@ Task<Result<int64_t>> row_count(TabletShard& shard, model::TableBucket bucket) {
     co_return co_await tablet->count_rows();
   }
   const model::Offset start = STROM_CO_TRY(co_await replica->readable_start());
-  co_return replica->high_watermark() - start;
+  int64_t removed = 0;
+  if (replica->table().is_topic() && replica->tiers().store() != nullptr)
+    removed = STROM_CO_TRY(co_await replica->tiers().remote())->manifest.removed_records(start);
+  co_return replica->high_watermark() - start - removed;
 }
 
 using BucketStats = proto::PbTableStatsRespForBucket;
