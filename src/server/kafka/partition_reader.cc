@@ -1,6 +1,7 @@
 #include "server/kafka/partition_reader.h"
 
 #include "server/kafka/kafka_shard.h"
+#include "server/kafka/table_reader.h"
 
 namespace strom::server {
 
@@ -25,23 +26,19 @@ Offset known_start(replica::Replica& replica) {
   return std::max(start, deleted_before(replica));
 }
 
-Error not_a_topic(const replica::Replica& replica) {
-  return kafka::error(kafka::Code::kInvalidTopic, "table {} is not a topic", replica.table().path);
-}
-
 }  // namespace
 
-Task<Result<replica::FetchAnswer>> fetch_partition(TabletShard& /*shard*/,
+Task<Result<replica::FetchAnswer>> fetch_partition(TabletShard& shard,
                                                    std::shared_ptr<replica::Replica> replica,
                                                    replica::FetchSpec spec) {
-  if (!replica->table().is_topic()) co_return not_a_topic(*replica);
   if (spec.from < deleted_before(*replica)) {
     co_return make_error(ErrorCode::kLogOffsetOutOfRange,
                          "the records of bucket {} before offset {} were deleted", replica->bucket(),
                          deleted_before(*replica));
   }
-  spec.kafka_batches = true;
-  Result<replica::FetchAnswer> read = co_await replica->fetch(std::move(spec));
+  spec.kafka_batches = replica->table().is_topic();
+  auto reading = spec.kafka_batches ? replica->fetch(spec) : fetch_table_rows(shard, replica, spec);
+  Result<replica::FetchAnswer> read = co_await std::move(reading);
   if (read.ok()) read->log_start = known_start(*replica);
   co_return read;
 }
@@ -55,7 +52,7 @@ Task<Result<Offset>> partition_start(replica::Replica& replica) {
 Task<Result<std::optional<kafka::TimedOffset>>> offset_at_time(TabletShard& shard, replica::Replica& replica,
                                                                model::Timestamp time,
                                                                async::Instant deadline) {
-  if (!replica.table().is_topic()) co_return not_a_topic(replica);
+  if (!replica.table().is_topic()) co_return co_await table_offset_at_time(replica, time);
   const Offset end = replica.high_watermark();
   const std::optional<Offset> committed = STROM_CO_TRY(co_await replica.tiers().offset_for_timestamp(time));
   kafka::TimedOffset least{std::max(committed.value_or(end), deleted_before(replica)), time};

@@ -19,6 +19,8 @@ const MetadataCache::Table* TopicCatalog::find(std::string_view name) const {
   if (in_place != nullptr && in_place->info->options.topic.name == name) return in_place;
   if (!name.contains('.')) return in_place;
   const Result<model::TablePath> path = model::TablePath::parse(name);
+  if (name.starts_with(model::kReservedNamePrefix))
+    return in_place;  // The server's own tables are no topics.
   const MetadataCache::Table* table = path.ok() ? metadata_.find(*path) : nullptr;
   return table != nullptr && !table->info->is_topic() ? table : in_place;
 }
