@@ -58,6 +58,8 @@ class SimClient {
   // To the bucket's leader.
   async::Task<Status> connect(model::TableBucket bucket);
   async::Task<Status> create_database(std::string name);
+  // Any table, from its JSON descriptor.
+  async::Task<Status> create(model::TablePath path, std::string descriptor);
   // A log table of one column, in the INDEXED format; partitioned by a second column `p` when asked for.
   async::Task<Status> create_table(model::TablePath path, int32_t buckets, bool partitioned);
   // The table of keyed_table.h.
@@ -106,7 +108,6 @@ class SimClient {
   // Of messages that are not made by protobuf, about buckets of one leader.
   template <class Response, class Request>
   async::Task<Result<Response>> call_leader(rpc::ApiKey key, model::TableBucket bucket, Request request);
-  async::Task<Status> create(model::TablePath path, std::string descriptor);
 
   async::SimWorld& world_;
   std::string name_;

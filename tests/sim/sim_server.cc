@@ -41,6 +41,11 @@ Options options_of(const ServerSettings& settings) {
     lines.push_back({"strom.remote.cache-size", "16kb", "test"});
     lines.push_back({"kv.snapshot.interval", "1 s", "test"});
   }
+  if (settings.kafka) {
+    lines.push_back({"kafka.enabled", "true", "test"});
+    lines.push_back(
+        {"bind.listeners", fmt::format("FLUSS://{0}:9123,KAFKA://{0}:9092", settings.machine), "test"});
+  }
   if (settings.lake != nullptr) lines.push_back({"datalake.format", "paimon", "test"});
   return Options::from_settings(lines).value();
 }

@@ -33,6 +33,7 @@ struct ServerSettings {
   bool fast_failover = true;
   std::string preferred_leader_delay = "0 s";  // tests find leaders where they left them
   coordinator::LakePort* lake = nullptr;       // if set, tables can enable the lake
+  bool kafka = false;                          // Kafka clients connect to port 9092
 };
 
 // How often the server syncs its logs and writes the recovery points down, unless told otherwise.
