@@ -106,13 +106,15 @@ def section_and_labels(name: str, metric: Metric) -> tuple[str, set[str]]:
         return "Buckets", {"server_id", "database", "table", "partition", "bucket"}
     if name.startswith("fluss_tabletserver_table_"):
         return "Tables", labels or {"server_id", "database", "table"}
+    if name.startswith("fluss_tabletserver_group_"):
+        return "Consumer groups", {"server_id", "group"} | (set() if name.endswith("_members") else {"database", "table"})
     if name.startswith("fluss_coordinator_"):
         return "Coordinator", labels or {"server_id", "database", "table"}
     return "Tablet server" if name.startswith("fluss_") else "Process", labels
 
 
 def render(metrics: dict[str, Metric]) -> str:
-    sections = dict.fromkeys(["Tablet server", "Tables", "Buckets", "Coordinator", "Process"], "")
+    sections = dict.fromkeys(["Tablet server", "Tables", "Buckets", "Consumer groups", "Coordinator", "Process"], "")
     for name, metric in sorted(metrics.items()):
         role, names = section_and_labels(name, metric)
         labels = code_list(names)

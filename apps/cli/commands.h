@@ -17,6 +17,7 @@ Command add_table_command(CLI::App& app);
 Command add_partition_command(CLI::App& app);
 Command add_user_command(CLI::App& app);
 Command add_acl_command(CLI::App& app);
+Command add_group_command(CLI::App& app);
 Command add_lake_command(CLI::App& app);
 Command add_append_command(CLI::App& app);
 Command add_upsert_command(CLI::App& app);

@@ -36,6 +36,7 @@ int main(int argc, char** argv) {
       {"table", add_table_command(app)},
       {"partition", add_partition_command(app)},
       {"user", add_user_command(app)},
+      {"group", add_group_command(app)},
       {"acl", add_acl_command(app)},
       {"lake", add_lake_command(app)},
       {"append", add_append_command(app)},

@@ -11,6 +11,7 @@ import { duration } from "./lib/format";
 import { href, useRoute } from "./lib/router";
 import { type Theme, useTheme } from "./lib/theme";
 import { ConfigPage } from "./pages/config";
+import { GroupsPage } from "./pages/groups";
 import { LoginRequiredPage } from "./pages/login_required";
 import { HEALTH, OverviewPage } from "./pages/overview";
 import { RebalancePage } from "./pages/rebalance";
@@ -24,12 +25,13 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
   ["", "Overview", "overview"],
   ["tables", "Tables", "table"],
   ["sql", "SQL", "sql"],
+  ["groups", "Groups", "groups"],
   ["rebalance", "Rebalance", "rebalance"],
   ["config", "Configuration", "config"],
 ];
 
 /** Without DESCRIBE on the cluster. */
-const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => path === "tables" || path === "sql");
+const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => ["tables", "sql", "groups"].includes(path));
 
 interface SidebarProps {
   section: string;
@@ -159,6 +161,7 @@ function Console() {
     if (section === "") return <OverviewPage cluster={cluster} stale={stale} samples={samples} theme={theme} />;
     if (section === "tables") return <TablesPage query={query} restricted={restricted} />;
     if (section === "sql") return <SqlPage query={query} limits={sql} />;
+    if (section === "groups") return <GroupsPage query={query} />;
     if (section === "rebalance") return <RebalancePage query={query} />;
     return section === "config" ? <ConfigPage query={query} cluster={cluster.data} /> : <NotFoundPage />;
   };

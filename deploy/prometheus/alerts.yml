@@ -159,3 +159,34 @@ groups:
         annotations:
           summary: "The lake table of {{ $labels.database }}.{{ $labels.table }} is over 30 minutes behind its log."
           manual: docs/lakehouse.md#status
+
+      - alert: StromGroupLagGrowing
+        expr: >
+          max by (job, group, database, table) (fluss_tabletserver_group_lag) > 10000
+          and max by (job, group, database, table) (fluss_tabletserver_group_lag)
+            > max by (job, group, database, table) (fluss_tabletserver_group_lag offset 10m)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Consumer group {{ $labels.group }} is falling behind in {{ $labels.database }}.{{ $labels.table }}."
+          manual: docs/consumer-groups.md#lag
+
+      - alert: StromGroupStalled
+        expr: >
+          max by (job, group, database, table) (fluss_tabletserver_group_lag) > 0
+          and max by (job, group, database, table) (fluss_tabletserver_group_offsetSum)
+            == max by (job, group, database, table) (fluss_tabletserver_group_offsetSum offset 5m)
+          and on (job, group) fluss_tabletserver_group_members > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Consumer group {{ $labels.group }} has members, but makes no progress in {{ $labels.database }}.{{ $labels.table }}."
+          manual: docs/consumer-groups.md#lag
+
+      - alert: StromGroupOffsetOutOfRange
+        expr: max by (job, group, database, table) (fluss_tabletserver_group_outOfRangeBuckets) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Consumer group {{ $labels.group }} has offsets outside the log of {{ $labels.database }}.{{ $labels.table }}."
+          manual: docs/consumer-groups.md#lag

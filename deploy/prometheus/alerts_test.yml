@@ -299,3 +299,52 @@ tests:
             exp_annotations:
               summary: "The lake table of shop.orders is over 30 minutes behind its log."
               manual: docs/lakehouse.md#status
+
+  - name: StromGroupLagGrowing
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_group_lag{job="strom", instance="a:9249", group="billing", database="shop", table="orders"}'
+        values: 20000x29 21000+1000x59
+    alert_rule_test:
+      - { alertname: StromGroupLagGrowing, eval_time: 44m, exp_alerts: [] }
+      - alertname: StromGroupLagGrowing
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: { job: strom, group: billing, database: shop, table: orders, severity: warning }
+            exp_annotations:
+              summary: "Consumer group billing is falling behind in shop.orders."
+              manual: docs/consumer-groups.md#lag
+
+  - name: StromGroupStalled
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_group_lag{job="strom", instance="a:9249", group="billing", database="shop", table="orders"}'
+        values: 5x89
+      - series: 'fluss_tabletserver_group_offsetSum{job="strom", instance="a:9249", group="billing", database="shop", table="orders"}'
+        values: 0+100x29 2900x59
+      - series: 'fluss_tabletserver_group_members{job="strom", instance="a:9249", group="billing"}'
+        values: 2x89
+    alert_rule_test:
+      - { alertname: StromGroupStalled, eval_time: 43m, exp_alerts: [] }
+      - alertname: StromGroupStalled
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: { job: strom, group: billing, database: shop, table: orders, severity: warning }
+            exp_annotations:
+              summary: "Consumer group billing has members, but makes no progress in shop.orders."
+              manual: docs/consumer-groups.md#lag
+
+  - name: StromGroupOffsetOutOfRange
+    interval: 1m
+    input_series:
+      - series: 'fluss_tabletserver_group_outOfRangeBuckets{job="strom", instance="a:9249", group="billing", database="shop", table="orders"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromGroupOffsetOutOfRange, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromGroupOffsetOutOfRange
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, group: billing, database: shop, table: orders, severity: warning }
+            exp_annotations:
+              summary: "Consumer group billing has offsets outside the log of shop.orders."
+              manual: docs/consumer-groups.md#lag

@@ -32,6 +32,26 @@ STROM_OPTION(
     kKafkaAutoCreateTopics, "strom.kafka.auto-create-topics", bool, "true", kTablet, {},
     "Whether a Kafka client's first use of a topic creates it, with default.bucket.number partitions.")
 
+// Consumer groups.
+STROM_OPTION(
+    kGroupBuckets, "strom.group.buckets", int32_t, "4", kTablet, between(1, 256),
+    "Number of buckets of the table that stores consumer groups. It applies when the first group is used.")
+STROM_OPTION(kGroupOffsetRetention, "strom.group.offset-retention", Duration, "7 d", kTablet, at_least(1000),
+             "Time without a member or a commit after which a consumer group and its offsets are deleted.")
+STROM_OPTION(kGroupInitialRebalanceDelay, "strom.group.initial-rebalance-delay", Duration, "3 s", kTablet,
+             between(0, 3600000),
+             "Time for which the first rebalance of an empty consumer group waits for further members.")
+STROM_OPTION(kGroupMinSessionTimeout, "strom.group.min-session-timeout", Duration, "6 s", kTablet,
+             at_least(1), "Smallest session.timeout.ms that a member of a consumer group may use.")
+STROM_OPTION(kGroupMaxSessionTimeout, "strom.group.max-session-timeout", Duration, "30 min", kTablet,
+             at_least(1), "Largest session.timeout.ms that a member of a consumer group may use.")
+STROM_OPTION(kGroupMaxMembers, "strom.group.max-members", int32_t, "2000", kTablet, between(1, 10000),
+             "Maximum number of members of one consumer group.")
+STROM_OPTION(kGroupMemoryPerBucket, "strom.group.memory-per-bucket", MemorySize, "64mb", kTablet,
+             at_least(65536),
+             "Maximum memory for the consumer groups of one bucket. At the limit, new groups, members and "
+             "offsets are refused.")
+
 // TLS.
 STROM_OPTION(kSslEnabledListeners, "security.ssl.enabled.listeners", std::string, "", kServer, {},
              "Comma-separated list of the listeners that use TLS. Servers connect to each other with TLS if "
@@ -445,6 +465,9 @@ STROM_OPTION(kMetricsMaxTables, "strom.metrics.max-tables", int32_t, "500", kSer
 STROM_OPTION(kMetricsMaxBuckets, "strom.metrics.max-buckets", int32_t, "1000", kTablet, between(0, 100000),
              "Maximum number of leader replicas for which a tablet server exports per-bucket metrics. Above "
              "the limit, every table gets an equal share; 0 disables these metrics.")
+STROM_OPTION(kMetricsMaxGroups, "strom.metrics.max-groups", int32_t, "1000", kTablet, between(0, 100000),
+             "Maximum number of consumer groups for which a tablet server exports per-group metrics; 0 "
+             "disables these metrics.")
 STROM_OPTION(kLoggingLevel, "strom.logging.level", std::string, "info", kServer,
              one_of("debug|info|warn|error"),
              "Minimum severity of the log lines that the server writes to standard error.")

@@ -42,6 +42,10 @@ class LogRows {
   const Slice& batch() const { return batch_; }
   // From the columns of batch() to the chosen ones, for readers that decode it themselves.
   const RowMapping& mapping() const { return *mapping_; }
+  // The first `count` of row_count() records.
+  LogRows prefix(int32_t count) const {
+    return {bucket_, partition_, batch_, mapping_, {range_.first, count}};
+  }
 
   // The rows that match, in the order of their offsets, each with the chosen columns. kCorruptRecord when the
   // batch is damaged.

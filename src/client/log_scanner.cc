@@ -125,6 +125,15 @@ Task<Status> LogScanner::add_source(model::PhysicalTablePath path, Position from
                                         .end = options_.follow ? model::Offset(INT64_MAX) : ends[index],
                                         .from_earliest = from.kind == Position::Kind::kEarliest,
                                         .backoff = Backoff(connection_.options().retry)}));
+    Bucket& bucket = *source->buckets.back();
+    const auto resumed = options_.resume.find(bucket.key);
+    if (resumed == options_.resume.end()) continue;
+    if (resumed->second > ends[index]) {
+      co_return unreadable(path, id, resumed->second,
+                           make_error(ErrorCode::kLogOffsetOutOfRange, "the log ends at {}", ends[index]));
+    }
+    bucket.next = resumed->second;
+    bucket.from_earliest = false;
   }
   source->bucket_count = source->placement->bucket_count();
   sources_.push_back(std::move(source));
@@ -199,6 +208,23 @@ int64_t LogScanner::left() const {
     }
   }
   return left;
+}
+
+std::map<model::TableBucket, model::Offset> LogScanner::positions() const {
+  std::map<model::TableBucket, model::Offset> positions;
+  for (const auto& source : sources_) {
+    for (const auto& bucket : source->buckets) {
+      // The last batch may reach past the end of the scan.
+      if (!source->gone && bucket->next >= model::Offset(0))
+        positions[bucket->key] = std::min(bucket->next, bucket->end);
+    }
+  }
+  for (const Arrived& arrived : ready_) {
+    const auto position = positions.find(arrived.rows.bucket());
+    if (position != positions.end())
+      position->second = std::min(position->second, arrived.rows.first_offset());
+  }
+  return positions;
 }
 
 Task<void> LogScanner::close() {

@@ -48,6 +48,10 @@ struct ScanOptions {
   int32_t bucket_bytes = 1 << 20;                       // of one bucket in it
   async::Duration patience = std::chrono::minutes(2);   // for this long a bucket may fail
   async::Duration discovery = std::chrono::seconds(5);  // how often new partitions are looked for
+
+  // Buckets that start at these offsets instead of `from`, as LogScanner::positions() returned them.
+  // kLogOffsetOutOfRange if a log no longer has its offset, or has not reached it.
+  std::map<model::TableBucket, model::Offset> resume = {};
 };
 
 // The offsets [from, to) of one bucket.
@@ -88,6 +92,9 @@ class LogScanner {
   int64_t left() const;
   // Which part of the records was read, likewise.
   double done() const;
+  // For each bucket, the offset at which a scan would continue with the first record that poll() has not
+  // returned. Buckets of dropped partitions, and those whose start is not known yet, are left out.
+  std::map<model::TableBucket, model::Offset> positions() const;
 
   // Must run to its end before the scanner goes away.
   async::Task<void> close();

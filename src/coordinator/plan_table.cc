@@ -24,7 +24,8 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
     return make_error(ErrorCode::kInvalidConfig, "'{}' is set by the server; remove it",
                       model::kStartOffsetsKey);
   const bool has_key = event.descriptor.has_primary_key();
-  if (!(has_key ? settings.allow_kv_tables : settings.allow_log_tables)) {
+  const bool is_internal = event.path.database == model::kSystemDatabase;
+  if (!is_internal && !(has_key ? settings.allow_kv_tables : settings.allow_log_tables)) {
     return make_error(
         ErrorCode::kInvalidTable, "creating {} tables is disabled: the server option {} is false",
         has_key ? "primary-key" : "log", has_key ? "allow.create.kv.tables" : "allow.create.log.tables");
@@ -32,7 +33,8 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   auto descriptor = STROM_TRY(apply_system_defaults(
       event.descriptor, {settings.default_bucket_number, settings.default_replication_factor}));
   const std::string lake = lake_format(state, settings);
-  if (!lake.empty() && !descriptor.properties.contains(model::kLakeFormatKey))
+  // A lake format would change how the keys of an internal table are encoded and bucketed.
+  if (!is_internal && !lake.empty() && !descriptor.properties.contains(model::kLakeFormatKey))
     descriptor.properties.set(model::kLakeFormatKey, lake);
   if (is_lake_enabled(descriptor.properties))
     STROM_TRY(complete_new_lake_table(lake_config(state, settings), descriptor));

@@ -11,14 +11,14 @@ STROM_KAFKA_API(InitProducerId, 22, 0, 4, 2)
 
 // Consumer groups.
 STROM_KAFKA_API(OffsetCommit, 8, 2, 8, 8)
-STROM_KAFKA_API(OffsetFetch, 9, 1, 7, 6)
+STROM_KAFKA_API(OffsetFetch, 9, 1, 8, 6)
 STROM_KAFKA_API(FindCoordinator, 10, 0, 4, 3)
-STROM_KAFKA_API(JoinGroup, 11, 0, 7, 6)
+STROM_KAFKA_API(JoinGroup, 11, 0, 9, 6)
 STROM_KAFKA_API(Heartbeat, 12, 0, 4, 4)
-STROM_KAFKA_API(LeaveGroup, 13, 0, 4, 4)
+STROM_KAFKA_API(LeaveGroup, 13, 0, 5, 4)
 STROM_KAFKA_API(SyncGroup, 14, 0, 5, 4)
 STROM_KAFKA_API(DescribeGroups, 15, 0, 5, 5)
-STROM_KAFKA_API(ListGroups, 16, 0, 4, 3)
+STROM_KAFKA_API(ListGroups, 16, 0, 5, 3)
 STROM_KAFKA_API(DeleteGroups, 42, 0, 2, 2)
 STROM_KAFKA_API(OffsetDelete, 47, 0, 0, kNeverFlexible)
 

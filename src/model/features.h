@@ -19,6 +19,8 @@ namespace feature {
 inline constexpr std::string_view kPeerIdentity = "peer-identity";
 // A table may be a Kafka topic, whose log has batches with schema ID 0.
 inline constexpr std::string_view kKafkaTopics = "kafka-topics";
+// The cluster has the internal table of consumer groups, whose name older releases take for invalid.
+inline constexpr std::string_view kConsumerGroups = "consumer-groups";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

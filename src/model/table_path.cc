@@ -38,6 +38,7 @@ std::optional<std::string> invalid_new_name_reason(std::string_view name) {
 }
 
 Status validate_database_name(std::string_view name) {
+  if (name == kSystemDatabase) return {};
   return validate(ErrorCode::kInvalidDatabase, "Database", name);
 }
 

@@ -40,6 +40,8 @@ struct PhysicalTablePath {
 
 inline constexpr size_t kMaxNameLength = 200;
 inline constexpr std::string_view kReservedNamePrefix = "__";
+// Holds the servers' own tables. It is the only valid name with that prefix, and clients can only read it.
+inline constexpr std::string_view kSystemDatabase = "__strom";
 
 // What is wrong with a name (of a database, table or partition value), or nothing: [A-Za-z0-9_-]{1,200}.
 std::optional<std::string> invalid_name_reason(std::string_view name);

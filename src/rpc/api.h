@@ -49,6 +49,7 @@ enum class Resource {
   kCluster,
   kDatabase,
   kTable,
+  kGroup,
   kAclTarget,  // the resource of each ACL in the request
 };
 

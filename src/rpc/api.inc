@@ -140,3 +140,10 @@ STROM_API(kDeleteRecords, 20075, "STROM_DELETE_RECORDS", 0, 0, kCoordinator, kCo
           DeleteRecords)
 STROM_API(kListTableOffsets, 20080, "STROM_LIST_TABLE_OFFSETS", 0, 0, kTablet, kRead, kDescribe, kTable,
           ListTableOffsets)
+STROM_API(kListGroups, 20090, "STROM_LIST_GROUPS", 0, 0, kTablet, kAdmin, kDescribe, kGroup, ListGroups)
+STROM_API(kDescribeGroup, 20091, "STROM_DESCRIBE_GROUP", 0, 0, kTablet, kAdmin, kDescribe, kGroup,
+          DescribeGroup)
+STROM_API(kCommitOffsets, 20092, "STROM_COMMIT_OFFSETS", 0, 0, kTablet, kAdmin, kRead, kGroup, CommitOffsets)
+STROM_API(kDeleteGroup, 20093, "STROM_DELETE_GROUP", 0, 0, kTablet, kAdmin, kDrop, kGroup, DeleteGroup)
+STROM_API(kCreateGroupTable, 20094, "STROM_CREATE_GROUP_TABLE", 0, 0, kCoordinator, kControl, kInternal,
+          kCluster, CreateGroupTable)

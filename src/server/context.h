@@ -51,6 +51,7 @@ class DeferredDeletions;
 
 class AccessStore;
 class DynamicOptions;
+class GroupShard;
 class HistoricalBuckets;
 class Identity;
 class KafkaShard;
@@ -92,8 +93,9 @@ struct TabletShard {
   StaleWrites stale_writes = {};
   bool read_through = true;                                 // strom.remote.read-through
   std::shared_ptr<HistoricalBuckets> historical = nullptr;  // created by the first request for one
-  bool has_roles = false;       // a coordinator has sent this process its roles and all metadata
-  KafkaShard* kafka = nullptr;  // null without a Kafka listener
+  bool has_roles = false;        // a coordinator has sent this process its roles and all metadata
+  KafkaShard* kafka = nullptr;   // null without a Kafka listener
+  GroupShard* groups = nullptr;  // set before requests come
 };
 
 // Facts about this process that don't change while it runs.

@@ -19,6 +19,7 @@
 #include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
 #include "server/cluster/readiness.h"
+#include "server/groups/lifecycle.h"
 #include "server/handlers.h"
 #include "server/kafka/lifecycle.h"
 #include "server/metadata/metadata_reader.h"
@@ -260,6 +261,7 @@ void Server::make_shards() {
     if (tablet_ != nullptr) {
       tablet_->connect(shard, scope);
       serve_tablet_apis(shard.dispatcher, *shard.services);
+      serve_groups(shard, options_, metrics_);
       serve_accept_remote_loss(shard.dispatcher, *shard.services, *tablet_);
       backup::serve_flush(shard.dispatcher, *shard.services, *tablet_);
     }

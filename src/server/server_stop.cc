@@ -4,6 +4,7 @@
 #include "base/logging.h"
 #include "coordinator/lake/lake.h"
 #include "server/cluster/readiness.h"
+#include "server/groups/lifecycle.h"
 #include "server/kafka/lifecycle.h"
 #include "server/server.h"
 #include "server/status/status_service.h"
@@ -29,6 +30,7 @@ Task<void> run_and_say(Task<void> work, Done done) {
 Task<void> stop_opening(Shard& shard) {
   if (shard.tablet != nullptr) shard.tablet->replicas.stop_opening();
   request_kafka_stop(shard);
+  request_groups_stop(shard);
   co_return;
 }
 
@@ -40,6 +42,7 @@ Task<void> stop_connections(Shard& shard) {
 Task<void> stop_calls(Shard& shard) {
   co_await shard.scope.stop();
   co_await stop_kafka(shard);
+  co_await stop_groups(shard);
   if (shard.tablet != nullptr) {
     co_await shard.tablet->replicas.stop_fetching();
     co_await shard.tablet->isr.stop();

@@ -4,6 +4,7 @@
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/documents.h"
 #include "tests/fuzz/filters.h"
+#include "tests/fuzz/group_inputs.h"
 #include "tests/fuzz/http_requests.h"
 #include "tests/fuzz/iceberg_metadata.h"
 #include "tests/fuzz/input_files.h"
@@ -52,6 +53,8 @@ std::span<const Target> targets() {
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
       {"backup_archives", backup_archives, backup_archive_seeds},
+      {"group_requests", group_requests, group_request_seeds},
+      {"group_rows", group_rows, group_row_seeds},
       {"http_requests", http_requests, http_request_seeds},
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"input_files", input_files, input_file_seeds},

@@ -31,6 +31,10 @@ def table(name):
     return 4, name
 
 
+def group(name):
+    return 1001, name
+
+
 def accounts(*users):
     """Options for these users, the super user root, and the internal principal peer."""
     return {

@@ -22,6 +22,7 @@ Request = collections.namedtuple("Request", "body shows", defaults=[None])
 TABLE = "vault.t"
 RESOURCES = {"Cluster": CLUSTER, "Database": access.database("vault"), "Table": access.table(TABLE)}
 RESOURCES["AclTarget"] = RESOURCES["Database"]
+RESOURCES["Group"] = access.group("readers")
 
 
 def api_rows():
@@ -102,11 +103,20 @@ def requests(table):
         "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
         "STROM_CHECK_READ": Request(path),
         "STROM_LIST_TABLE_OFFSETS": Request(by_id + blob(2, number(2, 0) + number(3, 1))),
+        "STROM_LIST_GROUPS": Request(b"", has(1)),
+        "STROM_DESCRIBE_GROUP": Request(text(1, "readers")),
+        "STROM_COMMIT_OFFSETS": Request(group_commit(table.id)),
+        "STROM_DELETE_GROUP": Request(text(1, "readers")),
+        "STROM_CREATE_GROUP_TABLE": Request(number(1, 1)),
     }
 
 
 def lease(name, table_id):
     return text(1, name) + number(2, 600_000) + blob(3, number(1, table_id) + blob(2, number(2, 0) + number(3, 0)))
+
+
+def group_commit(table_id):
+    return text(1, "readers") + number(2, table_id) + blob(3, number(2, 0) + number(3, 0))
 
 
 def producer_offsets(table_id):
@@ -125,6 +135,7 @@ def rules():
     """Each user_without() has every right in another database, and every other operation everywhere."""
     for operation, resource in PERMISSIONS:
         yield acl(user_with(operation, resource), operation, RESOURCES[resource])
+    yield acl(user_with("READ", "Group"), "READ", RESOURCES["Table"])  # a commit needs both
     for missing in access.OPERATIONS:
         yield acl(user_without(missing), "ALL", access.database("vault2"))
         yield acl(user_without(missing), "ALL", access.table("vault.t2"))
@@ -143,6 +154,7 @@ def world(tmp_path_factory):
             table.put([(1, "a")])
             server.wait_for(lambda: 1 not in root.call(1056, lease("held", table.id)), "has no snapshot to lease")
             root.call(1053, producer_offsets(table.id))
+            server.wait_for(lambda: not access.error_of(root.call, 20092, group_commit(table.id)), "takes no commit")
             access.grant(root, *rules())
             versions = root.call(wire.API_VERSIONS, text(1, "test") + text(2, "1"))[1]
             server.served = {wire.one(wire.parse(row), 1) for row in versions}

@@ -185,6 +185,7 @@ def test_every_dashboard_query_and_alert_metric_has_data(make_cluster):
         write(cluster, "upsert", "keyed", [{"k": 1}])
         strom(cluster, "lookup", "keyed", 1)
         scan(cluster, "events", "--limit", 1)
+        scan(cluster, "keyed", "--changelog", "--group", "audit")
         pending.difference_update([query for query in pending if has_data(port, query)])
         return not pending
 

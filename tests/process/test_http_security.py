@@ -16,6 +16,7 @@ from server import ROOT, Server, free_port
 
 ACT_AS, CHECK_READ, AUTHORIZATION = 20030, 20031, 48
 ROW = {"k": 7, "v": "confidential"}
+QUERIES = {"lookup": "?key=7", "group": "?id=readers"}
 FOREIGN_SECRETS = {
     "datalake.iceberg.header.Authorization": f"Bearer {CANARY}",
     "datalake.paimon.uri": f"jdbc:mysql://user:{CANARY}@localhost/catalog",
@@ -30,8 +31,8 @@ PERMISSIONS = {
     "peer": LOGGED_IN,
     "bob": LOGGED_IN | {"DESCRIBE table"},
     "alice": LOGGED_IN | {"DESCRIBE table", "READ table"},
-    "carol": LOGGED_IN | {"DESCRIBE table", "DESCRIBE cluster"},
-    "admin": LOGGED_IN | {"DESCRIBE table", "READ table", "DESCRIBE cluster"},
+    "carol": LOGGED_IN | {"DESCRIBE table", "DESCRIBE cluster", "DESCRIBE group"},
+    "admin": LOGGED_IN | {"DESCRIBE table", "READ table", "DESCRIBE cluster", "DESCRIBE group"},
 }
 
 
@@ -65,7 +66,7 @@ def secured(request, tmp_path_factory):
 def check_every_route(api, user):
     for pattern, item in SPEC["paths"].items():
         [method] = set(item) & {"get", "post"}
-        path = pattern.format(database="fluss", table="orders") + ("?key=7" if pattern.endswith("lookup") else "")
+        path = pattern.format(database="fluss", table="orders") + QUERIES.get(pattern.rsplit("/", 1)[1], "")
         body = json.dumps({"sql": "SELECT 1"}) if method == "post" else None
         status, headers, content = api.request(method.upper(), path, body, {"Content-Type": "application/json"})
         expected = 200 if item[method]["x-permission"] in PERMISSIONS[user] else 403 if user else 401

@@ -48,6 +48,11 @@ void add_position_options(CLI::App& command, ScanArguments& arguments) {
       ->check(CLI::Range(uint64_t{1}, kMaxLastRows))
       ->excludes(from);
   command.add_flag("--follow", arguments.print.follow, "Keep printing new records until interrupted.");
+  command
+      .add_option("--group", arguments.group,
+                  "Consumer group whose committed offsets the scan resumes from and advances. --from applies "
+                  "only if the group has no offsets in the table.")
+      ->option_text("NAME");
 }
 
 void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
@@ -75,6 +80,12 @@ CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments) {
 
 Status validate_scan(const ScanArguments& arguments, const model::TableInfo& table) {
   const PrintOptions& print = arguments.print;
+  if (table.has_primary_key() && !print.changes && arguments.group) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "table {} has a primary key, and its current rows have no offsets; to use --group, add "
+                      "--changelog",
+                      table.path);
+  }
   if (table.has_primary_key() && !print.changes && (arguments.from || arguments.last > 0 || print.follow)) {
     return make_error(
         ErrorCode::kInvalidConfig,
@@ -95,8 +106,12 @@ Status validate_scan(const ScanArguments& arguments, const model::TableInfo& tab
 }
 
 Result<client::Position> scan_position(const ScanArguments& arguments) {
-  const std::string text = arguments.from.value_or("earliest");
-  if (text == "earliest" || text == kFromSnapshot) return client::Position::earliest();
+  if (!arguments.from || *arguments.from == kFromSnapshot) return client::Position::earliest();
+  return parse_position("--from", *arguments.from);
+}
+
+Result<client::Position> parse_position(std::string_view option, const std::string& text) {
+  if (text == "earliest") return client::Position::earliest();
   if (text == "latest") return client::Position::latest();
   const std::string_view digits = std::string_view(text).substr(text.starts_with('-') ? 1 : 0);
   if (!digits.empty() && digits.size() < 19 &&
@@ -109,7 +124,7 @@ Result<client::Position> scan_position(const ScanArguments& arguments) {
   if (time.ok()) return client::Position::time(model::Timestamp(time->millis));
   return make_error(
       ErrorCode::kInvalidConfig,
-      "--from: expected earliest, latest, an offset, or a time such as 2024-02-29T13:45:07Z, found '{}'",
+      "{}: expected earliest, latest, an offset, or a time such as 2024-02-29T13:45:07Z, found '{}'", option,
       text);
 }
 

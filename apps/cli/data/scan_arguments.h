@@ -24,6 +24,7 @@ struct ScanArguments {
   std::vector<std::string> partition;
   std::optional<std::string> from;
   std::optional<std::string> where;
+  std::optional<std::string> group;
   uint64_t last = 0;  // 0: all rows
   bool metadata = false;
   bool no_lake = false;
@@ -37,6 +38,8 @@ CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments);
 Status validate_scan(const ScanArguments& arguments, const model::TableInfo& table);
 // A negative offset counts back from the end of each bucket.
 Result<client::Position> scan_position(const ScanArguments& arguments);
+// The same for the value of any option, whose name an error mentions.
+Result<client::Position> parse_position(std::string_view option, const std::string& text);
 Result<std::optional<format::Predicate>> scan_filter(const ScanArguments& arguments,
                                                      const model::TableInfo& table);
 

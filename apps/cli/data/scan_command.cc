@@ -4,6 +4,7 @@
 
 #include "cli/commands.h"
 #include "cli/data/scan_arguments.h"
+#include "cli/data/scan_group.h"
 #include "cli/lake_process.h"
 #include "client/lake.h"
 
@@ -36,6 +37,27 @@ Status scan_log(const ScanArguments& arguments, const model::TableInfo& table, S
   return printed;
 }
 
+Status scan_log_in_group(const ScanArguments& arguments, const model::TableInfo& table, Session& session) {
+  auto options = STROM_TRY(options_of<client::ScanOptions>(arguments, table));
+  options.from = STROM_TRY(scan_position(arguments));
+  options.follow = arguments.print.follow;
+  options.resume = STROM_TRY(session.run([&](Deadline until) {
+    return client::committed_offsets(session.connection(), *arguments.group, table.table_id, until);
+  }));
+  // A bucket without an offset was added after the group's last scan, so all its records are new.
+  if (!options.resume.empty()) options.from = client::Position::earliest();
+  ScanGroup group(session, *arguments.group, options.resume);
+  auto scanner = session.run(
+      [&](Deadline until) { return LogScanner::open(session.connection(), table.path, options, until); });
+  // The first commit fixes the start, and fails before any output if the group cannot be used.
+  Status scanned = scanner.ok() ? group.commit(**scanner) : scanner.error();
+  if (scanned.ok()) scanned = print_rows(**scanner, arguments.print, session, &group);
+  if (scanner.ok()) session.run([&](Deadline) { return (*scanner)->close(); });
+  if (scanned.code() != ErrorCode::kLogOffsetOutOfRange) return scanned;
+  return make_error(scanned.code(), "{}; choose a new position with `strom group reset`",
+                    scanned.error().message);
+}
+
 Status scan_state(const ScanArguments& arguments, const model::TableInfo& table, Session& session) {
   auto options = STROM_TRY(options_of<client::KvScanOptions>(arguments, table));
   // An offline bucket fails the scan with its reason, before the timeout does without one.
@@ -66,6 +88,20 @@ bool needs_strom_lake(const ScanArguments& arguments, const model::TableInfo& ta
   return reads_lake(arguments, table) || arguments.print.output == RowOutput::kParquet ||
          arguments.last > 0 || arguments.metadata || std::ranges::any_of(arguments.columns, is_metadata) ||
          from == kFromSnapshot || from.starts_with('-');
+}
+
+Status check_group_scan(const ScanArguments& arguments, const model::TableInfo& table) {
+  if (reads_lake(arguments, table)) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "--group reads only the log on the servers, and {} may have older rows in its lake; add "
+        "--no-lake",
+        table.path);
+  }
+  if (!needs_strom_lake(arguments, table)) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "--group cannot be combined with --last, metadata columns, Parquet output, or a --from "
+                    "that is negative or `snapshot`; to start elsewhere, use `strom group reset`");
 }
 
 void warn_of_disabled_lake(const model::TableInfo& table, Session& session) {
@@ -105,8 +141,10 @@ Status scan(const ScanArguments& arguments, Session& session) {
   const auto table = STROM_TRY(table_of(session, STROM_TRY(parse_table(arguments.table))));
   STROM_TRY(validate_scan(arguments, table));
   STROM_TRY(check_rescaled_buckets(arguments, table, session));
+  if (arguments.group) STROM_TRY(check_group_scan(arguments, table));
   if (needs_strom_lake(arguments, table)) return exec_strom_lake(own_command_line());
   if (!arguments.no_lake) warn_of_disabled_lake(table, session);
+  if (arguments.group) return scan_log_in_group(arguments, table, session);
   const bool log = !table.has_primary_key() || arguments.print.changes;
   return log ? scan_log(arguments, table, session) : scan_state(arguments, table, session);
 }

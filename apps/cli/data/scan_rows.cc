@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "cli/data/scan_group.h"
 #include "cli/output/progress.h"
 
 namespace strom::app {
@@ -80,27 +81,48 @@ Error timeout_reason(const Scanner& scanner) {
   return make_error(ErrorCode::kRequestTimeOut, "timed out waiting for the servers; raise --timeout");
 }
 
+// Writes up to `left` rows, and subtracts them.
+template <class Batch>
+Status write_batches(const std::vector<Batch>& batches, RowSink& sink, const PrintOptions& options,
+                     uint64_t& left, ScanGroup* group) {
+  for (const Batch& batch : batches) {
+    std::vector<RowValue> rows;
+    if (left > 0) rows = STROM_TRY(rows_of(batch, options));
+    const bool is_cut = left == 0 || rows.size() > left;
+    if (is_cut) rows.resize(left);
+    if constexpr (std::is_same_v<Batch, client::LogRows>) {
+      if (is_cut && group != nullptr) STROM_TRY(group->keep_unread(batch, rows.size()));
+    }
+    left -= rows.size();
+    if (!rows.empty()) STROM_TRY(sink.write(std::move(rows)));
+  }
+  return {};
+}
+
 template <class Scanner>
-Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, Session& session) {
+Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, Session& session,
+                 ScanGroup* group = nullptr) {
   Progress progress("read");
   const bool show_progress = ::isatty(STDOUT_FILENO) != 1;
-  uint64_t rows = 0;
-  uint64_t left = options.limit == 0 ? UINT64_MAX : options.limit;
+  const uint64_t limit = options.limit == 0 ? UINT64_MAX : options.limit;
+  uint64_t left = limit;
   while (left > 0) {
-    const auto step = STROM_TRY(session.run([&](Deadline until) { return next_step(&scanner, until); }));
+    const auto step = STROM_TRY(session.run([&](Deadline until) {
+      // The last rows before a pause are committed without waiting for further ones.
+      if (group != nullptr && options.follow)
+        until = until.earlier(session.connection().loop().now() + ScanGroup::kCommitInterval);
+      return next_step(&scanner, until);
+    }));
     if (!step.moved && !step.finished && !options.follow) {
       return session.run([&](Deadline) { return async::ready(timeout_reason(scanner)); });
     }
-    for (const auto& batch : step.batches) {
-      auto some = STROM_TRY(rows_of(batch, options));
-      if (some.empty()) continue;
-      if (some.size() > left) some.resize(left);
-      left -= some.size();
-      rows += some.size();
-      STROM_TRY(sink.write(std::move(some)));
-      if (left == 0) break;
+    STROM_TRY(write_batches(step.batches, sink, options, left, group));
+    if constexpr (std::is_same_v<Scanner, LogScanner>) {
+      // An Arrow file is unreadable until its footer is written.
+      if (group != nullptr && group->is_due() && options.output != RowOutput::kArrow)
+        STROM_TRY(group->commit(scanner));
     }
-    if (show_progress) progress.show(rows, options.follow ? std::nullopt : std::optional(step.done));
+    if (show_progress) progress.show(limit - left, options.follow ? std::nullopt : std::optional(step.done));
     if (step.finished) break;
   }
   return sink.finish();
@@ -108,13 +130,14 @@ Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, S
 
 }  // namespace
 
-Status print_rows(LogScanner& scanner, const PrintOptions& options, Session& session) {
+Status print_rows(LogScanner& scanner, const PrintOptions& options, Session& session, ScanGroup* group) {
   std::vector<model::Column> columns = scanner.columns();
   if (options.changes) {
     columns.insert(columns.begin(),
                    model::Column{std::string(kChangeColumn), model::DataType::string().not_null()});
   }
-  return copy_rows(scanner, *open_sink(options.output, columns), options, session);
+  STROM_TRY(copy_rows(scanner, *open_sink(options.output, columns), options, session, group));
+  return group != nullptr ? group->commit(scanner) : Status();
 }
 
 Status print_rows(KvScanner& scanner, const PrintOptions& options, Session& session) {

@@ -8,6 +8,8 @@
 
 namespace strom::app {
 
+class ScanGroup;
+
 struct PrintOptions {
   RowOutput output = RowOutput::kTable;
   uint64_t limit = 0;    // 0: no limit
@@ -18,7 +20,9 @@ struct PrintOptions {
 // The value of the column _change_type.
 const char* change_text(format::ChangeType change);
 
-Status print_rows(client::LogScanner& scanner, const PrintOptions& options, Session& session);
+// Commits the offsets of the written rows to `group`, if there is one.
+Status print_rows(client::LogScanner& scanner, const PrintOptions& options, Session& session,
+                  ScanGroup* group = nullptr);
 Status print_rows(client::KvScanner& scanner, const PrintOptions& options, Session& session);
 
 }  // namespace strom::app

@@ -276,6 +276,52 @@ export interface Rebalance extends Page {
   moves: Move[];
 }
 
+export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
+
+export interface GroupSummary {
+  id: string;
+  state: GroupState;
+  type: string;
+  coordinator: number;
+  member_count: number;
+  last_commit: number | null;
+  lag: Int64 | null;
+  tables: (TablePath & { topic: string; lag: Int64 | null; out_of_range: number | null })[];
+}
+
+export interface Groups extends Page {
+  groups: GroupSummary[];
+  missing: string[];
+}
+
+export interface GroupMember {
+  id: string;
+  instance_id: string | null;
+  client_id: string;
+  host: string;
+  assignment: { topic: string; partitions: number[] }[];
+}
+
+export interface GroupOffset extends TablePath {
+  partition: string | null;
+  bucket: number;
+  offset: Int64;
+  log_start: Int64 | null;
+  log_end: Int64 | null;
+  lag: Int64 | null;
+  committed: number;
+  member: string | null;
+}
+
+export interface Group extends Page {
+  group: GroupSummary | null;
+  protocol: string;
+  generation: number;
+  members: GroupMember[];
+  offsets: GroupOffset[];
+  missing: string[];
+}
+
 export interface Option {
   key: string;
   value: string | null;

@@ -28,6 +28,8 @@ constexpr ApiRoute kApiRoutes[] = {
     {"/api/v1/traffic", Needs::kDescribeCluster, get_traffic},
     {"/api/v1/config", Needs::kDescribeCluster, get_config},
     {"/api/v1/rebalance", Needs::kDescribeCluster, get_rebalance},
+    {"/api/v1/groups", Needs::kLogin, list_groups},
+    {"/api/v1/group", Needs::kLogin, get_group},
     {"/api/v1/databases", Needs::kLogin, list_databases},
     {"/api/v1/tables", Needs::kLogin, list_tables},
     {"/api/v1/tables/{database}/{table}", Needs::kDescribeTable, get_table},

@@ -17,6 +17,9 @@ ApiTask get_session(ApiCall& call);
 ApiTask get_cluster(ApiCall& call);
 ApiTask get_traffic(ApiCall& call);
 ApiTask get_config(ApiCall& call);
+// groups.cc
+ApiTask list_groups(ApiCall& call);
+ApiTask get_group(ApiCall& call);
 // rebalance.cc
 ApiTask get_rebalance(ApiCall& call);
 // tables.cc

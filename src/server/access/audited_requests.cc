@@ -2,6 +2,7 @@
 // out, because they may be secrets.
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/database.pb.h"
+#include "rpc/proto/groups.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
@@ -26,6 +27,7 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
     fields.emplace_back("database", request->database_name());
   if constexpr (requires { request->table_path(); })
     fields.emplace_back("table", table_path(request->table_path()).to_string());
+  if constexpr (requires { request->group_id(); }) fields.emplace_back("group", request->group_id());
   if constexpr (requires { request->cascade(); })
     fields.emplace_back("cascade", request->cascade() ? "true" : "false");
   if constexpr (requires { request->partition_spec(); }) {
@@ -75,6 +77,7 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kDropTable, add_audit_subject<proto::DropTableRequest>},
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},
       {kDropPartition, add_audit_subject<proto::DropPartitionRequest>},
+      {kDeleteGroup, add_audit_subject<proto::DeleteGroupRequest>},
       {kAlterClusterConfigs, add_audit_subject<proto::AlterClusterConfigsRequest>},
       {kAddServerTag, add_audit_subject<proto::AddServerTagRequest>},
       {kRemoveServerTag, add_audit_subject<proto::RemoveServerTagRequest>},

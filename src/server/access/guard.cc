@@ -41,6 +41,7 @@ class RequestGuard {
     add_metadata_rules(rules_);
     add_table_id_rules(rules_);
     add_status_rules(rules_);
+    add_group_rules(rules_);
   }
 
   Task<rpc::Response> admit(const rpc::ApiRow& row, const rpc::Handler& handler,

@@ -214,6 +214,8 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
   for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
     if (table.properties.contains(model::kKafkaTopicKey))
       nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
+    if (path.database == model::kSystemDatabase)
+      nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
   }
   const auto used = nodes.lower_bound(prefix);
   if (used != nodes.end() && used->first.starts_with(prefix))

@@ -5,6 +5,7 @@
 #include "coordinator/lake/lake.h"
 #include "coordinator/rescale.h"
 #include "model/topic.h"
+#include "server/coordinator/system_database.h"
 
 namespace strom::server {
 
@@ -60,6 +61,7 @@ Error no_coordinator() {
 }
 
 async::Task<Status> submit(Services& services, coordinator::Event event, std::string client) {
+  STROM_CO_TRY(check_spares_system_database(event));
   co_return co_await services.home([event = std::move(event), client = std::move(client)](Home& home) {
     return submit_at_home(home, event, client);
   });

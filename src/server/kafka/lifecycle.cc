@@ -24,6 +24,7 @@ void serve_kafka(Shard& shard, const Options& options, const MetricScope& metric
   serve_kafka_describe_configs(kafka);
   serve_kafka_alter_configs(kafka);
   serve_kafka_describe_cluster(kafka);
+  serve_kafka_groups(kafka);
 
   shard.tablet->shared.kafka = &kafka;
   shard.host->speak(kafka.dispatcher);

@@ -15,6 +15,19 @@ void serve_kafka_list_offsets(KafkaShard& shard);
 void serve_kafka_init_producer_id(KafkaShard& shard);
 
 // Consumer groups.
+void serve_kafka_find_coordinator(KafkaShard& shard);
+void serve_kafka_join_group(KafkaShard& shard);
+void serve_kafka_sync_group(KafkaShard& shard);
+void serve_kafka_heartbeat(KafkaShard& shard);
+void serve_kafka_leave_group(KafkaShard& shard);
+void serve_kafka_offset_commit(KafkaShard& shard);
+void serve_kafka_offset_fetch(KafkaShard& shard);
+void serve_kafka_offset_delete(KafkaShard& shard);
+void serve_kafka_describe_groups(KafkaShard& shard);
+void serve_kafka_list_groups(KafkaShard& shard);
+void serve_kafka_delete_groups(KafkaShard& shard);
+// Calls all of these.
+void serve_kafka_groups(KafkaShard& shard);
 
 // Logins and administration.
 void serve_kafka_logins(KafkaShard& shard);

@@ -12,6 +12,10 @@ Result<WriteTerms> accept_write(const Services& services, const rpc::RequestCont
 }
 
 Status take_room(TabletShard& shard, const replica::Replica& replica, uint64_t bytes) {
+  if (replica.path().path.database == model::kSystemDatabase) {
+    return make_error(ErrorCode::kInvalidTable, "table {} is internal, so only the servers can write to it",
+                      replica.path());
+  }
   if (!replica.is_leader() || shard.disks[&replica.log().directory()].take(bytes)) return {};
   ++replica.table_traffic().writes.failures;
   return make_error(ErrorCode::kDiskWriteLocked,

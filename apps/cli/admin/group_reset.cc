@@ -1,0 +1,135 @@
+#include "cli/admin/group_reset.h"
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "cli/data/scan_arguments.h"
+#include "cli/output/report.h"
+#include "client/groups.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using client::Admin;
+using client::Position;
+
+namespace {
+
+struct TableReset {
+  model::TablePath path;
+  client::OffsetCommit commit;
+  std::map<model::PartitionId, std::string> partition_names = {};
+};
+
+Result<std::vector<model::TablePath>> tables_to_reset(const GroupArguments& arguments, Session& session) {
+  std::vector<model::TablePath> paths;
+  for (const std::string& name : arguments.tables) {
+    const model::TablePath path = STROM_TRY(parse_table(name));
+    if (!contains(paths, path)) paths.push_back(path);
+  }
+  if (!paths.empty()) return paths;
+  const auto group = STROM_TRY(session.run(
+      [&](Deadline until) { return client::describe_group(session.connection(), arguments.group, until); }));
+  if (!group) return group_not_found(arguments.group);
+  for (const client::GroupTable& table : group->tables) paths.push_back(table.path);
+  if (!paths.empty()) return paths;
+  return make_error(ErrorCode::kInvalidConfig, "group {} has no committed offsets; name a table with --table",
+                    excerpt(arguments.group));
+}
+
+Status plan_partition_reset(const GroupArguments& arguments, model::TableId table,
+                            const model::PhysicalTablePath& path, TableReset& reset, Session& session) {
+  const Position to = STROM_TRY(parse_position("--to", arguments.to));
+  const auto offsets_at = [&](Position position) {
+    return session.ask([&](Admin& admin, Deadline until) { return admin.offsets(path, position, until); });
+  };
+  const auto placement = STROM_TRY(
+      session.ask([&](Admin& admin, Deadline until) { return admin.placement(path, table, until); }));
+  const auto starts = STROM_TRY(offsets_at(Position::earliest()));
+  auto targets = offsets_at(to);
+  const auto ends = STROM_TRY(offsets_at(Position::latest()));
+  if (targets.code() == ErrorCode::kInvalidTimestamp) targets = ends;  // The time has not come yet.
+  if (!targets.ok()) return targets.error();
+  if (path.partition) reset.partition_names[placement->partition.value()] = *path.partition;
+  for (size_t i = 0; i < std::min({starts.size(), targets->size(), ends.size()}); ++i) {
+    const model::BucketId bucket(static_cast<int32_t>(i));
+    if (!arguments.buckets.empty() && !contains(arguments.buckets, bucket.value)) continue;
+    model::Offset target = (*targets)[i];
+    if (to.kind == Position::Kind::kOffset && to.value < 0) target = std::max(starts[i], ends[i] + to.value);
+    if (target < starts[i] || target > ends[i]) {
+      return make_error(ErrorCode::kLogOffsetOutOfRange,
+                        "bucket {} of {} has the offsets {} to {}, found {}; choose buckets with --bucket",
+                        bucket, path, starts[i], ends[i], target);
+    }
+    reset.commit.offsets[placement->bucket(bucket)] = target;
+  }
+  return {};
+}
+
+Result<TableReset> plan_table_reset(const GroupArguments& arguments, const model::TablePath& path,
+                                    Session& session) {
+  const model::TableInfo table = STROM_TRY(table_of(session, path));
+  TableReset reset{path, {arguments.group}};
+  reset.commit.expected = STROM_TRY(session.run([&](Deadline until) {
+    return client::committed_offsets(session.connection(), arguments.group, table.table_id, until);
+  }));
+  const model::PartitionSpec filter = STROM_TRY(parse_partition(arguments.partition));
+  if (table.is_partitioned() || !filter.entries.empty()) {
+    const auto partitions = STROM_TRY(session.ask(
+        [&](Admin& admin, Deadline until) { return admin.list_partitions(path, filter, until); }));
+    for (const client::PartitionInfo& info : partitions)
+      STROM_TRY(
+          plan_partition_reset(arguments, table.table_id, {path, info.partition.name()}, reset, session));
+  } else {
+    STROM_TRY(plan_partition_reset(arguments, table.table_id, {path, std::nullopt}, reset, session));
+  }
+  for (const int32_t wanted : arguments.buckets) {
+    const auto is_wanted = [wanted](const auto& entry) { return entry.first.bucket.value == wanted; };
+    if (std::ranges::none_of(reset.commit.offsets, is_wanted))
+      return make_error(ErrorCode::kUnknownTableOrBucket, "{} has no bucket {}", path, wanted);
+  }
+  if (!reset.commit.offsets.empty()) return reset;
+  return make_error(ErrorCode::kPartitionNotExists, "{} has no matching partition", path);
+}
+
+void print_resets(Output output, const std::vector<TableReset>& resets) {
+  Report report(output, stdout);
+  report.begin_list("offsets", {"table", "partition", "bucket", "old_offset", "new_offset"});
+  for (const TableReset& reset : resets) {
+    const client::BucketPositions& old = *reset.commit.expected;
+    for (const auto& [bucket, offset] : reset.commit.offsets) {
+      report.entry({Json(reset.path.to_string()),
+                    bucket.partition ? Json(reset.partition_names.at(*bucket.partition)) : Json(),
+                    Json(bucket.bucket.value), old.contains(bucket) ? Json(old.at(bucket).value) : Json(),
+                    Json(offset.value)});
+    }
+  }
+  report.end_list();
+  report.finish();
+}
+
+}  // namespace
+
+Error group_not_found(const std::string& group) {
+  return make_error(ErrorCode::kInvalidConfig, "group {} not found; `strom group list` shows all groups",
+                    excerpt(group));
+}
+
+Status reset_group(const GroupArguments& arguments, Session& session) {
+  STROM_TRY(parse_position("--to", arguments.to));
+  std::vector<TableReset> resets;
+  for (const model::TablePath& path : STROM_TRY(tables_to_reset(arguments, session)))
+    resets.push_back(STROM_TRY(plan_table_reset(arguments, path, session)));
+  for (size_t i = 0; i < resets.size() && !arguments.dry_run; ++i) {
+    const Status committed = session.run([&](Deadline until) {
+      return client::commit_offsets(session.connection(), resets[i].commit, until);
+    });
+    if (committed.ok()) continue;
+    return make_error(committed.code(), "failed to reset the offsets in {}{}: {}", resets[i].path,
+                      i > 0 ? fmt::format(", after those in {} other tables were reset", i) : "",
+                      committed.error().message);
+  }
+  print_resets(arguments.output, resets);
+  return {};
+}
+
+}  // namespace strom::app

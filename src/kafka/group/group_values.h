@@ -1,0 +1,108 @@
+// The values that describe a consumer group, and its limits. Any thread.
+// Format of the stored ones: docs/formats/consumer-groups.md.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "model/table_bucket.h"
+
+namespace strom::kafka {
+
+// Applies to group IDs, instance IDs, protocol types and protocol names.
+inline constexpr size_t kMaxGroupNameBytes = 255;
+inline constexpr size_t kMaxMemberProtocols = 32;
+// Applies to the subscriptions and assignments of one group, which are stored in one row.
+inline constexpr size_t kMaxMembershipBytes = 16 << 20;
+inline constexpr size_t kMaxOffsetMetadataBytes = 4096;
+
+// Returns whether `name` is UTF-8 of 1 to kMaxGroupNameBytes bytes.
+bool is_valid_group_name(std::string_view name);
+
+struct GroupLimits {
+  Millis min_session_timeout = std::chrono::seconds(6);
+  Millis max_session_timeout = std::chrono::minutes(30);
+  Millis initial_rebalance_delay = std::chrono::seconds(3);
+  Millis offset_retention = std::chrono::days(7);
+  size_t max_members = 2000;
+  size_t max_bytes = 64 << 20;  // of all groups of one GroupSet
+};
+
+// Timeouts use the monotonic time. Retention uses the wall time, because it spans restarts.
+struct GroupTime {
+  Millis monotonic{0};
+  model::Timestamp wall;
+};
+
+using Generation = StrongCounter<struct GenerationTag, int32_t>;
+inline constexpr Generation kNoGeneration{-1};
+
+enum class GroupState : uint8_t { kEmpty, kPreparingRebalance, kCompletingRebalance, kStable };
+
+// Returns the state's name on the wire and in the table, such as "PreparingRebalance".
+std::string_view to_string(GroupState state);
+// Ignores case.
+std::optional<GroupState> parse_group_state(std::string_view name);
+
+// An assignment strategy that a member supports, with the member's subscription in that strategy's format.
+struct GroupProtocol {
+  std::string name;
+  Buffer metadata;
+
+  friend bool operator==(const GroupProtocol&, const GroupProtocol&) = default;
+};
+
+struct GroupMember {
+  std::string id;
+  std::optional<std::string> instance_id;  // of a static member
+  std::string client_id;
+  std::string client_host;
+  Millis session_timeout{0};
+  Millis rebalance_timeout{0};
+  std::vector<GroupProtocol> protocols;  // in order of preference
+  Buffer assignment;
+
+  // Returns null if the member does not support the protocol.
+  const Buffer* metadata(std::string_view protocol) const;
+  // Estimates the memory that the member needs.
+  size_t bytes() const;
+  friend bool operator==(const GroupMember&, const GroupMember&) = default;
+};
+
+// Everything that a new coordinator needs to continue a group without a rebalance.
+struct Membership {
+  GroupState state = GroupState::kEmpty;
+  Generation generation{0};
+  std::string protocol_type;  // empty if the group has never had a member
+  std::string protocol;
+  std::string leader;
+  std::vector<GroupMember> members;
+  model::Timestamp emptied = model::kNoTimestamp;  // when the last member left
+
+  friend bool operator==(const Membership&, const Membership&) = default;
+};
+
+struct CommittedOffset {
+  model::Offset offset;  // of the next record to read
+  model::LeaderEpoch leader_epoch{-1};
+  std::string metadata = {};
+  model::Timestamp committed = model::kNoTimestamp;
+
+  friend bool operator==(const CommittedOffset&, const CommittedOffset&) = default;
+};
+
+// One row of the internal table. A row without a value is a deletion.
+struct GroupRow {
+  std::string group;
+  std::optional<model::TableBucket> bucket;  // set in the row of an offset
+  std::optional<Membership> membership;
+  std::optional<CommittedOffset> offset;
+
+  friend bool operator==(const GroupRow&, const GroupRow&) = default;
+};
+
+}  // namespace strom::kafka

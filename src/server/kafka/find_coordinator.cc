@@ -1,0 +1,63 @@
+// FindCoordinator: the leader of a group's bucket. The first request creates the internal table.
+#include "kafka/group/membership_messages.h"
+#include "server/kafka/group_calls.h"
+#include "server/kafka/requests.h"
+
+namespace strom::server {
+
+using async::Task;
+using kafka::Code;
+
+namespace {
+
+Status check_coordinator_key(const KafkaCall& call, int8_t type, const std::string& key) {
+  if (type == kafka::FindCoordinatorRequest::kTransaction) return call.refuse_transactions();
+  if (type != kafka::FindCoordinatorRequest::kGroup)
+    return kafka::error(Code::kInvalidRequest, "coordinator type {} is not supported", type);
+  STROM_TRY(call.authorize_group(key));
+  if (kafka::is_valid_group_name(key)) return {};
+  return kafka::error(Code::kInvalidGroupId, "invalid group ID: expected 1 to {} bytes of UTF-8",
+                      kafka::kMaxGroupNameBytes);
+}
+
+Status fill_in_coordinator(const KafkaCall& call, kafka::FindCoordinatorResponse::Coordinator& found) {
+  const GroupLocation location = STROM_TRY(call.services().tablet().groups->locate(found.key));
+  const model::Endpoint* endpoint = call.shard.broker(location.server, call.listener());
+  if (endpoint == nullptr) {
+    return make_error(ErrorCode::kLeaderNotAvailable,
+                      "server {} coordinates the group, but is down or lacks the listener {}",
+                      location.server, call.listener());
+  }
+  found.node = location.server.value;
+  found.host = endpoint->host;
+  found.port = endpoint->port;
+  return {};
+}
+
+Task<Result<kafka::FindCoordinatorResponse>> handle_find_coordinator(KafkaCall call,
+                                                                     kafka::FindCoordinatorRequest request) {
+  kafka::FindCoordinatorResponse response;
+  std::optional<Status> table;
+  for (std::string& key : request.keys) {
+    auto& found = response.coordinators.emplace_back();
+    found.key = std::move(key);
+    Status outcome = check_coordinator_key(call, request.key_type, found.key);
+    if (!outcome.ok()) {
+      found.error = kafka::code_of(outcome.error());
+    } else {
+      if (!table) table = co_await call.services().tablet().groups->ensure_table(call.context.deadline);
+      outcome = table->ok() ? fill_in_coordinator(call, found) : *table;
+      if (!outcome.ok()) found.error = Code::kCoordinatorNotAvailable;
+    }
+    if (!outcome.ok()) found.message = outcome.error().message;
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_kafka_find_coordinator(KafkaShard& shard) {
+  shard.dispatcher.on<kafka::FindCoordinatorRequest>(handle_find_coordinator);
+}
+
+}  // namespace strom::server

@@ -1,0 +1,70 @@
+"""Group coordinators are killed while Kafka's VerifiableConsumer reads and commits."""
+
+import contextlib
+import json
+import subprocess
+
+import pytest
+
+import kafka_broker
+from group_clients import committed, group_info
+from harness import poll
+from role_cluster import await_green
+
+GROUP, PARTITIONS, PER_ROUND = "verified", 6, 100
+
+
+class VerifiableConsumer:
+    """A process that prints one JSON event per line."""
+
+    def __init__(self, address, topic, path, *arguments):
+        self.path = path
+        options = ["--topic", topic, "--group-id", GROUP, "--reset-policy", "earliest", "--verbose", *arguments]
+        command = kafka_broker.tool_command(address, "VerifiableConsumer", *options)
+        with path.open("w") as output, path.with_suffix(".log").open("w") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=log)
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
+
+    def events(self, name):
+        assert self.process.poll() is None, self.path.with_suffix(".log").read_text()
+        lines = self.path.read_text().split("\n")[:-1]  # The last one may be incomplete.
+        return [event for event in (json.loads(line) for line in lines if line.startswith("{")) if event["name"] == name]
+
+
+def acknowledged(consumers):
+    """Returns the highest successful commit of each partition."""
+    commits = [event for consumer in consumers for event in consumer.events("offsets_committed") if event["success"]]
+    return dict(sorted((entry["partition"], entry["offset"]) for event in commits for entry in event["offsets"]))
+
+
+@pytest.mark.full
+def test_killed_coordinators_lose_no_offset_and_cause_no_rebalance(kafka_cluster, topic, tmp_path):
+    clients, cluster = kafka_cluster, kafka_cluster.server
+    clients.create(topic, PARTITIONS)
+    with contextlib.ExitStack() as stack:
+        consumers = [
+            stack.enter_context(contextlib.closing(VerifiableConsumer(clients.address, topic, tmp_path / name, *arguments)))
+            for name, arguments in [("dynamic", []), ("static", ["--group-instance-id", "static"])]
+        ]
+        poll(lambda: all(consumer.events("partitions_assigned") for consumer in consumers), "a consumer has not joined", 120)
+        generation = group_info(cluster, GROUP)["generation"]
+        for finished in range(4):
+            records = [{"value": b"x", "partition": index} for _ in range(PER_ROUND) for index in range(PARTITIONS)]
+            clients.produce(topic, records, {"enable.idempotence": True})
+            victim = cluster.tablets[group_info(cluster, GROUP)["coordinator"]]
+            before = acknowledged(consumers)
+            victim.kill()
+            after = committed(clients, GROUP)
+            assert all(after[topic, partition] >= offset for partition, offset in before.items())
+            clients.produce(topic, records, {"enable.idempotence": True})
+            ends = dict.fromkeys(range(PARTITIONS), 2 * PER_ROUND * (finished + 1))
+            poll(lambda ends=ends: acknowledged(consumers) == ends, "the consumers have not caught up", 120, 0.2)
+            cluster.start(victim)
+            await_green(cluster)
+        assert group_info(cluster, GROUP)["generation"] == generation
+        read = [event for consumer in consumers for event in consumer.events("record_data")]
+        for partition, end in ends.items():
+            assert [event["offset"] for event in read if event["partition"] == partition] == list(range(end))
