@@ -227,6 +227,13 @@ TEST(GroupModel, StaysSafeAndConvergesUnderFaults) {
   }
 }
 
+// Every bucket gets this write, so any key in it would count as misrouted in all buckets but one.
+TEST(GroupModel, AWriteWithoutRowsHasNoKey) {
+  const std::vector<Buffer> batches = encode_group_rows({}, 1 << 20);
+  ASSERT_EQ(batches.size(), 1u);
+  EXPECT_EQ(format::KvBatchView::parse(batches[0])->record_count(), 0);
+}
+
 // Whatever a mutated row decodes to, a group can be restored from it and run to its end.
 TEST(GroupModel, SurvivesCorruptRows) {
   const GroupMember member{"m", "i", "client", "host", 10s, 20s, {{"range", {1, 2}}}, {3}};

@@ -170,8 +170,6 @@ std::vector<Buffer> encode_group_rows(std::span<const GroupRow> rows, size_t bat
   const format::KvBatchBuilder::Options options{.schema = model::SchemaId(1)};
   std::vector<Buffer> batches;
   format::KvBatchBuilder batch(options);
-  // No group has an empty ID.
-  if (rows.empty()) batch.remove(codec.primary_key.encode(group_row_value({})).value());
   for (const GroupRow& row : rows) {
     if (batch.size() > std::max(batch_bytes, format::kKvBatchHeaderSize))
       batches.push_back(std::exchange(batch, format::KvBatchBuilder(options)).finish());
