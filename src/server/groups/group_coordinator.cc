@@ -52,6 +52,7 @@ Task<void> GroupCoordinator::run() {
   }
   STROM_CHECK(closed_ && queued_.empty() && unconfirmed_.empty(), "a group request was never released");
   groups_.reset();
+  store_.reset();
   finished_ = true;
 }
 

@@ -64,7 +64,7 @@ class GroupCoordinator {
   async::TaskScope& scope_;
   const Clock& clock_;
   const model::BucketId bucket_;
-  const std::unique_ptr<GroupStore> store_;
+  std::unique_ptr<GroupStore> store_;  // null once it has finished
   const Millis expiry_interval_;
   std::unique_ptr<kafka::GroupSet> groups_;  // null once it has finished
   bool loaded_ = false;

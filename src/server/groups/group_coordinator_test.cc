@@ -165,10 +165,14 @@ TEST_F(GroupCoordinatorTest, TheEndOfTheEpochReleasesWaitingJoins) {
   ASSERT_EQ(committed(), -1);
   kafka::MemberClaim member;
   const Outcome joining = join(member);
+  const std::weak_ptr<replica::Replica> led = site_.find(kGroups);
   lead(1, {0, 1}, 1);
   EXPECT_EQ(await(joining), ErrorCode::kNotLeaderOrFollower);
   EXPECT_EQ(await(commit(5)), ErrorCode::kNotLeaderOrFollower);
   EXPECT_TRUE(site_.site.world.run_until([this] { return coordinator_->is_finished(); }, 1min));
+  const auto holders = led.use_count();
+  coordinator_.reset();
+  EXPECT_EQ(led.use_count(), holders) << "a finished coordinator holds its replica";
 }
 
 TEST_F(GroupCoordinatorTest, AThousandGroupsAreSmall) {
