@@ -15,7 +15,8 @@ using async::Task;
 
 namespace {
 
-constexpr async::Duration kLogRangeTimeout = std::chrono::seconds(3);
+// The HTTP API gives up an attempt after 2 s, and must get a partial result while a leader hangs.
+constexpr async::Duration kLogRangeTimeout = std::chrono::milliseconds(1500);
 constexpr int kLogRangesPerRequest = 10'000;
 constexpr size_t kLogRangeRequestsAtOnce = 16;
 

@@ -12,7 +12,7 @@ proto::PbGroup report_offsets(const std::string& id, const kafka::GroupSet::Entr
 void report_members(const kafka::Membership& membership, proto::PbGroup& group);
 
 // Adds the names, log ranges and lag to the offsets of `groups`, and removes those of dropped tables and
-// partitions. A leader that does not respond within seconds leaves the lag of its tables unset.
+// partitions. A leader that does not respond within 1.5 s leaves the lag of its tables unset.
 async::Task<void> add_lag(GroupShard& shard, std::span<proto::PbGroup> groups, async::Deadline deadline);
 
 // Returns up to `limit` groups of a bucket that this server leads, with their lag per table but without
