@@ -2,6 +2,7 @@
 
 import json
 import re
+import shutil
 import subprocess
 
 import pytest
@@ -10,6 +11,7 @@ from cli import failure, run, scan, strom, write
 from group_clients import group_info, group_list
 from harness import poll
 from http_api import ANY_PORT, Api
+from restoring import ON_DEMAND, restore, storage
 from secured import SECURED, User, UserApi, start
 from server import BINARY, Server
 
@@ -114,6 +116,18 @@ def test_a_recreated_table_inherits_no_offsets(server):
     strom(server, "table", "drop", "events")
     fill(server, range(3, 8))
     assert read(server) == [3, 4, 5, 6, 7]
+
+
+def test_offsets_are_restored_from_a_backup(make_server, tmp_path):
+    server = make_server({**storage(tmp_path), **ON_DEMAND}).start()
+    fill(server, range(10))
+    assert read(server, "--limit", 4) == [0, 1, 2, 3]
+    strom(server, "backup", "now")
+    server.kill()
+    shutil.rmtree(server.directory / "data")
+    assert {table["table"] for table in restore(server)["tables"]} == {"__strom.consumer_groups", "fluss.events"}
+    server.start()
+    assert read(server) == list(range(4, 10))
 
 
 def test_lag_is_shown_by_the_command_the_api_and_the_metrics(make_server):
