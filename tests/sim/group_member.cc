@@ -77,7 +77,7 @@ std::string GroupMember::any_server() {
 }
 
 Task<void> GroupMember::run() {
-  while (co_await async::sleep_for(scope_.loop(), Millis(world_.random(20, 300)), &scope_.stop_source()) ==
+  while (co_await async::sleep_until(scope_.loop(), scope_.deadline_after(Millis(world_.random(20, 300)))) ==
          async::WaitResult::kTimeout) {
     const Status outcome = co_await step();
     const bool was_refused = outcome.code() >= kafka::embed(Code::kUnknownServerError);
