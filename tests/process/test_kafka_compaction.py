@@ -9,10 +9,12 @@ import sql
 from cli import scan, strom
 from harness import poll
 from http_api import ANY_PORT, Api
-from kafka_clients import LIMIT_S, Clients
+from kafka_clients import LIMIT_S, Clients, result
+from kafka_fixtures import with_kafka_listener
 from lake import lake_options, sync
 from restoring import ON_DEMAND, restore, storage
-from role_cluster import await_green, await_issue
+from role_cluster import RoleCluster, await_green, await_issue, issues
+from roles import ZooKeeper
 from status_api import Metrics
 from tiering import remote_files, wait_until_tiered
 
@@ -201,6 +203,27 @@ def test_health_says_why_a_topic_is_not_compacted(make_listener, topic):
     clients = make_listener({"remote.log.task-interval-duration": "0s"})
     clients.create(topic, config=EAGER)
     await_issue(clients.server, "compaction_failing", topic, "remote.log.task-interval-duration is 0")
+
+
+def test_only_compacted_topics_need_shared_remote_storage(tmp_path):
+    options = ROUNDS | {"log.retention.check-interval": "200ms"}
+    (tmp_path / "zookeeper").mkdir()
+    with ZooKeeper(tmp_path / "zookeeper") as zookeeper, RoleCluster(tmp_path / "kafka", zookeeper.port, options) as cluster:
+        tablets = [with_kafka_listener(cluster.tablet(server_id)) for server_id in range(2)]
+        for role in cluster.roles:
+            del role.options["remote.data.dir"]
+        cluster.start(cluster.coordinator)
+        cluster.start(*tablets)
+        clients = Clients(tablets[0].kafka_address, cluster)
+        poll(lambda: len(clients.admin.list_topics(timeout=LIMIT_S).brokers) == 2, "a broker is missing", LIMIT_S)
+        clients.create("expiring", config={"retention.ms": "1"})
+        clients.produce("expiring", ["record"])
+        poll(lambda: clients.offsets("expiring") == (1, 1), "the record does not expire", LIMIT_S)
+        clients.create("compacted", config=EAGER)
+        clients.produce("compacted", updates(1, 1))
+        await_issue(cluster, "remote_storage_unshared")
+        result(clients.admin.delete_topics(["compacted"]))
+        poll(lambda: "remote_storage_unshared" not in issues(cluster), "health still asks for shared storage", LIMIT_S)
 
 
 @pytest.mark.full

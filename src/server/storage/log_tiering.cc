@@ -29,20 +29,29 @@ bool needs_tiering(const remote::TieredLog& log) {
   using Kind = remote::TieredLog::Kind;
   if (log.kind() == Kind::kCompactedTopic)
     return log.uploads() && log.local().end_offset() > model::Offset(0);
-  // Only its manifest tells whether a topic was compacted earlier.
-  if (log.kind() == Kind::kTopic && log.last_remote() == nullptr &&
-      log.local().start_offset() > model::Offset(0))
-    return true;
+  if (log.kind() == Kind::kTopic && log.audit().is_manifest_lost()) return true;
   // Logs that have never rolled need no tiering.
   return log.uploads() && log.local().segments().back().base_offset > model::Offset(0);
 }
 
-std::vector<TableBucket> tiered_buckets(TabletShard& shard) {
+// Only its manifest tells whether a topic was compacted earlier, and so needs tiering where tables do not.
+bool may_have_been_compacted(const remote::TieredLog& log) {
+  return log.kind() == remote::TieredLog::Kind::kTopic && log.store() != nullptr && !log.uploads() &&
+         log.last_remote() == nullptr && log.local().start_offset() > model::Offset(0);
+}
+
+Task<std::vector<TableBucket>> tiered_buckets(TabletShard& shard, const std::atomic<bool>& stopping) {
+  std::vector<std::shared_ptr<replica::Replica>> unknown;
+  for (const auto& [bucket, replica] : shard.replicas.replicas()) {
+    if (may_have_been_compacted(replica->tiers())) unknown.push_back(replica);
+  }
+  for (size_t i = 0; i < unknown.size() && !stopping; ++i)
+    (void)co_await unknown[i]->tiers().remote();  // The next round retries.
   std::vector<TableBucket> buckets;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
     if (needs_tiering(replica->tiers())) buckets.push_back(bucket);
   }
-  return buckets;
+  co_return buckets;
 }
 
 void record_round(remote::TieringActivity& activity, const Status& done) {
@@ -123,16 +132,24 @@ Task<void> LogTiering::run() {
 
 Task<bool> LogTiering::run_round() {
   std::vector<Bucket> buckets;
+  const auto find_buckets = [this](TabletShard& shard) { return tiered_buckets(shard, stopping_); };
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {
-    for (const TableBucket& id :
-         co_await services_.tablet(shard, tiered_buckets, std::vector<TableBucket>())) {
+    for (const TableBucket& id : co_await services_.tablet(shard, find_buckets, std::vector<TableBucket>())) {
       const auto known = buckets_.find(id);
       buckets.push_back(known != buckets_.end() ? known->second : Bucket{.id = id});
     }
   }
-  if (!watching_ && buckets.empty()) co_return false;
-  if (!std::exchange(watching_, true)) scope_.spawn(watch());
-  const auto roots = std::make_shared<const Roots>(co_await check_roots());
+  Roots checked;
+  if (enabled_ || !buckets.empty()) {
+    if (!std::exchange(watching_, true)) scope_.spawn(watch());
+    checked = co_await check_roots();
+  } else {
+    // Nothing needs remote storage, so it does not matter whether the servers share it.
+    root_health_ = RootHealth();
+    root_errors_.clear();
+    metrics_.unshared.set(0);
+  }
+  const auto roots = std::make_shared<const Roots>(std::move(checked));
   auto on_owner = [this, roots](const Bucket& bucket) {
     return services_.tablet(
         services_.owner(bucket.id),
