@@ -52,7 +52,9 @@ void BatchBuilder::count(const Record& record) {
 }
 
 void BatchBuilder::add(const Record& record) {
-  if (header_.record_count == 0 && header_.base_timestamp == -1) header_.base_timestamp = record.timestamp;
+  // Records from a batch keep its base timestamp, since their deltas from another one could grow or overflow.
+  if (header_.record_count == 0 && header_.base_timestamp == -1 && record.encoded.empty())
+    header_.base_timestamp = record.timestamp;
   int64_t timestamp_delta = 0;
   STROM_CHECK(!__builtin_sub_overflow(record.timestamp, header_.base_timestamp, &timestamp_delta));
   count(record);

@@ -10,8 +10,9 @@ void append_header(Buffer& headers, const RecordHeader& header);
 
 class BatchBuilder {
  public:
-  // The builder sets the record count and the maximum timestamp, and the base timestamp if it is -1. It
-  // raises the last offset delta to that of the last record, so a batch may cover later offsets, or be empty.
+  // The builder sets the record count and the maximum timestamp, and the base timestamp if it is -1 and the
+  // first record was not read from a batch. It raises the last offset delta to that of the last record, so a
+  // batch may cover later offsets, or be empty.
   explicit BatchBuilder(BatchHeader header);
 
   // Offsets must increase, and be less than 2^31 past the base offset.

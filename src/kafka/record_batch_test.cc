@@ -8,6 +8,7 @@
 #include "base/endian.h"
 #include "kafka/batches_testing.h"
 #include "kafka/produced_batch.h"
+#include "kafka/sparse_batch.h"
 #include "model/topic.h"
 
 namespace strom::kafka {
@@ -152,6 +153,16 @@ TEST(RecordBatch, AcceptedMutationsAreReadable) {
   }
   EXPECT_GT(accepted, 100);
   EXPECT_LT(accepted, 1500);
+}
+
+TEST(RecordBatch, CuttingABatchKeepsTimestampsThatAreFarApart) {
+  const TestRecords records{{0, -1, "a"}, {1, 5, "b"}, {2, INT64_MIN + 1, "c"}};
+  const Slice stored = accept_bytes(make_batch(records)).value().stored;
+  const auto batch = format::LogBatchView::parse(stored.view()).value();
+  Buffer rest = retain_records(batch, {Offset(1), Offset(3)}, [](const Record&) { return true; }).value();
+  seal_sparse_batch(rest, Offset(3), model::kNoWriter);
+  const std::vector<Slice> fetched = to_fetched(Slice::own(std::move(rest))).value();
+  EXPECT_TRUE(records_of(fetched.front().view()).value() == TestRecords(records.begin() + 1, records.end()));
 }
 
 TEST(KafkaCompression, StopsAtTheLimit) {
