@@ -75,6 +75,11 @@ class ArrowConverter {
     format::LogBatchIterator batches(stored, format::PartialTail::kError);
     while (!result_.stopped_at && STROM_TRY(batches.next())) {
       if (batches.batch().next_offset() <= next_) continue;
+      // A projection may keep the result small, however much is decompressed for it.
+      if (decompressed_bytes_ >= kMaxBatchBytes) {
+        result_.stopped_at = next_;
+        break;
+      }
       const Status added = add_batch(batches.batch());
       if (added.ok()) continue;
       if (result_.parts.empty()) {
@@ -90,6 +95,7 @@ class ArrowConverter {
   Status add_batch(const format::LogBatchView& stored) {
     const RecordBatch batch = STROM_TRY(parse_stored(stored));
     RecordReader reader = STROM_TRY(RecordReader::open(batch, scratch_));
+    decompressed_bytes_ += reader.size();
     commit_timestamp_ = stored.commit_timestamp();
     for (Record record; reader.next(record);) {
       if (record.offset < next_) continue;
@@ -133,6 +139,7 @@ class ArrowConverter {
   model::Offset base_;  // of the rows in rows_
   model::Timestamp commit_timestamp_;
   size_t bytes_ = 0;
+  size_t decompressed_bytes_ = 0;
   format::ConvertedBatches result_;
 };
 

@@ -108,6 +108,17 @@ TEST(ArrowBatches, ReportsTheSizeOfABatchThatDoesNotFit) {
             refused.too_large);
 }
 
+TEST(ArrowBatches, OneCallDecompressesABoundedAmount) {
+  Buffer log;
+  for (int64_t offset = 0; offset < 3; ++offset) {
+    append_stored(log, {{offset, 1, "k", std::string(kMaxBatchBytes / 2, 'v')}},
+                  {.base_offset = Offset(offset), .compression = Compression::kZstd});
+  }
+  const auto converted = to_arrow(log, {.positions = {0}}).value();
+  EXPECT_EQ(converted.parts.size(), 2u);
+  EXPECT_EQ(converted.stopped_at, Offset(2));
+}
+
 TEST(ArrowBatches, StopsBeforeACorruptBatch) {
   Buffer log;
   append_stored(log, {{0}});
