@@ -35,7 +35,8 @@ Timestamp time_in_base(const format::LogBatchHeader& header) {
 Status BaseWriter::add(ByteView batches, Offset until) {
   STROM_CHECK(until - start_ <= INT32_MAX, "a segment cannot have the offsets {} to {}", start_, until - 1);
   format::LogBatchIterator iterator(batches, format::PartialTail::kError);
-  while (end_ < until && STROM_TRY(iterator.next())) {
+  const uint64_t limit = read_bytes_ + kafka::kMaxBatchBytes;
+  while (end_ < until && read_bytes_ < limit && STROM_TRY(iterator.next())) {
     const format::LogBatchView& batch = iterator.batch();
     STROM_CHECK(batch.base_offset() <= end_ && end_ < batch.next_offset(),
                 "INV-1: expected a batch with offset {}, found offsets {} to {}", end_, batch.base_offset(),
@@ -51,6 +52,7 @@ Status BaseWriter::add_batch(const format::LogBatchView& batch, Offset to) {
   const bool drops_tombstones = is_tombstone_expired(earlier, topic_, now_);
   int64_t kept = 0;
   const auto survives = [&](const kafka::Record& record) {
+    read_bytes_ += record.encoded.size();
     const bool is_tombstone = record.key && !record.value;
     const bool is_superseded = record.key && keys_.find(*record.key) > record.offset;
     if (is_superseded || (is_tombstone && drops_tombstones)) {

@@ -31,7 +31,8 @@ class BaseWriter {
       : keys_(keys), topic_(topic), now_(now), start_(start), end_(start) {}
 
   // Adds the surviving records from end() to `until`, as far as `batches` have them. The first batch must
-  // contain end(), and `until` may be at most 2^31 - 1 after start(). kCorruptRecord.
+  // contain end(), and `until` may be at most 2^31 - 1 after start(). It begins no further batch after
+  // 32 MiB of decompressed records, so that a round can be cancelled in time. kCorruptRecord.
   Status add(ByteView batches, model::Offset until);
 
   model::Offset start() const { return start_; }
@@ -64,6 +65,7 @@ class BaseWriter {
   model::Timestamp oldest_tombstone_ = model::kNoTimestamp;
   int64_t records_ = 0;
   int64_t removed_ = 0;
+  uint64_t read_bytes_ = 0;  // decompressed
 };
 
 }  // namespace strom::remote

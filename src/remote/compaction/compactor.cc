@@ -20,12 +20,15 @@ namespace {
 // Segments expire as a whole, so one may hold the records of at most this fraction of the TTL.
 constexpr int64_t kSegmentsPerTtl = 4;
 
-// Adds the keys in `range` until the map is full, and returns the first offset that it did not look at.
+// Adds the keys in `range` until the map is full, and returns the first offset that it did not look at. Like
+// BaseWriter::add(), it limits the bytes that it decompresses.
 Result<Offset> add_keys(KeyMap& keys, ByteView batches, OffsetRange range, bool& is_full) {
   format::LogBatchIterator iterator(batches, format::PartialTail::kError);
-  while (!is_full && range.from < range.to && STROM_TRY(iterator.next())) {
+  size_t bytes = 0;
+  while (!is_full && range.from < range.to && bytes < kafka::kMaxBatchBytes && STROM_TRY(iterator.next())) {
     Offset next = std::min(iterator.batch().next_offset(), range.to);
     STROM_TRY(kafka::visit_records(iterator.batch(), [&](const kafka::Record& record) {
+      bytes += record.encoded.size();
       if (record.offset < range.from || record.offset >= next || !record.key) return;
       if (keys.put(*record.key, record.offset)) return;
       is_full = true;

@@ -344,5 +344,21 @@ TEST(Compactor, IndexesFindOffsetsAndTimesInALargeSegment) {
   }
 }
 
+TEST(Compactor, OneStepDecompressesABoundedAmount) {
+  const Buffer value(kafka::kMaxBatchBytes / 2);
+  Buffer batches;
+  for (int64_t offset = 0; offset < 3; ++offset) {
+    kafka::BatchBuilder builder({.base_offset = Offset(offset), .compression = kafka::Compression::kZstd});
+    builder.add({.offset = Offset(offset), .timestamp = 1, .value = ByteView(value)});
+    const Buffer batch = std::move(builder).finish();
+    append(batches, kafka::to_stored(kafka::RecordBatch::parse(batch).value(), {}));
+  }
+  const KeyMap keys(KeyMap::Config{.max_bytes = 1024, .max_keys = 1, .secret = {1, 2}});
+  const model::TopicOptions topic{.compacts = true};
+  BaseWriter writer(Offset(0), keys, topic, model::Timestamp(0));
+  writer.add(batches, Offset(3)).value();
+  EXPECT_EQ(writer.end(), Offset(2));
+}
+
 }  // namespace
 }  // namespace strom::remote
