@@ -1,5 +1,6 @@
 """Invalid and oversized Kafka requests get an error or lose their own connection, and store nothing."""
 
+import contextlib
 import gzip
 import struct
 import time
@@ -80,6 +81,17 @@ def test_batches_that_expand_are_limited_and_keep_their_place_in_line(make_liste
         assert [client.end_produce(one) for one in in_flight] == [(kw.TOO_LARGE, -1), (0, 0), (0, 1), (0, 2), (0, 3)]
     assert [len(value) for value in listener.values(topic)] == [8 * MIB, 5, 4 * MIB, 5]
     assert Metrics(http).sum("kafka_partitionErrors", request="kafkaProduce") == 1
+
+
+def test_batches_that_wait_for_validation_do_not_delay_a_shutdown(listener, topic):
+    listener.create(topic)
+    data = expanding_batch(31)
+    with contextlib.ExitStack() as stack:
+        for _ in range(100):
+            client = stack.enter_context(kw.Connection(listener.address))
+            for _ in range(10):
+                client.begin_produce(topic, data)
+        listener.server.stop()
 
 
 def test_an_unknown_producer_cannot_skip_its_first_batch(listener, topic):

@@ -37,4 +37,8 @@ void BatchChecks::run_at_least_one(size_t budget) {
   while (!done() && spent_ <= end) results_.push_back(check_next(kafka::kMaxBatchBytes, scratch));
 }
 
+void BatchChecks::give_up(const Error& reason) {
+  while (!done()) results_.emplace_back(reason);
+}
+
 }  // namespace strom::server

@@ -19,6 +19,8 @@ class BatchChecks {
   void run_within(size_t budget, RawBuffer& scratch);
   // Checks the next batch, whatever it takes, and those that follow it within `budget`.
   void run_at_least_one(size_t budget);
+  // Fails the batches that have not been checked.
+  void give_up(const Error& reason);
 
   bool done() const { return results_.size() == batches_.size(); }
   // In the order of add().

@@ -172,6 +172,12 @@ class ProduceHandler {
     while (!produce.checks.done()) {
       // One step per shard at a time bounds the memory, and lets connections alternate.
       const auto pool_turn = co_await pool_turns_.next();
+      // A few small requests can queue minutes of work, which must not delay a shutdown.
+      if (call.shard.scope.stopping()) produce.checks.give_up(Services::stopping());
+      if (call.context.deadline.passed(services_.loop()))
+        produce.checks.give_up(
+            make_error(ErrorCode::kRequestTimeOut, "timed out validating the batch; retry"));
+      if (produce.checks.done()) break;
       auto step = [checks = std::move(produce.checks)]() mutable {
         checks.run_at_least_one(kBytesCheckedAtOnce);
         return std::move(checks);
