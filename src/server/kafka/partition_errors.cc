@@ -15,7 +15,9 @@ PartitionErrors::PartitionErrors(KafkaShard& shard, kafka::ApiKey key, int16_t s
 kafka::Code PartitionErrors::report(const KafkaCall& call, std::string_view topic, int32_t partition,
                                     const Error& error) {
   using enum kafka::Code;
-  const kafka::Code code = kafka::code_of(error);
+  kafka::Code code = kafka::code_of(error);
+  // The Java consumer fails on this code in a fetch response, instead of retrying.
+  if (code == kRequestTimedOut && call.header.key == kafka::ApiKey::kFetch) code = kStorageError;
   count_.add();
   // These are part of a failover or of a client's normal work, and denials are in the audit log.
   const bool is_routine = code == kNotLeaderOrFollower || code == kUnknownTopicOrPartition ||
