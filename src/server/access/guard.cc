@@ -48,7 +48,8 @@ class RequestGuard {
                             rpc::RequestContext&& context, Slice&& body) {
     if (is_allowed_data_request(row, context, body)) return handler(std::move(context), std::move(body));
     GuardedCall call{services_, tables_, row, handler, std::move(context), std::move(body)};
-    if (!access_.config().audit || !is_audited(row)) return authorize(std::move(call));
+    if (!access_.config().audit || !is_audited(row) || call.context.connection->peer == kKafkaClientPeer)
+      return authorize(std::move(call));
     auth::AuditFields fields = audit_fields(row.key, call.body);
     auto connection = call.context.connection;
     return audit_outcome(access_, std::move(connection), std::move(fields), authorize(std::move(call)));

@@ -17,6 +17,10 @@
 
 namespace strom::server {
 
+// The peer of the requests that a standalone server makes to itself for a Kafka client. The guard does not
+// audit them, because the Kafka handler does, with the client's principal.
+inline constexpr std::string_view kKafkaClientPeer = "a Kafka client";
+
 // `services` outlives the dispatcher.
 void install_guard(rpc::Dispatcher& dispatcher, Services& services);
 

@@ -13,7 +13,7 @@ KafkaShard::KafkaShard(Services& services, const Options& options, const MetricS
       permissions(services),
       topics(services.metadata(), options.get(option::kKafkaDatabase)),
       dispatcher(*this),
-      own_process_(fluss, {.peer = "a Kafka client",
+      own_process_(fluss, {.peer = std::string(kKafkaClientPeer),
                            .listener = options.get(option::kInternalListenerName),
                            .session = {.internal = true},
                            .client_software = std::string(rpc::kMemberSoftware)}) {}
