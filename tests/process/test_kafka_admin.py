@@ -1,6 +1,7 @@
 """Administration through the Kafka protocol. The tests that take `broker` also run on Apache Kafka."""
 
 import os
+import shutil
 
 import pytest
 from confluent_kafka import TopicPartition
@@ -9,6 +10,7 @@ from confluent_kafka.admin import AlterConfigOpType, ConfigResource, ConfigSourc
 import cli
 from harness import poll
 from kafka_clients import LIMIT_S, alter, delete_records, error_of, refusal, result
+from restoring import ON_DEMAND, restore, storage
 
 MIB = 1 << 20
 
@@ -188,6 +190,32 @@ def test_deleted_records_stay_deleted_after_a_crash_and_for_fluss_readers(listen
     listener.await_partitions(topic, 1)
     assert listener.values(topic) == [b"c"]
     assert len(cli.scan(listener.server, f"kafka.{topic}")) == 1
+
+
+@pytest.mark.parametrize("partitions", [1, 2])
+def test_a_restore_with_an_old_descriptor_keeps_deletions_and_added_partitions(make_listener, topic, tmp_path, partitions):
+    listener = make_listener(storage(tmp_path) | ON_DEMAND)
+    server, descriptors = listener.server, tmp_path / "remote/strom/descriptors"
+    listener.create(topic)
+    listener.produce(topic, [b"a", b"b"])
+    cli.strom(server, "backup", "now")
+    server.stop()
+    shutil.copytree(descriptors, tmp_path / "old")
+    server.start()
+    listener.await_partitions(topic, 1)
+    result(delete_records(listener, topic, 1))
+    if partitions == 2:
+        result(listener.admin.create_partitions([NewPartitions(topic, 2)]))
+        listener.await_partitions(topic, 2)
+        listener.produce(topic, [{"value": b"c", "partition": 1}])
+    cli.strom(server, "backup", "now")
+    server.kill()
+    shutil.rmtree(server.directory / "data")
+    shutil.copytree(tmp_path / "old", descriptors, dirs_exist_ok=True)
+    restore(server)
+    server.start()
+    listener.await_partitions(topic, partitions)
+    assert [listener.values(topic, partition) for partition in range(partitions)] == [[b"b"], [b"c"]][:partitions]
 
 
 def test_any_broker_of_a_cluster_administers_topics(kafka_cluster, topic):

@@ -8,6 +8,7 @@
 #include "coordinator/restore_election.h"
 #include "model/assignment.h"
 #include "model/node_paths.h"
+#include "model/table_options.h"
 #include "server/access/secret_properties.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore.h"
@@ -27,6 +28,18 @@ void copy_secrets(const model::Properties& from, model::Properties& to) {
   for (const auto& [key, value] : from) {
     if (is_secret_property(key, value) && !to.contains(key)) to.set(key, value);
   }
+}
+
+// DeleteRecords leaves a topic's modification time unchanged, so either source may have the later offsets.
+Status copy_start_offsets(const model::Properties& from, model::Properties& to) {
+  if (!from.contains(model::kStartOffsetsKey)) return {};
+  const model::TableOptions source = STROM_TRY(model::TableOptions::parse(from));
+  model::TableOptions target = STROM_TRY(model::TableOptions::parse(to));
+  for (const auto& [bucket, offset] : source.topic.start_offsets) {
+    if (offset > target.topic.start_offset(bucket)) target.topic.start_offsets[bucket] = offset;
+  }
+  to.set(model::kStartOffsetsKey, model::format_start_offsets(target.topic.start_offsets));
+  return {};
 }
 
 Result<model::BucketAssignments> assignment_in(const Nodes& nodes, Subject subject) {
@@ -134,6 +147,7 @@ Status Merge::add_table(Subject subject, const Nodes& file) {
     const TableRegistration base = STROM_TRY(TableRegistration::parse_json(known));
     copy_secrets(base.properties, table.properties);
     copy_secrets(base.custom_properties, table.custom_properties);
+    STROM_TRY(copy_start_offsets(base.properties, table.properties));
     if (base.modified > table.modified) table = base;
   } else if (const std::string_view omitted = data_of(file, kOmittedNode); !omitted.empty()) {
     findings_.warnings.push_back(fmt::format(
@@ -188,6 +202,7 @@ Status Merge::add_buckets(Subject subject, model::TableId table, const Nodes& fi
       if (!contains(replicas, server)) replicas.push_back(server);
     }
   }
+  buckets.merge(base);  // A topic may have gained buckets since its descriptor was written.
   nodes_[subject.assignment_node()] = subject.is_partition
                                           ? model::PartitionAssignment{table, std::move(buckets)}.to_json()
                                           : model::TableAssignment{std::move(buckets)}.to_json();
