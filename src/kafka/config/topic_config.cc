@@ -73,6 +73,12 @@ Result<std::optional<std::string>> property_value(const Setting& setting, const 
   return std::optional(value);
 }
 
+// `value` has been accepted by property_value().
+bool lacks_effect(const Setting& setting, const std::string& value, const BrokerSettings& broker) {
+  if (setting.name == "min.insync.replicas") return std::stoll(value) < broker.min_in_sync;
+  return setting.kind == Setting::Kind::kTuning && value != setting.default_value(broker);
+}
+
 // Appends to, or subtracts from, a comma-separated list.
 std::string edit_list(std::string_view current, std::string_view items, bool append) {
   std::vector<std::string_view> list = split(current, ',');
@@ -139,8 +145,7 @@ Result<PropertyChanges> translate_changes(const model::TableDescriptor& table,
       const std::string wanted =
           STROM_TRY(wanted_value(*setting, change, current != nullptr ? *current : fallback));
       stored = STROM_TRY(property_value(*setting, wanted, broker));
-      if (setting->kind == Setting::Kind::kTuning && wanted != fallback)
-        result.without_effect.push_back(setting->name);
+      if (lacks_effect(*setting, wanted, broker)) result.without_effect.push_back(setting->name);
     }
     if (stored) {
       result.set.set(key, *stored);

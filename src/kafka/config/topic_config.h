@@ -25,7 +25,7 @@ struct ConfigChange {
 struct PropertyChanges {
   model::Properties set;
   std::vector<std::string> reset;
-  std::vector<std::string_view> without_effect;  // names of the tuning settings that Strom does not follow
+  std::vector<std::string_view> without_effect;  // names of accepted settings that Strom does not follow
 
   void apply_to(model::TableDescriptor& table) const;
 };

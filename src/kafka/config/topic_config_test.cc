@@ -114,6 +114,8 @@ TEST_F(TopicConfig, ServerOptionsDecideWhatIsInEffect) {
   ASSERT_TRUE(alter({{"flush.messages", "1"}, {"min.insync.replicas", "1"}}).ok());
   EXPECT_EQ(described("flush.messages").value, "1");
   EXPECT_EQ(described("min.insync.replicas").value, "2");
+  EXPECT_EQ(alter({{"min.insync.replicas", "1"}}).value().without_effect.size(), 1U);
+  EXPECT_TRUE(alter({{"min.insync.replicas", "2"}}).value().without_effect.empty());
   broker_.syncs_before_ack = false;
   EXPECT_EQ(described("flush.messages").value, "9223372036854775807");
 }
