@@ -134,6 +134,10 @@ def test_the_helm_chart_secures_the_kafka_listener_that_it_adds():
     assert "security.protocol.map: INTERNAL:SASL,CLIENT:SASL,KAFKA:SASL\n" in rendered
     assert "security.ssl.enabled.listeners: INTERNAL,CLIENT,KAFKA\n" in rendered
     assert rendered.count("KAFKA://$host:9092") == 1
+    # An upgrade with --reuse-values has no default for kafka.tls.
+    for tls, listeners in (("null", "INTERNAL,CLIENT,KAFKA"), ("false", "INTERNAL,CLIENT")):
+        rendered = run_tool(helm, "template", chart, "--set", f"{values},kafka.enabled=true,kafka.tls={tls}")
+        assert f"security.ssl.enabled.listeners: {listeners}\n" in rendered
 
 
 def test_the_secured_compose_file_leaves_no_listener_open():

@@ -38,7 +38,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
       "super.users" "User:admin") -}}
 {{- end -}}
 {{- if .Values.security.tlsSecret -}}
-{{- $withTls := append (splitList "," .Values.security.tlsListeners) (ternary "" "KAFKA" (empty (and $kafka.enabled $kafka.tls))) -}}
+{{- $withTls := append (splitList "," .Values.security.tlsListeners) (ternary "" "KAFKA" (or (empty $kafka.enabled) (eq (toString $kafka.tls) "false"))) -}}
 {{- $_ := merge $options (dict
       "security.ssl.enabled.listeners" ($withTls | compact | uniq | join ",")
       "security.ssl.certificate.path" "/etc/strom-tls/tls.crt"
