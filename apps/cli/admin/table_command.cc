@@ -271,7 +271,8 @@ Command add_table_command(CLI::App& app) {
   alter_app
       ->add_option("--buckets", arguments->buckets,
                    "Number of buckets of the partitions that are created from now on. Java clients before "
-                   "1.0.0 and the Python and Rust clients cannot use a rescaled table.")
+                   "1.0.0 and the Python and Rust clients cannot use a rescaled table. A Kafka topic gets "
+                   "the added buckets at once.")
       ->check(CLI::Range(1, INT32_MAX));
   alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
       ->allow_extra_args(false);
