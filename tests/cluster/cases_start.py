@@ -105,7 +105,7 @@ def bad_values(directory):
 @case()
 def later_features_are_refused(directory):
     """What is not there yet stops the start, instead of being accepted in silence."""
-    for key, value in [("kafka.enabled", "true"), ("config.providers", "file")]:
+    for key, value in [("zookeeper.client.config-path", "/zoo.cfg"), ("config.providers", "file")]:
         status, _, error = command("server", "-D", f"data.dir={directory}/data", "-D", f"{key}={value}")
         assert status == 1, f"{key}={value}: status {status}"
         expect(error, key.replace(".", r"\."), r"not supported yet")
