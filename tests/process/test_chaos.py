@@ -43,6 +43,7 @@ class Run(contextlib.ExitStack):
         secret.write_text(password("writer"))
         admin.strom("user", "create", "writer", "--new-password-file", secret)
         admin.grant("writer", "write,read", "--database", "fluss")
+        admin.grant("writer", "read", "--group", "*")  # librdkafka looks for a coordinator even if it never joins.
         self.table_writers = [kind(self.cluster.user("writer"), self.seed) for kind in (Appender, Upserter)]
         self.writers = [*self.table_writers, Producer(self.cluster, self.seed)]
         for writer in self.writers:
