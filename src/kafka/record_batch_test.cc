@@ -187,7 +187,7 @@ TEST(KafkaCompression, StopsAtTheLimit) {
 
 TEST(KafkaCompression, ReadsSnappyWithoutFraming) {
   RawBuffer storage;
-  EXPECT_EQ(to_string(decompress(Compression::kSnappy, from_hex("0308616263"), 3, storage).value()), "abc");
+  EXPECT_EQ(as_text(decompress(Compression::kSnappy, from_hex("0308616263"), 3, storage).value()), "abc");
 }
 
 }  // namespace
