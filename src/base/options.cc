@@ -134,7 +134,16 @@ Status Options::finish_listeners() {
     if (name.empty())
       return make_error(ErrorCode::kInvalidConfig,
                         "kafka.listener.names must start with the name of a listener");
-    bound.push_back({std::string(name), {"localhost", 9092}});
+    const Listener by_default{std::string(name), {"localhost", 9092}};
+    for (const Listener& listener : bound) {
+      if (listener.address.port != by_default.address.port) continue;
+      return make_error(
+          ErrorCode::kInvalidConfig,
+          "listener {0} has Kafka's port {1}, but is not a Kafka listener; rename it to {2}, or add "
+          "{2}://host:port to bind.listeners",
+          listener.name, listener.address.port, name);
+    }
+    bound.push_back(by_default);
   }
   for (const Listener& listener : get(option::kAdvertisedListeners)) {
     if (has_listener(bound, listener.name)) continue;

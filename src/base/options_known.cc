@@ -105,7 +105,7 @@ constexpr std::string_view kUnused[] = {
     "plugin.classloader.*",
     "metrics.reporters",
     "metrics.reporter.*",
-    "kafka.*",
+    "kafka.connection.max-idle-time",
 };
 
 bool matches(std::string_view pattern, std::string_view key) {

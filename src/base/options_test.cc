@@ -153,6 +153,8 @@ TEST(Options, ArrangeKafkaListeners) {
               HasSubstr("only Kafka listeners"));
   EXPECT_THAT(error_of({{"kafka.enabled", "true"}, {"internal.listener.name", "KAFKA"}}),
               HasSubstr("is a Kafka listener"));
+  EXPECT_THAT(error_of({{"kafka.enabled", "true"}, {"bind.listeners", "A://h:1,PLAINTEXT://h:9092"}}),
+              HasSubstr("rename it to KAFKA"));
 }
 
 // A setting that turns on a feature that does not exist is refused; the same key with the harmless value is

@@ -9,6 +9,7 @@ import confluent_kafka as ck
 import pytest
 
 import kafka_wire as kw
+import sql
 from harness import expect, poll
 from kafka_broker import java_command, output_of
 from kafka_clients import LIMIT_S, error_of
@@ -157,6 +158,18 @@ def test_first_use_creates_a_topic_unless_that_is_disabled(make_listener):
 
     closed = make_listener({"strom.kafka.auto-create-topics": "false"})
     assert metadata_error(closed, "t") == kw.UNKNOWN_TOPIC
+
+
+def test_mistakes_in_the_listeners_options_are_reported(make_server):
+    server = make_server({"kafka.enable": "true"})
+    listeners = f"{server.options['bind.listeners']},KAFKA://localhost:0"
+    server.with_options({"bind.listeners": listeners}).start()
+    expect(server.text(), "ignored keys=kafka.enable", "set kafka.enabled and name it in kafka.listener.names listener=KAFKA")
+
+
+def test_sql_reads_the_fields_of_json_records(listener):
+    listener.produce("clicks", [b'{"url": "/a"}', b'{"url": "/b"}', b'{"url": "/a"}'])
+    assert sql.values(listener.server, "SELECT count(*) FROM kafka.clicks WHERE decode(value)->>'url' = '/a'") == [(2,)]
 
 
 def test_transactions_and_the_new_group_protocol_fail_with_their_reason(listener, topic):

@@ -115,6 +115,13 @@ void say_what_runs(const Arguments& arguments, const Options& options, const ser
   if (!has_internal_listener(options) && options.get(option::kAuthorizerEnabled))
     log_warn("server",
              "no listener is internal, so ACLs apply to the tiering worker; set internal.listener.name");
+  for (const Listener& listener : options.get(option::kBindListeners)) {
+    if (to_lower(listener.name) != "kafka" || options.is_kafka_listener(listener.name)) continue;
+    log_warn("server",
+             "a listener serves Fluss clients; for Kafka clients, set kafka.enabled and name it in "
+             "kafka.listener.names listener={}",
+             listener.name);
+  }
   if (!options.unknown_keys().empty()) {
     log_warn("server", "unknown configuration keys are ignored keys={}",
              fmt::join(options.unknown_keys(), ", "));
