@@ -170,6 +170,9 @@ def test_topic_settings_are_table_options(listener, topic):
     listener.create(topic, config={"retention.ms": "86400000"})
     cli.strom(listener.server, "table", "alter", f"kafka.{topic}", "--set", "table.log.ttl=2d")
     cli.strom(listener.server, "table", "alter", f"kafka.{topic}", "--buckets", 2)
+    for setting, option in [("retention.ms=1", "table.log.ttl"), ("cleanup.policy=compact", "table.kafka.cleanup.policy")]:
+        assert f"set {option} instead" in cli.failure(listener.server, "table", "alter", f"kafka.{topic}", "--set", setting)
+    assert "custom property" in cli.run(listener.server, "table", "alter", f"kafka.{topic}", "--set", "flush.ms=1").stderr
     assert (overrides(listener, topic), len(listener.partitions(topic))) == ({"retention.ms": "172800000"}, 2)
 
 
