@@ -117,6 +117,20 @@ def restore_without_disks(cluster):
     cluster.restore_into_empty_store()
 
 
-ALL = [kill_tablet_server, stop_tablet_server, kill_two_processes, kill_coordinator, kill_worker, pause_tablet_server,
-       pause_object_store, pause_zookeeper, wipe_disk, exchange_addresses, change_tables, rebalance, lose_metadata,
-       lose_metadata_while_degraded, lose_all_but_object_store]
+ALL = [
+    kill_tablet_server,
+    stop_tablet_server,
+    kill_two_processes,
+    kill_coordinator,
+    kill_worker,
+    pause_tablet_server,
+    pause_object_store,
+    pause_zookeeper,
+    wipe_disk,
+    exchange_addresses,
+    change_tables,
+    rebalance,
+    lose_metadata,
+    lose_metadata_while_degraded,
+    lose_all_but_object_store,
+]

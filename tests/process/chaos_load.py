@@ -11,8 +11,16 @@ from chaos_cluster import PATIENCE_S
 from harness import poll
 
 KEYS = 120
-TABLE = ["--buckets", 2, "--set", "table.datalake.enabled=true", "--set", "table.datalake.freshness=2s",
-         "--set", "table.log.tiered.local-segments=1"]
+TABLE = [
+    "--buckets",
+    2,
+    "--set",
+    "table.datalake.enabled=true",
+    "--set",
+    "table.datalake.freshness=2s",
+    "--set",
+    "table.log.tiered.local-segments=1",
+]
 
 
 class Writer(threading.Thread):

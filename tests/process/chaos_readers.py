@@ -49,8 +49,12 @@ def lake(cluster, writer, reader):
     if cluster.lake_format == "iceberg":
         versions = [key for key in minio.objects(f"{prefix}/metadata/v") if key.endswith(".metadata.json")]
         newest = max(versions, key=lambda key: (len(key), key))
-        access = {"s3.endpoint": minio.endpoint, "s3.region": "us-east-1", "s3.access-key-id": ROOT_KEYS.access,
-                  "s3.secret-access-key": ROOT_KEYS.secret}
+        access = {
+            "s3.endpoint": minio.endpoint,
+            "s3.region": "us-east-1",
+            "s3.access-key-id": ROOT_KEYS.access,
+            "s3.secret-access-key": ROOT_KEYS.secret,
+        }
         return tuples(writer, reader.ask(metadata=minio.root(newest), properties=access, filter=None))
     copy = cluster.directory / "lake-copy"
     shutil.rmtree(copy, ignore_errors=True)

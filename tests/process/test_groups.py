@@ -169,7 +169,7 @@ def test_each_command_needs_its_permission_on_the_group_and_the_table(tmp_path):
         admin.grant("alice", "read", "--table", "fluss.open")
         assert "not authorized" in alice.failure("scan", "open", "--group", "mine")
         admin.grant("alice", "read", "--group", "mine")
-        assert alice.rows("open", "--group", "mine") == [{"k": 1, "v": "a"}]
+        assert alice.rows("scan", "open", "--group", "mine") == [{"k": 1, "v": "a"}]
         assert "not authorized" in alice.failure("group", "reset", "mine", "--table", "closed", "--to", "latest")
         assert "not authorized" in alice.failure("group", "delete", "mine")
         assert "not authorized" in alice.failure("group", "info", "theirs")

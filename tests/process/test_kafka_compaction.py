@@ -9,12 +9,10 @@ import sql
 from cli import scan, strom
 from harness import poll
 from http_api import ANY_PORT, Api
-from kafka_clients import LIMIT_S, Clients, result
-from kafka_fixtures import with_kafka_listener
+from kafka_clients import LIMIT_S, Clients
 from lake import lake_options, sync
 from restoring import ON_DEMAND, restore, storage
-from role_cluster import RoleCluster, await_green, await_issue, issues
-from roles import ZooKeeper
+from role_cluster import await_green, await_issue
 from status_api import Metrics
 from tiering import remote_files, wait_until_tiered
 
@@ -65,9 +63,9 @@ def compacted_topic(clients, topic):
     return expected
 
 
-def await_empty_disk(server):
-    """Returns when the server's only partition has just its new active segment."""
-    wait_until_tiered(server.directory / "data")
+def await_empty_disk(server, topic):
+    """Returns when the topic's only partition has just its new active segment."""
+    wait_until_tiered(server.directory / "data", table=topic)
 
 
 def table_rows(server, topic):
@@ -107,12 +105,13 @@ def test_default_directory_holds_the_base_and_every_reader_sees_it(make_listener
     clients = make_listener(ROUNDS | ANY_PORT)
     server, data = clients.server, clients.server.directory / "data"
     expected = compacted_topic(clients, topic)
-    await_empty_disk(server)
+    await_empty_disk(server, topic)
     poll(lambda: len(remote_files(data / "remote.data", "log")) == 1, "replaced segments stay")
     removed = "logCompactionRemovedRecordsTotal"
     poll(lambda: Metrics(Api(server).port).sum(removed) == 17 - len(expected), "the metric has another count")
     server.kill()
     server.start()
+    clients.await_partitions(topic, 1)
     assert contents(clients, topic) == expected
     assert table_rows(server, topic) == [(key, value) for _, key, value in expected]
     assert sql.values(server, f"SELECT count(*) FROM kafka.{topic}") == [(len(expected),)]
@@ -134,10 +133,11 @@ def test_policy_can_change_in_both_directions(make_listener, topic):
     settings = [word for key, value in EAGER.items() for word in ("--set", f"table.kafka.{key}={value}")]
     strom(clients.server, "table", "alter", f"kafka.{topic}", *settings)
     await_contents(clients, topic, [(0, None, b"no key"), (3, b"k0", b"v2" * 20)])
-    await_empty_disk(clients.server)
+    await_empty_disk(clients.server, topic)
     strom(clients.server, "table", "alter", f"kafka.{topic}", "--set", "table.kafka.cleanup.policy=delete")
     clients.server.stop()
     clients.server.start()
+    clients.await_partitions(topic, 1)
     assert [offset for offset, _, _ in contents(clients, topic)] == [0, 3]
     strom(clients.server, "table", "alter", f"kafka.{topic}", "--set", "table.log.ttl=1ms")
     poll(lambda: clients.offsets(topic) == (4, 4), "the base does not expire", LIMIT_S)
@@ -184,7 +184,7 @@ def test_lost_manifest_is_rebuilt_and_a_lost_base_is_reported(make_listener, top
     clients = make_listener(ROUNDS | {"remote.data.dir": str(tmp_path / "remote")})
     server = clients.server
     expected = compacted_topic(clients, topic)
-    await_empty_disk(server)
+    await_empty_disk(server, topic)
 
     def restart_without(suffix):
         server.stop()
@@ -205,25 +205,15 @@ def test_health_says_why_a_topic_is_not_compacted(make_listener, topic):
     await_issue(clients.server, "compaction_failing", topic, "remote.log.task-interval-duration is 0")
 
 
-def test_only_compacted_topics_need_shared_remote_storage(tmp_path):
-    options = ROUNDS | {"log.retention.check-interval": "200ms"}
-    (tmp_path / "zookeeper").mkdir()
-    with ZooKeeper(tmp_path / "zookeeper") as zookeeper, RoleCluster(tmp_path / "kafka", zookeeper.port, options) as cluster:
-        tablets = [with_kafka_listener(cluster.tablet(server_id)) for server_id in range(2)]
-        for role in cluster.roles:
-            del role.options["remote.data.dir"]
-        cluster.start(cluster.coordinator)
-        cluster.start(*tablets)
-        clients = Clients(tablets[0].kafka_address, cluster)
-        poll(lambda: len(clients.admin.list_topics(timeout=LIMIT_S).brokers) == 2, "a broker is missing", LIMIT_S)
-        clients.create("expiring", config={"retention.ms": "1"})
-        clients.produce("expiring", ["record"])
-        poll(lambda: clients.offsets("expiring") == (1, 1), "the record does not expire", LIMIT_S)
-        clients.create("compacted", config=EAGER)
-        clients.produce("compacted", updates(1, 1))
-        await_issue(cluster, "remote_storage_unshared")
-        result(clients.admin.delete_topics(["compacted"]))
-        poll(lambda: "remote_storage_unshared" not in issues(cluster), "health still asks for shared storage", LIMIT_S)
+def test_only_compacted_topics_use_the_default_remote_directory(make_listener):
+    clients = make_listener(ROUNDS)
+    remote = clients.server.directory / "data/remote.data"
+    clients.create("expiring", config={"retention.ms": "1"})
+    clients.produce("expiring", ["record"])
+    poll(lambda: clients.offsets("expiring") == (1, 1), "the record does not expire", LIMIT_S)
+    compacted_topic(clients, "compacted")
+    assert [path.name.split("-")[0] for path in remote.glob("log/kafka/*")] == ["compacted"]
+    await_green(clients.server)
 
 
 @pytest.mark.full

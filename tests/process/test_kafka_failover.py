@@ -49,8 +49,14 @@ def events_in(path, name):
 def test_killing_leaders_under_verifiable_producer_loses_and_repeats_nothing(kafka_cluster, topic, tmp_path):
     kafka_cluster.create(topic, PARTITIONS)
     cluster, events = kafka_cluster.server, tmp_path / "events"
-    settings = {"enable.idempotence": "true", "retries": 2**31 - 1, "max.in.flight.requests.per.connection": 5,
-                "delivery.timeout.ms": 600_000, "batch.size": 200, "linger.ms": 0}
+    settings = {
+        "enable.idempotence": "true",
+        "retries": 2**31 - 1,
+        "max.in.flight.requests.per.connection": 5,
+        "delivery.timeout.ms": 600_000,
+        "batch.size": 200,
+        "linger.ms": 0,
+    }
     config = write_properties(tmp_path / "producer.properties", settings)
     arguments = ["--topic", topic, "--throughput", 2000, "--acks", -1, "--command-config", config]
     command = tool_command(kafka_cluster.address, "VerifiableProducer", *arguments)
@@ -67,8 +73,12 @@ def test_killing_leaders_under_verifiable_producer_loses_and_repeats_nothing(kaf
                 victim.kill()
                 await_progress()
                 cluster.start(victim)
-                poll(lambda: [len(one.isrs) for one in kafka_cluster.partitions(topic).values()] == [3] * PARTITIONS,
-                     "the ISR does not recover", 2 * LIMIT_S, 0.1)
+                poll(
+                    lambda: [len(one.isrs) for one in kafka_cluster.partitions(topic).values()] == [3] * PARTITIONS,
+                    "the ISR does not recover",
+                    2 * LIMIT_S,
+                    0.1,
+                )
             producer.terminate()
             producer.wait(2 * LIMIT_S)
         finally:

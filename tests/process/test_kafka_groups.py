@@ -4,10 +4,10 @@ import contextlib
 import re
 
 import confluent_kafka as ck
-import kafka
 import pytest
 
 import cli
+import kafka
 from group_clients import PROMPT_GROUPS, PROMPT_MEMBER, Member, await_shares, commit, committed, group_info, poll_until
 from harness import poll
 from kafka_clients import LIMIT_S, error_of, refusal, result
@@ -187,7 +187,11 @@ def test_kafka_consumers_and_the_command_line_share_groups(listener, topic, grou
         [offset], [described] = info["offsets"], info["members"]
         assert (info["state"], info["lag"], offset["member"]) == ("Stable", 2, described["member"])
         assert (described["client"], described["assignment"]) == ("app", f"{topic}:0")
-        for command in [("scan", table, "--group", group), ("group", "reset", group, "--to", "latest"), ("group", "delete", group)]:
+        for command in [
+            ("scan", table, "--group", group),
+            ("group", "reset", group, "--to", "latest"),
+            ("group", "delete", group),
+        ]:
             assert "has active members" in cli.failure(server, *command)
 
 

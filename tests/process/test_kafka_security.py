@@ -145,7 +145,12 @@ def test_reading_writing_and_committing_need_their_permissions(start, topic):
             consumer.commit(offsets=[TopicPartition(topic, 0, 1)], asynchronous=False)
 
     commit("readers/1")
+    # A commit would only time out if the consumer could not find the group's coordinator.
+    admin.grant("alice", "describe", "--group", "others")
     assert error_of(lambda: commit("others")).name() == "GROUP_AUTHORIZATION_FAILED"
+    with alice.consumer("unlisted") as consumer:
+        consumer.subscribe([topic])
+        assert consumer.poll(LIMIT_S).error().name() == "GROUP_AUTHORIZATION_FAILED"
 
 
 def test_rules_on_groups_are_hidden_from_fluss_clients_and_survive_a_restart(start):

@@ -64,7 +64,7 @@ def test_remote_segments_are_served_and_an_outage_does_not_reset_consumers(make_
     server = listener.server
     fill(listener)
     strom(server, "table", "alter", "kafka.clicks", *KEEP_ONE_SEGMENT)
-    wait_until_tiered(server.options["data.dir"])
+    wait_until_tiered(server.options["data.dir"], table="clicks")
     assert (listener.values("clicks"), listener.offsets("clicks")) == (VALUES, (0, COUNT))
     with listener.consumer() as consumer:
         assert consumer.offsets_for_times([ck.TopicPartition("clicks", 0, 1007)], LIMIT_S)[0].offset == 7
@@ -74,7 +74,8 @@ def test_remote_segments_are_served_and_an_outage_does_not_reset_consumers(make_
     (remote / "log").rename(remote / "away")
     server.start()
     with kw.Connection(listener.address) as client:
-        poll(lambda: client.fetch("clicks", local_bases(server.options["data.dir"])[0])[0] == 0, "the local log is not served")
+        local_start = local_bases(server.options["data.dir"], "clicks")[0]
+        poll(lambda: client.fetch("clicks", local_start)[0] == 0, "the local log is not served")
         assert client.fetch("clicks", 0)[0] not in (0, kw.OUT_OF_RANGE)
 
 

@@ -52,7 +52,7 @@ def test_small_fetches_of_remote_segments_give_each_row_in_the_newest_schema(mak
     rows = [{"k": k, "v": "x" * 40} for k in range(400)]
     for first in range(0, len(rows), 100):
         write(clients.server, "append", name, rows[first : first + 100])
-    wait_until_tiered(clients.server.directory / "data")
+    wait_until_tiered(clients.server.directory / "data", table="events")
     strom(clients.server, "table", "alter", name, "--add-column", "n INT")
     messages = clients.consume(name, settings={"max.partition.fetch.bytes": 1000})
     assert decoded(messages) == [(row["k"], None, row | {"n": None}) for row in rows]

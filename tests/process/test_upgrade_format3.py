@@ -9,7 +9,7 @@ from cli import scan
 from format3 import CLICKS, CLICKS_END, CLICKS_START, COMMITTED, LATEST, ONCE, READERS, SURVIVORS, click, consume, survivors
 from group_clients import commit, committed
 from harness import poll
-from kafka_clients import LIMIT_S, Clients, error_of
+from kafka_clients import LIMIT_S, Clients
 from kafka_fixtures import with_kafka_listener
 from upgrade_archive import unpack
 
@@ -52,7 +52,9 @@ def test_topics_are_read_whole_and_keep_their_settings(old):
 def test_groups_keep_their_offsets_and_acls(old):
     for group, offsets in COMMITTED.items():
         assert committed(old, group) == {(CLICKS, partition): offset for partition, offset in offsets.items()}
-    assert error_of(lambda: commit(old, "others", CLICKS, {0: 1})).name() == "GROUP_AUTHORIZATION_FAILED"
+    with old.consumer("others") as consumer:
+        consumer.subscribe([CLICKS])
+        assert consumer.poll(LIMIT_S).error().name() == "GROUP_AUTHORIZATION_FAILED"
 
 
 def test_an_old_producer_is_still_deduplicated(old):
