@@ -57,7 +57,7 @@ TEST_F(TopicPlans, StartOffsetsOnlyGrowAndNeedTheCurrentLeaderEpoch) {
   model::StartOffsets expected;
   for (uint32_t round = 1; round < 100; ++round) {
     const BucketId bucket(static_cast<int32_t>(random() % 3));
-    const model::Offset offset(1 + random() % round);
+    const model::Offset offset(static_cast<int64_t>(1 + random() % round));
     const LeaderEpoch epoch(random() % 4 == 0 ? 1 : 0);
     const ErrorCode code = run(DeleteRecords{table().id(), {{bucket, {offset, epoch}}}});
     if (bucket == BucketId(2)) {

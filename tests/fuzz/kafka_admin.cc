@@ -25,6 +25,7 @@ void apply_config_changes(const kafka::IncrementalAlterConfigsRequest& request) 
   model::TableDescriptor table = model::topic_descriptor("t");
   for (const auto& resource : request.resources) {
     std::vector<kafka::ConfigChange> changes;
+    changes.reserve(resource.changes.size());
     for (const auto& change : resource.changes)
       changes.push_back({change.name, change.value, kafka::ConfigChange::Operation{change.operation}});
     const auto translated = kafka::translate_changes(table, changes, {});

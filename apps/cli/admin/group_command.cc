@@ -54,6 +54,7 @@ void report_group_members(const client::GroupInfo& group, Report& report) {
   report.begin_list("members", {"member", "instance", "client", "host", "assignment"});
   for (const client::GroupMemberInfo& member : group.members) {
     std::vector<std::string> topics;
+    topics.reserve(member.assignment.size());
     for (const auto& [topic, partitions] : member.assignment)
       topics.push_back(fmt::format("{}:{}", topic, fmt::join(partitions, ",")));
     report.entry({Json(member.id), json_or_null(member.instance_id), Json(member.client_id),
@@ -93,6 +94,7 @@ Status show_consumer_group(const GroupArguments& arguments, Session& session) {
 
 Status delete_consumer_group(const GroupArguments& arguments, Session& session) {
   std::vector<std::optional<model::TableId>> targets;
+  targets.reserve(arguments.tables.size());
   for (const std::string& name : arguments.tables)
     targets.emplace_back(STROM_TRY(table_of(session, STROM_TRY(parse_table(name)))).table_id);
   if (targets.empty()) targets.emplace_back();

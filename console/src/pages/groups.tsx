@@ -65,7 +65,8 @@ const MEMBER_COLUMNS: GridColumn<GroupMember>[] = [
   {
     title: "Assignment",
     class: "wide",
-    cell: ({ assignment }) => assignment.map(({ topic, partitions }) => `${topic}: ${partitions.join(", ")}`).join("; ") || UNKNOWN,
+    cell: ({ assignment }) =>
+      assignment.map(({ topic, partitions }) => `${topic}: ${partitions.join(", ")}`).join("; ") || UNKNOWN,
   },
 ];
 
@@ -95,14 +96,18 @@ function GroupDetails({ details, group }: { details: Group; group: GroupSummary 
       {isOutOfRange(group) && (
         <Notice tone="warn" title="Some offsets are outside the log">
           <p class="text">
-            Records were deleted before the group read them, or the log was restored from a backup. Stop the consumers, and choose a
-            position with <code>strom group reset</code>.
+            Records were deleted before the group read them, or the log was restored from a backup. Stop the consumers, and choose
+            a position with <code>strom group reset</code>.
           </p>
         </Notice>
       )}
       <dl class="stats">
         <Stat label="Lag" value={group.lag === null ? UNKNOWN : plural(group.lag, "record")} />
-        <Stat label="Members" value={count(group.member_count)} detail={[group.type, details.protocol].filter(Boolean).join(", ")} />
+        <Stat
+          label="Members"
+          value={count(group.member_count)}
+          detail={[group.type, details.protocol].filter(Boolean).join(", ")}
+        />
         <Stat label="Generation" value={count(details.generation)} />
         <Stat label="Coordinator" value={`Server ${group.coordinator}`} />
       </dl>

@@ -178,6 +178,7 @@ TEST_F(GroupCoordinatorTest, TheEndOfTheEpochReleasesWaitingJoins) {
 TEST_F(GroupCoordinatorTest, AThousandGroupsAreSmall) {
   const auto fill = [](kafka::GroupSet& groups, kafka::GroupTime now) {
     std::vector<kafka::OffsetUpdate> updates;
+    updates.reserve(12);
     for (int32_t bucket = 0; bucket < 12; ++bucket)
       updates.push_back({{kRead.table, std::nullopt, model::BucketId(bucket)}, {model::Offset(bucket)}});
     for (int group = 0; group < 1000; ++group)

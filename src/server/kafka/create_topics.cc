@@ -59,6 +59,7 @@ Task<Status> create_requested_topic(const KafkaCall& call, const CreateTopicsReq
   STROM_CO_TRY(check_new_topic(call, topic.name));
   model::TableDescriptor descriptor = STROM_CO_TRY(new_topic_layout(topic));
   std::vector<kafka::ConfigChange> settings;
+  settings.reserve(topic.configs.size());
   for (const auto& config : topic.configs) settings.push_back({config.name, config.value});
   const kafka::PropertyChanges changes =
       STROM_CO_TRY(kafka::translate_changes(descriptor, settings, defaults.broker));
