@@ -89,7 +89,7 @@ def test_the_page_is_written_only_from_a_complete_run(drive, tmp_path, monkeypat
         write_from(page.CLUSTER_GROUPS[page.CLUSTER][1:])
     assert page.PERFORMANCE.read_text() == before
     write_from(page.CLUSTER_GROUPS[page.CLUSTER])
-    line = "- `./dev bench --cluster`: 9 pairs on 2030-01-01, with `--mb 7`, with Strom 9, on a machine."
+    line = "- `./dev bench --cluster`: 9 pairs on 2030-01-01, with `--mb 7 --buckets 10`, with Strom 9, on a machine."
     assert line in page.PERFORMANCE.read_text()
 
 
