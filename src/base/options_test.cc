@@ -137,6 +137,10 @@ TEST(Options, SeveralDataDirectories) {
     EXPECT_THAT(error_of({{"data.dirs", overlap}}), HasSubstr("overlapping directories")) << overlap;
 }
 
+TEST(Options, BlankItemsOfAListAreNotNull) {
+  for (const std::string_view item : split(" ,,a", ',')) EXPECT_NE(item.data(), nullptr);
+}
+
 // Kafka listeners come last, are never internal, and replace the default one.
 TEST(Options, ArrangeKafkaListeners) {
   const auto by_default = load({{"kafka.enabled", "true"}, {"bind.listeners", "A://h:1"}});

@@ -124,7 +124,7 @@ struct Describe {
 
 std::string_view trim(std::string_view text) {
   const size_t begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string_view::npos) return {};
+  if (begin == std::string_view::npos) return "";  // fmt may pass the pointer to memcpy.
   return text.substr(begin, text.find_last_not_of(" \t\r\n") - begin + 1);
 }
 

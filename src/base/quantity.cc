@@ -79,7 +79,7 @@ constexpr std::string_view kMemoryHelp = "a number and a unit (b, kb, mb, gb, tb
 std::string_view trim(std::string_view text) {
   constexpr std::string_view kSpace = " \t\r\n";
   size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return {};
+  if (first == std::string_view::npos) return "";
   return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 

@@ -11,7 +11,7 @@ namespace {
 std::string_view trim(std::string_view text) {
   constexpr std::string_view kSpace = " \t\r\f";
   size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return {};
+  if (first == std::string_view::npos) return "";
   return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
 }
 

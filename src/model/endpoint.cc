@@ -10,7 +10,7 @@ namespace {
 
 std::string_view trim(std::string_view text) {
   size_t first = text.find_first_not_of(" \t");
-  if (first == std::string_view::npos) return {};
+  if (first == std::string_view::npos) return "";
   return text.substr(first, text.find_last_not_of(" \t") - first + 1);
 }
 
