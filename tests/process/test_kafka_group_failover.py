@@ -9,6 +9,7 @@ import pytest
 import kafka_broker
 from group_clients import committed, group_info
 from harness import poll
+from kafka_clients import Clients
 from role_cluster import await_green
 
 GROUP, PARTITIONS, PER_ROUND = "verified", 6, 100
@@ -57,7 +58,9 @@ def test_killed_coordinators_lose_no_offset_and_cause_no_rebalance(kafka_cluster
             victim = cluster.tablets[group_info(cluster, GROUP)["coordinator"]]
             before = acknowledged(consumers)
             victim.kill()
-            after = committed(clients, GROUP)
+            # An admin client keeps asking the coordinator that it has once found.
+            poll(lambda: len(clients.admin.list_topics(timeout=60).brokers) == 2, "the broker is still listed", 60)
+            after = committed(Clients(clients.address), GROUP)
             assert all(after[topic, partition] >= offset for partition, offset in before.items())
             clients.produce(topic, records, {"enable.idempotence": True})
             ends = dict.fromkeys(range(PARTITIONS), 2 * PER_ROUND * (finished + 1))
