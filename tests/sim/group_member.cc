@@ -3,6 +3,7 @@
 #include "base/endian.h"
 #include "kafka/group/membership_messages.h"
 #include "kafka/group/offset_messages.h"
+#include "tests/sim/kafka_line.h"
 
 namespace strom::sim {
 
@@ -18,20 +19,6 @@ constexpr int32_t kSimulatedRebalanceMs = 6'000;
 
 Status group_status(Code code) {
   return code == Code::kNone ? Status() : kafka::error(code, "error {}", static_cast<int>(code));
-}
-
-Task<Result<Slice>> exchange_group_frames(async::Connection& connection, Slice request,
-                                          async::Deadline deadline) {
-  std::vector<Slice> parts{std::move(request)};
-  STROM_CO_TRY(co_await connection.write(std::move(parts), deadline));
-  Buffer frame(sizeof(uint32_t));
-  for (size_t size = 0; size < frame.size();) {
-    const size_t read = STROM_CO_TRY(co_await connection.read(MutableBytes(frame).subspan(size), deadline));
-    if (read == 0) co_return make_error(ErrorCode::kNetwork, "the server closed the connection");
-    size += read;
-    if (size == sizeof(uint32_t)) frame.resize(size + load_be<uint32_t>(frame.data()));
-  }
-  co_return Slice::own(std::move(frame));
 }
 
 }  // namespace
@@ -56,7 +43,7 @@ Task<Result<Slice>> GroupMember::exchange(std::string server, Slice request) {
   const async::Address address{std::move(server), 9092};
   const auto connection =
       STROM_CO_TRY(co_await runtime_->network().connect(scope_.loop(), address, scope_.deadline_after(1s)));
-  auto response = co_await exchange_group_frames(*connection, std::move(request), scope_.deadline_after(8s));
+  auto response = co_await exchange_kafka_frames(*connection, std::move(request), scope_.deadline_after(8s));
   connection->close();
   co_return response;
 }

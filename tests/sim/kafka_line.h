@@ -8,6 +8,21 @@
 
 namespace strom::sim {
 
+// Sends one frame, and returns the frame of its response.
+inline async::Task<Result<Slice>> exchange_kafka_frames(async::Connection& connection, Slice request,
+                                                        async::Deadline deadline) {
+  std::vector<Slice> parts{std::move(request)};
+  STROM_CO_TRY(co_await connection.write(std::move(parts), deadline));
+  Buffer frame(sizeof(uint32_t));
+  for (size_t size = 0; size < frame.size();) {
+    const size_t read = STROM_CO_TRY(co_await connection.read(MutableBytes(frame).subspan(size), deadline));
+    if (read == 0) co_return make_error(ErrorCode::kNetwork, "the server closed the connection");
+    size += read;
+    if (size == sizeof(uint32_t)) frame.resize(size + load_be<uint32_t>(frame.data()));
+  }
+  co_return Slice::own(std::move(frame));
+}
+
 class KafkaLine {
  public:
   KafkaLine(async::SimWorld& world, const std::string& name)
@@ -29,23 +44,9 @@ class KafkaLine {
     const async::Deadline deadline = async::Deadline::after(loop, std::chrono::seconds(2));
     const async::Address address{std::move(server), 9092};
     const auto connection = STROM_CO_TRY(co_await runtime_->network().connect(loop, address, deadline));
-    auto response = co_await send_and_receive(*connection, std::move(request), deadline);
+    auto response = co_await exchange_kafka_frames(*connection, std::move(request), deadline);
     connection->close();
     co_return response;
-  }
-
-  static async::Task<Result<Slice>> send_and_receive(async::Connection& connection, Slice request,
-                                                     async::Deadline deadline) {
-    std::vector<Slice> parts{std::move(request)};
-    STROM_CO_TRY(co_await connection.write(std::move(parts), deadline));
-    Buffer frame(sizeof(uint32_t));
-    for (size_t size = 0; size < frame.size();) {
-      const size_t read = STROM_CO_TRY(co_await connection.read(MutableBytes(frame).subspan(size), deadline));
-      if (read == 0) co_return make_error(ErrorCode::kNetwork, "the server closed the connection");
-      size += read;
-      if (size == sizeof(uint32_t)) frame.resize(size + load_be<uint32_t>(frame.data()));
-    }
-    co_return Slice::own(std::move(frame));
   }
 
   async::SimWorld& world_;
