@@ -235,7 +235,8 @@ Task<Status> LogUploader::commit(RemoteLogManifest manifest, std::vector<std::st
   auto committed = std::make_shared<const RemoteLog>(RemoteLog{path, base_->directory, std::move(manifest)});
   log_.adopt(*base_, committed);
   base_ = std::move(committed);
-  if (!replaced.empty()) (void)co_await remove({.manifests = {replaced}});  // or the next cleanup
+  if (!replaced.empty() && !(co_await remove({.manifests = {replaced}})).ok())
+    log_.activity().may_have_orphans = true;
   co_return Status();
 }
 

@@ -25,7 +25,7 @@ struct TieringActivity {
   bool unshared = false;          // another server cannot see the bucket's remote directory
   bool failing = false;           // any other reason, such as an outage of the store
   std::string compaction_error;   // of the last compaction round; empty if it succeeded
-  bool may_have_orphans = false;  // a compaction round has failed since the last orphan cleanup
+  bool may_have_orphans = false;  // a compaction round or a deletion has failed since the last cleanup
 };
 
 struct TieringStats : TieringActivity {

@@ -50,9 +50,9 @@ class CompactionScenario {
              std::ranges::none_of(*records, [&](const auto& one) { return sent_[one.second].is_tombstone; });
     });
     wait_for("the deletion of local segments", [&] { return auditor_.most_segments() == 1; });
+    wait_for_orphans(/*written_late=*/false);
     if (history_.ok()) restart_tablet_servers();
-    for (const std::string& uri : store_.uris_under("s3://bucket/root/log/"))
-      wait_for("the deletion of " + uri, [&] { return store_.find(uri) == nullptr || is_committed(uri); });
+    wait_for_orphans(/*written_late=*/true);
     (void)cluster_.stop();
     return history_.violation();
   }
@@ -103,8 +103,14 @@ class CompactionScenario {
     faults_.finish();
   }
 
-  // A write that the store applies late, or a failed deletion of a manifest, leaves a file to the next
-  // leader.
+  void wait_for_orphans(bool written_late) {
+    for (const std::string& uri : store_.uris_under("s3://bucket/root/log/")) {
+      if (store_.was_written_late(uri) && !written_late) continue;
+      wait_for("the deletion of " + uri, [&] { return store_.find(uri) == nullptr || is_committed(uri); });
+    }
+  }
+
+  // A write that the store applies late leaves a file to the next leader.
   void restart_tablet_servers() {
     constexpr auto kLatestWrite = 4s;  // SimObjectStore delays a request by up to 3 s.
     for (const async::Instant end = world_.now() + kLatestWrite; world_.now() < end;) pass_time();

@@ -59,6 +59,7 @@ void SimObjectStore::send(const std::string& machine, s3::Request request, Done 
   constexpr Fault kErrors[] = {Fault::kRefused, Fault::kThrottled, Fault::kResponseLost, Fault::kSlow};
   if (world_.chance(0.8)) return deliver(std::move(request), kErrors[world_.random(0, 3)], std::move(done));
   // It may take effect after its sender has given up and sent others.
+  if (request.method == "PUT") late_writes_.insert("s3:/" + s3::percent_decode(request.target));
   const auto delay = kStoreTimeout * world_.random(1, 40) / 4;
   world_.schedule(
       world_.now() + std::chrono::milliseconds(delay.count()),

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 
 #include "async/sim.h"
 #include "fs/file_system.h"
@@ -37,6 +38,8 @@ class SimObjectStore {
   // Called just before an object is deleted.
   std::function<void(const std::string& uri)> before_delete = [](const std::string&) {};
   size_t faults() const { return faults_; }
+  // Whether a write of this object was delayed, so that it may have taken effect after its sender gave up.
+  bool was_written_late(const std::string& uri) const { return late_writes_.contains(uri); }
 
  private:
   class Link;
@@ -51,6 +54,7 @@ class SimObjectStore {
   int error_periods_ = 0;
   std::optional<CrashPoint> crash_point_;
   size_t faults_ = 0;
+  std::set<std::string> late_writes_;
 };
 
 }  // namespace strom::sim
