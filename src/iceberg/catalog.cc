@@ -39,11 +39,12 @@ class IcebergCatalog final : public columnar::Catalog {
         [&](const MetadataPtr& metadata) { return adoption(*metadata, descriptor, allow_data); });
     if (adopted.ok()) return {};
     if (adopted.code() != ErrorCode::kInvalidTable) return adopted.error();
-    return make_error(
-        ErrorCode::kLakeTableAlreadyExist,
-        "Iceberg table {} already exists and cannot be reused ({}); drop it from the Iceberg catalog "
-        "or choose another name",
-        path, adopted.error().message);
+    return make_error(ErrorCode::kLakeTableAlreadyExist,
+                      "Iceberg table {0} already exists and cannot be reused ({1}). Use another table name, "
+                      "or rename it in the "
+                      "Iceberg catalog. To keep the rows of a dropped table, create the table without a lake "
+                      "and run `strom lake repair {0} --take-over`",
+                      path, adopted.error().message);
   }
 
   Status alter_table(const model::TablePath& path, const model::TableDescriptor& previous,

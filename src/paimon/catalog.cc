@@ -40,8 +40,10 @@ class FileCatalog final : public columnar::Catalog {
     const auto exists = [&](std::string_view reason) {
       return make_error(
           ErrorCode::kLakeTableAlreadyExist,
-          "Paimon table {} already exists and cannot be reused: {}. Delete it, or use another table name",
-          directory.root(), reason);
+          "Paimon table {} already exists and cannot be reused: {}. Use another table name, or move it away. "
+          "To keep the rows of a dropped table, create the table without a lake and run `strom lake repair "
+          "{} --take-over`",
+          directory.root(), reason, path);
     };
     if (has_data && !allow_data) return exists("it has snapshots");
     return update_schema(directory, [&](TableSchema& schema) -> Status {
