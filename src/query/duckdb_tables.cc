@@ -1,5 +1,8 @@
 #include "query/duckdb_tables.h"
 
+#include <atomic>
+
+#include <arrow/array.h>
 #include <arrow/array/util.h>
 #include <arrow/record_batch.h>
 #include <arrow/scalar.h>
@@ -112,6 +115,30 @@ Result<columnar::Batch> as_counted_rows(const columnar::Batch& rows) {
   return arrow::RecordBatch::Make(counting_schema(), rows->num_rows(), {column});
 }
 
+// Warns once per scan that a condition on __timestamp drops rows for which it is NULL. Any thread.
+class UntimedRowsWarning {
+ public:
+  UntimedRowsWarning(const Source& source, const ScanRequest& request)
+      : source_(source),
+        table_(request.table.path),
+        armed_(source.warn && request.table.has_primary_key() && request.timestamps != TimeRange()) {}
+
+  void check(const columnar::Batch& batch) {
+    if (batch == nullptr || !armed_) return;
+    const auto times = batch->GetColumnByName(columnar::kTimestampColumn);
+    if (times == nullptr || times->null_count() == 0 || !armed_.exchange(false)) return;
+    source_.warn(
+        fmt::format("some rows of {} have no __timestamp, so the condition on it leaves them out; query "
+                    "{}.\"{}$changelog\" for the times of changes",
+                    table_, table_.database, table_.table));
+  }
+
+ private:
+  const Source& source_;
+  const model::TablePath table_;
+  std::atomic<bool> armed_;
+};
+
 Status open_scan(duckdb_v2_table_function_init_global_info_handle info, SqlCatalog& catalog) {
   const auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
   const std::vector<size_t> columns =
@@ -120,14 +147,16 @@ Status open_scan(duckdb_v2_table_function_init_global_info_handle info, SqlCatal
       bound.reference.request(columns, bound.filters->empty() ? format::Predicate::all_of({})
                                                               : format::Predicate::any_of(*bound.filters));
   request.dictionaries = bound.reference.is_plain();
+  const auto untimed = std::make_shared<UntimedRowsWarning>(catalog.source(), request);
   const std::shared_ptr<UnionScan> scan =
       STROM_TRY(UnionScan::open(catalog.source(), std::move(request), &catalog.cancelled()));
-  const auto make_cursor = [scan, only_count = bound.only_count]() -> columnar::BatchStream {
-    return
-        [shared = scan.get(), only_count, cursor = UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
-          const columnar::Batch batch = STROM_TRY(shared->next(cursor));
-          return only_count && batch != nullptr ? as_counted_rows(batch) : with_change_names(batch);
-        };
+  const auto make_cursor = [scan, untimed, only_count = bound.only_count]() -> columnar::BatchStream {
+    return [shared = scan.get(), untimed, only_count,
+            cursor = UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
+      const columnar::Batch batch = STROM_TRY(shared->next(cursor));
+      untimed->check(batch);
+      return only_count && batch != nullptr ? as_counted_rows(batch) : with_change_names(batch);
+    };
   };
   return start_scan(info, {scan->parallelism(), make_cursor, [scan] { return scan->progress(); }}, catalog);
 }

@@ -267,6 +267,39 @@ def test_without_the_flag_nothing_changes(server):
     assert run(server, shadowed) == [(1,), (1,)]
 
 
+@pytest.mark.parametrize("create", ["TABLE hidden (a INT)", "TABLE IF NOT EXISTS Hidden (a INT)", "VIEW hidden AS SELECT 5 AS a"])
+def test_a_temporary_table_that_hides_a_stored_one_says_so(server, create):
+    run(server, "DROP TABLE IF EXISTS hidden; CREATE TABLE hidden AS SELECT 1 AS a")
+    done = cli.run(server, "sql", "--output", "csv", f"CREATE {create}; FROM strom.fluss.hidden")
+    assert (done.returncode, done.stdout) == (0, "a\n1\n")
+    assert "hides the cluster's table fluss.hidden" in done.stderr
+    assert "hides" not in cli.run(server, "sql", "CREATE TABLE hides_nothing (a INT)").stderr.replace("hides_nothing", "")
+
+
+def test_a_failed_script_names_the_statement_and_what_came_before(server):
+    done = cli.run(server, "sql", "--write", """CREATE TABLE scripted (a INT); INSERT INTO scripted VALUES (1);
+        INSERT INTO scripted VALUES (1.5);
+        INSERT INTO scripted VALUES (3)""")
+    assert done.returncode != 0
+    assert "round or cast the value" in done.stderr
+    assert "\nStatement 3 failed: INSERT INTO scripted VALUES (1.5)" in done.stderr
+    assert "The statements before it have run" in done.stderr
+    assert stored(server, "scripted") == [(1,)]
+    alone = refused(server, "INSERT INTO scripted VALUES ('one')")
+    assert "Statement" not in alone
+    assert "round or cast" not in alone
+
+
+def test_a_condition_on_timestamp_warns_of_rows_without_one(server):
+    run(server, "CREATE TABLE untimed (id INT PRIMARY KEY, v INT); INSERT INTO untimed VALUES (1, 1), (2, 2)")
+    recent = "__timestamp > TIMESTAMPTZ '2020-01-01 00:00:00+00'"
+    done = cli.run(server, "sql", "--output", "csv", f"SELECT count(*) AS n FROM untimed WHERE {recent}")
+    assert (done.returncode, done.stdout) == (0, "n\n0\n")
+    assert done.stderr.count('query fluss."untimed$changelog"') == 1
+    assert sql.values(server, f'SELECT count(*) FROM "untimed$changelog" WHERE {recent}') == [(2,)]
+    assert sql.values(server, "SELECT count(*), count(__timestamp) FROM untimed") == [(2, 0)]
+
+
 def test_the_sandbox_restricts_the_inner_query(server, tmp_path):
     secret = tmp_path / "secret.csv"
     secret.write_text("a\nclassified\n")

@@ -5,6 +5,7 @@
 
 #include <unistd.h>
 
+#include "base/display_text.h"
 #include "sql_words.h"
 #include "terminal_signals.h"
 #include "terminal_text.h"
@@ -18,6 +19,14 @@ constexpr size_t kStatementHeadBytes = 4096;
 bool may_write_rows(std::string_view statement) {
   const std::vector<SqlWord> words = sql_words(statement.substr(0, kStatementHeadBytes));
   return !words.empty() && words.front().is_any_of("insert update delete truncate merge create copy with");
+}
+
+// An error's row count concerns its own statement, so the user must learn that earlier ones took effect.
+Status with_place_in_script(const Error& error, std::string_view statement, size_t finished) {
+  statement.remove_prefix(std::min(statement.find_first_not_of(" \t\r\n"), statement.size()));
+  return make_error(error.code,
+                    "{}\nStatement {} failed: {}\nThe statements before it have run, and are not undone.",
+                    error.message, finished + 1, excerpt(statement.substr(0, statement.find('\n')), 100));
 }
 
 }  // namespace
@@ -40,15 +49,19 @@ Status ScriptRunner::run(const std::string& text) {
   const std::vector<Step> steps = STROM_TRY(split_steps(text));
   const auto last_statement =
       std::find_if_not(steps.rbegin(), steps.rend(), [](const Step& step) { return step.is_command; });
+  size_t finished = 0;
   for (const Step& step : steps) {
     if (quit_) break;
     if (TerminalSignals::pending(SIGINT))
       return make_error(query::kQueryInterrupted, "the remaining statements were cancelled");
     if (step.is_command) {
       STROM_TRY(run_command(step.text));
-    } else {
-      STROM_TRY(run_sql(step.text, !is_binary_output(display_.output) || &step == &*last_statement));
+      continue;
     }
+    const Status status = run_sql(step.text, !is_binary_output(display_.output) || &step == &*last_statement);
+    if (!status.ok())
+      return write_ && finished > 0 ? with_place_in_script(status.error(), step.text, finished) : status;
+    ++finished;
   }
   return {};
 }

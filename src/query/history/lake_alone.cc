@@ -24,6 +24,12 @@ Result<model::LakeRecord> read_registration(const Source& source, const model::T
 // Opens the lake table in `plan`, unless it may be another table's or hold rows that the servers never had.
 Result<model::LakeRecord> open_lake_alone(const Source& source, const model::TableInfo& table,
                                           ScanPlan& plan) {
+  if (!table.options.lake_format && table.has_bucket_key()) {
+    return make_error(ErrorCode::kLakeStorageNotConfigured,
+                      "table {} has no lake. It was created without a lake format, so its rows may have to "
+                      "be copied into a new table with {}=true",
+                      table.path, model::kLakeEnabledKey);
+  }
   if (!table.options.lake_format || !table.properties.contains(model::kLakeEnabledKey)) {
     return make_error(ErrorCode::kLakeStorageNotConfigured, "table {} has no lake; set {}=true to tier it",
                       table.path, model::kLakeEnabledKey);

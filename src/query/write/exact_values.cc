@@ -178,7 +178,7 @@ Result<std::vector<format::Value>> exact_values(const ArrayPointer& array, const
   std::string message = values.error().message;
   const size_t advice = message.rfind("; ");
   if (advice != std::string::npos && message.find(" --", advice) != std::string::npos) message.resize(advice);
-  if (!message.contains("; ")) message += "; round or cast the value";
+  if (message.contains(" exactly") && !message.contains("; ")) message += "; round or cast the value";
   return Error{kQueryInvalid, std::move(message)};
 }
 

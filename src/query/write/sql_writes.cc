@@ -130,7 +130,17 @@ class WriteHook final : public StatementHook {
     warn(fmt::format("{} {} is temporary; {}write CREATE TEMP to avoid this warning", view ? "view" : "table",
                      excerpt(name.back()),
                      view || in_memory ? "" : "use strom sql --write to create it in the cluster, or "));
+    if (path) warn_if_hidden(*path);
     return false;
+  }
+
+  // IF NOT EXISTS looks only at DuckDB's tables. The statement is DuckDB's, so a failed lookup must not stop
+  // it.
+  void warn_if_hidden(const model::TablePath& path) {
+    const auto table = find_target_table(context_.catalog(), path);
+    if (!table.ok() || !*table) return;
+    warn(fmt::format("it hides the cluster's table {0} in this session; write strom.{0} to read that one",
+                     (*table)->path));
   }
 
   Result<bool> claims_database(ClusterStatement& statement) {
