@@ -8,6 +8,7 @@
 #include "arrow_input.h"
 #include "cli/crash_report.h"
 #include "cli/stop_signals.h"
+#include "cli/usage_error.h"
 #include "columnar/batch.h"
 #include "subcommands.h"
 
@@ -20,6 +21,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   set_arrow_readers(arrow_input_readers());
   CLI::App app{"Strom's lakehouse commands.", "strom"};
   app.set_version_flag("--version", "strom-lake " STROM_VERSION);
+  app.failure_message(usage_error_message);
   app.require_subcommand(0, 1);
   const std::vector<std::pair<std::string, Command>> commands{
       {"bucket-rows", add_bucket_rows_command(app)},

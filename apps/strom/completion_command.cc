@@ -62,7 +62,11 @@ void collect_completions(const CLI::App& app, const std::string& path,
   for (const CLI::App* one : subcommands)
     command.operands.push_back({one->get_name(), first_sentence(one->get_description())});
   commands.push_back(std::move(command));
-  for (const CLI::App* one : subcommands) collect_completions(*one, path + " " + one->get_name(), commands);
+  for (const CLI::App* one : subcommands) {
+    collect_completions(*one, path + " " + one->get_name(), commands);
+    for (const std::string& alias : one->get_aliases())
+      collect_completions(*one, path + " " + alias, commands);
+  }
 }
 
 // In single quotes. fish, unlike the other shells, also treats a backslash in them as an escape.

@@ -7,6 +7,7 @@
 #include "cli/crash_report.h"
 #include "cli/lake_process.h"
 #include "cli/stop_signals.h"
+#include "cli/usage_error.h"
 #include "strom/backup/commands.h"
 #include "strom/commands.h"
 
@@ -22,6 +23,7 @@ int main(int argc, char** argv) {
   report_fatal_signals();
   CLI::App app{"Strom: a streaming storage server that speaks the Apache Fluss protocol.", "strom"};
   app.set_version_flag("--version", "strom " STROM_VERSION);
+  app.failure_message(usage_error_message);
   app.require_subcommand(0, 1);  // with 1, a command that there is none of is reported as missing
   std::vector<std::pair<std::string, Command>> commands{
       {"server", add_server_command(app)},

@@ -204,7 +204,7 @@ def test_every_command_that_connects_has_the_login_flags():
         words = pending.pop()
         text = help_of(words)
         lines = text.partition("Subcommands:\n")[2].splitlines()
-        pending += [[*words, line.split()[0]] for line in lines if line[2:3].isalpha()]
+        pending += [[*words, line.split()[0].rstrip(",")] for line in lines if line[2:3].isalpha()]
         if "\n  --server " in text:
             connecting.append(" ".join(words))
             flags = ["--profile", "--tls-ca", "--tls-cert"] + ([] if words == ["proxy"] else ["--user", "--password-file"])

@@ -104,6 +104,7 @@ Command add_database_command(CLI::App& app) {
   CLI::App* list_app = add(*group, "list", "List all databases.", *arguments);
   CLI::App* info_app =
       add(*group, "info", "Show a database's comment, properties and table count.", *arguments);
+  info_app->alias("describe");
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
   CLI::App* create_app = add(*group, "create", "Create a database.", *arguments);
   create_app->add_option("--comment", arguments->comment, "Description of the database.");

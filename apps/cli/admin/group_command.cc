@@ -111,6 +111,7 @@ CLI::App* add_group_subcommand(CLI::App& parent, const std::string& name, std::s
                                GroupArguments& arguments) {
   CLI::App* command = parent.add_subcommand(name, std::move(description));
   if (name != "list") command->add_option("GROUP", arguments.group, "ID of the consumer group.")->required();
+  if (name == "info") command->alias("describe");
   if (name != "delete") add_output_option(*command, arguments.output);
   add_server_options(*command, arguments.server);
   return command;

@@ -272,6 +272,7 @@ Command add_table_command(CLI::App& app) {
   group->require_subcommand(1);
   CLI::App* list_app = add(*group, "list", "List a database's tables.", *arguments);
   CLI::App* info_app = add(*group, "info", "Show a table's columns, keys and properties.", *arguments);
+  info_app->alias("describe");
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
   info_app->add_flag("--buckets", arguments->show_buckets,
                      "List the table's buckets instead: offset range, leader, replicas and ISR.");

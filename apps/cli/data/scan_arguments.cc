@@ -21,7 +21,7 @@ void add_choice_options(CLI::App& command, ScanArguments& arguments) {
                   "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
                   "LIKE, IS NULL, AND, OR, NOT and parentheses.")
       ->option_text("CONDITION");
-  command.add_option("--limit", arguments.print.limit, "Maximum number of rows to print.")
+  command.add_option("-n,--limit", arguments.print.limit, "Maximum number of rows to print.")
       ->check(CLI::PositiveNumber);
   command
       .add_option("--bucket", arguments.buckets,

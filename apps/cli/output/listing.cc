@@ -6,7 +6,7 @@
 namespace strom::app {
 
 void add_output_option(CLI::App& command, Output& output) {
-  command.add_option("--output", output, "Output format: table or json.")
+  command.add_option("-o,--output", output, "Output format: table or json.")
       ->transform(CLI::CheckedTransformer(
           std::vector<std::pair<std::string, Output>>{{"table", Output::kTable}, {"json", Output::kJson}}))
       ->option_text("table|json");

@@ -9,7 +9,8 @@ void add_output_formats(CLI::App& command, RowOutput& output, bool parquet) {
       {"table", RowOutput::kTable}, {"csv", RowOutput::kCsv},     {"spreadsheet", RowOutput::kSpreadsheet},
       {"json", RowOutput::kJson},   {"arrow", RowOutput::kArrow}, {"arrow-stream", RowOutput::kArrowStream}};
   if (parquet) formats.emplace_back("parquet", RowOutput::kParquet);
-  command.add_option("--output", output, "Output format. Use arrow for a file and arrow-stream for a pipe.")
+  command
+      .add_option("-o,--output", output, "Output format. Use arrow for a file and arrow-stream for a pipe.")
       ->transform(CLI::CheckedTransformer(formats))
       ->option_text(std::string("table|csv|spreadsheet|json|arrow|arrow-stream") +
                     (parquet ? "|parquet" : ""));

@@ -1,0 +1,54 @@
+"""The command line accepts what users of other tools type, and explains what it does not accept."""
+
+import json
+
+import pytest
+
+from cli import failure, run, scan, strom, write
+from harness import expect
+from server import command
+
+
+def create(server, table, *options):
+    """Creates a table with the column k, and returns the warnings."""
+    done = run(server, "table", "create", table, "--column", "k INT", *options)
+    assert done.returncode == 0, done.stderr
+    return done.stderr
+
+
+def info(server, table):
+    return json.loads(strom(server, "table", "info", table, "--output", "json"))
+
+
+@pytest.mark.parametrize(
+    ("line", "status", "message"),
+    [
+        ("tabel list", 109, "strom: unknown command 'tabel'; did you mean 'table'?"),
+        ("table lsit", 106, "strom table: unknown command 'lsit'; did you mean 'list'?"),
+        ("table frobnicate t", 106, "strom table: unknown command 'frobnicate'; valid commands: list, info,"),
+        ("table", 106, "strom table: expected a command: list, info,"),
+        ("scan t --limt 1", 109, "strom scan: unknown option '--limt'; did you mean '--limit'?"),
+        ("scan t --frobnicate=secret", 109, "strom scan: unknown option '--frobnicate'\n"),
+        ("table drop t u", 109, "strom table drop: unexpected argument 'u'"),
+        ("scan", 106, "strom scan: TABLE is required"),
+    ],
+)
+def test_a_usage_error_names_the_word_and_the_remedy(line, status, message):
+    found, output, error = command(*line.split())
+    assert (found, output) == (status, "")
+    assert error.startswith(message), error
+
+
+def test_describe_is_info(server):
+    create(server, "t")
+    assert strom(server, "table", "describe", "t") == strom(server, "table", "info", "t")
+    assert strom(server, "database", "describe", "fluss") == strom(server, "database", "info", "fluss")
+    expect(failure(server, "table", "describe", "missing"), r"fluss\.missing")
+
+
+def test_short_flags(server):
+    create(server, "t", "--buckets", 1)
+    write(server, "append", "t", [{"k": 1}, {"k": 2}])
+    assert json.loads(strom(server, "table", "list", "-o", "json")) == ["t"]
+    assert json.loads(strom(server, "scan", "t", "-n", 1, "-o", "json")) == {"k": 1}
+    assert scan(server, "t", "--limit", 1) == [{"k": 1}]
