@@ -41,6 +41,23 @@ constexpr auto kTypeWords = std::to_array<TypeWord>({
     {"ARRAY", TypeRoot::kArray},
     {"MAP", TypeRoot::kMap},
     {"ROW", TypeRoot::kRow},
+    // These are the names that other SQL dialects use.
+    {"BOOL", TypeRoot::kBoolean},
+    {"INT2", TypeRoot::kSmallInt},
+    {"INT4", TypeRoot::kInteger},
+    {"INT8", TypeRoot::kBigInt},
+    {"LONG", TypeRoot::kBigInt},
+    {"REAL", TypeRoot::kFloat},
+    {"FLOAT4", TypeRoot::kFloat},
+    {"FLOAT8", TypeRoot::kDouble},
+    {"NUMERIC", TypeRoot::kDecimal, 2, 10},
+    {"VARCHAR", TypeRoot::kString, 1},
+    {"TEXT", TypeRoot::kString},
+    {"BLOB", TypeRoot::kBytes},
+    {"BYTEA", TypeRoot::kBytes},
+    {"VARBINARY", TypeRoot::kBytes},
+    {"DATETIME", TypeRoot::kTimestamp, 1, 6},
+    {"TIMESTAMPTZ", TypeRoot::kTimestampLtz, 1, 6},
 });
 
 class Parser {
@@ -59,6 +76,8 @@ class Parser {
     }
     DataType result = DataType::of(found->root);
     if (found->parameters > 0) STROM_TRY(parameters(*found, result));
+    if (result.root == TypeRoot::kDouble) in_.take_word("PRECISION");
+    if (result.root == TypeRoot::kTimestamp) STROM_TRY(time_zone(result));
     if (result.is_nested()) STROM_TRY(children(result, depth));
     if (in_.take_word("NOT")) {
       if (!in_.take_word("NULL")) return expected("NULL after NOT");
@@ -134,10 +153,23 @@ class Parser {
       if (word.parameters == 2 && in_.take(',')) second = STROM_TRY(number());
       if (!in_.take(')')) return expected("')'");
     }
+    // A STRING has no maximum length, so that of VARCHAR(n) is dropped.
+    if (word.root == TypeRoot::kString) return {};
     const bool is_length = word.root == TypeRoot::kChar || word.root == TypeRoot::kBinary;
     (is_length ? type.length : type.precision) = first;
     type.scale = second;
     return {};
+  }
+
+  // Reads "WITH [LOCAL] TIME ZONE" or "WITHOUT TIME ZONE", if present.
+  Status time_zone(DataType& type) {
+    if (in_.take_word("WITH")) {
+      in_.take_word("LOCAL");
+      type.root = TypeRoot::kTimestampLtz;
+    } else if (!in_.take_word("WITHOUT")) {
+      return {};
+    }
+    return in_.take_word("TIME") && in_.take_word("ZONE") ? Status() : expected("TIME ZONE");
   }
 
   Status children(DataType& type, int depth) {

@@ -48,9 +48,9 @@ TEST(TypeText, Refuses) {
     const auto column = parse_column(text);
     return column.ok() ? "accepted" : column.error().message;
   };
-  EXPECT_EQ(message("a VARCHAR(5)"),
-            "expected a type such as BIGINT, STRING, DECIMAL(10, 2) or TIMESTAMP(3) at 'VARCHAR(5)' in 'a "
-            "VARCHAR(5)'");
+  EXPECT_EQ(message("a VARCHOR(5)"),
+            "expected a type such as BIGINT, STRING, DECIMAL(10, 2) or TIMESTAMP(3) at 'VARCHOR(5)' in 'a "
+            "VARCHOR(5)'");
   EXPECT_EQ(message("a"),
             "expected a type such as BIGINT, STRING, DECIMAL(10, 2) or TIMESTAMP(3) at the end of 'a'");
   EXPECT_EQ(message(""), "expected a name at the end of ''");

@@ -79,7 +79,7 @@ def tables(directory):
         strom("table", "alter", "t", "--add-column", "more STRING COMMENT 'later'", "--set", "table.log.ttl=4d", "--unset", "owner")
         expect(strom("table", "info", "t"), r"more +STRING +later", r"table\.log\.ttl=4d", r"buckets +3 by id, name")
         assert strom("table", "list") == "t\n" == strom("table", "list", "fluss")
-        expect(strom("table", "create", "u", "--column", "a VARCHAR", status=1), r"expected a type such as .* at 'VARCHAR'")
+        expect(strom("table", "create", "u", "--column", "a VARCHOR", status=1), r"expected a type such as .* at 'VARCHOR'")
         strom("table", "drop", "t")
         expect(strom("table", "info", "t", status=1), r"^strom table info: .*fluss\.t")
 

@@ -52,3 +52,37 @@ def test_short_flags(server):
     assert json.loads(strom(server, "table", "list", "-o", "json")) == ["t"]
     assert json.loads(strom(server, "scan", "t", "-n", 1, "-o", "json")) == {"k": 1}
     assert scan(server, "t", "--limit", 1) == [{"k": 1}]
+
+
+def test_type_aliases(server):
+    aliases = {
+        "VARCHAR(20)": "STRING",
+        "text NOT NULL": "STRING NOT NULL",
+        "BOOL": "BOOLEAN",
+        "DOUBLE PRECISION": "DOUBLE",
+        "NUMERIC(8, 2)": "DECIMAL(8, 2)",
+        "BLOB": "BYTES",
+        "TIMESTAMPTZ": "TIMESTAMP_LTZ(6)",
+        "TIMESTAMP(3) WITH TIME ZONE": "TIMESTAMP_LTZ(3)",
+        "TIMESTAMP WITHOUT TIME ZONE": "TIMESTAMP(6)",
+        "ARRAY<VARCHAR>": "ARRAY<STRING>",
+    }
+    for table, types in [("aliases", aliases), ("plain", aliases.values())]:
+        create(server, table, *(f"--column=c{i} {name}" for i, name in enumerate(types)))
+    assert info(server, "aliases")["columns"] == info(server, "plain")["columns"]
+
+
+def test_a_column_list_is_split_only_between_columns(server):
+    create(server, "t", "--column", "a DECIMAL(8, 2), b MAP<STRING, INT> COMMENT 'it''s (x, y', `c,d` INT")
+    strom(server, "table", "alter", "t", "--add-column", "e INT, f TEXT")
+    columns = info(server, "t")["columns"]
+    assert [column["name"] for column in columns] == ["k", "a", "b", "c,d", "e", "f"]
+    assert columns[2]["comment"] == "it's (x, y"
+
+
+def test_scan_from_a_relative_time(server):
+    create(server, "t", "--buckets", 1)
+    write(server, "append", "t", [{"k": 1}, {"k": 2}])
+    assert scan(server, "t", "--from", "-1h") == [{"k": 1}, {"k": 2}]
+    assert scan(server, "t", "--from", "-0s") == []
+    expect(failure(server, "scan", "t", "--from", "-1fortnight"), "or -1h, found '-1fortnight'")

@@ -121,7 +121,7 @@ void add_group_reset_options(CLI::App& command, GroupArguments& arguments) {
   command
       .add_option("--to", arguments.to,
                   "New position: earliest, latest, an offset (applied to each bucket; -N is N records before "
-                  "its end), or a commit timestamp such as 2024-02-29T13:45:07Z.")
+                  "its end), or a commit time such as 2024-02-29T13:45:07Z or -1h.")
       ->option_text("POSITION")
       ->required();
   command

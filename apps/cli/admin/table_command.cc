@@ -46,7 +46,7 @@ struct Arguments {
 
 Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>& texts) {
   std::vector<model::Column> columns;
-  for (const std::string& text : texts) {
+  for (const std::string& text : split_column_lists(texts)) {
     auto column = model::parse_column(text);
     if (!column.ok()) return make_error(column.code(), "--column: {}", column.error().message);
     columns.push_back(std::move(*column));
@@ -217,8 +217,9 @@ CLI::App* add(CLI::App& group, const std::string& name, std::string what, Argume
 void add_create_options(CLI::App& command, Arguments& arguments) {
   command
       .add_option("--column", arguments.columns,
-                  "Column definition, 'name TYPE [NOT NULL] [COMMENT 'text']'; repeat for each column, in "
-                  "order. Types: BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), "
+                  "Column definition, 'name TYPE [NOT NULL] [COMMENT 'text']'; may be repeated, or be a "
+                  "comma-separated list. "
+                  "Types: BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), "
                   "CHAR(n), STRING, BINARY(n), BYTES, DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), "
                   "ARRAY<t>, MAP<k, v>, ROW<name t, …>.")
       ->allow_extra_args(false);

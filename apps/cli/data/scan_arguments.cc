@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/clock.h"
 #include "base/quantity.h"
 #include "text/condition.h"
 #include "text/time_text.h"
@@ -11,6 +12,15 @@ namespace strom::app {
 namespace {
 
 constexpr uint64_t kMaxLastRows = 1'000'000;
+
+// Reads a timestamp, or a time before `now` such as -10min, as milliseconds since 1970.
+std::optional<int64_t> parse_point_in_time(std::string_view given, model::Timestamp now) {
+  if (const auto time = text::parse_timestamp(given, true); time.ok()) return time->millis;
+  if (!is_relative_time(given)) return std::nullopt;
+  const auto age = parse_duration(given.substr(1));
+  if (!age.ok()) return std::nullopt;
+  return std::max<int64_t>(0, now.value - age->count());
+}
 
 void add_choice_options(CLI::App& command, ScanArguments& arguments) {
   command.add_option("--columns", arguments.columns, "Comma-separated list of columns to print, in order.")
@@ -40,7 +50,7 @@ void add_position_options(CLI::App& command, ScanArguments& arguments) {
       command
           .add_option("--from", arguments.from,
                       "Start position in the log: earliest, latest, an offset (applied to each bucket; -N is "
-                      "N records before its end), or a commit timestamp such as 2024-02-29T13:45:07Z. With "
+                      "N records before its end), or a commit time such as 2024-02-29T13:45:07Z or -1h. With "
                       "--changelog, `snapshot` starts with the current rows. Default: earliest.")
           ->option_text("POSITION");
   command
@@ -84,6 +94,8 @@ void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
 }
 
 }  // namespace
+
+bool is_relative_time(std::string_view text) { return text.starts_with('-') && text.back() > '9'; }
 
 CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments) {
   CLI::App* command = app.add_subcommand("scan", "Print the rows or the changelog of a table.");
@@ -141,23 +153,18 @@ Result<client::Position> parse_position(std::string_view option, const std::stri
     return text.starts_with('-') && offset.value == 0 ? client::Position::latest()
                                                       : client::Position::offset(offset);
   }
-  const auto time = text::parse_timestamp(text, true);
-  if (time.ok()) return client::Position::time(model::Timestamp(time->millis));
+  if (const auto time = parse_point_in_time(text, model::Timestamp(SystemClock().wall_ms())))
+    return client::Position::time(model::Timestamp(*time));
   return make_error(
       ErrorCode::kInvalidConfig,
-      "{}: expected earliest, latest, an offset, or a time such as 2024-02-29T13:45:07Z, found '{}'", option,
-      text);
+      "{}: expected earliest, latest, an offset, or a time such as 2024-02-29T13:45:07Z or -1h, found '{}'",
+      option, text);
 }
 
 Result<std::optional<int64_t>> scan_time(const ScanArguments& arguments, model::Timestamp now) {
   if (!arguments.as_of) return std::optional<int64_t>();
   const std::string_view given = *arguments.as_of;
-  if (const auto time = text::parse_timestamp(given, true); time.ok()) return std::optional(time->millis);
-  // A number without a unit would look like the offset of --from.
-  if (given.starts_with('-') && given.back() > '9') {
-    if (const auto age = parse_duration(given.substr(1)); age.ok())
-      return std::optional<int64_t>(now.value - age->count());
-  }
+  if (const auto time = parse_point_in_time(given, now)) return time;
   return make_error(ErrorCode::kInvalidConfig,
                     "--as-of: expected a time such as 2024-02-29T13:45:07.123Z or -10min, found '{}'", given);
 }

@@ -39,6 +39,8 @@ CLI::App* add_scan_options(CLI::App& app, ScanArguments& arguments);
 
 // Rejects options that contradict each other or the table.
 Status validate_scan(const ScanArguments& arguments, const model::TableInfo& table);
+// A relative time such as -1h ends with a unit, which distinguishes it from a negative offset.
+bool is_relative_time(std::string_view text);
 // A negative offset counts back from the end of each bucket.
 Result<client::Position> scan_position(const ScanArguments& arguments);
 // The same for the value of any option, whose name an error mentions.
