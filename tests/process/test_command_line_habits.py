@@ -86,3 +86,38 @@ def test_scan_from_a_relative_time(server):
     assert scan(server, "t", "--from", "-1h") == [{"k": 1}, {"k": 2}]
     assert scan(server, "t", "--from", "-0s") == []
     expect(failure(server, "scan", "t", "--from", "-1fortnight"), "or -1h, found '-1fortnight'")
+
+
+@pytest.mark.parametrize(
+    ("setting", "hint"),
+    [
+        ("retention.ms=1000", "did you mean table.log.ttl?"),
+        ("tabel.log.ttl=1d", "did you mean table.log.ttl?"),
+        ("log.ttl=1d", "did you mean table.log.ttl?"),
+        ("cleanup.policy=compact", "only Kafka topics have this setting"),
+    ],
+)
+def test_a_mistaken_property_is_stored_with_a_warning(server, setting, hint):
+    assert hint in create(server, "t", "--set", setting)
+    key, value = setting.split("=")
+    assert info(server, "t")["custom_properties"] == {key: value}
+    create(server, "u")
+    altered = run(server, "table", "alter", "u", "--set", setting)
+    assert (altered.returncode, altered.stdout) == (0, "")
+    assert hint in altered.stderr
+
+
+def test_an_intended_property_gets_no_warning(server):
+    settings = ["owner=me", "topic=sales", "table.log.ttl=1d", "strom.schema.layout-changes=true"]
+    assert create(server, "t", *(f"--set={setting}" for setting in settings)) == ""
+
+
+def test_info_shows_the_effective_retention(server):
+    create(server, "t")
+    expect(strom(server, "table", "info", "t"), r"retention +log 7 d \(default\)\n")
+    strom(server, "table", "alter", "t", "--set", "table.log.ttl=36h")
+    expect(strom(server, "table", "info", "t"), r"retention +log 36 h\n")
+    strom(server, "table", "alter", "t", "--set", "table.log.ttl=0ms")
+    expect(strom(server, "table", "info", "t"), r"retention +log without an age limit\n")
+    create(server, "keyed", "--primary-key", "k")
+    expect(strom(server, "table", "info", "keyed"), r"retention +changelog 7 d")

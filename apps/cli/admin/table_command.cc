@@ -6,6 +6,7 @@
 #include "cli/admin/column_arguments.h"
 #include "cli/admin/health_report.h"
 #include "cli/admin/lake_commands.h"
+#include "cli/admin/property_hints.h"
 #include "cli/admin/table_info.h"
 #include "cli/commands.h"
 #include "cli/load/load_file.h"
@@ -125,7 +126,7 @@ Status create_from_file(const Arguments& arguments, const model::TablePath& path
   return create_and_load(path, STROM_TRY(descriptor_of(arguments, std::move(columns))), file, session);
 }
 
-Status create(const Arguments& arguments, Session& session) {
+Status create_table(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   if (!arguments.from.file.empty()) return create_from_file(arguments, path, session);
   if (arguments.from.dry_run) return make_error(ErrorCode::kInvalidConfig, "--dry-run needs --from");
@@ -134,6 +135,12 @@ Status create(const Arguments& arguments, Session& session) {
   STROM_TRY(session.ask(
       [&](Admin& admin, Deadline until) { return admin.create_table(path, descriptor, if_exists, until); }));
   if (descriptor.properties.contains(model::kLakeEnabledKey)) print_lake_warnings(session, path);
+  return {};
+}
+
+Status create(const Arguments& arguments, Session& session) {
+  STROM_TRY(create_table(arguments, session));
+  for (const std::string& text : arguments.set) warn_of_mistaken_property(text.substr(0, text.find('=')));
   return {};
 }
 
@@ -147,16 +154,20 @@ void warn_if_rescaled(Session& session, const model::TablePath& path) {
 }
 
 // The coordinator refuses only the names of the topic settings that have a table option.
-void warn_of_custom_topic_properties(Session& session, const model::TablePath& path,
-                                     const std::vector<client::PropertyChange>& changes) {
+void warn_of_custom_properties(Session& session, const model::TablePath& path,
+                               const std::vector<client::PropertyChange>& changes) {
   std::vector<std::string> custom;
   for (const client::PropertyChange& change : changes) {
     if (change.value && !model::is_table_property(change.key)) custom.push_back(change.key);
   }
   if (custom.empty()) return;
-  if (const auto table = table_of(session, path); !table.ok() || !table->is_topic()) return;
-  for (const std::string& key : custom)
-    fmt::print(stderr, "warning: {} is a custom property; change topic settings with Kafka's tools\n", key);
+  const auto table = table_of(session, path);
+  for (const std::string& key : custom) {
+    if (table.ok() && table->is_topic())
+      fmt::print(stderr, "warning: {} is a custom property; change topic settings with Kafka's tools\n", key);
+    else
+      warn_of_mistaken_property(key);
+  }
 }
 
 // The servers take one kind of change at a time: columns first, since they are refused more often, but after
@@ -188,7 +199,7 @@ Status alter(const Arguments& arguments, Session& session) {
   if (changes.empty()) return {};
   STROM_TRY(
       session.ask([&](Admin& admin, Deadline until) { return admin.alter_table(path, changes, until); }));
-  warn_of_custom_topic_properties(session, path, changes);
+  warn_of_custom_properties(session, path, changes);
   if (std::ranges::count(changes, model::kLakeEnabledKey, &client::PropertyChange::key) > 0)
     print_lake_warnings(session, path);
   return {};

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/display_text.h"
+#include "base/quantity.h"
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
 
@@ -38,6 +39,23 @@ Json table_json(const model::TableInfo& table) {
           {"modified", time_text(table.modified)}};
 }
 
+// Lists every limit after which the servers delete the table's data, including the defaults.
+std::string retention_text(const model::TableInfo& table) {
+  const model::TableOptions& options = table.options;
+  const bool expires =
+      options.topic.deletes && options.log_ttl > Millis(0) && options.log_local_ttl != Millis(0);
+  std::string text = table.has_primary_key() ? "changelog " : "log ";
+  text += expires ? format_duration(options.log_ttl) : "without an age limit";
+  if (expires && !table.properties.contains(model::kLogTtlKey)) text += " (default)";
+  if (options.topic.deletes && options.topic.retention_bytes >= 0)
+    text += fmt::format(", {} per bucket", format_memory_size(options.topic.retention_bytes));
+  if (options.topic.compacts) text += ", compacted";
+  if (options.kv_ttl) text += "; rows " + format_duration(*options.kv_ttl);
+  if (table.is_auto_partitioned() && options.auto_partition.num_retention >= 0)
+    text += fmt::format("; partitions of {} past time units", options.auto_partition.num_retention);
+  return text;
+}
+
 }  // namespace
 
 Status print_table(Output output, const model::TableInfo& table) {
@@ -64,6 +82,7 @@ Status print_table(Output output, const model::TableInfo& table) {
   line("buckets", std::to_string(table.bucket_count) +
                       (table.has_bucket_key() ? " by " + list(table.bucket_keys) : "") +
                       (table.is_rescaled() ? " in new partitions; the table was rescaled" : ""));
+  line("retention", retention_text(table));
   for (const auto* properties : {&table.properties, &table.custom_properties}) {
     for (const auto& [key, value] : *properties) line("property", fmt::format("{}={}", key, value));
   }
