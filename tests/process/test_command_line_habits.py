@@ -121,3 +121,21 @@ def test_info_shows_the_effective_retention(server):
     expect(strom(server, "table", "info", "t"), r"retention +log without an age limit\n")
     create(server, "keyed", "--primary-key", "k")
     expect(strom(server, "table", "info", "keyed"), r"retention +changelog 7 d")
+
+
+def test_list_all_covers_every_database(server):
+    create(server, "t", "--primary-key", "k")
+    assert run(server, "table", "list").stderr == ""
+    strom(server, "database", "create", "nyc")
+    create(server, "nyc.taxis")
+    write(server, "append", "nyc.taxis", [{"k": 1}, {"k": 2}])
+    default = run(server, "table", "list")
+    assert default.stdout == "t\n"
+    assert "--all includes nyc" in default.stderr
+    assert run(server, "table", "list", "fluss").stderr == ""
+    keyed, taxis = json.loads(strom(server, "table", "list", "--all", "-o", "json"))
+    assert (keyed["database"], keyed["table"], keyed["type"]) == ("fluss", "t", "primary-key")
+    assert taxis["rows"] == 2
+    assert taxis["local_bytes"] > 0
+    expect(strom(server, "table", "list", "--all"), r"nyc\.taxis +log +2 ")
+    assert "excludes" in run(server, "table", "list", "nyc", "--all").stderr

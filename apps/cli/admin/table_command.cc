@@ -8,6 +8,7 @@
 #include "cli/admin/lake_commands.h"
 #include "cli/admin/property_hints.h"
 #include "cli/admin/table_info.h"
+#include "cli/admin/table_list.h"
 #include "cli/commands.h"
 #include "cli/load/load_file.h"
 #include "cli/output/listing.h"
@@ -40,6 +41,7 @@ struct Arguments {
   std::vector<std::string> set;
   std::vector<std::string> unset;
   bool ignore = false;  // --if-exists, --if-not-exists
+  bool all_databases = false;
   bool show_buckets = false;
   bool show_sizes = false;
   FileArguments from{.file = ""};
@@ -56,10 +58,8 @@ Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>&
 }
 
 Status list(const Arguments& arguments, Session& session) {
-  const std::string database = arguments.name.empty() ? "fluss" : arguments.name;
-  auto names = STROM_TRY(
-      session.ask([&](Admin& admin, Deadline until) { return admin.list_tables(database, until); }));
-  return print_names(arguments.output, names);
+  return arguments.all_databases ? print_all_tables(arguments.output, session)
+                                 : print_table_names(arguments.output, arguments.name, session);
 }
 
 Status info(const Arguments& arguments, Session& session) {
@@ -283,6 +283,10 @@ Command add_table_command(CLI::App& app) {
   CLI::App* group = app.add_subcommand("table", "List, show, create, alter and drop tables.");
   group->require_subcommand(1);
   CLI::App* list_app = add(*group, "list", "List a database's tables.", *arguments);
+  list_app
+      ->add_flag("--all", arguments->all_databases,
+                 "List the tables of all databases, with their type, rows and size.")
+      ->excludes(list_app->get_option("DATABASE"));
   CLI::App* info_app = add(*group, "info", "Show a table's columns, keys and properties.", *arguments);
   info_app->alias("describe");
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
