@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "base/options_value.h"
+#include "cli/table_completion.h"
 #include "strom/commands.h"
 
 namespace strom::app {
@@ -20,6 +21,7 @@ struct CompletedCommand {
   std::string path;                     // "strom cluster health"
   std::vector<CompletedWord> operands;  // subcommands, or the choices of a positional argument
   std::vector<CompletedWord> options;
+  bool takes_table = false;  // Its first argument is an existing table.
 };
 
 // CLI11 keeps the choices only as help text: "table|json" or "TEXT:{bash,zsh}".
@@ -56,6 +58,7 @@ void collect_completions(const CLI::App& app, const std::string& path,
     for (const std::string& name : option->get_snames())
       command.options.push_back({"-" + name, description, takes_value, choices});
     if (!option->get_positional()) continue;
+    if (option->get_name() == "TABLE" && path != "strom table create") command.takes_table = true;
     for (const std::string& choice : choices) command.operands.push_back({choice, description});
   }
   const auto subcommands = app.get_subcommands([](const CLI::App* one) { return !one->get_group().empty(); });
@@ -86,6 +89,16 @@ std::string command_paths(const std::vector<CompletedCommand>& commands, std::st
   for (const CompletedCommand& command : commands)
     paths.append(paths.empty() ? "" : separator).append(shell_quoted(command.path));
   return paths;
+}
+
+// The `case` pattern that matches directly after a command that takes a table, such as 'strom scan/scan'.
+std::string table_positions(const std::vector<CompletedCommand>& commands) {
+  std::vector<std::string> patterns;
+  for (const CompletedCommand& command : commands) {
+    if (command.takes_table)
+      patterns.push_back(shell_quoted(command.path + "/" + command.path.substr(command.path.rfind(' ') + 1)));
+  }
+  return fmt::format("{}", fmt::join(patterns, "|"));
 }
 
 // The `case` branches of bash and zsh: one for the value of each option, then one for each command.
@@ -119,6 +132,9 @@ _strom() {{
   done
   case "$command/${{COMP_WORDS[COMP_CWORD-1]}}" in
 {}  esac
+  case "$command/${{COMP_WORDS[COMP_CWORD-1]}}" in
+    {}) [[ $current == -* ]] || operands=($("${{COMP_WORDS[0]}}" completion bash --tables 2>/dev/null)) ;;
+  esac
   [[ $current == -* ]] && operands+=("${{flags[@]}}")
   COMPREPLY=()
   for word in "${{operands[@]}}"; do
@@ -128,7 +144,8 @@ _strom() {{
 }}
 complete -o default -F _strom strom
 )sh",
-                     command_paths(commands, "|"), completion_branches(commands, false));
+                     command_paths(commands, "|"), completion_branches(commands, false),
+                     table_positions(commands));
 }
 
 std::string zsh_completion(const std::vector<CompletedCommand>& commands) {
@@ -142,12 +159,16 @@ _strom() {{
   done
   case "$command/${{words[CURRENT-1]}}" in
 {}  esac
+  case "$command/${{words[CURRENT-1]}}" in
+    {}) [[ ${{words[CURRENT]}} == -* ]] || operands=($("${{words[1]}}" completion zsh --tables 2>/dev/null)) ;;
+  esac
   [[ ${{words[CURRENT]}} == -* ]] && operands+=("${{flags[@]}}")
   if (( $#operands )); then _describe strom operands; else _files; fi
 }}
 if [[ $funcstack[1] == _strom ]]; then _strom "$@"; else compdef _strom strom; fi
 )sh",
-                     command_paths(commands, "|"), completion_branches(commands, true));
+                     command_paths(commands, "|"), completion_branches(commands, true),
+                     table_positions(commands));
 }
 
 std::string fish_completion(const std::vector<CompletedCommand>& commands) {
@@ -166,6 +187,12 @@ end
     const std::string start = fmt::format("complete -c strom -n '__strom_is {}'", command.path);
     for (const CompletedWord& one : command.operands)
       script += fmt::format("{} -f -a {} -d {}\n", start, one.word, shell_quoted(one.description, true));
+    if (command.takes_table) {
+      script += fmt::format(
+          "complete -c strom -n '__strom_is {}; and test (commandline -opc)[-1] = {}' -f -a "
+          "'(strom completion fish --tables 2>/dev/null)'\n",
+          command.path, command.path.substr(command.path.rfind(' ') + 1));
+    }
     for (const CompletedWord& one : command.options) {
       const bool is_long = one.word.starts_with("--");
       std::string value = one.takes_value ? " -r" : "";
@@ -181,11 +208,17 @@ end
 
 Command add_completion_command(CLI::App& app) {
   auto shell = std::make_shared<std::string>();
-  app.add_subcommand("completion", "Print a completion script for bash, zsh or fish.")
-      ->add_option("SHELL", *shell, "Shell to print the script for.")
+  CLI::App* command = app.add_subcommand("completion", "Print a completion script for bash, zsh or fish.");
+  // The scripts call this hidden flag to get the table names.
+  const CLI::Option* tables = command->add_flag("--tables")->group("");
+  command->add_option("SHELL", *shell, "Shell to print the script for.")
       ->required()
       ->check(CLI::IsMember({"bash", "zsh", "fish"}));
-  return [&app, shell] {
+  return [&app, shell, tables] {
+    if (tables->count() > 0) {
+      print_table_completions();
+      return 0;
+    }
     std::vector<CompletedCommand> commands;
     collect_completions(app, "strom", commands);
     const auto script = *shell == "bash"  ? bash_completion

@@ -1,12 +1,16 @@
 """The command line accepts what users of other tools type, and explains what it does not accept."""
 
 import json
+import os
+import pty
+import shlex
+import subprocess
 
 import pytest
 
 from cli import failure, run, scan, strom, write
 from harness import expect
-from server import command
+from server import BINARY, command, free_port
 
 
 def create(server, table, *options):
@@ -139,3 +143,46 @@ def test_list_all_covers_every_database(server):
     assert taxis["local_bytes"] > 0
     expect(strom(server, "table", "list", "--all"), r"nyc\.taxis +log +2 ")
     assert "excludes" in run(server, "table", "list", "nyc", "--all").stderr
+
+
+def completer(directory, port, *words, **variables):
+    """Returns the arguments and the environment of a bash that prints the candidates for the last word."""
+    script = directory / "completion.bash"
+    script.write_text(command("completion", "bash")[1])
+    line = shlex.join([str(BINARY), *words])
+    code = f'source {script}; COMP_WORDS=({line}); COMP_CWORD={len(words)}; _strom; echo "[${{COMPREPLY[*]}}]"'
+    environment = {"HOME": str(directory), "PATH": os.environ["PATH"], "STROM_SERVER": f"localhost:{port}"}
+    return ["bash", "-c", code], environment | variables
+
+
+def candidates(directory, port, *words):
+    arguments, environment = completer(directory, port, *words)
+    done = subprocess.run(arguments, env=environment, capture_output=True, text=True, timeout=30, check=True)
+    assert done.stderr == ""
+    return sorted(done.stdout.strip("[]\n").split())
+
+
+def test_completion_offers_table_names(server, tmp_path):
+    strom(server, "database", "create", "nyc")
+    create(server, "nyc.taxis")
+    create(server, "trips")
+    assert candidates(tmp_path, server.port, "scan", "") == ["nyc.taxis", "trips"]
+    assert candidates(tmp_path, server.port, "table", "describe", "ny") == ["nyc.taxis"]
+    assert candidates(tmp_path, server.port, "scan", "--lim") == ["--limit"]
+    assert candidates(tmp_path, server.port, "append", "trips", "") == []
+    assert candidates(tmp_path, server.port, "table", "create", "") == []
+
+
+def test_completion_is_silent_without_a_server(tmp_path):
+    assert candidates(tmp_path, free_port(), "scan", "") == []
+
+
+def test_completion_does_not_ask_for_a_password(tmp_path):
+    arguments, environment = completer(tmp_path, free_port(), "scan", "", STROM_USER="alice")
+    terminal, device = pty.openpty()
+    streams = {"stdin": device, "stdout": device, "stderr": device}
+    subprocess.run(["setsid", "--ctty", "--wait", *arguments], env=environment, timeout=30, check=True, **streams)
+    shown = os.read(terminal, 4096)
+    os.close(terminal)
+    os.close(device)
+    assert shown.strip() == b"[]"
