@@ -186,3 +186,15 @@ def test_completion_does_not_ask_for_a_password(tmp_path):
     os.close(terminal)
     os.close(device)
     assert shown.strip() == b"[]"
+
+
+def test_a_refused_property_adds_no_buckets_to_a_topic(listener, topic):
+    listener.create(topic)
+    server, table = listener.server, f"kafka.{topic}"
+    count = info(server, table)["bucket_count"]
+    alter = ["table", "alter", table, "--buckets", count + 1, "--set"]
+    assert "set table.log.ttl instead" in failure(server, *alter, "retention.ms=1000")
+    assert info(server, table)["bucket_count"] == count
+    strom(server, *alter, "table.log.ttl=2d")
+    altered = info(server, table)
+    assert (altered["bucket_count"], altered["properties"]["table.log.ttl"]) == (count + 1, "2d")

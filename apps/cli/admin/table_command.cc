@@ -170,6 +170,28 @@ void warn_of_custom_properties(Session& session, const model::TablePath& path,
   }
 }
 
+// Added buckets of a topic cannot be removed, so its properties, which the coordinator may refuse, go first.
+// Fluss's property bucket.num must equal the bucket count, and therefore follows it.
+bool sets_properties_before_buckets(Session& session, const model::TablePath& path, int32_t buckets,
+                                    const std::vector<client::PropertyChange>& changes) {
+  if (buckets == 0 || changes.empty()) return false;
+  if (std::ranges::count(changes, std::string_view("bucket.num"), &client::PropertyChange::key) > 0)
+    return false;
+  const auto table = table_of(session, path);
+  return table.ok() && table->is_topic() && buckets > table->bucket_count;
+}
+
+Status alter_properties(Session& session, const model::TablePath& path,
+                        const std::vector<client::PropertyChange>& changes) {
+  if (changes.empty()) return {};
+  STROM_TRY(
+      session.ask([&](Admin& admin, Deadline until) { return admin.alter_table(path, changes, until); }));
+  warn_of_custom_properties(session, path, changes);
+  if (std::ranges::count(changes, model::kLakeEnabledKey, &client::PropertyChange::key) > 0)
+    print_lake_warnings(session, path);
+  return {};
+}
+
 // The servers take one kind of change at a time: columns first, since they are refused more often, but after
 // the property that allows layout changes.
 Status alter(const Arguments& arguments, Session& session) {
@@ -190,19 +212,15 @@ Status alter(const Arguments& arguments, Session& session) {
     STROM_TRY(
         session.ask([&](Admin& admin, Deadline until) { return admin.alter_columns(path, columns, until); }));
   }
+  const bool properties_first = sets_properties_before_buckets(session, path, arguments.buckets, changes);
+  if (properties_first) STROM_TRY(alter_properties(session, path, changes));
   if (arguments.buckets != 0) {
     STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
       return admin.set_bucket_count(path, arguments.buckets, until);
     }));
     warn_if_rescaled(session, path);
   }
-  if (changes.empty()) return {};
-  STROM_TRY(
-      session.ask([&](Admin& admin, Deadline until) { return admin.alter_table(path, changes, until); }));
-  warn_of_custom_properties(session, path, changes);
-  if (std::ranges::count(changes, model::kLakeEnabledKey, &client::PropertyChange::key) > 0)
-    print_lake_warnings(session, path);
-  return {};
+  return properties_first ? Status() : alter_properties(session, path, changes);
 }
 
 Status drop(const Arguments& arguments, Session& session) {
