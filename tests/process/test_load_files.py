@@ -381,7 +381,7 @@ def test_inferred_types_keep_every_value(tables):
         ("t.csv", "code\n12E3\n", [], [{"code": "12E3"}]),
         ("t.csv", "v\n1.1\n1.10\n", ["--primary-key", "v"], [{"v": "1.1"}, {"v": "1.10"}]),
         ("t.csv", "id\n1\n", ["--column", "ID STRING"], [{"ID": "1"}]),
-        ("t.json", '{"Name": "a"}\n{"name": "b"}\n', [], [{"Name": "a"}, {"Name": "b"}]),
+        ("t.json", '{"Name": "a"}\n{"name": "b"}\n', [], [{"Name": "a", "name": None}, {"Name": None, "name": "b"}]),
     ],
 )
 def test_inference_finds_the_header_and_keeps_identifiers(tables, name, text, arguments, rows):

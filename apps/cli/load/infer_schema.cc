@@ -50,15 +50,6 @@ class JsonGuess {
     has_scalars_ = has_scalars_ || (!json.is_structured() && !json.is_null());
   }
 
-  // Spellings that would match one column when loading become one column.
-  void add_record(const text::Json& record, const text::CellRules& rules) {
-    for (const auto& member : record.items()) {
-      if (!too_wide())
-        add_member(spellings_.try_emplace(folded_name(member.key()), member.key()).first->second,
-                   member.value(), rules);
-    }
-  }
-
   model::DataType type() const {
     const int shapes = (has_scalars_ ? 1 : 0) + (elements_.empty() ? 0 : 1) + (names_.empty() ? 0 : 1);
     if (shapes != 1 || too_wide()) return model::DataType::string();
@@ -92,7 +83,6 @@ class JsonGuess {
   bool has_scalars_ = false;
   std::vector<JsonGuess> elements_;  // one, if there were arrays
   std::map<std::string, size_t> names_;
-  std::map<std::string, std::string> spellings_;
   std::vector<JsonGuess> members_;
 };
 
@@ -216,7 +206,7 @@ Result<std::vector<model::Column>> infer_json_columns(text::ByteStream& text, co
     if (record->empty()) break;
     const auto json = text::parse_json_record(*record);
     if (!json.ok() && !options.skip_bad_rows) return in_line(reader.line(), json.error());
-    if (json.ok()) guess.add_record(*json, options.cells);
+    if (json.ok()) guess.add(*json, options.cells);
   }
   if (guess.too_wide())
     return make_error(ErrorCode::kCorruptRecord, "the records have more than {} different fields",
