@@ -1,5 +1,7 @@
 // parse_json() of json_value.h.
 #include <algorithm>
+#include <array>
+#include <span>
 
 #include "base/display_text.h"
 #include "text/json_value.h"
@@ -8,13 +10,45 @@ namespace strom::text {
 
 namespace {
 
+// JSON in which null stands in for the NaN and infinities that Python and others write without quotes.
+struct FiniteJson {
+  std::string text;
+  std::vector<std::string_view> nulls;  // What each null of the text was, in order.
+};
+
+FiniteJson replace_non_finite(std::string_view text) {
+  static constexpr std::array<std::string_view, 4> kWords{"null", "NaN", "Infinity", "-Infinity"};
+  FiniteJson finite;
+  bool in_string = false;
+  while (!text.empty()) {
+    const auto word =
+        in_string ? kWords.end()
+                  : std::ranges::find_if(kWords, [&](std::string_view one) { return text.starts_with(one); });
+    if (word != kWords.end() && finite.nulls.size() <= kMaxJsonValues) {
+      finite.text += "null";
+      finite.nulls.push_back(*word);
+      text.remove_prefix(word->size());
+      continue;
+    }
+    if (text[0] == '"') in_string = !in_string;
+    const std::string_view copied = text.substr(0, in_string && text[0] == '\\' ? 2 : 1);
+    finite.text += copied;
+    text.remove_prefix(copied.size());
+  }
+  return finite;
+}
+
 // Builds a document from nlohmann's events, within the limits.
 class DocumentBuilder {
  public:
-  explicit DocumentBuilder(Json& root) : root_(root) {}
+  DocumentBuilder(Json& root, std::span<const std::string_view> nulls) : root_(root), nulls_(nulls) {}
   const std::string& failure() const { return failure_; }
 
-  bool null() { return add(nullptr); }
+  bool null() {
+    const std::string_view word =
+        nulls_read_ < nulls_.size() ? nulls_[nulls_read_++] : std::string_view("null");
+    return word == "null" ? add(nullptr) : add(Json::binary(std::vector<uint8_t>(word.begin(), word.end())));
+  }
   bool boolean(bool value) { return add(value); }
   bool number_integer(int64_t value) { return add(value); }
   bool number_unsigned(uint64_t value) { return add(value); }
@@ -73,6 +107,8 @@ class DocumentBuilder {
   }
 
   Json& root_;
+  std::span<const std::string_view> nulls_;
+  size_t nulls_read_ = 0;
   Json* last_ = nullptr;
   std::vector<Json*> open_;
   std::string key_;
@@ -80,9 +116,10 @@ class DocumentBuilder {
   size_t values_ = 0;
 };
 
-Result<Json> parse_document(std::string_view text, std::string_view expected) {
+Result<Json> parse_document(std::string_view text, std::string_view expected,
+                            std::span<const std::string_view> nulls = {}) {
   Json json;
-  DocumentBuilder builder(json);
+  DocumentBuilder builder(json, nulls);
   if (Json::sax_parse(text, &builder)) return json;
   if (!builder.failure().empty()) return Error{ErrorCode::kCorruptRecord, builder.failure()};
   if (!is_utf8(text)) {
@@ -105,7 +142,13 @@ Result<Json> parse_json(std::string_view text, const model::DataType& type) {
 }
 
 Result<Json> parse_json_record(std::string_view text) {
-  Json record = STROM_TRY(parse_document(text, "a JSON object"));
+  Result<Json> parsed = parse_document(text, "a JSON object");
+  if (!parsed.ok() && (text.contains("NaN") || text.contains("Infinity"))) {
+    const FiniteJson finite = replace_non_finite(text);
+    parsed = parse_document(finite.text, "a JSON object", finite.nulls);
+  }
+  if (!parsed.ok()) return parsed;
+  Json record = *std::move(parsed);
   if (record.is_object()) return record;
   return make_error(ErrorCode::kCorruptRecord, "expected a JSON object, found '{}'", excerpt(text));
 }

@@ -45,7 +45,10 @@ class JsonGuess {
       const auto& text = json.get_ref<const std::string&>();
       if (std::ranges::find(rules.nulls, text) == rules.nulls.end()) scalars_.add_string(text, rules);
     } else if (!json.is_null()) {
-      scalars_.add_text(text::json_source_text(json), rules.for_typed());
+      const std::string text = text::json_source_text(json);
+      if (text == "NaN" && std::ranges::find(rules.nulls, text) != rules.nulls.end()) return;
+      has_nan_ = has_nan_ || text == "NaN";
+      scalars_.add_text(text, rules.for_typed());
     }
     has_scalars_ = has_scalars_ || (!json.is_structured() && !json.is_null());
   }
@@ -68,7 +71,13 @@ class JsonGuess {
     return columns;
   }
   void note_null_texts(LoadNotices& notices) const {
-    for (const auto& [name, position] : names_) note_null_text(name, members_[position].scalars_, notices);
+    for (const auto& [name, position] : names_) {
+      const JsonGuess& member = members_[position];
+      note_null_text(name, member.scalars_, notices);
+      if (!member.has_nan_ || !holds_text(member.type())) continue;
+      notices.warnings.push_back(fmt::format(
+          "column {} is a STRING and keeps NaN as text; use --null NaN if that means null", excerpt(name)));
+    }
   }
 
  private:
@@ -81,6 +90,7 @@ class JsonGuess {
 
   TypeGuess scalars_;
   bool has_scalars_ = false;
+  bool has_nan_ = false;
   std::vector<JsonGuess> elements_;  // one, if there were arrays
   std::map<std::string, size_t> names_;
   std::vector<JsonGuess> members_;

@@ -53,10 +53,11 @@ class JsonSource final : public RowSource {
     const ReadOptions& options = context_.options;
     const bool wants_text = type.root == model::TypeRoot::kString || type.root == model::TypeRoot::kChar;
     const bool wants_bytes = type.root == model::TypeRoot::kBytes || type.root == model::TypeRoot::kBinary;
+    if ((is_string || text == "NaN") &&
+        std::ranges::find(options.cells.nulls, text) != options.cells.nulls.end())
+      return format::Value();
     if (!is_string && (wants_bytes || (wants_text && !options.json_as_text)))
       return text::unexpected_cell(text, type, "put it in quotes");
-    if (is_string && std::ranges::find(options.cells.nulls, text) != options.cells.nulls.end())
-      return format::Value();
     return text::parse_cell(text, type, is_string ? options.cells : typed_, context_.notices.rounded_time);
   }
 
