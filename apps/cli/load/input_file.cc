@@ -1,8 +1,12 @@
 #include "cli/load/input_file.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <filesystem>
+
+#include <fcntl.h>
+#include <unistd.h>
 
 #include "base/display_text.h"
 #include "cli/lake_process.h"
@@ -27,6 +31,27 @@ FileFormat format_by_name(std::string name) {
   if (ending == ".arrow" || ending == ".arrows" || ending == ".feather" || ending == ".ipc")
     return FileFormat::kArrow;
   return ending == ".parquet" || ending == ".pq" ? FileFormat::kParquet : FileFormat::kByName;
+}
+
+// Returns the first bytes of a redirected file or a pipe without consuming them, because strom-lake may have
+// to read them again. Other kinds of input yield nothing.
+std::string peek_standard_input() {
+  std::array<char, 8> head{};
+  const off_t position = ::lseek(STDIN_FILENO, 0, SEEK_CUR);
+  ssize_t count = position < 0 ? 0 : ::pread(STDIN_FILENO, head.data(), head.size(), position);
+  if (std::array<int, 2> copy{}; position < 0 && ::pipe2(copy.data(), O_CLOEXEC) == 0) {
+    if (::tee(STDIN_FILENO, copy[1], head.size(), 0) > 0) count = ::read(copy[0], head.data(), head.size());
+    ::close(copy[0]);
+    ::close(copy[1]);
+  }
+  return {head.data(), static_cast<size_t>(std::max<ssize_t>(count, 0))};
+}
+
+FileFormat format_by_content(std::string_view head) {
+  // A pipe may hold only the writer's first four bytes so far.
+  if (head.starts_with("PAR1\x15") || head == "PAR1") return FileFormat::kParquet;
+  if (head.starts_with("ARROW1") || head.starts_with("\xff\xff\xff\xff")) return FileFormat::kArrow;
+  return FileFormat::kByName;
 }
 
 Result<std::optional<char>> parse_delimiter(const std::string& text, FileFormat format) {
@@ -61,9 +86,8 @@ Status InputFile::recognize() {
   }
   FileFormat& format = arguments_.format;
   if (format != FileFormat::kByName) return {};
-  format = head.starts_with("PAR1\x15") ? FileFormat::kParquet
-           : head.starts_with("ARROW1") ? FileFormat::kArrow
-                                        : format_by_name(path);
+  format = format_by_content(path == "-" ? peek_standard_input() : head);
+  if (format == FileFormat::kByName) format = format_by_name(path);
   if (format != FileFormat::kByName) return {};
   return make_error(ErrorCode::kInvalidConfig,
                     "cannot infer the format of {}: specify --format csv, tsv, json, parquet or arrow",
