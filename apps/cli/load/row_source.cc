@@ -48,6 +48,18 @@ std::optional<size_t> ColumnMatcher::find(std::string_view name) const {
   return found == by_folded_name_.end() ? std::nullopt : found->second;
 }
 
+void ColumnMatcher::note_unsupplied(LoadNotices& notices) const {
+  if (use_ != Use::kAppend || notices.supplied.empty()) return;
+  std::vector<std::string_view> missing;
+  for (const size_t position : wanted_) {
+    if (!notices.supplied[position]) missing.push_back(schema_.columns()[position].name);
+  }
+  if (missing.empty()) return;
+  notices.warnings.push_back(
+      fmt::format("the input lacks {}, which becomes null; use --columns to name the columns that it has",
+                  excerpt(fmt::to_string(fmt::join(missing, ", ")), kListedNameBytes)));
+}
+
 Status ColumnMatcher::check_missing(const std::vector<bool>& present, LoadNotices& notices) const {
   std::vector<std::string_view> missing;
   for (const size_t position : wanted_) {
@@ -67,6 +79,7 @@ Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vecto
                                                                 LoadNotices& notices) const {
   std::vector<std::optional<size_t>> positions;
   std::vector<bool> present(schema_.columns().size());
+  notices.supplied.resize(present.size());
   for (const std::string& name : names) {
     const std::optional<size_t> position = find(name);
     if (position && present[*position]) {
@@ -74,6 +87,7 @@ Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vecto
     }
     if (position) {
       present[*position] = true;
+      notices.supplied[*position] = true;
     } else if (use_ != Use::kChosen && is_index_column(name, positions.size())) {
       warn_once(notices,
                 "ignoring the input's unnamed index column; to keep it, use reset_index() in pandas");

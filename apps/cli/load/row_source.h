@@ -28,6 +28,7 @@ struct ReadOptions {
 // What a user should know although the load goes on.
 struct LoadNotices {
   std::vector<std::string> warnings;
+  std::vector<bool> supplied;  // For each column of the table, whether any record so far had it.
   uint64_t empty_rows_kept = 0;
   uint64_t empty_rows_skipped = 0;
   bool rounded_time = false;
@@ -38,7 +39,7 @@ class ColumnMatcher {
  public:
   enum class Use : uint8_t {
     kAppend,   // a missing column is null, an unknown one an error
-    kReplace,  // the same, with a warning, since stored values become null
+    kReplace,  // the same, with a warning at once, since stored values become null
     kChosen,   // a missing column is an error, an unknown one is ignored
   };
   ColumnMatcher(model::Schema schema, const std::vector<std::string>& columns, Use use);
@@ -51,6 +52,8 @@ class ColumnMatcher {
   // For each name its position in the schema, or nullopt if it is ignored.
   Result<std::vector<std::optional<size_t>>> match(const std::vector<std::string>& names,
                                                    LoadNotices& notices) const;
+  // Warns of appended columns that no record had. Call it after the last record, since JSON records differ.
+  void note_unsupplied(LoadNotices& notices) const;
 
  private:
   Status check_missing(const std::vector<bool>& present, LoadNotices& notices) const;
