@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "cli/load/file_check.h"
 #include "cli/load/loader.h"
 #include "client/append_writer.h"
 #include "client/row_mapping.h"
@@ -53,6 +54,21 @@ Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const model::Ta
   return session.run([&](Deadline until) {
     return client::UpsertWriter::open(session.connection(), table.path, {.columns = columns}, until);
   });
+}
+
+Status check_before_creating(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                             const InputFile& file) {
+  const model::TableInfo table{
+      .path = path, .schema = descriptor.schema, .partition_keys = descriptor.partition_keys};
+  const ColumnMatcher matcher(table.schema, writable_columns(table.schema), ColumnMatcher::Use::kAppend);
+  LoadNotices notices;
+  if (const Status checked = check_file(file, matcher, table, notices); !checked.ok())
+    return make_error(checked.code(), "{}. The table was not created", checked.error().message);
+  // The load prints the same warnings.
+  if (!file.arguments().dry_run) return {};
+  if (notices.rounded_time) notices.warnings.emplace_back(kRoundedTimeWarning);
+  for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
+  return {};
 }
 
 }  // namespace
@@ -125,6 +141,7 @@ Status create_and_load(const model::TablePath& path, const model::TableDescripto
   for (const model::Column& column : descriptor.schema.columns())
     fmt::print("{} {}\n", printable(column.name), printable(column.type.to_string()));
   std::fflush(stdout);
+  STROM_TRY(check_before_creating(path, descriptor, file));
   if (file.arguments().dry_run) return {};
   STROM_TRY(session.ask([&](client::Admin& admin, Deadline until) {
     return admin.create_table(path, descriptor, client::IfExists::kFail, until);

@@ -24,7 +24,8 @@ Status delete_file(const InputFile& file, const model::TableInfo& table, Session
 // added.
 Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given,
                                                     const std::vector<std::string>& key);
-// Creates the table, prints its columns and loads the file. With --dry-run, only prints them.
+// Prints the columns, checks every row, creates the table and loads the file. --dry-run stops after the
+// check.
 Status create_and_load(const model::TablePath& path, const model::TableDescriptor& descriptor,
                        const InputFile& file, Session& session);
 

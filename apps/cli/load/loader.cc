@@ -146,9 +146,7 @@ Status Loader::run() {
   session_.run([&](Deadline) { return writer_.close(); });
   if (source_ == nullptr) return make_error(read.code(), "{}: {}", file_.name(), read.error().message);
   if (read.ok() && flushed.ok() && good_rows_ > 0) columns_.note_unsupplied(notices_);
-  if (notices_.rounded_time)
-    notices_.warnings.emplace_back(
-        "some times are more precise than their column, which drops the extra digits");
+  if (notices_.rounded_time) notices_.warnings.emplace_back(kRoundedTimeWarning);
   if (notices_.empty_rows_kept > 0) {
     notices_.warnings.push_back(fmt::format(
         "{} rows have only empty fields and count as rows of nulls; use --skip-empty-rows to leave them out",

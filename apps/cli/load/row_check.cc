@@ -13,8 +13,12 @@ Result<size_t> RowCheck::check(const format::RowValue& row, LoadNotices& notices
     bytes += *fits;
   }
   if (router_ != nullptr) {
-    if (const auto name = router_->partition(row); !name.ok())
-      return Error{name.code(), excerpt(name.error().message, 300)};
+    if (const auto name = router_->partition(row); !name.ok()) {
+      return make_error(name.code(),
+                        "{}; a partition value is never null and has only ASCII letters, digits, _ and -, so "
+                        "change the value, partition by another column, or use --skip-bad-rows",
+                        excerpt(name.error().message, 300));
+    }
   }
   return bytes;
 }

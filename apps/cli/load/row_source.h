@@ -15,6 +15,11 @@
 
 namespace strom::app {
 
+// A pass that writes nothing updates its progress line after this many records.
+inline constexpr uint64_t kRecordsPerProgress = 1024;
+inline constexpr std::string_view kRoundedTimeWarning =
+    "some times are more precise than their column, which drops the extra digits";
+
 struct ReadOptions {
   text::CellRules cells;
   std::optional<char> delimiter;  // CSV; found from the header if not given

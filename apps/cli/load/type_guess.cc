@@ -54,6 +54,8 @@ bool TypeGuess::add_time(std::string_view text, const text::CellRules& rules) {
   if (time.ok()) {
     const int32_t nanos = time->get<format::Timestamp>().nanos_of_milli;
     precision_ = std::max(precision_, nanos == 0 ? 3 : nanos % 1000 == 0 ? 6 : 9);
+    constexpr int64_t kLargestMillisOfNanos = INT64_MAX / 1'000'000 - 1;
+    if (std::abs(time->get<format::Timestamp>().millis) > kLargestMillisOfNanos) largest_precision_ = 6;
   } else if (std::ranges::count(text, ':') == 2 && parse_as(DataType::time(3)).ok() && !rounded) {
     kind = kTime;
   } else {
@@ -99,8 +101,8 @@ DataType TypeGuess::type_without_null_text() const {
   }
   if (only(kDate)) return DataType::date();
   if (only(kTime)) return DataType::time(3);
-  if (only(kDate | kLocal)) return DataType::timestamp(std::max(precision_, 6));
-  if (only(kInstant)) return DataType::timestamp_ltz(std::max(precision_, 6));
+  if (only(kDate | kLocal)) return DataType::timestamp(std::clamp(precision_, 6, largest_precision_));
+  if (only(kInstant)) return DataType::timestamp_ltz(std::clamp(precision_, 6, largest_precision_));
   return DataType::string();
 }
 

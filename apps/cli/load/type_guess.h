@@ -44,6 +44,7 @@ class TypeGuess {
   bool finite_ = true;
   bool has_comma_ = false;
   int32_t precision_ = 3;
+  int32_t largest_precision_ = 9;  // Nanoseconds hold only the years 1678 to 2261.
 };
 
 }  // namespace strom::app
