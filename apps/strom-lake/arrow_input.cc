@@ -80,9 +80,13 @@ ColumnarInput with_range_index(ColumnarInput input) {
   const nlohmann::json::json_pointer pointer("/index_columns/0");
   if (!described.contains(pointer) || !described[pointer].is_object()) return input;
   const nlohmann::json& index = described[pointer];
-  if (index.value("kind", "") != "range" || !index.contains("name") || !index["name"].is_string())
+  if (index.value("kind", "") != "range") return input;
+  const bool named = index.contains("name") && index["name"].is_string();
+  if (!named && index.value("step", int64_t{1}) == 1 &&
+      RowCounter().is_next(index.value("start", int64_t{0})))
     return input;
-  const auto field = arrow::field(index["name"].get<std::string>(), arrow::int64());
+  const auto field = arrow::field(named ? index["name"].get<std::string>() : std::string("__index_level_0__"),
+                                  arrow::int64());
   if (!input.schema->GetAllFieldIndices(field->name()).empty()) return input;
   input.schema = input.schema->AddField(0, field).ValueOrDie();
   input.batches =
@@ -191,16 +195,34 @@ Result<std::unique_ptr<RowSource>> read_columnar_input(const InputFile& file, Re
       std::make_unique<ColumnarSource>(std::move(input), std::move(positions), context));
 }
 
+Result<bool> index_counts_rows(const InputFile& file, int position) {
+  ColumnarInput input = STROM_TRY(open_columnar_input(file));
+  if (input.schema->field(position)->type()->id() != arrow::Type::INT64) return false;
+  RowCounter counter;
+  while (true) {
+    const columnar::Batch batch = STROM_TRY(input.batches());
+    if (batch == nullptr) return true;
+    STROM_TRY(columnar::from_arrow(batch->ValidateFull()));
+    const auto values = std::static_pointer_cast<arrow::Int64Array>(batch->column(position));
+    for (int64_t row = 0; row < values->length(); ++row) {
+      if (values->IsNull(row) || !counter.is_next(values->Value(row))) return false;
+    }
+  }
+}
+
 Result<std::vector<model::Column>> columns_of_input(const InputFile& file) {
   const ColumnarInput input = STROM_TRY(guarding_input([&] { return open_columnar_input(file); }));
+  const std::vector<std::string> names = input.schema->field_names();
   std::vector<model::Column> columns;
-  size_t position = 0;
-  for (const auto& field : input.schema->fields()) {
-    if (is_index_column(field->name(), position++)) continue;
+  for (size_t i = 0; i < names.size(); ++i) {
+    const int position = static_cast<int>(i);
+    const auto& field = input.schema->field(position);
+    const bool index = is_index_column(names[i], i);
+    if (index && STROM_TRY(guarding_input([&] { return index_counts_rows(file, position); }))) continue;
     auto type = query::column_type_of(*field->type());
     if (!type.ok())
       return make_error(type.code(), "column {}: {}", excerpt(field->name()), type.error().message);
-    columns.push_back({field->name(), *std::move(type)});
+    columns.push_back({index ? index_column_name(names, i) : names[i], *std::move(type)});
   }
   return columns;
 }

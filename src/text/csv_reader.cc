@@ -68,8 +68,17 @@ Result<bool> CsvReader::split(std::string_view text, CsvDialect dialect) {
   for (size_t at = 0; cells_.size() < kMaxCsvFields; ++at) {
     while (dialect.padded && at > 0 && at < text.size() && text[at] == ' ') ++at;
     const size_t first = at;
-    const bool quoted = at < text.size() && text[at] == '"';
-    if (quoted && !STROM_TRY(add_quoted(text, at))) return false;
+    bool quoted = at < text.size() && text[at] == '"' && dialect.quotes;
+    if (quoted) {
+      const uint64_t lines_before = record_lines_;
+      if (!STROM_TRY(add_quoted(text, at))) return false;
+      if (dialect.delimiter == '\t' && at < text.size() && !std::string_view("\t\r\n").contains(text[at])) {
+        cells_.pop_back();
+        record_lines_ = lines_before;
+        at = first;
+        quoted = false;
+      }
+    }
     if (!quoted) at = skip_field_text(text, at, dialect.delimiter);
     size_t line_end = 0;
     for (; at < text.size() && text[at] != dialect.delimiter; ++at) {

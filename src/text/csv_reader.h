@@ -22,6 +22,7 @@ struct CsvCell {
 struct CsvDialect {
   char delimiter = ',';
   bool padded = false;  // spaces follow each delimiter and are not data
+  bool quotes = true;   // If false, a quote is an ordinary character.
 };
 
 class CsvReader {
@@ -30,7 +31,8 @@ class CsvReader {
 
   // Reads the record at the current position without moving on, so it can be read again in another dialect.
   // The cells are valid until the next peek(). None at the end; an empty line has one. kCorruptRecord for a
-  // misplaced quote.
+  // misplaced quote. Tab-separated text is often written without quoting, so there a field that goes on after
+  // its closing quote is read as it stands.
   Result<std::span<const CsvCell>> peek(CsvDialect dialect);
   // Moves past the record of the last successful peek().
   void advance();

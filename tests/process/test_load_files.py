@@ -305,9 +305,9 @@ def test_the_files_of_data_frame_libraries_give_the_same_rows(tables, written):
         strom(tables.server, "append", table, path)
         assert scan(tables.server, table) == [dict(zip(names, row, strict=True)) for row in expected], path.name
         inferred = tables.name()
-        assert [
-            line.split()[0] for line in strom(tables.server, "table", "create", inferred, "--from", path).splitlines()
-        ] == names
+        created = strom(tables.server, "table", "create", inferred, "--from", path)
+        kept_index = ["row_index"] if path.name == "pandas-index.parquet" else []  # It does not count the rows.
+        assert [line.split()[0] for line in created.splitlines()] == names + kept_index, path.name
         assert [row["name"] for row in scan(tables.server, inferred)] == [row[1] for row in expected], path.name
 
 
@@ -390,7 +390,7 @@ def test_inference_finds_the_header_and_keeps_identifiers(tables, name, text, ar
     assert sorted(scan(tables.server, table), key=str) == sorted(rows, key=str)
 
 
-@pytest.mark.parametrize("text", ["id,name\n1,a,\n2,b,\n3,c,\n", "id,name,city\n1,a\n2,b\n3,c\n", "price\n1,5\n2,5\n3,5\n"])
+@pytest.mark.parametrize("text", ["id,name\n1,a,x\n2,b,y\n3,c,z\n", "id,name,city\n1,a\n2,b\n3,c\n", "price\n1,5\n2,5\n3,5\n"])
 def test_a_ragged_file_creates_no_table(tables, text):
     table = tables.name()
     assert "line 2: expected" in failure(tables.server, "table", "create", table, "--from", tables.file("r.csv", text))

@@ -2,12 +2,15 @@
 
 #include <algorithm>
 
+#include "base/display_text.h"
+
 namespace strom::app {
 
 namespace {
 
 CsvHeader header_of(std::span<const text::CsvCell> cells, text::CsvDialect dialect, uint64_t line) {
-  CsvHeader header{.dialect = dialect, .fields = cells.size(), .line = line};
+  CsvHeader header{
+      .dialect = dialect, .fields = cells.size(), .line = line, .line_text = record_text(cells, dialect)};
   for (const text::CsvCell& cell : cells) header.names.emplace_back(cell.text);
   while (!header.names.empty() && text::trim_spaces(header.names.back()).empty()) header.names.pop_back();
   return header;
@@ -20,13 +23,13 @@ size_t named_fields(const std::vector<std::string>& names) {
 
 }  // namespace
 
-Result<CsvHeader> peek_header(text::CsvReader& reader, std::optional<char> delimiter,
+Result<CsvHeader> peek_header(text::CsvReader& reader, const ReadOptions& options,
                               const std::function<size_t(const std::vector<std::string>&)>& score) {
   std::optional<CsvHeader> best;
   Error failure;
-  for (const char candidate : delimiter ? std::string(1, *delimiter) : std::string(",;\t|")) {
-    text::CsvDialect dialect{candidate};
-    auto cells = reader.peek(dialect);
+  for (const char candidate : options.delimiter ? std::string(1, *options.delimiter) : std::string(",;\t|")) {
+    text::CsvDialect dialect{.delimiter = candidate, .quotes = !options.no_quotes};
+    auto cells = peek_record(reader, dialect);
     const auto padded = [](const text::CsvCell& cell) { return !cell.quoted && cell.text.starts_with(' '); };
     if (cells.ok() && cells->size() > 1 && std::ranges::all_of(cells->subspan(1), padded)) {
       dialect.padded = true;
@@ -53,25 +56,35 @@ Result<CsvHeader> find_header(text::CsvReader& reader, const ReadContext& contex
   };
   std::optional<CsvHeader> first;
   size_t widest_title = 0;
+  std::vector<std::string> skipped;
   for (uint64_t titles = 0; titles <= kMaxTitleLines;) {
-    auto header = peek_header(reader, context.options.delimiter, known);
+    auto header = peek_header(reader, context.options, known);
     if (!header.ok() && !first) return header;
     if (!header.ok() || header->fields == 0) break;
     reader.advance();
     if (header->names.empty()) continue;
     const size_t named = named_fields(header->names);
+    const bool comment = header->line_text.starts_with('#') && !context.columns.find(header->names[0]) &&
+                         (known(header->names) == 0 || reads_as_comment(header->line_text));
     // A title is narrower than the header. A line that is not may be data, and is never skipped.
-    if (known(header->names) > 0 && (!first || named > widest_title)) {
-      if (first)
-        context.notices.warnings.push_back(
-            fmt::format("ignoring the text above the header in line {}", header->line));
+    if (!comment && known(header->names) > 0 && (!first || named > widest_title)) {
+      if (first) context.notices.warnings.push_back(title_warning(skipped, header->line));
       return header;
     }
     if (!first) first = *header;
+    if (skipped.size() < kMaxTitleLines) skipped.push_back(header->line_text);
+    if (comment) continue;
     widest_title = std::max(widest_title, named);
     ++titles;
   }
-  return first.value_or(CsvHeader());
+  if (!first) return CsvHeader();
+  // The reader is past this line, so a comment that mentions a column must not pass for the header.
+  if (known(first->names) > 0) {
+    return make_error(ErrorCode::kCorruptRecord,
+                      "found no header below the comment '{}'; if that is the header, remove its #",
+                      excerpt(first->line_text));
+  }
+  return *std::move(first);
 }
 
 }  // namespace strom::app

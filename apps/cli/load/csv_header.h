@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "cli/load/row_source.h"
+#include "cli/load/csv_record.h"
 #include "text/csv_reader.h"
 
 namespace strom::app {
@@ -15,11 +15,12 @@ struct CsvHeader {
   std::vector<std::string> names;  // without the unnamed fields at the end; empty if the file is
   size_t fields = 0;
   uint64_t line = 0;
+  std::string line_text;
 };
 
 // The record at the reader's position in the dialect that `score` rates highest, the earlier one on a tie.
 // Does not advance.
-Result<CsvHeader> peek_header(text::CsvReader& reader, std::optional<char> delimiter,
+Result<CsvHeader> peek_header(text::CsvReader& reader, const ReadOptions& options,
                               const std::function<size_t(const std::vector<std::string>&)>& score);
 
 // Reads up to and including the line that names the table's columns. If no line does, returns the first that

@@ -16,10 +16,12 @@ class CsvSource final : public RowSource {
     if (!std::exchange(started_, true)) STROM_TRY(start());
     while (true) {
       line_ = reader_.line();
-      cells_ = STROM_TRY(reader_.peek(dialect_));
+      cells_ = STROM_TRY(peek_record(reader_, dialect_));
       reader_.advance();
       if (cells_.empty()) return false;
-      if (!is_skipped()) return true;
+      if (is_skipped()) continue;
+      note_doubts();
+      return true;
     }
   }
 
@@ -29,7 +31,7 @@ class CsvSource final : public RowSource {
     const text::CellRules& rules = context_.options.cells;
     format::RowValue row;
     row.fields.resize(columns.size());
-    for (size_t i = 0; i < positions_.size(); ++i) {
+    for (size_t i = 0; i < std::min(positions_.size(), cells_.size()); ++i) {
       const text::CsvCell& cell = cells_[i];
       if (!positions_[i]) continue;
       const model::Column& column = columns[*positions_[i]];
@@ -42,7 +44,8 @@ class CsvSource final : public RowSource {
   }
 
   std::optional<CsvRecord> csv_record() const override {
-    if (cells_.size() != fields_ || (positions_.size() < fields_ && !check_width().ok())) return std::nullopt;
+    if (cells_.size() < positions_.size() || (cells_.size() > positions_.size() && !check_width().ok()))
+      return std::nullopt;
     return CsvRecord{cells_, positions_};
   }
 
@@ -58,7 +61,8 @@ class CsvSource final : public RowSource {
     all_nullable_ = std::ranges::all_of(
         columns.wanted(), [&](size_t at) { return columns.schema().columns()[at].type.nullable; });
     if (context_.options.no_header) {
-      dialect_.delimiter = context_.options.delimiter.value_or(',');
+      dialect_ = {.delimiter = context_.options.delimiter.value_or(','),
+                  .quotes = !context_.options.no_quotes};
       positions_.assign(columns.wanted().begin(), columns.wanted().end());
       fields_ = positions_.size();
       return {};
@@ -96,18 +100,25 @@ class CsvSource final : public RowSource {
   }
 
   Status check_width() const {
-    if (cells_.size() != fields_) {
-      const bool other_delimiter =
-          cells_.size() == 1 && cells_[0].text.find_first_of(",;\t|") != std::string_view::npos;
-      return make_error(ErrorCode::kCorruptRecord, "expected {} fields, found {}{}", fields_, cells_.size(),
-                        other_delimiter ? "; check --delimiter" : "");
+    return check_record_width(cells_, {.named = positions_.size(), .fields = fields_}, context_.options);
+  }
+
+  // Warns, once for each cause, of a record that loads but may be split wrongly.
+  void note_doubts() {
+    if (first_width_ == 0) first_width_ = cells_.size();
+    if (cells_.size() > std::max(fields_, first_width_) && !noted_width_ && check_width().ok()) {
+      noted_width_ = true;
+      context_.notices.warnings.push_back(
+          fmt::format("line {}: ignoring an empty field past the header's {}; check that no value in this "
+                      "line contains an unquoted delimiter",
+                      line_, fields_));
     }
-    for (size_t i = positions_.size(); i < fields_; ++i) {
-      if (text::trim_spaces(cells_[i].text).empty()) continue;
-      return make_error(ErrorCode::kCorruptRecord, "field {} has the value '{}' but no name in the header",
-                        i + 1, excerpt(cells_[i].text));
+    if (dialect_.delimiter != '\t' || !dialect_.quotes || noted_quotes_) return;
+    if (const auto doubt = doubt_about_quotes(cells_)) {
+      noted_quotes_ = true;
+      context_.notices.warnings.push_back(fmt::format(
+          "line {}: {}; use --no-quotes if quotes are ordinary characters in this file", line_, *doubt));
     }
-    return {};
   }
 
   const std::unique_ptr<text::ByteStream> text_;
@@ -118,6 +129,9 @@ class CsvSource final : public RowSource {
   size_t fields_ = 0;
   std::span<const text::CsvCell> cells_;
   uint64_t line_ = 1;
+  size_t first_width_ = 0;
+  bool noted_width_ = false;
+  bool noted_quotes_ = false;
   bool started_ = false;
   bool all_nullable_ = true;
 };

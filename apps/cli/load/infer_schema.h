@@ -8,8 +8,13 @@ namespace strom::app {
 
 struct CsvLayout {
   char delimiter = ',';
-  uint64_t skip_lines = 0;  // above the header
+  uint64_t skip_lines = 0;          // above the header
+  std::vector<std::string> titles;  // These are the skipped lines that the user did not ask to skip.
 };
+
+inline Error in_line(uint64_t line, const Error& error) {
+  return make_error(error.code, "line {}: {}", line, error.message);
+}
 
 // Reads only the first lines.
 Result<CsvLayout> infer_csv_layout(text::ByteStream& text, const ReadOptions& options);

@@ -10,6 +10,7 @@
 
 #include "base/display_text.h"
 #include "cli/lake_process.h"
+#include "cli/load/csv_record.h"
 #include "cli/load/infer_schema.h"
 
 namespace strom::app {
@@ -133,9 +134,15 @@ Result<std::vector<model::Column>> InputFile::infer_columns(LoadNotices& notices
   if (arguments_.format == FileFormat::kJson) return infer_json_columns(*STROM_TRY(text()), options, notices);
   if (arguments_.format != FileFormat::kCsv) return arrow_readers->columns(*this);
   const CsvLayout layout = STROM_TRY(infer_csv_layout(*STROM_TRY(text()), options));
-  if (layout.skip_lines > options.skip_lines) {
+  if (!layout.titles.empty()) {
+    const std::string& title = layout.titles[0];
+    const bool may_be_header =
+        layout.titles.size() == 1 && !title.starts_with('#') && !title.contains(layout.delimiter);
     notices.warnings.push_back(
-        fmt::format("ignoring the text above the header in line {}", layout.skip_lines + 1));
+        title_warning(layout.titles, layout.skip_lines + 1) +
+        (may_be_header
+             ? "; if it is the header of a single column, give a --delimiter that the file does not contain"
+             : ""));
   }
   options.delimiter = layout.delimiter;
   options.skip_lines = layout.skip_lines;

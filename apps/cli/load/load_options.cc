@@ -21,8 +21,12 @@ void add_file_options(CLI::App& command, FileArguments& arguments, const std::st
   ReadOptions& read = arguments.read;
   option("--delimiter", arguments.delimiter,
          "CSV field delimiter, or \\t. Default: the , ; tab or | of the header.");
-  flag("--no-header", read.no_header,
-       "The CSV file has no header row; its fields are " + columns + ", in order.");
+  CLI::Option* no_header = flag("--no-header", read.no_header,
+                                "The CSV file has no header row; its fields are " + columns + ", in order.");
+  flag("--header", read.header, "The first CSV row is the header, even if it holds numbers or dates.")
+      ->excludes(no_header);
+  flag("--no-quotes", read.no_quotes, "Quotes in a CSV file are ordinary characters.");
+  flag("--pad-rows", read.pad_rows, "Fill CSV rows that have too few fields with nulls.");
   option("--skip-lines", read.skip_lines, "Ignore this many lines at the start of a CSV file.")
       ->check(CLI::NonNegativeNumber);
   option("--encoding", arguments.encoding, "Text encoding, such as windows-1252. Default: UTF-8 or UTF-16.");

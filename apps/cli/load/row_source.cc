@@ -33,6 +33,19 @@ bool is_index_column(std::string_view name, size_t position) {
   return name.starts_with("__index_level_") || (position == 0 && (name.empty() || name == "Unnamed: 0"));
 }
 
+std::string index_column_name(const std::vector<std::string>& names, size_t position) {
+  size_t level = 0;
+  for (size_t i = 0; i < position; ++i) level += is_index_column(names[i], i) ? 1 : 0;
+  std::string name = level == 0 ? std::string("row_index") : fmt::format("row_index_{}", level);
+  while (std::ranges::find(names, name, folded_name) != names.end()) name += '_';
+  return name;
+}
+
+bool RowCounter::is_next(std::string_view value) {
+  if (next_ == 0 && value == "1") next_ = 1;
+  return value == std::to_string(next_++);
+}
+
 ColumnMatcher::ColumnMatcher(model::Schema schema, const std::vector<std::string>& columns, Use use)
     : schema_(std::move(schema)), use_(use) {
   for (const std::string& name : columns) wanted_.push_back(schema_.index_of(name).value());
@@ -81,16 +94,20 @@ Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vecto
   std::vector<bool> present(schema_.columns().size());
   notices.supplied.resize(present.size());
   for (const std::string& name : names) {
-    const std::optional<size_t> position = find(name);
+    std::optional<size_t> position = find(name);
+    const bool index = !position && is_index_column(name, positions.size());
+    if (index) position = find(index_column_name(names, positions.size()));
     if (position && present[*position]) {
       return make_error(ErrorCode::kCorruptRecord, "the column '{}' appears twice", excerpt(name));
     }
     if (position) {
       present[*position] = true;
       notices.supplied[*position] = true;
-    } else if (use_ != Use::kChosen && is_index_column(name, positions.size())) {
-      warn_once(notices,
-                "ignoring the input's unnamed index column; to keep it, use reset_index() in pandas");
+    } else if (use_ != Use::kChosen && index) {
+      warn_once(
+          notices,
+          fmt::format("ignoring the input's unnamed index column; to keep it, give the table a column {}",
+                      index_column_name(names, positions.size())));
     } else if (use_ != Use::kChosen) {
       if (!is_utf8(name)) {
         return make_error(

@@ -24,6 +24,9 @@ struct ReadOptions {
   text::CellRules cells;
   std::optional<char> delimiter;  // CSV; found from the header if not given
   bool no_header = false;
+  bool header = false;  // The first row is the header even if it looks like data.
+  bool no_quotes = false;
+  bool pad_rows = false;
   uint64_t skip_lines = 0;
   bool skip_empty_rows = false;
   bool skip_bad_rows = false;
@@ -73,6 +76,21 @@ class ColumnMatcher {
 std::string folded_name(std::string_view name);
 // Whether pandas gives this name to a row index that has none.
 bool is_index_column(std::string_view name, size_t position);
+// Returns the name of the column that keeps such an index. It differs from all of the input's `names`.
+std::string index_column_name(const std::vector<std::string>& names, size_t position);
+
+// Recognizes an index that only counts the rows, from 0 as in pandas or from 1 as in R.
+class RowCounter {
+ public:
+  bool is_next(int64_t value) {
+    if (next_ == 0 && value == 1) next_ = 1;
+    return value == next_++;
+  }
+  bool is_next(std::string_view value);
+
+ private:
+  int64_t next_ = 0;
+};
 
 // The cells of a CSV record with the expected number of fields.
 struct CsvRecord {

@@ -4,9 +4,67 @@
 #include <charconv>
 #include <cmath>
 
+#include "base/display_text.h"
+
 namespace strom::app {
 
 using model::DataType;
+
+namespace {
+
+// Whether a number with one point has the shape of 1.500 or -123.456.
+bool point_may_group(std::string_view number) {
+  if (number.starts_with('-')) number.remove_prefix(1);
+  const size_t point = number.find('.');
+  return point >= 1 && point <= 3 && number.size() == point + 4 && number[0] != '0' &&
+         number.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
+// Removes the leading digits of `text` and returns them.
+std::string_view take_digits(std::string_view& text) {
+  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
+  text.remove_prefix(digits.size());
+  return digits;
+}
+
+}  // namespace
+
+bool TypeGuess::add_unread_number(std::string_view text) {
+  const auto reads_with = [&](const text::CellRules& other) {
+    const Result<std::string> number = text::normalize_number(text, other);
+    return number.ok() && text::plain_digits(*number).has_value();
+  };
+  const bool with_point = reads_with({.thousands_comma = true});
+  if (!with_point && !reads_with({.decimal_comma = true})) return false;
+  has_decimal_comma_ = has_decimal_comma_ || !with_point;
+  if (unread_number_.empty()) unread_number_ = text;
+  kinds_ |= kUnreadNumber;
+  return true;
+}
+
+// Recognizes 12/25/2024, 25-12-2024 and 1/2/24, with or without a time.
+bool TypeGuess::add_unread_date(std::string_view text) {
+  std::string_view rest = text;
+  const std::string_view first = take_digits(rest);
+  if (first.empty() || first.size() > 2 || (!rest.starts_with('/') && !rest.starts_with('-'))) return false;
+  const char mark = rest[0];
+  rest.remove_prefix(1);
+  const std::string_view second = take_digits(rest);
+  if (second.empty() || second.size() > 2 || !rest.starts_with(mark)) return false;
+  rest.remove_prefix(1);
+  const size_t year_digits = take_digits(rest).size();
+  if (year_digits != 4 && (year_digits != 2 || mark != '/')) return false;
+  if (!rest.empty() && !rest.contains(':')) return false;
+  const auto is_day = [](std::string_view digits) { return digits.size() == 2 && digits > "12"; };
+  if (unread_date_.empty()) unread_date_ = text;
+  if (date_format_.empty() && is_day(first) != is_day(second)) {
+    unread_date_ = text;
+    date_format_ = fmt::format("%{1}{0}%{2}{0}%{3}", mark, is_day(first) ? 'd' : 'm',
+                               is_day(first) ? 'm' : 'd', year_digits == 4 ? 'Y' : 'y');
+  }
+  kinds_ |= kUnreadDate;
+  return true;
+}
 
 bool TypeGuess::add_number(std::string_view text, const text::CellRules& rules) {
   // Postal codes and phone numbers would lose their first characters.
@@ -14,8 +72,7 @@ bool TypeGuess::add_number(std::string_view text, const text::CellRules& rules) 
     return false;
   if (text.contains(' ')) return false;
   const Result<std::string> number = text::normalize_number(text, rules);
-  has_comma_ = has_comma_ || !number.ok();
-  if (!number.ok()) return false;
+  if (!number.ok()) return add_unread_number(text);
   // Programs write an exponent with a sign or after a point; 12E3 is a code.
   if (!rules.typed && text.find_first_of("eE") != std::string_view::npos &&
       text.find_first_of(".,+-") == std::string_view::npos)
@@ -24,6 +81,10 @@ bool TypeGuess::add_number(std::string_view text, const text::CellRules& rules) 
   double value = 0;
   const auto parsed = std::from_chars(number->data(), end, value);
   if (parsed.ptr != end || parsed.ec != std::errc()) return false;
+  if (!has_decimal_point_ && text.contains('.')) {
+    has_decimal_point_ = !point_may_group(text);
+    if (grouping_point_.empty()) grouping_point_ = text;
+  }
   int64_t integer = 0;
   const auto as_integer = std::from_chars(number->data(), end, integer);
   kinds_ |= as_integer.ptr == end && as_integer.ec == std::errc() ? kInteger : kNumber;
@@ -79,7 +140,8 @@ void TypeGuess::add_text(std::string_view text, const text::CellRules& rules) {
 }
 
 void TypeGuess::add_string(std::string_view text, const text::CellRules& rules) {
-  if ((kinds_ & kOther) != 0 || add_time(text, rules)) return;
+  if ((kinds_ & kOther) != 0 || (rules.date_format.empty() && add_unread_date(text)) || add_time(text, rules))
+    return;
   if (text::is_common_null_text(text)) {
     null_text_ = text;
   } else {
@@ -110,8 +172,27 @@ DataType TypeGuess::type() const {
   return null_text_.empty() ? type_without_null_text() : DataType::string();
 }
 
-std::string TypeGuess::null_text_in_the_way() const {
-  return type_without_null_text().root == model::TypeRoot::kString ? "" : null_text_;
+std::string TypeGuess::ambiguous_point() const {
+  return has_decimal_point_ || type().root == model::TypeRoot::kString ? "" : grouping_point_;
+}
+
+void TypeGuess::explain_string(std::string_view column, std::vector<std::string>& warnings) const {
+  const auto warn = [&](std::string_view value, std::string_view advice) {
+    warnings.push_back(fmt::format("column {} is a STRING because it has '{}'; {}", excerpt(column),
+                                   excerpt(value), advice));
+  };
+  if (has_unread_number()) {
+    warn(unread_number_,
+         "use --decimal-comma if numbers are written as 1.234,5, or --thousands-comma if as 1,234.5");
+  }
+  if ((kinds_ & kUnreadDate) != 0 && (kinds_ & kOther) == 0) {
+    warn(unread_date_,
+         date_format_.empty()
+             ? std::string("to read dates, give their order with --date-format, such as %d/%m/%Y or %m/%d/%Y")
+             : fmt::format("use --date-format {} to read dates", date_format_));
+  }
+  if (!null_text_.empty() && type_without_null_text().root != model::TypeRoot::kString)
+    warn(null_text_, fmt::format("use --null '{}' if that means null", null_text_));
 }
 
 }  // namespace strom::app

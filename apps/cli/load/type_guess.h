@@ -16,10 +16,15 @@ class TypeGuess {
   void add_other() { kinds_ |= kOther; }
   bool empty() const { return kinds_ == 0; }
 
-  bool has_decimal_comma() const { return has_comma_; }
   model::DataType type() const;
-  // A text such as "NA" that alone makes the column a STRING; empty if there is none.
-  std::string null_text_in_the_way() const;
+  // Whether a number could not be read without an option that says what its comma or point means.
+  bool has_unread_number() const { return !unread_number_.empty(); }
+  // Whether a number had a comma that cannot separate thousands.
+  bool has_decimal_comma() const { return has_decimal_comma_; }
+  // Returns a value such as "1.500" if every point in this column of numbers could separate thousands.
+  std::string ambiguous_point() const;
+  // Adds a warning for each option that could make the column something other than a STRING.
+  void explain_string(std::string_view column, std::vector<std::string>& warnings) const;
 
  private:
   enum Kind : uint16_t {
@@ -30,9 +35,13 @@ class TypeGuess {
     kTime = 16,
     kLocal = 32,
     kInstant = 64,
-    kOther = 128
+    kOther = 128,
+    kUnreadNumber = 256,
+    kUnreadDate = 512
   };
   bool add_number(std::string_view text, const text::CellRules& rules);
+  bool add_unread_number(std::string_view text);
+  bool add_unread_date(std::string_view text);
   bool add_time(std::string_view text, const text::CellRules& rules);
   model::DataType type_without_null_text() const;
 
@@ -42,7 +51,12 @@ class TypeGuess {
   size_t fraction_digits_ = 0;
   bool exact_as_double_ = true;
   bool finite_ = true;
-  bool has_comma_ = false;
+  bool has_decimal_comma_ = false;
+  bool has_decimal_point_ = false;  // A point was seen that cannot separate thousands.
+  std::string grouping_point_;
+  std::string unread_number_;
+  std::string unread_date_;
+  std::string date_format_;  // This is empty until a date shows whether the day or the month is first.
   int32_t precision_ = 3;
   int32_t largest_precision_ = 9;  // Nanoseconds hold only the years 1678 to 2261.
 };
