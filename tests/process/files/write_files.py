@@ -84,6 +84,14 @@ def write_unusual():
     }
     write_stream(pa.table(columns), "types.arrows")
     duckdb.sql("COPY (SELECT '12345678-9abc-def0-1234-56789abcdef0'::UUID AS u, DATE '40000-01-01' AS d) TO 'far.parquet'")
+    indexes = {
+        "dates": pandas.to_datetime(["2024-01-02", "2024-01-03"]),
+        "years": pandas.RangeIndex(2020, 2022),
+        "counter": pandas.RangeIndex(2),
+    }
+    for name, index in indexes.items():
+        pandas.DataFrame({"v": [7, 8]}, index=index).to_parquet(f"index-{name}.parquet")
+    pandas.DataFrame({"v": [7, 8]}).to_parquet("index-stored-counter.parquet", index=True)
     write_stream(pa.table({"x": [1.5, 1e300, 2.5]}), "overflow.arrows")
     write_stream(pa.table({"x": [datetime.timedelta(1)]}), "duration.arrows")
 
