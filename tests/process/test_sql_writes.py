@@ -281,13 +281,13 @@ def test_a_failed_script_names_the_statement_and_what_came_before(server):
         INSERT INTO scripted VALUES (1.5);
         INSERT INTO scripted VALUES (3)""")
     assert done.returncode != 0
-    assert "round or cast the value" in done.stderr
     assert "\nStatement 3 failed: INSERT INTO scripted VALUES (1.5)" in done.stderr
     assert "The statements before it have run" in done.stderr
     assert stored(server, "scripted") == [(1,)]
     alone = refused(server, "INSERT INTO scripted VALUES ('one')")
     assert "Statement" not in alone
     assert "round or cast" not in alone
+    assert "round or cast" in refused(server, "CREATE TABLE narrow (f FLOAT); INSERT INTO narrow VALUES (0.1::DOUBLE / 3)")
 
 
 def test_a_condition_on_timestamp_warns_of_rows_without_one(server):
