@@ -68,7 +68,7 @@ void collect_completions(const CLI::App& app, const std::string& path,
   for (const CLI::App* one : subcommands) {
     collect_completions(*one, path + " " + one->get_name(), commands);
     for (const std::string& alias : one->get_aliases())
-      collect_completions(*one, path + " " + alias, commands);
+      collect_completions(*one, fmt::format("{} {}", path, alias), commands);
   }
 }
 
