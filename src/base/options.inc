@@ -451,6 +451,13 @@ STROM_OPTION(kHttpMaxConnections, "strom.http.max-connections", int32_t, "128", 
              "has waited longest for a request.")
 STROM_OPTION(kHttpIoTimeout, "strom.http.io-timeout", Duration, "30 s", kServer, at_least(1),
              "Time that an HTTP client has to send a whole request, and to read a whole response.")
+STROM_OPTION(kHttpWrites, "strom.http.writes", bool, "false", kServer, {},
+             "Whether the HTTP API and the console may write and delete rows, and change tables and the "
+             "cluster, as far as the user's ACLs allow. SQL statements need strom.http.sql.write instead.")
+STROM_OPTION(kHttpWritesMaxBodySize, "strom.http.writes.max-body-size", MemorySize, "1gb", kServer,
+             at_least(1), "Maximum size of the body of an HTTP request that writes or deletes rows.")
+STROM_OPTION(kHttpWritesMaxConcurrent, "strom.http.writes.max-concurrent", int32_t, "4", kServer,
+             between(1, 64), "Maximum number of HTTP requests that write or delete rows at the same time.")
 STROM_OPTION(kHttpSqlEnabled, "strom.http.sql.enabled", bool, "true", kServer, {},
              "Whether the HTTP API runs SQL queries, each in a strom-lake child process.")
 STROM_OPTION(kHttpSqlWrite, "strom.http.sql.write", bool, "false", kServer, {},
