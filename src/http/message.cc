@@ -55,18 +55,24 @@ std::optional<std::string_view> find_field(const Fields& fields, std::string_vie
 
 std::string_view reason_phrase(int status) {
   constexpr std::pair<int, std::string_view> kPhrases[] = {{200, "OK"},
+                                                           {201, "Created"},
+                                                           {202, "Accepted"},
                                                            {304, "Not Modified"},
                                                            {400, "Bad Request"},
                                                            {401, "Unauthorized"},
                                                            {403, "Forbidden"},
                                                            {404, "Not Found"},
                                                            {405, "Method Not Allowed"},
+                                                           {408, "Request Timeout"},
+                                                           {409, "Conflict"},
                                                            {413, "Content Too Large"},
                                                            {415, "Unsupported Media Type"},
+                                                           {422, "Unprocessable Content"},
                                                            {429, "Too Many Requests"},
                                                            {431, "Request Header Fields Too Large"},
                                                            {503, "Service Unavailable"},
-                                                           {504, "Gateway Timeout"}};
+                                                           {504, "Gateway Timeout"},
+                                                           {507, "Insufficient Storage"}};
   for (const auto& [code, phrase] : kPhrases) {
     if (code == status) return phrase;
   }
