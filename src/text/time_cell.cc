@@ -87,7 +87,10 @@ std::optional<format::Timestamp> parse_any_timestamp(std::string_view text, bool
 }
 
 std::string_view time_advice(std::string_view text, const CellRules& rules) {
-  if (plain_digits(text)) {
+  if (const auto digits = plain_digits(text)) {
+    // Spreadsheets count days from 1900, which gives five digits for the years 1927 to 2173.
+    if (!digits->starts_with('-') && std::min(digits->find('.'), digits->size()) == 5)
+      return "if it is a spreadsheet's day number, format the column as a date there and save the file again";
     return rules.epoch_unit.empty() ? "use --epoch s|ms|us|ns if it counts from 1970, or --date-format"
                                     : "check the unit of --epoch";
   }
