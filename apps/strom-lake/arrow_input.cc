@@ -1,6 +1,7 @@
 #include "arrow_input.h"
 
 #include <arrow/api.h>
+#include <arrow/compute/cast.h>
 #include <arrow/io/file.h>
 #include <arrow/ipc/reader.h>
 #include <nlohmann/json.hpp>
@@ -9,6 +10,8 @@
 
 #include "arrow_streams.h"
 #include "base/display_text.h"
+#include "cli/load/common_type.h"
+#include "cli/load/schema_guess.h"
 #include "columnar/arrow_status.h"
 #include "columnar/batch.h"
 #include "query/write/arrow_values.h"
@@ -123,6 +126,18 @@ R guarding_input(F work) {
                     excerpt(reason, 200));
 }
 
+// Inference chooses STRING for a column whose types differ between files.
+Result<std::optional<std::vector<format::Value>>> scalars_as_text(const std::shared_ptr<arrow::Array>& array,
+                                                                  const model::DataType& type) {
+  std::optional<std::vector<format::Value>> values;
+  if (!holds_text(type) || !(arrow::is_primitive(array->type_id()) || arrow::is_decimal(array->type_id())))
+    return values;
+  const auto texts = STROM_TRY(columnar::from_arrow(arrow::compute::Cast(*array, arrow::utf8())));
+  bool rounded = false;
+  values = STROM_TRY(query::arrow_values(texts, type, {}, rounded));
+  return values;
+}
+
 // Converts a slice of rows column by column, and row by row only to find which rows of a slice are bad.
 class ColumnarSource final : public RowSource {
  public:
@@ -168,8 +183,9 @@ class ColumnarSource final : public RowSource {
     for (size_t i = 0; i < positions_.size(); ++i) {
       const std::optional<size_t> at = positions_[i];
       if (!at) continue;
-      auto values = query::arrow_values(slice.columns()[i], columns[*at].type, context_.options.cells,
-                                        context_.notices.rounded_time);
+      auto values = query::arrow_values(
+          slice.columns()[i], columns[*at].type, context_.options.cells, context_.notices.rounded_time,
+          context_.options.json_as_text ? scalars_as_text : query::ConversionOverride());
       if (!values.ok())
         return make_error(values.code(), "column {}: {}", columns[*at].name, values.error().message);
       for (size_t row = 0; row < rows.size(); ++row) rows[row].fields[*at] = std::move((*values)[row]);
@@ -195,7 +211,7 @@ Result<std::unique_ptr<RowSource>> read_columnar_input(const InputFile& file, Re
       std::make_unique<ColumnarSource>(std::move(input), std::move(positions), context));
 }
 
-Result<bool> index_counts_rows(const InputFile& file, int position) {
+Result<bool> index_counts_rows(const InputFile& file, int position, SchemaGuess& schema) {
   ColumnarInput input = STROM_TRY(open_columnar_input(file));
   if (input.schema->field(position)->type()->id() != arrow::Type::INT64) return false;
   RowCounter counter;
@@ -203,6 +219,7 @@ Result<bool> index_counts_rows(const InputFile& file, int position) {
     const columnar::Batch batch = STROM_TRY(input.batches());
     if (batch == nullptr) return true;
     STROM_TRY(columnar::from_arrow(batch->ValidateFull()));
+    schema.count_records(static_cast<uint64_t>(batch->num_rows()), std::nullopt);
     const auto values = std::static_pointer_cast<arrow::Int64Array>(batch->column(position));
     for (int64_t row = 0; row < values->length(); ++row) {
       if (values->IsNull(row) || !counter.is_next(values->Value(row))) return false;
@@ -210,27 +227,40 @@ Result<bool> index_counts_rows(const InputFile& file, int position) {
   }
 }
 
-Result<std::vector<model::Column>> columns_of_input(const InputFile& file) {
+// Arrow's null type says nothing about the values in other files.
+void mark_unknown_types(const arrow::DataType& stored, model::DataType& type) {
+  if (stored.id() == arrow::Type::NA) type = unknown_type();
+  if (type.root == model::TypeRoot::kArray && stored.num_fields() == 1)
+    mark_unknown_types(*stored.field(0)->type(), type.children[0]);
+  for (size_t i = 0; stored.id() == arrow::Type::STRUCT && i < type.fields.size(); ++i)
+    mark_unknown_types(*stored.fields()[i]->type(), type.fields[i].type);
+}
+
+Status inspect_columnar_input(const InputFile& file, SchemaGuess& schema) {
   const ColumnarInput input = STROM_TRY(guarding_input([&] { return open_columnar_input(file); }));
   const std::vector<std::string> names = input.schema->field_names();
-  std::vector<model::Column> columns;
+  bool has_index = false;
   for (size_t i = 0; i < names.size(); ++i) {
     const int position = static_cast<int>(i);
     const auto& field = input.schema->field(position);
     const bool index = is_index_column(names[i], i);
-    if (index && STROM_TRY(guarding_input([&] { return index_counts_rows(file, position); }))) continue;
+    has_index = has_index || index;
+    if (index && STROM_TRY(guarding_input([&] { return index_counts_rows(file, position, schema); })))
+      continue;
     auto type = query::column_type_of(*field->type());
     if (!type.ok())
       return make_error(type.code(), "column {}: {}", excerpt(field->name()), type.error().message);
-    columns.push_back({index ? index_column_name(names, i) : names[i], *std::move(type)});
+    mark_unknown_types(*field->type(), *type);
+    schema.add_typed_column({index ? index_column_name(names, i) : names[i], *std::move(type)});
   }
-  return columns;
+  if (!has_index) schema.count_records(static_cast<uint64_t>(input.rows), 1.0);
+  return {};
 }
 
 }  // namespace
 
 const ArrowReaders& arrow_input_readers() {
-  static constexpr ArrowReaders kReaders{decompress_bytes, read_columnar_input, columns_of_input};
+  static constexpr ArrowReaders kReaders{decompress_bytes, read_columnar_input, inspect_columnar_input};
   return kReaders;
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/display_text.h"
+#include "text/workbook.h"
 
 namespace strom::text {
 
@@ -84,6 +85,7 @@ class DecodedText final : public ByteStream {
       return make_error(ErrorCode::kCorruptRecord,
                         "the input is compressed: name the file, or decompress it into the pipe");
     }
+    if (is_workbook(pending_)) return make_error(ErrorCode::kCorruptRecord, "the input {}", kWorkbookProblem);
     const auto remove_mark = [&](std::string_view mark, const char* name) {
       if (!pending_.starts_with(mark)) return false;
       pending_.erase(0, mark.size());

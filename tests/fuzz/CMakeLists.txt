@@ -29,6 +29,7 @@ fuzz_sources(iceberg iceberg_metadata.cc src/iceberg/datum.cc src/iceberg/json.c
 fuzz_sources(input input_files.cc apps/cli/load/csv_header.cc apps/cli/load/csv_source.cc apps/cli/load/infer_schema.cc
              apps/cli/load/json_reader.cc apps/cli/load/json_source.cc apps/cli/load/row_source.cc apps/cli/load/type_guess.cc
              apps/cli/load/csv_columns.cc apps/cli/load/csv_layout.cc apps/cli/load/csv_record.cc apps/cli/output/progress.cc
+             apps/cli/load/common_type.cc apps/cli/load/directory_values.cc apps/cli/load/repeated_header.cc apps/cli/load/schema_guess.cc
              apps/cli/load/column_parser.cc apps/cli/load/row_check.cc src/client/block_router.cc src/client/row_router.cc
              src/text/plain_cell.cc src/text/byte_stream.cc src/text/cell_text.cc src/text/csv_reader.cc src/text/json_parse.cc src/text/json_value.cc
              src/text/number_cell.cc src/text/storable.cc src/text/time_cell.cc src/text/time_text.cc src/text/value_text.cc)

@@ -42,8 +42,15 @@ void input_files(ByteView input) {
                                            .epoch_unit = chosen(3) ? "ms" : ""}};
   app::LoadNotices notices;
   (void)app::infer_csv_layout(**text(), options);
-  (void)app::infer_csv_columns(**text(), options, notices);
-  (void)app::infer_json_columns(**text(), options, notices);
+  app::SchemaGuess guess;
+  (void)app::infer_csv_columns(**text(), options, guess, notices);
+  (void)app::infer_json_columns(**text(), options, guess);
+  for (const model::Column& column : guess.columns(notices)) guess.add_typed_column(column);
+  for (const app::DirectoryValue& value : app::directory_values(to_string(input.subspan(1)))) {
+    STROM_CHECK(!value.key.empty(), "a directory's key is empty");
+    guess.add_directory_value(value, options.cells);
+  }
+  (void)guess.columns(notices);
   using model::DataType;
   const model::Schema schema =
       model::SchemaBuilder()
@@ -64,6 +71,7 @@ void input_files(ByteView input) {
 std::vector<Buffer> input_file_seeds() {
   std::vector<Buffer> seeds;
   for (const std::string_view text : std::initializer_list<std::string_view>{
+           "0out/day=2024-02-29/a%3Db=x+%2f%/k=__HIVE_DEFAULT_PARTITION__/../p.csv", "0i,d\n1,2\ni,d\nd,i\n",
            "0title\ni;d;t;z;b\n1.0;\"1,234.5\";1:05 PM;29 Feb 2024 13:00:00+01;\\x00\n",
            "=i,z,m\r\n1,01/02/2024,\"{\"\"2024-01-01\"\":[1e3]}\"\r\n2,1700000000000,\r\n",
            R"(0[{"i": 1, "d": 1.5e2, "m": {"2024-01-01": [null, 2]}}, {"z": "2024-02-29T13:00:00Z"}])"}) {

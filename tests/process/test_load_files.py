@@ -12,6 +12,7 @@ import pytest
 
 from cli import failure, run, scan, strom, write
 from harness import poll
+from saved_files import CSV_HABITS, as_csv, as_python_json, fits_without_quotes, save_in_parts
 from server import BINARY, ROOT, Server
 
 PEOPLE = ["id BIGINT", "name STRING"]
@@ -38,8 +39,11 @@ class Tables:
         return path
 
     def load(self, columns, name, content, *arguments):
+        return self.append(columns, self.file(name, content), *arguments)
+
+    def append(self, columns, *arguments):
         table = self.create(columns)
-        strom(self.server, "append", table, self.file(name, content), *arguments)
+        strom(self.server, "append", table, *arguments)
         return scan(self.server, table)
 
     def refusal(self, columns, name, content, *arguments):
@@ -57,7 +61,9 @@ def tables(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def written(tmp_path_factory):
-    directory, here = tmp_path_factory.mktemp("files"), ROOT / "tests/process/files"
+    directory, here = tmp_path_factory.getbasetemp() / "written-files", ROOT / "tests/process/files"
+    if directory.exists():  # Another module has written them.
+        return directory
     venv = subprocess.check_output(
         [ROOT / "tools/python_env", ROOT / "tests/process/sql_clients/requirements.txt"], text=True
     ).strip()
@@ -122,6 +128,8 @@ def test_a_value_with_one_meaning_is_read(tables, kind, text, arguments, value):
         ("DECIMAL(8, 2)", "1.234", "too many digits"),
         ("FLOAT", "1e300", "out of range"),
         ("DATE", "01/02/2024", "--date-format"),
+        ("DATE", "45351", "spreadsheet's day number"),
+        ("TIMESTAMP(3)", "45351.5", "spreadsheet's day number"),
         ("TIMESTAMP(3)", "1700000000", "--epoch"),
         ("TIMESTAMP(3)", "2024-02-29T13:00:00Z", "TIMESTAMP_LTZ"),
         ("TIMESTAMP(9)", "9999-01-01 00:00:00", "out of range"),
@@ -135,7 +143,7 @@ def test_a_bad_or_ambiguous_value_is_named(tables, kind, text, cause):
     said = tables.refusal(["id INT", f"v {kind}"], "v.csv", f"id,v\n1,\n2,{text}\n")
     assert "line 3: column v: " in said
     assert cause in said
-    assert "The 1 rows before it" in said
+    assert "The 1 row before it was" in said
 
 
 @pytest.mark.parametrize(
@@ -174,7 +182,7 @@ def test_empty_rows_and_cut_times_are_reported(tables):
     said = run(tables.server, "append", table, path).stderr
     assert "2 rows have only empty fields" in said
     assert "more precise than their column" in said
-    assert "1 rows appended to" in run(tables.server, "append", table, path, "--skip-empty-rows").stderr
+    assert "1 row appended to" in run(tables.server, "append", table, path, "--skip-empty-rows").stderr
     assert len(scan(tables.server, table)) == 4
 
 
@@ -200,7 +208,7 @@ def test_the_count_is_that_of_stored_rows(tables, command):
     assert "The 2500 rows before it" in said
     said = run(tables.server, command, table, path, "--skip-rows", 2500, "--skip-bad-rows").stderr
     assert "499 rows" in said
-    assert "1 bad rows skipped" in said
+    assert "1 bad row skipped" in said
     assert "warning" not in run(tables.server, command, table, path, "--skip-rows", 3000).stderr
     assert "which has 3000 rows" in run(tables.server, command, table, path, "--skip-rows", 3001).stderr
     assert sorted(row["id"] for row in scan(tables.server, table)) == [n for n in range(3000) if n != 2500]
@@ -341,7 +349,7 @@ def test_arrow_types_convert_without_loss(tables, written):
         "point": {"lat": 52.5, "lon": 13.4},
     }
     said = failure(tables.server, "append", tables.create(["x FLOAT"]), written / "unusual/overflow.arrows")
-    assert "row 2: column x: 1e+300 is out of range for FLOAT. The 1 rows before it" in said
+    assert "row 2: column x: 1e+300 is out of range for FLOAT. The 1 row before it was" in said
     assert "column x: no column type holds duration" in failure(
         tables.server, "table", "create", "d", "--from", written / "unusual/duration.arrows"
     )
@@ -470,7 +478,7 @@ def random_columns(chance):
 
 
 @pytest.mark.parametrize("seed", [1, 2])
-def test_every_type_survives_every_format(tables, seed):
+def test_every_type_survives_every_format(tables, tmp_path, seed):
     chance = random.Random(seed)
     kinds = random_columns(chance)
     columns = [f"c{n} {kind}" for n, kind in enumerate(kinds)]
@@ -490,3 +498,34 @@ def test_every_type_survives_every_format(tables, seed):
         )
         assert tables.load(columns, name, content) == rows, output
         assert tables.load(columns, f"{name}.gz", gzip.compress(content)) == rows, output
+        (tmp_path / name).write_bytes(content)
+    assert tables.append(columns, tmp_path) == rows * 5
+
+    names = list(rows[0])
+    for habit in CSV_HABITS:
+        some = [row for row in rows if habit != "no-quotes" or fits_without_quotes(row)]
+        text, options = as_csv(chance, names, some, habit)
+        assert some
+        assert tables.load(columns, "saved.csv", text, *options) == some, habit
+    assert tables.load(columns, "python.jsonl", as_python_json(names, rows)) == rows
+    for keys in ([], chance.sample(names[:-3], 5)):
+        directory = tmp_path / f"with-{len(keys)}-keys"
+        save_in_parts(chance, directory, rows, keys)
+        assert tables.append(columns, directory) == rows, keys
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_inferred_types_do_not_depend_on_the_split_into_files(tables, tmp_path, seed):
+    chance = random.Random(seed)
+    numbers = ["1", "2.5", "1.500", "98765432109876.543", str(2**63 - 1), "1e+300", "007", "NA", "true"]
+    times = ["2024-02-29", "2024-02-29 13:00:00.123456789", "9999-12-31 00:00:00", "2024-02-29T13:00:00Z", "12/25/2024"]
+    pools = {f"c{n}": [None, *chance.sample(chance.choice([numbers, times]), 2)] for n in range(40)}
+    pools["comma"] = [None, "7,75" if seed % 2 else None]
+    rows = [{"id": n} | {name: chance.choice(pool) for name, pool in pools.items()} for n in range(12)]
+    save_in_parts(chance, tmp_path, rows, formats=["csv"])
+    found = []
+    for path in (tables.file("whole.csv", as_csv(chance, list(rows[0]), rows)[0]), tmp_path):
+        table = tables.name()
+        columns = strom(tables.server, "table", "create", table, "--from", path)
+        found.append((sorted(columns.splitlines()), scan(tables.server, table)))
+    assert found[0] == found[1]

@@ -245,3 +245,18 @@ def test_append_warns_of_a_column_that_no_record_has(tables):
 
 def test_a_single_column_with_delimiters_in_its_name_is_reported(tables):
     assert "the single column 'id,name'; use --delimiter" in create(tables, "commas.tsv", "id,name\n1,a\n")[1]
+
+
+@pytest.mark.parametrize("name", ["book.xlsx", "BOOK.XLS", "book.ods"])
+def test_a_workbook_is_recognized_by_its_name(tables, name):
+    assert "is a workbook" in refusal(tables, name, "<html><table>")
+
+
+@pytest.mark.parametrize("content", [b"PK\x03\x04\x14\0\0\0", b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"], ids=["zip", "ole"])
+def test_a_workbook_is_recognized_by_its_content(tables, content):
+    assert "save the sheet as CSV" in refusal(tables, "book.csv", content)
+    command = [BINARY, "append", tables.create(PEOPLE), "--server", f"localhost:{tables.server.port}"]
+    for options in ([], ["--format", "csv"]):
+        done = subprocess.run([*command, *options], input=content, capture_output=True, check=False, timeout=60)
+        assert done.returncode == 1
+        assert b"save the sheet as CSV" in done.stderr

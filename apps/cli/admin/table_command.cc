@@ -44,7 +44,8 @@ struct Arguments {
   bool all_databases = false;
   bool show_buckets = false;
   bool show_sizes = false;
-  FileArguments from{.file = ""};
+  FileArguments from;
+  std::vector<std::string> paths;
 };
 
 Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>& texts) {
@@ -113,7 +114,7 @@ Result<model::TableDescriptor> descriptor_of(const Arguments& arguments, std::ve
 }
 
 Status create_from_file(const Arguments& arguments, const model::TablePath& path, Session& session) {
-  InputFile file = STROM_TRY(InputFile::open(arguments.from));
+  InputSet file = STROM_TRY(InputSet::open(arguments.from, arguments.paths));
   // A second run must not load the rows again.
   if (table_of(session, path).ok()) {
     if (arguments.ignore)
@@ -128,7 +129,7 @@ Status create_from_file(const Arguments& arguments, const model::TablePath& path
 
 Status create_table(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
-  if (!arguments.from.file.empty()) return create_from_file(arguments, path, session);
+  if (!arguments.paths.empty()) return create_from_file(arguments, path, session);
   if (arguments.from.dry_run) return make_error(ErrorCode::kInvalidConfig, "--dry-run needs --from");
   const auto descriptor = STROM_TRY(descriptor_of(arguments, STROM_TRY(parse_columns(arguments.columns))));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
@@ -252,12 +253,15 @@ void add_create_options(CLI::App& command, Arguments& arguments) {
                   "CHAR(n), STRING, BINARY(n), BYTES, DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), "
                   "ARRAY<t>, MAP<k, v>, ROW<name t, …>.")
       ->allow_extra_args(false);
-  command.add_option(
-      "--from", arguments.from.file,
-      "Infer the columns from this file, and load it. --column then overrides single columns.");
-  command.callback([&arguments] {
-    if (arguments.columns.empty() && arguments.from.file.empty())
-      throw CLI::RequiredError("--column or --from");
+  const CLI::Option* from = command
+                                .add_option("--from", arguments.paths,
+                                            "Infer the columns from these files, directories or quoted "
+                                            "globs, and load them. --column then overrides single columns.")
+                                ->allow_extra_args(false);
+  const CLI::Option* further = command.add_option("FILE", arguments.paths, "Further inputs, after --from.");
+  command.callback([&arguments, &command, from, further] {
+    arguments.paths = paths_of_option(command, from, further);
+    if (arguments.columns.empty() && arguments.paths.empty()) throw CLI::RequiredError("--column or --from");
   });
   add_file_options(command, arguments.from, "named column1, column2 and so on");
   command

@@ -11,12 +11,13 @@ struct Arguments {
   ServerArguments server;
   std::string table;
   FileArguments file;
+  std::vector<std::string> paths;
   std::vector<std::string> columns;
 };
 
 Status append(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
-  const auto file = STROM_TRY(InputFile::open(arguments.file));
+  const auto file = STROM_TRY(InputSet::open(arguments.file, arguments.paths));
   const auto table = STROM_TRY(table_of(session, path));
   if (table.has_primary_key()) {
     return make_error(ErrorCode::kInvalidTable, "table {} has a primary key: use `strom upsert`", path);
@@ -28,9 +29,9 @@ Status append(const Arguments& arguments, Session& session) {
 
 Command add_append_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
-  CLI::App* command = app.add_subcommand("append", "Append the rows of a file to a log table.");
+  CLI::App* command = app.add_subcommand("append", "Append the rows of files to a log table.");
   add_table_argument(*command, arguments->table);
-  command->add_option("FILE", arguments->file.file, "Input file. Reads standard input if omitted or -.");
+  add_path_arguments(*command, arguments->paths);
   command
       ->add_option("--columns", arguments->columns,
                    "Comma-separated list of the columns to read. The file's others are ignored, and the "

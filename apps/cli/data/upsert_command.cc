@@ -18,6 +18,7 @@ struct Arguments {
   ServerArguments server;
   std::string table;
   FileArguments file;
+  std::vector<std::string> paths;
   std::vector<std::string> columns;  // upsert
   std::vector<std::string> keys;     // delete
 };
@@ -31,7 +32,7 @@ Result<model::TableInfo> keyed_table_of(Session& session, const std::string& nam
 }
 
 Status upsert(const Arguments& arguments, Session& session) {
-  const auto file = STROM_TRY(InputFile::open(arguments.file));
+  const auto file = STROM_TRY(InputSet::open(arguments.file, arguments.paths));
   return upsert_file(file, STROM_TRY(keyed_table_of(session, arguments.table)), arguments.columns, session);
 }
 
@@ -76,12 +77,12 @@ Result<model::TableInfo> table_to_delete_from(Session& session, const std::strin
 }
 
 Status delete_rows(const Arguments& arguments, Session& session) {
-  if (!arguments.keys.empty()) {
+  if (arguments.paths.empty() && !arguments.keys.empty()) {
     if (arguments.file.dry_run)
       return make_error(ErrorCode::kInvalidConfig, "--dry-run checks a file: use --file");
     return delete_keys(arguments, STROM_TRY(table_to_delete_from(session, arguments.table)), session);
   }
-  const auto file = STROM_TRY(InputFile::open(arguments.file));
+  const auto file = STROM_TRY(InputSet::open(arguments.file, arguments.paths));
   return delete_file(file, STROM_TRY(table_to_delete_from(session, arguments.table)), session);
 }
 
@@ -90,9 +91,9 @@ Status delete_rows(const Arguments& arguments, Session& session) {
 Command add_upsert_command(CLI::App& app) {
   auto arguments = std::make_shared<Arguments>();
   CLI::App* command =
-      app.add_subcommand("upsert", "Insert or update the rows of a file in a primary-key table.");
+      app.add_subcommand("upsert", "Insert or update the rows of files in a primary-key table.");
   add_table_argument(*command, arguments->table);
-  command->add_option("FILE", arguments->file.file, "Input file. Reads standard input if omitted or -.");
+  add_path_arguments(*command, arguments->paths);
   command
       ->add_option("--columns", arguments->columns,
                    "Comma-separated list of columns for a partial update, including the primary key. Other "
@@ -110,10 +111,14 @@ Command add_delete_command(CLI::App& app) {
   add_table_argument(*command, arguments->table);
   CLI::Option* keys = command->add_option("KEY", arguments->keys,
                                           "Primary key. The values of a composite key are comma-separated.");
-  command
-      ->add_option("--file", arguments->file.file,
-                   "File with the keys to delete, or - for standard input. Other columns are ignored.")
-      ->excludes(keys);
+  const CLI::Option* file = command
+                                ->add_option("--file", arguments->paths,
+                                             "Files, directories or quoted globs with the keys to delete, or "
+                                             "- for standard input. Other columns are ignored.")
+                                ->allow_extra_args(false);
+  command->callback([command, file, keys, arguments] {
+    if (file->count() > 0) arguments->paths = paths_of_option(*command, file, keys);
+  });
   add_file_options(*command, arguments->file, "the primary key columns");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, delete_rows).second;

@@ -4,8 +4,7 @@
 #include "base/display_text.h"
 #include "cli/load/csv_header.h"
 #include "cli/load/infer_schema.h"
-#include "cli/load/type_guess.h"
-#include "cli/output/progress.h"
+#include "cli/load/repeated_header.h"
 
 namespace strom::app {
 
@@ -39,14 +38,15 @@ Result<std::vector<std::string>> csv_column_names(const CsvHeader& header, bool 
 
 // After an error, the reader is at the record that caused it.
 Status guess_from_rows(text::CsvReader& reader, const CsvHeader& header, const text::ByteStream& text,
-                       const ReadOptions& options, CsvGuess& guess) {
-  Progress progress("inspected");
+                       const ReadOptions& options, CsvGuess& guess, SchemaGuess& schema) {
+  const RepeatedHeader repeated(header.names, options);
   RowCounter counter;
-  for (uint64_t records = 0;; ++records, reader.advance()) {
-    if (records % kRecordsPerProgress == 0) progress.show(records, text.progress());
+  for (;; reader.advance()) {
     const auto cells = STROM_TRY(peek_record(reader, header.dialect));
     if (cells.empty()) return {};
     if (cells.size() == 1 && text::trim_spaces(cells[0].text).empty()) continue;
+    if (repeated.is_conclusive() && STROM_TRY(repeated.matches(cells))) continue;
+    schema.count_records(1, text.progress());
     if (guess.has_index && guess.index_counts_rows && !cells[0].text.empty())
       guess.index_counts_rows = counter.is_next(text::trim_spaces(cells[0].text));
     if (Status width =
@@ -108,52 +108,41 @@ Status check_header(const CsvHeader& header, const CsvGuess& guess, const ReadOp
   return {};
 }
 
-std::vector<model::Column> guessed_columns(const CsvGuess& guess, char delimiter,
-                                           const text::CellRules& rules, LoadNotices& notices) {
+void add_guessed_columns(const CsvGuess& guess, char delimiter, const text::CellRules& rules,
+                         SchemaGuess& schema) {
   const bool decimal_commas =
       !rules.decimal_comma && !rules.thousands_comma &&
       std::ranges::any_of(guess.types, [&](const TypeGuess& type) {
         return type.has_decimal_comma() || (delimiter == ';' && type.has_unread_number());
       });
-  std::vector<model::Column> columns;
+  if (decimal_commas) schema.note_decimal_commas();
   for (size_t i = 0; i < guess.names.size(); ++i) {
     const bool index = i == 0 && guess.has_index;
     if (index && guess.index_counts_rows) continue;
-    const std::string name = index ? index_column_name(guess.names, i) : guess.names[i];
-    const TypeGuess& type = guess.types[i];
-    if (decimal_commas && !type.ambiguous_point().empty()) {
-      columns.push_back({name, model::DataType::string()});
-      notices.warnings.push_back(
-          fmt::format("column {} is a STRING because '{}' is ambiguous in a file with decimal commas; use "
-                      "--decimal-comma if the point separates thousands",
-                      excerpt(name), type.ambiguous_point()));
-    } else {
-      columns.push_back({name, type.type()});
-      type.explain_string(name, notices.warnings);
-    }
+    schema.add_csv_column(index ? index_column_name(guess.names, i) : guess.names[i], guess.types[i]);
   }
-  return columns;
 }
 
 }  // namespace
 
-Result<std::vector<model::Column>> infer_csv_columns(text::ByteStream& text, const ReadOptions& options,
-                                                     LoadNotices& notices) {
+Status infer_csv_columns(text::ByteStream& text, const ReadOptions& options, SchemaGuess& schema,
+                         LoadNotices& notices) {
   text::CsvReader reader(text);
   for (uint64_t i = 0; i < options.skip_lines && reader.line() == i + 1; ++i) STROM_TRY(reader.skip_line());
   auto header = peek_header(reader, options, [](const auto&) { return size_t{0}; });
   auto names = header.ok() ? csv_column_names(*header, options.no_header) : header.error();
   if (!names.ok()) return in_line(reader.line(), names.error());
-  if (names->empty()) return std::vector<model::Column>();
+  if (names->empty()) return {};
   if (options.no_header) header->dialect.padded = false;
   if (!options.no_header) reader.advance();
   CsvGuess guess{.names = *names,
                  .types = std::vector<TypeGuess>(names->size()),
                  .has_index = is_index_column(names->front(), 0)};
-  if (const Status read = guess_from_rows(reader, *header, text, options, guess); !read.ok())
+  if (const Status read = guess_from_rows(reader, *header, text, options, guess, schema); !read.ok())
     return in_line(reader.line(), read.error());
   STROM_TRY(check_header(*header, guess, options, notices));
-  return guessed_columns(guess, header->dialect.delimiter, options.cells, notices);
+  add_guessed_columns(guess, header->dialect.delimiter, options.cells, schema);
+  return {};
 }
 
 }  // namespace strom::app

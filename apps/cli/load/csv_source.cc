@@ -3,6 +3,7 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "cli/load/csv_header.h"
+#include "cli/load/repeated_header.h"
 
 namespace strom::app {
 namespace {
@@ -20,6 +21,7 @@ class CsvSource final : public RowSource {
       reader_.advance();
       if (cells_.empty()) return false;
       if (is_skipped()) continue;
+      if (STROM_TRY(repeated_header_.matches(cells_)) && skip_repeated_header()) continue;
       note_doubts();
       return true;
     }
@@ -59,11 +61,11 @@ class CsvSource final : public RowSource {
     for (uint64_t i = 0; i < context_.options.skip_lines && reader_.line() == i + 1; ++i)
       STROM_TRY(reader_.skip_line());
     all_nullable_ = std::ranges::all_of(
-        columns.wanted(), [&](size_t at) { return columns.schema().columns()[at].type.nullable; });
+        columns.expected(), [&](size_t at) { return columns.schema().columns()[at].type.nullable; });
     if (context_.options.no_header) {
       dialect_ = {.delimiter = context_.options.delimiter.value_or(','),
                   .quotes = !context_.options.no_quotes};
-      positions_.assign(columns.wanted().begin(), columns.wanted().end());
+      positions_.assign(columns.expected().begin(), columns.expected().end());
       fields_ = positions_.size();
       return {};
     }
@@ -86,6 +88,7 @@ class CsvSource final : public RowSource {
       return make_error(positions.code(), "{}{}", positions.error().message, advice);
     }
     positions_ = *std::move(positions);
+    repeated_header_ = RepeatedHeader(header.names, context_.options);
     return {};
   }
 
@@ -96,6 +99,18 @@ class CsvSource final : public RowSource {
     if (!std::ranges::all_of(cells_, &text::CsvCell::is_missing)) return false;
     const bool skipped = context_.options.skip_empty_rows || !all_nullable_;
     ++(skipped ? context_.notices.empty_rows_skipped : context_.notices.empty_rows_kept);
+    return skipped;
+  }
+
+  // Warns of the first repeated header, and returns whether it is left out.
+  bool skip_repeated_header() {
+    const bool skipped = repeated_header_.is_conclusive();
+    if (skipped) ++context_.notices.headers_skipped;
+    if (std::exchange(noted_header_, true)) return skipped;
+    context_.notices.warnings.push_back(
+        fmt::format("line {} repeats the header and is {}", line_,
+                    skipped ? "skipped; use --keep-header-rows if it is data"
+                            : "read as a row; if files were concatenated, name each of them instead"));
     return skipped;
   }
 
@@ -130,6 +145,8 @@ class CsvSource final : public RowSource {
   std::span<const text::CsvCell> cells_;
   uint64_t line_ = 1;
   size_t first_width_ = 0;
+  RepeatedHeader repeated_header_;
+  bool noted_header_ = false;
   bool noted_width_ = false;
   bool noted_quotes_ = false;
   bool started_ = false;

@@ -1,14 +1,14 @@
-// Checks a whole file against a table that does not exist yet. One thread.
+// Checks a whole input against a table that does not exist yet. One thread.
 #pragma once
 
-#include "cli/load/input_file.h"
+#include "cli/load/input_set.h"
 #include "model/table_info.h"
 
 namespace strom::app {
 
-// Reads the file as a load would, and returns the first error that would stop the load, with the file's name
-// and line. It cannot foresee a server's limits, such as the number of partitions.
-Status check_file(const InputFile& file, const ColumnMatcher& columns, const model::TableInfo& table,
-                  LoadNotices& notices);
+// Reads the input as a load would, and returns the first error that would stop the load, with the file's name
+// and line. `max_partitions` is the server's limit, if it is known.
+Status check_file(const InputSet& input, const ColumnMatcher& columns, const model::TableInfo& table,
+                  LoadNotices& notices, std::optional<size_t> max_partitions = std::nullopt);
 
 }  // namespace strom::app

@@ -2,7 +2,7 @@
 // down in docs/loading-files.md.
 #pragma once
 
-#include "cli/load/row_source.h"
+#include "cli/load/schema_guess.h"
 
 namespace strom::app {
 
@@ -18,10 +18,9 @@ inline Error in_line(uint64_t line, const Error& error) {
 
 // Reads only the first lines.
 Result<CsvLayout> infer_csv_layout(text::ByteStream& text, const ReadOptions& options);
-// `options` has the layout.
-Result<std::vector<model::Column>> infer_csv_columns(text::ByteStream& text, const ReadOptions& options,
-                                                     LoadNotices& notices);
-Result<std::vector<model::Column>> infer_json_columns(text::ByteStream& text, const ReadOptions& options,
-                                                      LoadNotices& notices);
+// These add the file's columns to `schema`. For CSV, `options` has the layout.
+Status infer_csv_columns(text::ByteStream& text, const ReadOptions& options, SchemaGuess& schema,
+                         LoadNotices& notices);
+Status infer_json_columns(text::ByteStream& text, const ReadOptions& options, SchemaGuess& schema);
 
 }  // namespace strom::app

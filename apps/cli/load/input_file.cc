@@ -12,6 +12,7 @@
 #include "cli/lake_process.h"
 #include "cli/load/csv_record.h"
 #include "cli/load/infer_schema.h"
+#include "text/workbook.h"
 
 namespace strom::app {
 
@@ -19,19 +20,19 @@ namespace {
 
 const ArrowReaders* arrow_readers = nullptr;
 
-FileFormat format_by_name(std::string name) {
+// Returns the extension in lower case, without that of the compression.
+std::string format_extension(std::string name) {
   std::ranges::transform(name, name.begin(),
                          [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
   std::filesystem::path path(name);
   if (path.extension() == ".gz" || path.extension() == ".zst" || path.extension() == ".zstd")
     path.replace_extension();
-  const std::string ending = path.extension();
-  if (ending == ".csv" || ending == ".txt") return FileFormat::kCsv;
-  if (ending == ".tsv" || ending == ".tab") return FileFormat::kTsv;
-  if (ending == ".json" || ending == ".jsonl" || ending == ".ndjson") return FileFormat::kJson;
-  if (ending == ".arrow" || ending == ".arrows" || ending == ".feather" || ending == ".ipc")
-    return FileFormat::kArrow;
-  return ending == ".parquet" || ending == ".pq" ? FileFormat::kParquet : FileFormat::kByName;
+  return path.extension();
+}
+
+bool has_workbook_name(const std::string& name) {
+  const std::string ending = format_extension(name);
+  return ending.starts_with(".xls") || ending == ".ods" || ending == ".fods" || ending == ".numbers";
 }
 
 // Returns the first bytes of a redirected file or a pipe without consuming them, because strom-lake may have
@@ -66,6 +67,16 @@ Result<std::optional<char>> parse_delimiter(const std::string& text, FileFormat 
 
 }  // namespace
 
+FileFormat format_by_name(const std::string& name) {
+  const std::string ending = format_extension(name);
+  if (ending == ".csv" || ending == ".txt") return FileFormat::kCsv;
+  if (ending == ".tsv" || ending == ".tab") return FileFormat::kTsv;
+  if (ending == ".json" || ending == ".jsonl" || ending == ".ndjson") return FileFormat::kJson;
+  if (ending == ".arrow" || ending == ".arrows" || ending == ".feather" || ending == ".ipc")
+    return FileFormat::kArrow;
+  return ending == ".parquet" || ending == ".pq" ? FileFormat::kParquet : FileFormat::kByName;
+}
+
 void set_arrow_readers(const ArrowReaders& readers) { arrow_readers = &readers; }
 
 // A regular file's first bytes count more than its name.
@@ -80,14 +91,12 @@ Status InputFile::recognize() {
   }
   if (head.starts_with("\x1f\x8b")) compression_ = FileCompression::kGzip;
   if (head.starts_with("\x28\xb5\x2f\xfd")) compression_ = FileCompression::kZstd;
-  if (head.starts_with("PK\x03\x04") || head.starts_with("\xd0\xcf\x11\xe0")) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "{} is a spreadsheet or a ZIP archive: save the sheet as CSV, or unpack the archive",
-                      path);
-  }
   FileFormat& format = arguments_.format;
+  if (format == FileFormat::kByName && path == "-") head = peek_standard_input();
+  if (text::is_workbook(head) || (format == FileFormat::kByName && has_workbook_name(path)))
+    return make_error(ErrorCode::kInvalidConfig, "{} {}", name(), text::kWorkbookProblem);
   if (format != FileFormat::kByName) return {};
-  format = format_by_content(path == "-" ? peek_standard_input() : head);
+  format = format_by_content(head);
   if (format == FileFormat::kByName) format = format_by_name(path);
   if (format != FileFormat::kByName) return {};
   return make_error(ErrorCode::kInvalidConfig,
@@ -127,12 +136,19 @@ Result<std::unique_ptr<RowSource>> InputFile::read(const ColumnMatcher& columns,
 }
 
 Result<std::vector<model::Column>> InputFile::infer_columns(LoadNotices& notices) {
+  SchemaGuess schema;
+  STROM_TRY(inspect(schema, notices));
+  return schema.columns(notices);
+}
+
+Status InputFile::inspect(SchemaGuess& schema, LoadNotices& notices) {
   if (!regular_)
-    return make_error(ErrorCode::kInvalidConfig, "--from reads its input twice, so save it to a file first");
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--from reads its input more than once, so save it to a file first");
   ReadOptions& options = arguments_.read;
   options.json_as_text = true;
-  if (arguments_.format == FileFormat::kJson) return infer_json_columns(*STROM_TRY(text()), options, notices);
-  if (arguments_.format != FileFormat::kCsv) return arrow_readers->columns(*this);
+  if (arguments_.format == FileFormat::kJson) return infer_json_columns(*STROM_TRY(text()), options, schema);
+  if (arguments_.format != FileFormat::kCsv) return arrow_readers->inspect(*this, schema);
   const CsvLayout layout = STROM_TRY(infer_csv_layout(*STROM_TRY(text()), options));
   if (!layout.titles.empty()) {
     const std::string& title = layout.titles[0];
@@ -146,7 +162,7 @@ Result<std::vector<model::Column>> InputFile::infer_columns(LoadNotices& notices
   }
   options.delimiter = layout.delimiter;
   options.skip_lines = layout.skip_lines;
-  return infer_csv_columns(*STROM_TRY(text()), options, notices);
+  return infer_csv_columns(*STROM_TRY(text()), options, schema, notices);
 }
 
 }  // namespace strom::app

@@ -22,13 +22,17 @@ struct FileArguments {
   bool dry_run = false;
 };
 
+// Returns kByName if the extension is not that of a supported format.
+FileFormat format_by_name(const std::string& name);
+
 class InputFile;
+class SchemaGuess;
 
 // The readers that need Arrow C++. Only strom-lake has them.
 struct ArrowReaders {
   Result<std::unique_ptr<text::ByteStream>> (*decompress)(std::unique_ptr<text::ByteStream>, FileCompression);
   Result<std::unique_ptr<RowSource>> (*read)(const InputFile&, ReadContext);
-  Result<std::vector<model::Column>> (*columns)(const InputFile&);
+  Status (*inspect)(const InputFile&, SchemaGuess&);
 };
 void set_arrow_readers(const ArrowReaders& readers);
 
@@ -53,6 +57,8 @@ class InputFile {
   Result<std::unique_ptr<RowSource>> read(const ColumnMatcher& columns, LoadNotices& notices) const;
   // Reads the whole file, which must not be a pipe, and keeps its layout for read().
   Result<std::vector<model::Column>> infer_columns(LoadNotices& notices);
+  // Does the same, but adds the columns to those of other files.
+  Status inspect(SchemaGuess& schema, LoadNotices& notices);
 
  private:
   explicit InputFile(FileArguments arguments) : arguments_(std::move(arguments)) {}

@@ -1,9 +1,11 @@
 #include "cli/load/load_file.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "base/options.h"
 #include "cli/load/file_check.h"
 #include "cli/load/loader.h"
 #include "client/append_writer.h"
@@ -20,7 +22,7 @@ template <class Writer>
 using WriteRows = async::Task<Status> (Writer::*)(std::vector<format::RowValue>, Deadline);
 
 template <class Writer>
-Status load_into(Writer& writer, WriteRows<Writer> write, const InputFile& file, const ColumnMatcher& columns,
+Status load_into(Writer& writer, WriteRows<Writer> write, const InputSet& input, const ColumnMatcher& columns,
                  std::string done, std::string_view preposition, Session& session) {
   RowWriter rows{.write = [&](std::vector<format::RowValue> some,
                               Deadline until) { return (writer.*write)(std::move(some), until); },
@@ -36,7 +38,7 @@ Status load_into(Writer& writer, WriteRows<Writer> write, const InputFile& file,
   }
   // The writer has made one too, so this cannot fail.
   const client::RowRouter router = client::RowRouter::make(writer.table()).value();
-  return Loader(file, columns, writer.table().is_partitioned() ? &router : nullptr, rows, session).run();
+  return Loader(input, columns, writer.table().is_partitioned() ? &router : nullptr, rows, session).run();
 }
 
 // All but those whose values the servers assign.
@@ -56,16 +58,31 @@ Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const model::Ta
   });
 }
 
+// Returns nothing if the user may not read the cluster's options.
+std::optional<size_t> server_partition_limit(Session& session) {
+  const auto set = session.ask([](client::Admin& admin, Deadline until) { return admin.options(until); });
+  if (!set.ok()) return std::nullopt;
+  const auto found =
+      std::ranges::find(*set, std::string_view("max.partition.num"), &client::ClusterOption::key);
+  if (found == set->end() || !found->value)
+    return static_cast<size_t>(Options().get(option::kMaxPartitionNum));
+  size_t limit = 0;
+  const std::string& text = *found->value;
+  if (std::from_chars(text.data(), text.data() + text.size(), limit).ec != std::errc()) return std::nullopt;
+  return limit;
+}
+
 Status check_before_creating(const model::TablePath& path, const model::TableDescriptor& descriptor,
-                             const InputFile& file) {
+                             const InputSet& input, Session& session) {
   const model::TableInfo table{
       .path = path, .schema = descriptor.schema, .partition_keys = descriptor.partition_keys};
   const ColumnMatcher matcher(table.schema, writable_columns(table.schema), ColumnMatcher::Use::kAppend);
   LoadNotices notices;
-  if (const Status checked = check_file(file, matcher, table, notices); !checked.ok())
+  const auto limit = table.is_partitioned() ? server_partition_limit(session) : std::nullopt;
+  if (const Status checked = check_file(input, matcher, table, notices, limit); !checked.ok())
     return make_error(checked.code(), "{}. The table was not created", checked.error().message);
   // The load prints the same warnings.
-  if (!file.arguments().dry_run) return {};
+  if (!input.arguments().dry_run) return {};
   if (notices.rounded_time) notices.warnings.emplace_back(kRoundedTimeWarning);
   for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
   return {};
@@ -73,7 +90,7 @@ Status check_before_creating(const model::TablePath& path, const model::TableDes
 
 }  // namespace
 
-Status append_file(const InputFile& file, const model::TableInfo& table,
+Status append_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, Session& session) {
   STROM_TRY(client::columns_of(table, columns));
   for (const model::Column& column : table.schema.columns()) {
@@ -88,37 +105,43 @@ Status append_file(const InputFile& file, const model::TableInfo& table,
   const ColumnMatcher matcher =
       columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kAppend)
                       : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
-  return load_into(*writer, &client::AppendWriter::append_rows, file, matcher, "appended", "to", session);
+  return load_into(*writer, &client::AppendWriter::append_rows, input, matcher, "appended", "to", session);
 }
 
-Status upsert_file(const InputFile& file, const model::TableInfo& table,
+Status upsert_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, Session& session) {
   const auto writer = STROM_TRY(open_upsert_writer(table, columns, session));
   const model::Schema& schema = writer->table().schema;
   const ColumnMatcher matcher =
       columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kReplace)
                       : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
-  return load_into(*writer, &client::UpsertWriter::upsert_rows, file, matcher, "upserted", "into", session);
+  return load_into(*writer, &client::UpsertWriter::upsert_rows, input, matcher, "upserted", "into", session);
 }
 
-Status delete_file(const InputFile& file, const model::TableInfo& table, Session& session) {
+Status delete_file(const InputSet& input, const model::TableInfo& table, Session& session) {
   const auto writer = STROM_TRY(open_upsert_writer(table, {}, session));
   const model::Schema& schema = writer->table().schema;
   const ColumnMatcher matcher(schema, schema.primary_key(), ColumnMatcher::Use::kChosen);
-  return load_into(*writer, &client::UpsertWriter::remove_rows, file, matcher, "deleted", "from", session);
+  return load_into(*writer, &client::UpsertWriter::remove_rows, input, matcher, "deleted", "from", session);
 }
 
 Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given,
                                                     const std::vector<std::string>& key) {
+  InputSet input(file);
+  auto columns = columns_for_file(input, given, key);
+  file = input.members()[0].file;  // It now has the inferred layout.
+  return columns;
+}
+
+Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key) {
   LoadNotices notices;
-  auto columns = file.infer_columns(notices);
-  if (!columns.ok()) return make_error(columns.code(), "{}: {}", file.name(), columns.error().message);
-  if (columns->empty())
-    return make_error(ErrorCode::kCorruptRecord, "{} has no columns; check --format", file.name());
+  auto columns = input.infer_columns(notices);
+  if (!columns.ok()) return columns;
   for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
   // As numbers, the keys 1.1 and 1.10 would be one.
   for (model::Column& column : *columns) {
-    if (file.is_text() && contains(key, column.name) && column.type.root == model::TypeRoot::kDouble)
+    if (input.is_text() && contains(key, column.name) && column.type.root == model::TypeRoot::kDouble)
       column.type = model::DataType::string();
   }
   for (const model::Column& column : given) {
@@ -137,20 +160,21 @@ Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::
 }
 
 Status create_and_load(const model::TablePath& path, const model::TableDescriptor& descriptor,
-                       const InputFile& file, Session& session) {
+                       const InputSet& input, Session& session) {
   for (const model::Column& column : descriptor.schema.columns())
     fmt::print("{} {}\n", printable(column.name), printable(column.type.to_string()));
   std::fflush(stdout);
-  STROM_TRY(check_before_creating(path, descriptor, file));
-  if (file.arguments().dry_run) return {};
+  STROM_TRY(check_before_creating(path, descriptor, input, session));
+  if (input.arguments().dry_run) return {};
   STROM_TRY(session.ask([&](client::Admin& admin, Deadline until) {
     return admin.create_table(path, descriptor, client::IfExists::kFail, until);
   }));
   const model::TableInfo table = STROM_TRY(table_of(session, path));
-  const Status loaded =
-      table.has_primary_key() ? upsert_file(file, table, {}, session) : append_file(file, table, {}, session);
+  const Status loaded = table.has_primary_key() ? upsert_file(input, table, {}, session)
+                                                : append_file(input, table, {}, session);
   if (loaded.ok()) return {};
-  return make_error(loaded.code(), "created {}, but loading stopped at {}", path, loaded.error().message);
+  return make_error(loaded.code(), "created {}, but loading stopped at {}. Load the rest with `strom {}`",
+                    path, loaded.error().message, table.has_primary_key() ? "upsert" : "append");
 }
 
 }  // namespace strom::app

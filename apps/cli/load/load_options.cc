@@ -1,7 +1,31 @@
-// add_file_options() of load_file.h.
+// The command-line options of load_file.h.
+#include "base/display_text.h"
 #include "cli/load/load_file.h"
 
 namespace strom::app {
+
+void add_path_arguments(CLI::App& command, std::vector<std::string>& paths) {
+  command.add_option("FILE", paths,
+                     "Input files, directories or quoted globs. Reads standard input if omitted or -.");
+}
+
+std::vector<std::string> paths_of_option(const CLI::App& command, const CLI::Option* option,
+                                         const CLI::Option* positional) {
+  std::vector<std::string> paths;
+  size_t values = 0;
+  size_t positionals = 0;
+  for (const CLI::Option* parsed : command.parse_order()) {
+    if (parsed == option && values < option->count()) paths.push_back(option->results()[values++]);
+    if (parsed != positional || positionals == positional->count()) continue;
+    const std::string& word = positional->results()[positionals++];
+    if (values == 0)
+      throw CLI::ExtrasError(
+          fmt::format("unexpected argument '{}'; input files follow {}", excerpt(word), option->get_name()),
+          CLI::ExitCodes::ExtrasError);
+    paths.push_back(word);
+  }
+  return paths;
+}
 
 void add_file_options(CLI::App& command, FileArguments& arguments, const std::string& columns) {
   const auto option = [&](const char* name, auto& value, const std::string& help) {
@@ -25,6 +49,7 @@ void add_file_options(CLI::App& command, FileArguments& arguments, const std::st
                                 "The CSV file has no header row; its fields are " + columns + ", in order.");
   flag("--header", read.header, "The first CSV row is the header, even if it holds numbers or dates.")
       ->excludes(no_header);
+  flag("--keep-header-rows", read.keep_header_rows, "CSV rows that repeat the header are data.");
   flag("--no-quotes", read.no_quotes, "Quotes in a CSV file are ordinary characters.");
   flag("--pad-rows", read.pad_rows, "Fill CSV rows that have too few fields with nulls.");
   option("--skip-lines", read.skip_lines, "Ignore this many lines at the start of a CSV file.")
@@ -40,7 +65,7 @@ void add_file_options(CLI::App& command, FileArguments& arguments, const std::st
       ->check(CLI::IsMember({"s", "ms", "us", "ns"}));
   flag("--skip-empty-rows", read.skip_empty_rows, "Skip CSV rows whose fields are all empty.");
   flag("--skip-bad-rows", read.skip_bad_rows, "Report and skip rows that do not fit the table.");
-  option("--skip-rows", arguments.skip_rows, "Skip this many rows, to resume a load.")
+  option("--skip-rows", arguments.skip_rows, "Skip this many rows, counted over all files, to resume a load.")
       ->check(CLI::NonNegativeNumber);
   flag("--dry-run", arguments.dry_run, "Check the input and write nothing.");
 }

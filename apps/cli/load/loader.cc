@@ -16,21 +16,29 @@ constexpr size_t kLargeRowBytes = size_t{1} << 20;
 
 }  // namespace
 
-Loader::Loader(const InputFile& file, const ColumnMatcher& columns, const client::RowRouter* router,
+Loader::Loader(InputSet input, const ColumnMatcher& columns, const client::RowRouter* router,
                const RowWriter& writer, Session& session)
-    : file_(file),
+    : input_(std::move(input)),
       columns_(columns),
       check_(columns, router),
       writer_(writer),
       session_(session),
       pipeline_(writer, session),
-      flushed_records_(file.arguments().skip_rows) {
-  if (writer.write_block && file.arguments().format == FileFormat::kCsv)
-    column_parser_.emplace(ReadContext{columns, file.arguments().read, notices_}, router);
+      flushed_records_(input_.arguments().skip_rows) {
+  if (writer.write_block && input_.has_format(FileFormat::kCsv))
+    column_parser_.emplace(ReadContext{columns, input_.arguments().read, notices_}, router);
 }
 
-std::string Loader::place_text(uint64_t position) const {
-  return position == 0 ? file_.name() : fmt::format("{}, {} {}", file_.name(), source_->unit(), position);
+std::string Loader::place_text(const RecordPlace& place) const {
+  return input_.place_text(place.file_index, place.position);
+}
+
+// A count over several files is hard to verify, so the user is told where it ends.
+void Loader::note_skipping() {
+  if (records_ % kRecordsPerProgress == 0) progress_.show(records_, source_->progress());
+  if (records_ == 0 || records_ < input_.arguments().skip_rows || input_.is_single_file()) return;
+  progress_.clear();
+  fmt::print(stderr, "resuming at {}\n", place_text(current_place()));
 }
 
 void Loader::print_warnings() {
@@ -48,7 +56,7 @@ Status Loader::write_pending() {
   }
   print_warnings();
   progress_.show(records_, source_->progress());
-  if (!rows.places.empty() && !file_.arguments().dry_run) pipeline_.start(std::move(rows));
+  if (!rows.places.empty() && !input_.arguments().dry_run) pipeline_.start(std::move(rows));
   return {};
 }
 
@@ -75,16 +83,16 @@ bool Loader::is_pending_full() const {
 Status Loader::take_record() {
   const Result<size_t> bytes = add_to_pending();
   if (bytes.ok()) {
-    pending_.places.push_back({source_->position(), records_});
+    pending_.places.push_back(current_place());
     pending_.bytes += *bytes;
     largest_row_bytes_ = std::max(largest_row_bytes_, *bytes);
     ++good_rows_;
     return {};
   }
-  if (!file_.arguments().read.skip_bad_rows) return bytes.error();
+  if (!input_.arguments().read.skip_bad_rows) return bytes.error();
   if (++bad_rows_ <= kBadRowsShown) {
     notices_.warnings.push_back(
-        fmt::format("skipping {}: {}", place_text(source_->position()), bytes.error().message));
+        fmt::format("skipping {}: {}", place_text(current_place()), bytes.error().message));
   }
   return {};
 }
@@ -92,7 +100,8 @@ Status Loader::take_record() {
 Status Loader::read_all() {
   while (STROM_TRY(source_->advance())) {
     if (text::interrupted()) return Error{ErrorCode::kStorage, "interrupted"};
-    if (records_ >= file_.arguments().skip_rows) STROM_TRY(take_record());
+    if (records_ <= input_.arguments().skip_rows) note_skipping();
+    if (records_ >= input_.arguments().skip_rows) STROM_TRY(take_record());
     ++records_;
     const bool flush_due = records_ >= flushed_records_ + kRecordsPerFlush;
     // A failed write must end the command even if a pipe stays silent.
@@ -113,25 +122,29 @@ Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t
             ? ""
             : fmt::format("; a row of {} bytes may exceed the server's netty.server.max-request-size",
                           largest_row_bytes_);
-    return make_error(flushed.code(),
-                      "{}{}. {} rows were acknowledged as {}, and more may be stored. Only the first {} rows "
-                      "of {} are certainly complete",
-                      flushed.error().message, hint, acknowledged, writer_.done, flushed_records_,
-                      file_.name());
+    return make_error(
+        flushed.code(),
+        "{}{}. {} acknowledged as {}, and more may be stored. Only the first {} of {} {} certainly complete",
+        flushed.error().message, hint,
+        quantity_of(acknowledged, "row") + (acknowledged == 1 ? " was" : " were"), writer_.done,
+        quantity_of(flushed_records_, "row"), input_.name(), flushed_records_ == 1 ? "is" : "are");
   }
-  const RecordPlace place = pipeline_.failed_at().value_or(RecordPlace{source_->position(), records_});
-  std::string message = fmt::format("{}: {}", place_text(place.position), read.error().message);
-  if (file_.arguments().dry_run) return {read.code(), message};
-  message += fmt::format(". The {} rows before it were {}", acknowledged, writer_.done);
-  if (place.record > acknowledged || text::interrupted())
-    message +=
-        fmt::format("; resume with --skip-rows {}", std::max(place.record, file_.arguments().skip_rows));
+  const RecordPlace place = pipeline_.failed_at().value_or(current_place());
+  std::string message = fmt::format("{}: {}", place_text(place), read.error().message);
+  if (input_.arguments().dry_run) return {read.code(), message};
+  message += fmt::format(". The {} before it {} {}", quantity_of(acknowledged, "row"),
+                         acknowledged == 1 ? "was" : "were", writer_.done);
+  const size_t files = input_.members().size();
+  if (files > 1) message += fmt::format(", which completes {} of {} files", place.file_index, files);
+  if (place.record > acknowledged || text::interrupted() || (files > 1 && place.record > 0))
+    message += fmt::format("; resume with {}--skip-rows {}", files > 1 ? "the same files and " : "",
+                           std::max(place.record, input_.arguments().skip_rows));
   return {read.code(), message};
 }
 
 Status Loader::run() {
   text::catch_interrupts();
-  auto source = file_.read(columns_, notices_);
+  auto source = input_.read(columns_, notices_);
   Status read = source.ok() ? Status() : source.error();
   Status flushed;
   if (read.ok()) {
@@ -144,29 +157,35 @@ Status Loader::run() {
     flushed = flush();
   }
   session_.run([&](Deadline) { return writer_.close(); });
-  if (source_ == nullptr) return make_error(read.code(), "{}: {}", file_.name(), read.error().message);
+  if (source_ == nullptr) return make_error(read.code(), "{}: {}", input_.name(), read.error().message);
   if (read.ok() && flushed.ok() && good_rows_ > 0) columns_.note_unsupplied(notices_);
   if (notices_.rounded_time) notices_.warnings.emplace_back(kRoundedTimeWarning);
   if (notices_.empty_rows_kept > 0) {
     notices_.warnings.push_back(fmt::format(
-        "{} rows have only empty fields and count as rows of nulls; use --skip-empty-rows to leave them out",
-        notices_.empty_rows_kept));
+        "{} {}; use --skip-empty-rows to leave out such rows", quantity_of(notices_.empty_rows_kept, "row"),
+        notices_.empty_rows_kept == 1 ? "has only empty fields and counts as a row of nulls"
+                                      : "have only empty fields and count as rows of nulls"));
   }
-  if (read.ok() && records_ < file_.arguments().skip_rows) {
+  if (read.ok() && records_ < input_.arguments().skip_rows) {
     notices_.warnings.push_back(
-        fmt::format("--skip-rows {} is beyond the end of {}, which has {} rows; resume with the same input",
-                    file_.arguments().skip_rows, file_.name(), records_));
+        fmt::format("--skip-rows {} is beyond the end of {}, which has {}; resume with the same input",
+                    input_.arguments().skip_rows, input_.name(), quantity_of(records_, "row")));
   }
   print_warnings();
   progress_.clear();
   const uint64_t acknowledged = writer_.totals().rows_written;
   if (!read.ok() || !flushed.ok()) return report_failure(read, flushed, acknowledged);
-  std::string summary = file_.arguments().dry_run
-                            ? fmt::format("{} rows can be {} {}", good_rows_, writer_.done, writer_.where)
-                            : fmt::format("{} rows {} {}", acknowledged, writer_.done, writer_.where);
-  if (bad_rows_ > 0) summary += fmt::format(", {} bad rows skipped", bad_rows_);
+  std::string summary =
+      input_.arguments().dry_run
+          ? fmt::format("{} can be {} {}", quantity_of(good_rows_, "row"), writer_.done, writer_.where)
+          : fmt::format("{} {} {}", quantity_of(acknowledged, "row"), writer_.done, writer_.where);
+  if (!input_.is_single_file())
+    summary += fmt::format(", {} read", quantity_of(input_.members().size(), "file"));
+  if (bad_rows_ > 0) summary += fmt::format(", {} skipped", quantity_of(bad_rows_, "bad row"));
   if (notices_.empty_rows_skipped > 0)
-    summary += fmt::format(", {} empty rows skipped", notices_.empty_rows_skipped);
+    summary += fmt::format(", {} skipped", quantity_of(notices_.empty_rows_skipped, "empty row"));
+  if (notices_.headers_skipped > 0)
+    summary += fmt::format(", {} skipped", quantity_of(notices_.headers_skipped, "repeated header"));
   fmt::print(stderr, "{}\n", summary);
   return {};
 }

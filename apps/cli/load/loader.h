@@ -1,8 +1,8 @@
-// Loader: moves the rows of a file into a writer, and says exactly how many were stored. One thread.
+// Loader: moves the rows of an input into a writer, and says exactly how many were stored. One thread.
 #pragma once
 
 #include "cli/load/column_parser.h"
-#include "cli/load/input_file.h"
+#include "cli/load/input_set.h"
 #include "cli/load/row_check.h"
 #include "cli/load/write_pipeline.h"
 #include "cli/output/progress.h"
@@ -11,8 +11,8 @@ namespace strom::app {
 
 class Loader {
  public:
-  // The arguments outlive the loader.
-  Loader(const InputFile& file, const ColumnMatcher& columns, const client::RowRouter* router,
+  // The other arguments outlive the loader.
+  Loader(InputSet input, const ColumnMatcher& columns, const client::RowRouter* router,
          const RowWriter& writer, Session& session);
   // Also closes the writer.
   Status run();
@@ -26,10 +26,12 @@ class Loader {
   Status write_pending();
   Status flush();
   void print_warnings();
-  std::string place_text(uint64_t position) const;
+  RecordPlace current_place() const { return {source_->position(), records_, source_->file_index()}; }
+  std::string place_text(const RecordPlace& place) const;
+  void note_skipping();
   Error report_failure(const Status& read, const Status& flushed, uint64_t acknowledged) const;
 
-  const InputFile& file_;
+  const InputSet input_;
   const ColumnMatcher& columns_;
   const RowCheck check_;
   const RowWriter& writer_;

@@ -22,6 +22,10 @@ void warn_once(LoadNotices& notices, std::string warning) {
 
 }  // namespace
 
+std::string quantity_of(uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
 std::string folded_name(std::string_view name) {
   std::string folded;
   for (const unsigned char c : text::trim_spaces(name))
@@ -49,6 +53,7 @@ bool RowCounter::is_next(std::string_view value) {
 ColumnMatcher::ColumnMatcher(model::Schema schema, const std::vector<std::string>& columns, Use use)
     : schema_(std::move(schema)), use_(use) {
   for (const std::string& name : columns) wanted_.push_back(schema_.index_of(name).value());
+  expected_ = wanted_;
   for (size_t i = 0; i < schema_.columns().size(); ++i) {
     const auto [entry, added] = by_folded_name_.try_emplace(folded_name(schema_.columns()[i].name), i);
     if (!added) entry->second = std::nullopt;
@@ -64,7 +69,7 @@ std::optional<size_t> ColumnMatcher::find(std::string_view name) const {
 void ColumnMatcher::note_unsupplied(LoadNotices& notices) const {
   if (use_ != Use::kAppend || notices.supplied.empty()) return;
   std::vector<std::string_view> missing;
-  for (const size_t position : wanted_) {
+  for (const size_t position : expected_) {
     if (!notices.supplied[position]) missing.push_back(schema_.columns()[position].name);
   }
   if (missing.empty()) return;
@@ -75,7 +80,7 @@ void ColumnMatcher::note_unsupplied(LoadNotices& notices) const {
 
 Status ColumnMatcher::check_missing(const std::vector<bool>& present, LoadNotices& notices) const {
   std::vector<std::string_view> missing;
-  for (const size_t position : wanted_) {
+  for (const size_t position : expected_) {
     if (!present[position]) missing.push_back(schema_.columns()[position].name);
   }
   if (missing.empty() || use_ == Use::kAppend) return {};

@@ -24,13 +24,14 @@ struct ReadOptions {
   text::CellRules cells;
   std::optional<char> delimiter;  // CSV; found from the header if not given
   bool no_header = false;
-  bool header = false;  // The first row is the header even if it looks like data.
+  bool header = false;            // The first row is the header even if it looks like data.
+  bool keep_header_rows = false;  // A row that repeats the header is data.
   bool no_quotes = false;
   bool pad_rows = false;
   uint64_t skip_lines = 0;
   bool skip_empty_rows = false;
   bool skip_bad_rows = false;
-  bool json_as_text = false;  // a STRING column takes any JSON value
+  bool json_as_text = false;  // a STRING column takes any JSON value, and Arrow's numbers and times
 };
 
 // What a user should know although the load goes on.
@@ -39,6 +40,7 @@ struct LoadNotices {
   std::vector<bool> supplied;  // For each column of the table, whether any record so far had it.
   uint64_t empty_rows_kept = 0;
   uint64_t empty_rows_skipped = 0;
+  uint64_t headers_skipped = 0;
   bool rounded_time = false;
 };
 
@@ -62,16 +64,24 @@ class ColumnMatcher {
                                                    LoadNotices& notices) const;
   // Warns of appended columns that no record had. Call it after the last record, since JSON records differ.
   void note_unsupplied(LoadNotices& notices) const;
+  bool ignores_unknown() const { return use_ == Use::kChosen; }
+  // Declares that the file may lack the column, because the caller has a value for it.
+  void supply_elsewhere(size_t position) { std::erase(expected_, position); }
+  // These are the wanted columns that only the file can supply.
+  const std::vector<size_t>& expected() const { return expected_; }
 
  private:
   Status check_missing(const std::vector<bool>& present, LoadNotices& notices) const;
 
   model::Schema schema_;
   std::vector<size_t> wanted_;
+  std::vector<size_t> expected_;
   Use use_;
   std::unordered_map<std::string, std::optional<size_t>> by_folded_name_;  // nullopt: ambiguous
 };
 
+// Returns "1 row" or "2 rows".
+std::string quantity_of(uint64_t count, std::string_view noun);
 // The form in which column names are compared if they differ.
 std::string folded_name(std::string_view name);
 // Whether pandas gives this name to a row index that has none.
@@ -123,6 +133,8 @@ class RowSource {
   // Of the record or the error, in unit()s from 1; 0 if the whole file is at fault.
   virtual uint64_t position() const = 0;
   virtual std::string_view unit() const { return "line"; }
+  // Of the record or the error, among the files of an InputSet.
+  virtual size_t file_index() const { return 0; }
   // False if advance() would wait for a pipe.
   virtual bool ready() const { return true; }
   virtual std::optional<double> progress() const = 0;

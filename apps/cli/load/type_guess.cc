@@ -149,6 +149,26 @@ void TypeGuess::add_string(std::string_view text, const text::CellRules& rules) 
   }
 }
 
+void TypeGuess::merge(const TypeGuess& other) {
+  if ((kinds_ & kOther) != 0) return;
+  kinds_ |= other.kinds_;
+  whole_digits_ = std::max(whole_digits_, other.whole_digits_);
+  fraction_digits_ = std::max(fraction_digits_, other.fraction_digits_);
+  exact_as_double_ = exact_as_double_ && other.exact_as_double_;
+  finite_ = finite_ && other.finite_;
+  has_decimal_comma_ = has_decimal_comma_ || other.has_decimal_comma_;
+  has_decimal_point_ = has_decimal_point_ || other.has_decimal_point_;
+  precision_ = std::max(precision_, other.precision_);
+  largest_precision_ = std::min(largest_precision_, other.largest_precision_);
+  if (!other.null_text_.empty()) null_text_ = other.null_text_;
+  if (grouping_point_.empty()) grouping_point_ = other.grouping_point_;
+  if (unread_number_.empty()) unread_number_ = other.unread_number_;
+  if (unread_date_.empty() || (date_format_.empty() && !other.date_format_.empty())) {
+    unread_date_ = other.unread_date_;
+    date_format_ = other.date_format_;
+  }
+}
+
 DataType TypeGuess::type_without_null_text() const {
   const auto only = [&](int kinds) { return kinds_ != 0 && (kinds_ & ~kinds) == 0; };
   if (only(kBoolean)) return DataType::boolean();

@@ -14,7 +14,9 @@ class TypeGuess {
   void add_string(std::string_view text, const text::CellRules& rules);
   // A value that only STRING holds.
   void add_other() { kinds_ |= kOther; }
-  bool empty() const { return kinds_ == 0; }
+  // The result is the same as if the other's texts had been added.
+  void merge(const TypeGuess& other);
+  bool empty() const { return kinds_ == 0 && null_text_.empty(); }
 
   model::DataType type() const;
   // Whether a number could not be read without an option that says what its comma or point means.

@@ -26,10 +26,11 @@ struct RowWriter {
   std::string where;  // "to fluss.t"
 };
 
-// Where a record is in its file.
+// Where a record is in the input.
 struct RecordPlace {
   uint64_t position = 0;  // in the source's unit
   uint64_t record = 0;    // the number of records before it
+  size_t file_index = 0;
 };
 
 // The rows of one write, which are in `block` if there is one.

@@ -11,6 +11,7 @@ namespace strom::app {
 namespace {
 
 constexpr auto kPause = std::chrono::milliseconds(250);
+constexpr uint64_t kCountShownAtOnce = 50'000;
 
 }  // namespace
 
@@ -21,7 +22,8 @@ Progress::~Progress() { clear(); }
 
 void Progress::show(uint64_t count, std::optional<double> done) {
   const Clock::time_point now = Clock::now();
-  if (!on_terminal_ || now - shown_ < kPause) return;
+  const bool first_of_many = shown_ == begin_ && count >= kCountShownAtOnce && done.has_value();
+  if (!on_terminal_ || (now - shown_ < kPause && !first_of_many)) return;
   shown_ = now;
   const double seconds = std::chrono::duration<double>(now - begin_).count();
   std::string line = fmt::format("{} {}, {:.0f}/s", count, what_, static_cast<double>(count) / seconds);

@@ -11,6 +11,7 @@ import pandas
 import polars
 import pyarrow as pa
 import pyarrow.csv
+import pyarrow.dataset
 import pyarrow.feather
 import pyarrow.parquet
 
@@ -96,7 +97,21 @@ def write_unusual():
     write_stream(pa.table({"x": [datetime.timedelta(1)]}), "duration.arrows")
 
 
-for directory, write in (("ordinary", write_ordinary), ("unusual", write_unusual)):
+def write_parts():
+    table, keys = TABLE.select(["id", "name", "day"]), ["name", "day"]
+    for kind in ("parquet", "csv", "arrow"):
+        pyarrow.dataset.write_dataset(table, f"pyarrow-{kind}", format=kind, partitioning=keys, partitioning_flavor="hive")
+    polars.from_arrow(table).write_parquet("polars", partition_by=keys)
+    duckdb.from_arrow(table).write_parquet("duckdb", partition_by=keys)
+    os.makedirs("drift")
+    names = ["id", "ratio", "price", "at", "late", "list", "code"]
+    old = [pa.array([1], pa.int8()), [2], [decimal.Decimal("12345.5")], [MOMENT.date()], [None], [[]], [7]]
+    new = [[2**40], [2.5], [decimal.Decimal("0.125")], [MOMENT.replace(tzinfo=None)], [5], [[6]], ["x"]]
+    pyarrow.parquet.write_table(pa.table(old, names), "drift/1.parquet")
+    write_stream(pa.table(new, names), "drift/2.arrows")
+
+
+for directory, write in (("ordinary", write_ordinary), ("unusual", write_unusual), ("parts", write_parts)):
     os.makedirs(f"{sys.argv[1]}/{directory}")
     os.chdir(f"{sys.argv[1]}/{directory}")
     write()
