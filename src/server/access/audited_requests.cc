@@ -3,6 +3,7 @@
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/database.pb.h"
 #include "rpc/proto/groups.pb.h"
+#include "rpc/proto/lake.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
@@ -63,7 +64,8 @@ bool is_audited(const rpc::ApiRow& row) {
   if (row.kind != rpc::ApiKind::kAdmin) return false;
   return operation == kCreate || operation == kDrop || operation == kAlter ||
          (operation == kWrite && resource == rpc::Resource::kCluster) ||
-         row.key == rpc::ApiKey::kCreatePartition || row.key == rpc::ApiKey::kDropPartition;
+         row.key == rpc::ApiKey::kCreatePartition || row.key == rpc::ApiKey::kDropPartition ||
+         row.key == rpc::ApiKey::kLakeSync;
 }
 
 auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
@@ -77,6 +79,7 @@ auth::AuditFields audit_fields(rpc::ApiKey api, const Slice& body) {
       {kDropTable, add_audit_subject<proto::DropTableRequest>},
       {kCreatePartition, add_audit_subject<proto::CreatePartitionRequest>},
       {kDropPartition, add_audit_subject<proto::DropPartitionRequest>},
+      {kLakeSync, add_audit_subject<proto::LakeSyncRequest>},
       {kDeleteGroup, add_audit_subject<proto::DeleteGroupRequest>},
       {kAlterClusterConfigs, add_audit_subject<proto::AlterClusterConfigsRequest>},
       {kAddServerTag, add_audit_subject<proto::AddServerTagRequest>},
