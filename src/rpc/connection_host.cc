@@ -83,6 +83,13 @@ void ConnectionHost::serve_tls(std::unique_ptr<async::Connection> connection, Co
   handshakes_.start(std::move(connection), std::move(info), std::move(listener), room);
 }
 
+std::vector<ConnectionInfo> ConnectionHost::list_connections() const {
+  std::vector<ConnectionInfo> list;
+  list.reserve(open_.size());
+  for (const ServerConnection* connection : open_) list.push_back(connection->info());
+  return list;
+}
+
 bool ConnectionHost::take_place() {
   size_t all = 0;
   for (const ConnectionHost* host : hosts_) all += host->connections();

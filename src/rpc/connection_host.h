@@ -56,6 +56,8 @@ class ConnectionHost {
   async::EventLoop& loop() const { return scope_.loop(); }
   // Open, or on their way to this shard. Any thread.
   size_t connections() const { return connections_; }
+  // Leaves out the connections that are logging in or moving between shards.
+  std::vector<ConnectionInfo> list_connections() const;
 
  private:
   // Any thread.

@@ -58,6 +58,7 @@ class Logins::Exchange {
         if (!step.response.empty()) co_await linger();
         co_return std::nullopt;
       }
+      if (!step.client_software.empty()) info_.client_software = std::move(step.client_software);
       if (!step.session) continue;
       info_.session = *std::move(step.session);
       co_return Buffer(input_.buffered().begin(), input_.buffered().end());

@@ -20,6 +20,7 @@ class ProtocolLogin {
     Slice response = {};                            // a whole frame; may be empty
     std::optional<Session> session = std::nullopt;  // set when the login is complete
     bool failed = false;                            // the connection is closed after the response
+    std::string client_software = {};               // set if the frame names it
   };
 
   virtual ~ProtocolLogin() = default;

@@ -253,6 +253,8 @@ void Server::make_shards() {
   const MetricScope scope = metric_scope();
   const rpc::RpcMetrics rpc_metrics(scope);
   const rpc::Limits limits = rpc_limits(options_, max_connections_, shards_.size());
+  std::vector<rpc::ConnectionHost*> hosts;
+  std::vector<async::TaskScope*> host_scopes;
   for (size_t i = 0; i < shards_.size(); ++i) {
     Shard& shard = *shards_[i];
     shard.services = std::make_unique<Services>(runtime_, i, *homes_, *tablets_, shard.metadata, facts_);
@@ -273,9 +275,12 @@ void Server::make_shards() {
     serve_identity(shard.dispatcher, *shard.services, roles_.coordinator);
     if (roles_.coordinator) backup::serve_operator_apis(shard.dispatcher, *shard.services);
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
+    hosts.push_back(shard.host.get());
+    host_scopes.push_back(&shard.scope);
     access_->protect(shard, limits.max_connections);
     if (tablet_ != nullptr && options_.get(option::kKafkaEnabled)) serve_kafka(shard, options_, scope);
   }
+  status_->set_connection_hosts({std::move(hosts), std::move(host_scopes)});
   home_->access = &access_->open_store(*metastore_);
 }
 

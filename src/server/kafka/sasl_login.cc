@@ -3,9 +3,23 @@
 #include <algorithm>
 
 #include "base/display_text.h"
+#include "kafka/messages/api_versions.h"
 #include "kafka/messages/sasl.h"
 
 namespace strom::server {
+
+namespace {
+
+// librdkafka names itself only before its login.
+std::string software_name_of(const kafka::RequestHeader& header, Slice message) {
+  constexpr size_t kMaxNameBytes = 64;
+  if (!kafka::api_of(header.key).covers(header.version)) return {};
+  const auto request =
+      kafka::decode<kafka::ApiVersionsRequest>(header.key, header.version, std::move(message));
+  return request.ok() ? request->software_name.substr(0, kMaxNameBytes) : std::string();
+}
+
+}  // namespace
 
 KafkaLogin::KafkaLogin(auth::AccessControl& access, const rpc::ConnectionInfo& connection,
                        ApiVersions api_versions)
@@ -22,7 +36,8 @@ KafkaLogin::Step KafkaLogin::step(const Slice& frame) {
   if (!message.ok()) return reject("malformed Kafka request before login");
   const kafka::Api& api = kafka::api_of(header.key);
   if (mechanism_.empty() && header.key == kafka::ApiKey::kApiVersions)
-    return {.response = api_versions_(header)};
+    return {.response = api_versions_(header),
+            .client_software = software_name_of(header, *std::move(message))};
   const auto expected = mechanism_.empty() ? kafka::ApiKey::kSaslHandshake : kafka::ApiKey::kSaslAuthenticate;
   if (header.key != expected || !api.covers(header.version))
     return reject(fmt::format("Kafka {} of version {} before login", api.name, header.version));

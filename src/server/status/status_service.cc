@@ -93,7 +93,12 @@ void StatusService::serve(rpc::Dispatcher& dispatcher, Services& services) {
   const auto handler = [this, &services](const rpc::RequestContext&, auto request) {
     return answer_at_home(services, *this, std::move(request));
   };
-  rpc::serve<ApiKey::kGetServerStatus>(dispatcher, handler);
+  rpc::serve<ApiKey::kGetServerStatus>(dispatcher, [this, &services](const rpc::RequestContext& context,
+                                                                     proto::GetServerStatusRequest request) {
+    return services.home([this, asked = std::move(request), caller = context.connection->peer](Home&) {
+      return answer(asked, caller);
+    });
+  });
   rpc::serve<ApiKey::kGetTableStatus>(dispatcher, handler);
   rpc::serve<ApiKey::kGetBucketStatus>(dispatcher, handler);
 }
@@ -239,13 +244,16 @@ Task<Result<proto::GetClusterStatusResponse>> StatusService::answer(proto::GetCl
   co_return response;
 }
 
-Task<Result<proto::GetServerStatusResponse>> StatusService::answer(proto::GetServerStatusRequest request) {
+Task<Result<proto::GetServerStatusResponse>> StatusService::answer(proto::GetServerStatusRequest request,
+                                                                   std::string caller) {
   const model::ServerId server(request.server_id());
   const bool is_active = active_coordinator() != nullptr;
   if (!request.has_server_id() ||
       (server == model::kNoServer ? is_active : server == services_.facts().server)) {
     proto::GetServerStatusResponse response;
     *response.mutable_status() = STROM_CO_TRY(co_await local_.read(request.with_config()));
+    if (request.with_connections())
+      co_await write_client_connections(services_, hosts_, std::move(caller), response);
     co_return response;
   }
   if (!endpoints_of(server).empty()) {

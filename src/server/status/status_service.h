@@ -6,6 +6,7 @@
 #include "rpc/in_process_channel.h"
 #include "rpc/typed.h"
 #include "server/cluster/peers.h"
+#include "server/status/client_connections.h"
 #include "server/status/local_status.h"
 
 namespace strom::server {
@@ -18,13 +19,16 @@ class StatusService {
 
   // For each shard, before its first request.
   void serve(rpc::Dispatcher& dispatcher, Services& services);
+  // Must be called before the first request.
+  void set_connection_hosts(ConnectionHosts hosts) { hosts_ = std::move(hosts); }
   // Ends all waits for other servers.
   void request_stop() { stop_.request_stop(); }
   // After the last request.
   async::Task<void> close() { return peers_.close(); }
 
   async::Task<Result<proto::GetClusterStatusResponse>> answer(proto::GetClusterStatusRequest request);
-  async::Task<Result<proto::GetServerStatusResponse>> answer(proto::GetServerStatusRequest request);
+  async::Task<Result<proto::GetServerStatusResponse>> answer(proto::GetServerStatusRequest request,
+                                                             std::string caller);
   async::Task<Result<proto::GetTableStatusResponse>> answer(proto::GetTableStatusRequest request);
   async::Task<Result<proto::GetBucketStatusResponse>> answer(proto::GetBucketStatusRequest request);
 
@@ -55,6 +59,7 @@ class StatusService {
   const Services& services_;
   Home& home_;
   LocalStatus local_;
+  ConnectionHosts hosts_{{}, {}};
   rpc::InProcessChannel own_;
   std::vector<model::Endpoint> coordinator_;  // where the last forwarded request went
   Peers peers_;
