@@ -16,7 +16,7 @@ TEST(TableOptionsPage, DescribesEveryOption) {
   const std::string page = render_table_options_page();
   for (const std::string_view key : model::known_table_options()) {
     const size_t begin = page.find(fmt::format("\n| `{}` |", key));
-    ASSERT_NE(begin, std::string::npos) << "describe " << key << " in table_options_page.cc";
+    ASSERT_NE(begin, std::string::npos) << "describe " << key << " in model/option_reference.cc";
     const std::string row = page.substr(begin, page.find('\n', begin + 1) - begin);
     EXPECT_TRUE(row.ends_with(". |")) << "expected a sentence as the description: " << row;
   }
