@@ -2,8 +2,8 @@
 if(STROM_WITH_LAKE)
   set(lake_modules columnar iceberg paimon tier query)
 endif()
-foreach(module IN ITEMS base async tls process model auth format text kafka fs s3 rpc proxy client http metastore log kv remote
-                        replica coordinator server lake ${lake_modules})
+foreach(module IN ITEMS base async tls process model auth format text kafka fs s3 rpc proxy client admin doctor http
+                        metastore log kv remote replica coordinator server lake ${lake_modules})
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
     add_subdirectory(${module})
   endif()

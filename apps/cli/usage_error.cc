@@ -6,7 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
-#include "cli/nearest_name.h"
+#include "text/nearest_name.h"
 
 namespace strom::app {
 
@@ -35,13 +35,13 @@ std::string describe_unknown_word(const CLI::App& command, const std::string& wo
   if (word.size() > 1 && word[0] == '-' && (word[1] < '0' || word[1] > '9')) {
     // The value is left out, since it may be a secret.
     const std::string option = word.substr(0, word.find('='));
-    const auto nearest = nearest_name(option, visible_option_names(command));
+    const auto nearest = text::nearest_name(option, visible_option_names(command));
     return fmt::format("unknown option '{}'{}", excerpt(option),
                        nearest ? fmt::format("; did you mean '{}'?", *nearest) : std::string());
   }
   const std::vector<std::string> names = visible_subcommand_names(command);
   if (names.empty()) return fmt::format("unexpected argument '{}'", excerpt(word));
-  if (const auto nearest = nearest_name(word, names))
+  if (const auto nearest = text::nearest_name(word, names))
     return fmt::format("unknown command '{}'; did you mean '{}'?", excerpt(word), *nearest);
   return fmt::format("unknown command '{}'; valid commands: {}", excerpt(word), fmt::join(names, ", "));
 }

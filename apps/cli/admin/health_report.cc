@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/output/report.h"
+#include "text/abridged_list.h"
 
 namespace strom::app {
 
@@ -101,11 +102,6 @@ Result<std::string> print_fluss_health(Output output, Session& session) {
 
 }  // namespace
 
-std::string abridged_list(const std::vector<std::string>& names, size_t most) {
-  if (names.size() <= most) return fmt::format("{}", fmt::join(names, ", "));
-  return fmt::format("{} and {} more", fmt::join(std::span(names).first(most), ", "), names.size() - most);
-}
-
 Result<ClusterOverview> cluster_overview(Session& session) {
   return ask_status(session, [](StatusClient& status, Deadline until) { return status.cluster(until); });
 }
@@ -164,7 +160,7 @@ std::vector<BucketStatus> warn_of_unhealthy_buckets(const model::TablePath& tabl
     offline.insert(bucket.offline_replicas.begin(), bucket.offline_replicas.end());
   }
   for (const auto& [state, names] : by_state)
-    fmt::print(stderr, "warning: {} buckets of {}: {}\n", state, table, abridged_list(names, 10));
+    fmt::print(stderr, "warning: {} buckets of {}: {}\n", state, table, text::abridged_list(names, 10));
   if (!offline.empty()) {
     fmt::print(stderr, "warning: tablet servers that are missing or have failed replicas of {}: {}\n", table,
                fmt::join(offline, ", "));

@@ -26,7 +26,4 @@ Result<std::string> print_cluster_health(Output output, Session& session);
 // The table's unhealthy buckets, after a warning about them on stderr. Empty if the cluster cannot tell.
 std::vector<client::BucketStatus> warn_of_unhealthy_buckets(const model::TablePath& table, Session& session);
 
-// "a, b, c and 7 more"
-std::string abridged_list(const std::vector<std::string>& names, size_t most = 5);
-
 }  // namespace strom::app

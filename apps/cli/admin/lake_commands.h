@@ -20,7 +20,4 @@ Status sync_lake_table(Session& session, const model::TablePath& path, Output ou
 // Tells the user which faults of the Flink connector a table that was just given a lake is exposed to.
 void print_lake_warnings(Session& session, const model::TablePath& path);
 
-// Why no worker will tier the table; empty if one has been seen recently or is starting.
-std::string missing_lake_worker(const client::LakeStatus& status, const client::LakeTableStatus& table);
-
 }  // namespace strom::app

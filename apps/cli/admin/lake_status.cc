@@ -1,4 +1,5 @@
 // strom lake status: the coordinator's view of each table, and the lag that its leaders report.
+#include "admin/lake_worker.h"
 #include "base/quantity.h"
 #include "cli/admin/lake_commands.h"
 #include "cli/output/row_sink.h"
@@ -13,8 +14,6 @@ namespace {
 
 // A leaderless bucket must not hold up the report on all tables.
 constexpr auto kLakeLagTimeout = std::chrono::seconds(5);
-// Strom workers send several heartbeats per second, the Flink job one per 30 seconds by default.
-constexpr int64_t kWorkerSilenceMs = 120'000;
 
 struct LakeTableLag {
   int64_t rows = 0;
@@ -104,20 +103,6 @@ std::string lake_table_details(const LakeTableStatus& table, const Result<LakeTa
 
 }  // namespace
 
-std::string missing_lake_worker(const LakeStatus& status, const LakeTableStatus& table) {
-  const bool is_lance = table.format == "lance";
-  if (status.builtin && !is_lance && !status.worker_error.empty())
-    return fmt::format("the built-in tiering worker is not running: {}", status.worker_error);
-  if (status.builtin && !is_lance && table.lacks_worker)
-    return "the built-in tiering worker does not respond";
-  if (!table.lacks_worker && status.worker_seen && status.now - *status.worker_seen < kWorkerSilenceMs)
-    return "";
-  if (is_lance) return "no tiering worker is connected; Lance tables need Fluss's Flink tiering job";
-  if (status.builtin) return "";
-  return "no tiering worker is connected and strom.lake.tiering is external; start `strom tier` or Fluss's "
-         "Flink tiering job";
-}
-
 Status print_lake_status(Session& session, const std::optional<model::TablePath>& path, Output output) {
   client::LakeClient lake(session.connection());
   const LakeStatus status =
@@ -133,7 +118,7 @@ Status print_lake_status(Session& session, const std::optional<model::TablePath>
     tables.push_back(lake_table_json(table, lag));
     list.add(lake_table_cells(table, lag));
     details = lake_table_details(table, lag);
-    if (missing.empty()) missing = missing_lake_worker(status, table);
+    if (missing.empty()) missing = admin::missing_lake_worker(status, table);
   }
   if (output == Output::kJson) {
     const Json json{{"tiering", status.builtin ? "builtin" : "external"},

@@ -1,5 +1,6 @@
 // strom lake sync: notes the high watermarks, requests rounds, and polls until the lake has reached them. The
 // coordinator then verifies the lake.
+#include "admin/lake_worker.h"
 #include "cli/admin/lake_commands.h"
 #include "cli/output/progress.h"
 #include "cli/output/row_sink.h"
@@ -83,7 +84,7 @@ Status LakeSync::check_progress(const LakeStatus& status, int64_t left) {
   if (table.state == TieringState::kFailed && table.error_time >= requested_)
     return make_error(ErrorCode::kUnknownServerError, "tiering of table {} failed: {}", path_, table.error);
   if (table.state == TieringState::kPending && status.now - requested_ > kWorkerGraceMs) {
-    const std::string missing = missing_lake_worker(status, table);
+    const std::string missing = admin::missing_lake_worker(status, table);
     if (!missing.empty()) return Error{ErrorCode::kLakeStorageNotConfigured, missing};
   }
   if (table.state != TieringState::kScheduled) return {};

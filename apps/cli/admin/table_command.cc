@@ -3,10 +3,11 @@
 
 #include <fmt/format.h>
 
+#include "admin/property_hints.h"
+#include "admin/table_change.h"
 #include "cli/admin/column_arguments.h"
 #include "cli/admin/health_report.h"
 #include "cli/admin/lake_commands.h"
-#include "cli/admin/property_hints.h"
 #include "cli/admin/table_info.h"
 #include "cli/admin/table_list.h"
 #include "cli/commands.h"
@@ -14,8 +15,6 @@
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
 #include "cli/session.h"
-#include "model/schema_mapping.h"
-#include "model/topic_options.h"
 #include "model/type_text.h"
 
 namespace strom::app {
@@ -141,87 +140,30 @@ Status create_table(const Arguments& arguments, Session& session) {
 
 Status create(const Arguments& arguments, Session& session) {
   STROM_TRY(create_table(arguments, session));
-  for (const std::string& text : arguments.set) warn_of_mistaken_property(text.substr(0, text.find('=')));
+  for (const std::string& text : arguments.set) {
+    if (const auto warning = admin::mistaken_property_warning(text.substr(0, text.find('='))))
+      fmt::print(stderr, "warning: {}\n", *warning);
+  }
   return {};
 }
 
-void warn_if_rescaled(Session& session, const model::TablePath& path) {
-  if (const auto table = table_of(session, path); table.ok() && !table->is_rescaled()) return;
-  fmt::print(
-      stderr,
-      "warning: {} is rescaled, so the Python and Rust clients and Java clients before 1.0.0 can no "
-      "longer use it, even with its old bucket count. Their readers may return no rows instead of an error\n",
-      path);
-}
-
-// The coordinator refuses only the names of the topic settings that have a table option.
-void warn_of_custom_properties(Session& session, const model::TablePath& path,
-                               const std::vector<client::PropertyChange>& changes) {
-  std::vector<std::string> custom;
-  for (const client::PropertyChange& change : changes) {
-    if (change.value && !model::is_table_property(change.key)) custom.push_back(change.key);
-  }
-  if (custom.empty()) return;
-  const auto table = table_of(session, path);
-  for (const std::string& key : custom) {
-    if (table.ok() && table->is_topic())
-      fmt::print(stderr, "warning: {} is a custom property; change topic settings with Kafka's tools\n", key);
-    else
-      warn_of_mistaken_property(key);
-  }
-}
-
-// Added buckets of a topic cannot be removed, so its properties, which the coordinator may refuse, go first.
-// Fluss's property bucket.num must equal the bucket count, and therefore follows it.
-bool sets_properties_before_buckets(Session& session, const model::TablePath& path, int32_t buckets,
-                                    const std::vector<client::PropertyChange>& changes) {
-  if (buckets == 0 || changes.empty()) return false;
-  if (std::ranges::count(changes, std::string_view("bucket.num"), &client::PropertyChange::key) > 0)
-    return false;
-  const auto table = table_of(session, path);
-  return table.ok() && table->is_topic() && buckets > table->bucket_count;
-}
-
-Status alter_properties(Session& session, const model::TablePath& path,
-                        const std::vector<client::PropertyChange>& changes) {
-  if (changes.empty()) return {};
-  STROM_TRY(
-      session.ask([&](Admin& admin, Deadline until) { return admin.alter_table(path, changes, until); }));
-  warn_of_custom_properties(session, path, changes);
-  if (std::ranges::count(changes, model::kLakeEnabledKey, &client::PropertyChange::key) > 0)
-    print_lake_warnings(session, path);
-  return {};
-}
-
-// The servers take one kind of change at a time: columns first, since they are refused more often, but after
-// the property that allows layout changes.
 Status alter(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
-  const auto columns = STROM_TRY(parse_column_changes(arguments.altered));
-  const auto changes = STROM_TRY(parse_changes(arguments.set, arguments.unset));
-  if (columns.empty() && changes.empty() && arguments.buckets == 0) {
+  admin::TableChange change;
+  change.columns = STROM_TRY(parse_column_changes(arguments.altered));
+  change.properties = STROM_TRY(parse_changes(arguments.set, arguments.unset));
+  if (arguments.buckets != 0) change.bucket_count = arguments.buckets;
+  if (change.empty()) {
     return make_error(ErrorCode::kInvalidConfig,
                       "nothing to change: specify --add-column, --rename-column, --drop-column, "
                       "--modify-column, --buckets, --set or --unset");
   }
-  if (!columns.empty()) {
-    const auto opt_in = std::ranges::find(changes, model::kLayoutChangesKey, &client::PropertyChange::key);
-    if (opt_in != changes.end() && opt_in->value) {
-      STROM_TRY(session.ask(
-          [&](Admin& admin, Deadline until) { return admin.alter_table(path, {*opt_in}, until); }));
-    }
-    STROM_TRY(
-        session.ask([&](Admin& admin, Deadline until) { return admin.alter_columns(path, columns, until); }));
-  }
-  const bool properties_first = sets_properties_before_buckets(session, path, arguments.buckets, changes);
-  if (properties_first) STROM_TRY(alter_properties(session, path, changes));
-  if (arguments.buckets != 0) {
-    STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
-      return admin.set_bucket_count(path, arguments.buckets, until);
-    }));
-    warn_if_rescaled(session, path);
-  }
-  return properties_first ? Status() : alter_properties(session, path, changes);
+  std::vector<std::string> warnings;
+  Status altered = session.run([&](Deadline until) {
+    return admin::alter_table(session.connection(), path, change, warnings, until);
+  });
+  for (const std::string& warning : warnings) fmt::print(stderr, "warning: {}\n", warning);
+  return altered;
 }
 
 Status drop(const Arguments& arguments, Session& session) {

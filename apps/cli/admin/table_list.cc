@@ -9,6 +9,7 @@
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
 #include "client/own_rights.h"
+#include "text/abridged_list.h"
 
 namespace strom::app {
 
@@ -82,7 +83,8 @@ Status print_table_names(Output output, const std::string& database, Session& se
   if (!others.ok()) return {};
   std::erase(*others, "fluss");
   if (others->empty()) return {};
-  fmt::print(stderr, "note: only the database fluss is listed; --all includes {}\n", abridged_list(*others));
+  fmt::print(stderr, "note: only the database fluss is listed; --all includes {}\n",
+             text::abridged_list(*others));
   return {};
 }
 

@@ -3,6 +3,7 @@
 #include <ranges>
 #include <thread>
 
+#include "admin/rebalance.h"
 #include "base/contains.h"
 #include "cli/admin/health_report.h"
 #include "cli/output/listing.h"
@@ -10,6 +11,7 @@
 #include "cli/output/report.h"
 #include "cli/session.h"
 #include "strom/commands.h"
+#include "text/abridged_list.h"
 
 namespace strom::app {
 
@@ -87,26 +89,14 @@ Result<RebalanceProgress> wait_for_end(Session& session) {
   }
 }
 
-Status start(const Arguments& arguments, Session& session) {
-  const auto current = look(session);
-  if (current.ok() && current->rebalance.is_running()) {
-    return make_error(ErrorCode::kRebalanceFailure,
-                      "a rebalance is already running: wait for it with `strom cluster rebalance status "
-                      "--follow`, or stop it with `strom cluster rebalance cancel`");
-  }
-  std::vector<RebalanceGoal> goals = arguments.goals;
-  if (goals.empty()) goals = {RebalanceGoal::kReplicas, RebalanceGoal::kLeaders};
-  STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.start_rebalance(goals, until); }));
-  return {};
+Result<std::string> start(const Arguments& arguments, Session& session) {
+  return session.ask(
+      [&](Admin& client, Deadline until) { return admin::start_rebalance(client, arguments.goals, until); });
 }
 
-Status cancel(Session& session) {
-  const RebalanceProgress current = STROM_TRY(look(session));
-  if (!current.rebalance.is_running())
-    return make_error(ErrorCode::kNoRebalanceInProgress, "no rebalance is running; the last one is {}",
-                      to_string(current.rebalance.status));
+Result<std::string> cancel(Session& session) {
   return session.ask(
-      [&](Admin& admin, Deadline until) { return admin.cancel_rebalance(current.rebalance.id, until); });
+      [](Admin& client, Deadline until) { return admin::cancel_rebalance(client, std::nullopt, until); });
 }
 
 // Of one that was waited for.
@@ -139,7 +129,7 @@ Status check_drained(Session& session) {
       "servers tagged permanent-offline still hold replicas ({}); do not remove them. Check that "
       "all buckets have a leader and that enough untagged servers remain for each table's "
       "replication factor, then rebalance with the goal `replicas`",
-      abridged_list(undrained));
+      text::abridged_list(undrained));
 }
 
 Status rebalance(const Arguments& arguments, Session& session) {

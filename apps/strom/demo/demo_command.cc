@@ -4,8 +4,8 @@
 #include <limits>
 #include <random>
 
+#include "admin/lake_worker.h"
 #include "base/quantity.h"
-#include "cli/admin/lake_commands.h"
 #include "cli/output/row_sink.h"
 #include "process/executable.h"
 #include "strom/commands.h"
@@ -144,7 +144,7 @@ void Demo::inspect_lake(const model::TableInfo& table) {
   const auto status = session_.run([&](async::Deadline until) { return lake.status(table.path, until); });
   if (!status.ok() || status->tables.empty()) return;
   warehouse_ = status->tables.front().location;
-  const std::string missing = missing_lake_worker(*status, status->tables.front());
+  const std::string missing = admin::missing_lake_worker(*status, status->tables.front());
   if (!missing.empty()) fmt::print(stderr, "warning: no rows reach the lake yet: {}\n", missing);
 }
 

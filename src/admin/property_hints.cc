@@ -1,4 +1,4 @@
-#include "cli/admin/property_hints.h"
+#include "admin/property_hints.h"
 
 #include <optional>
 #include <vector>
@@ -6,12 +6,12 @@
 #include <fmt/format.h>
 
 #include "base/display_text.h"
-#include "cli/nearest_name.h"
 #include "model/schema_mapping.h"
 #include "model/table_options.h"
 #include "model/topic_options.h"
+#include "text/nearest_name.h"
 
-namespace strom::app {
+namespace strom::admin {
 
 namespace {
 
@@ -22,8 +22,8 @@ std::optional<std::string> intended_property(const std::string& key) {
   for (const std::string_view option : model::known_table_options()) {
     if (!option.starts_with(model::kTopicOptionPrefix)) known.emplace_back(option);
   }
-  if (auto nearest = nearest_name(key, known)) return nearest;
-  return nearest_name(std::string(model::kTableOptionPrefix) + key, known);
+  if (auto nearest = text::nearest_name(key, known)) return nearest;
+  return text::nearest_name(std::string(model::kTableOptionPrefix) + key, known);
 }
 
 bool is_kafka_topic_setting(const std::string& key) {
@@ -33,16 +33,13 @@ bool is_kafka_topic_setting(const std::string& key) {
 
 }  // namespace
 
-void warn_of_mistaken_property(const std::string& key) {
-  if (model::is_table_property(key) || key == model::kLayoutChangesKey) return;
-  if (const auto intended = intended_property(key)) {
-    fmt::print(stderr, "warning: {} is a custom property and has no effect; did you mean {}?\n",
-               printable(key), *intended);
-  } else if (is_kafka_topic_setting(key)) {
-    fmt::print(stderr,
-               "warning: {} is a custom property and has no effect; only Kafka topics have this setting\n",
-               key);
-  }
+std::optional<std::string> mistaken_property_warning(const std::string& key) {
+  if (model::is_table_property(key) || key == model::kLayoutChangesKey) return std::nullopt;
+  if (const auto intended = intended_property(key))
+    return fmt::format("{} is a custom property and has no effect; did you mean {}?", printable(key),
+                       *intended);
+  if (!is_kafka_topic_setting(key)) return std::nullopt;
+  return fmt::format("{} is a custom property and has no effect; only Kafka topics have this setting", key);
 }
 
-}  // namespace strom::app
+}  // namespace strom::admin

@@ -4,10 +4,10 @@
 #include <fmt/ranges.h>
 
 #include "base/options_value.h"
+#include "doctor/rules.h"
 #include "model/endpoint.h"
-#include "strom/doctor/rules.h"
 
-namespace strom::app::doctor {
+namespace strom::doctor {
 
 namespace {
 
@@ -283,4 +283,4 @@ void check_certificates(const Evidence& evidence, Findings& findings) {
   }
 }
 
-}  // namespace strom::app::doctor
+}  // namespace strom::doctor

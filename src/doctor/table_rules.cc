@@ -4,11 +4,11 @@
 
 #include "base/options_value.h"
 #include "base/quantity.h"
-#include "cli/admin/health_report.h"
+#include "doctor/rules.h"
 #include "model/table_options.h"
-#include "strom/doctor/rules.h"
+#include "text/abridged_list.h"
 
-namespace strom::app::doctor {
+namespace strom::doctor {
 
 using client::TableStatus;
 
@@ -34,7 +34,7 @@ template <class Predicate>
 void report_tables(const Evidence& evidence, Finding finding, Predicate holds, Findings& findings) {
   const std::vector<std::string> names = tables_where(evidence, holds);
   if (names.empty()) return;
-  finding.message += ": " + abridged_list(names);
+  finding.message += ": " + text::abridged_list(names);
   findings.push_back(std::move(finding));
 }
 
@@ -284,4 +284,4 @@ void check_clients(const Evidence& evidence, Findings& findings) {
       [](const TableStatus& table) { return table.log_format != "ARROW"; }, findings);
 }
 
-}  // namespace strom::app::doctor
+}  // namespace strom::doctor

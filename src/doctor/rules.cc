@@ -1,8 +1,8 @@
-#include "strom/doctor/rules.h"
+#include "doctor/rules.h"
 
 #include <fmt/format.h>
 
-namespace strom::app::doctor {
+namespace strom::doctor {
 
 std::string_view to_string(Level level) {
   constexpr std::array kNames = {"error", "warning", "note"};
@@ -64,4 +64,4 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   return sorted;
 }
 
-}  // namespace strom::app::doctor
+}  // namespace strom::doctor

@@ -1,11 +1,11 @@
-#include "cli/nearest_name.h"
+#include "text/nearest_name.h"
 
 #include <algorithm>
 #include <numeric>
 
 #include "base/options_value.h"
 
-namespace strom::app {
+namespace strom::text {
 
 namespace {
 
@@ -46,4 +46,4 @@ std::optional<std::string> nearest_name(std::string_view typed, const std::vecto
   return nearest;
 }
 
-}  // namespace strom::app
+}  // namespace strom::text

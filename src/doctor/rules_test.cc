@@ -1,10 +1,10 @@
-#include "strom/doctor/rules.h"
+#include "doctor/rules.h"
 
 #include <random>
 
 #include <gtest/gtest.h>
 
-namespace strom::app::doctor {
+namespace strom::doctor {
 namespace {
 
 Evidence sound_cluster() {
@@ -103,4 +103,4 @@ TEST(DoctorRules, LakeLag) {
 }
 
 }  // namespace
-}  // namespace strom::app::doctor
+}  // namespace strom::doctor

@@ -10,7 +10,7 @@
 #include "client/status.h"
 #include "model/table_options.h"
 
-namespace strom::app::doctor {
+namespace strom::doctor {
 
 struct Evidence {
   client::ClusterOverview cluster;  // the statuses include their configuration
@@ -77,4 +77,4 @@ std::string option_of(const client::ClusterMember& member, const std::string& ke
 // "1.5 GiB".
 std::string bytes_text(int64_t bytes);
 
-}  // namespace strom::app::doctor
+}  // namespace strom::doctor

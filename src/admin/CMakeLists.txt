@@ -1,0 +1,1 @@
+strom_module(admin CONTROL DEPS base async model text client)

@@ -1,0 +1,120 @@
+#include "admin/table_change.h"
+
+#include <algorithm>
+
+#include <fmt/ranges.h>
+
+#include "admin/property_hints.h"
+#include "model/lake_warnings.h"
+#include "model/schema_mapping.h"
+
+namespace strom::admin {
+
+using async::Task;
+
+namespace {
+
+class AlterSteps {
+ public:
+  AlterSteps(client::Connection& connection, model::TablePath path, TableChange change,
+             std::vector<std::string>& warnings, async::Deadline deadline)
+      : admin_(connection),
+        path_(std::move(path)),
+        change_(std::move(change)),
+        warnings_(warnings),
+        deadline_(deadline) {}
+
+  // Columns go first, since they are refused more often.
+  Task<Status> run() {
+    STROM_CO_TRY(co_await alter_columns());
+    const bool properties_first = co_await sets_properties_before_buckets();
+    if (properties_first) STROM_CO_TRY(co_await alter_properties());
+    STROM_CO_TRY(co_await alter_buckets());
+    if (!properties_first) STROM_CO_TRY(co_await alter_properties());
+    co_return Status();
+  }
+
+  const std::vector<std::string_view>& applied() const { return applied_; }
+
+ private:
+  const client::PropertyChange* find_property(std::string_view key) const {
+    const auto found = std::ranges::find(change_.properties, key, &client::PropertyChange::key);
+    return found == change_.properties.end() ? nullptr : &*found;
+  }
+
+  Task<Status> alter_columns() {
+    if (change_.columns.empty()) co_return Status();
+    if (const auto* opt_in = find_property(model::kLayoutChangesKey); opt_in != nullptr && opt_in->value) {
+      STROM_CO_TRY(co_await admin_.alter_table(path_, std::vector(1, *opt_in), deadline_));
+      applied_.push_back(model::kLayoutChangesKey);
+    }
+    STROM_CO_TRY(co_await admin_.alter_columns(path_, change_.columns, deadline_));
+    applied_.emplace_back("the columns");
+    co_return Status();
+  }
+
+  // Added buckets of a topic cannot be removed, so its properties, which the coordinator may refuse, go
+  // first. Fluss's property bucket.num must equal the bucket count, and therefore follows it.
+  Task<bool> sets_properties_before_buckets() {
+    if (!change_.bucket_count || change_.properties.empty() || find_property("bucket.num") != nullptr)
+      co_return false;
+    const auto table = co_await admin_.table(path_, deadline_);
+    co_return table.ok() && table->is_topic() && (*change_.bucket_count > table->bucket_count);
+  }
+
+  Task<Status> alter_buckets() {
+    if (!change_.bucket_count) co_return Status();
+    STROM_CO_TRY(co_await admin_.set_bucket_count(path_, *change_.bucket_count, deadline_));
+    applied_.emplace_back("the bucket count");
+    const auto table = co_await admin_.table(path_, deadline_);
+    if (table.ok() && !table->is_rescaled()) co_return Status();
+    warnings_.push_back(fmt::format(
+        "{} is rescaled, so the Python and Rust clients and Java clients before 1.0.0 can no longer use it, "
+        "even with its old bucket count. Their readers may return no rows instead of an error",
+        path_));
+    co_return Status();
+  }
+
+  Task<Status> alter_properties() {
+    if (change_.properties.empty()) co_return Status();
+    STROM_CO_TRY(co_await admin_.alter_table(path_, change_.properties, deadline_));
+    applied_.emplace_back("the properties");
+    const auto table = co_await admin_.table(path_, deadline_);
+    warn_of_custom_properties(table.ok() && table->is_topic());
+    if (table.ok() && find_property(model::kLakeEnabledKey) != nullptr)
+      std::ranges::move(model::connector_warnings(table->descriptor()), std::back_inserter(warnings_));
+    co_return Status();
+  }
+
+  // The coordinator refuses only the names of the topic settings that have a table option.
+  void warn_of_custom_properties(bool is_topic) {
+    for (const auto& [key, value] : change_.properties) {
+      if (!value || model::is_table_property(key)) continue;
+      if (is_topic) {
+        warnings_.push_back(key + " is a custom property; change topic settings with Kafka's tools");
+      } else if (auto warning = mistaken_property_warning(key)) {
+        warnings_.push_back(*std::move(warning));
+      }
+    }
+  }
+
+  client::Admin admin_;
+  const model::TablePath path_;
+  const TableChange change_;
+  std::vector<std::string>& warnings_;
+  const async::Deadline deadline_;
+  std::vector<std::string_view> applied_;
+};
+
+}  // namespace
+
+Task<Status> alter_table(client::Connection& connection, model::TablePath path, TableChange change,
+                         std::vector<std::string>& warnings, async::Deadline deadline) {
+  AlterSteps steps(connection, std::move(path), std::move(change), warnings, deadline);
+  Status altered = co_await steps.run();
+  if (altered.ok() || steps.applied().empty()) co_return altered;
+  co_return make_error(altered.code(), "{} (already changed: {})", altered.error().message,
+                       fmt::join(steps.applied(), ", "));
+}
+
+}  // namespace strom::admin

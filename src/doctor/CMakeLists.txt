@@ -1,0 +1,1 @@
+strom_module(doctor CONTROL DEPS base async model text client)
