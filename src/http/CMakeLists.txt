@@ -1,4 +1,4 @@
-strom_module(http CONTROL DEPS base async process model format text rpc client
+strom_module(http CONTROL DEPS base async process model format text rpc client admin doctor
              LIBS nlohmann_json::nlohmann_json strom_console_assets APART parser.cc)
 
 set(openapi_file ${PROJECT_SOURCE_DIR}/docs/openapi.json)

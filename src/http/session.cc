@@ -14,7 +14,6 @@ namespace {
 
 // Short, so that a hung server leaves time to try another one.
 constexpr async::Duration kConnectTimeout = std::chrono::seconds(1);
-constexpr async::Duration kAttemptTimeout = std::chrono::seconds(2);
 
 // Only the addresses of this listener are known to be reachable from every server.
 size_t internal_listener(const Host& host) {
@@ -83,10 +82,12 @@ class Session::LocalRuntime final : public async::Runtime, public async::Network
   const Host& host_;
 };
 
-Session::Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login)
+Session::Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login,
+                 async::Duration attempt_timeout)
     : loop_(loop),
       version_(host.version),
       login_(std::move(login)),
+      attempt_timeout_(attempt_timeout),
       own_(advertised_address(host)),
       runtime_(std::make_unique<LocalRuntime>(host)),
       channels_(*runtime_, loop,
@@ -113,7 +114,7 @@ Task<Result<client::Connection*>> Session::connection(Deadline deadline) {
     client::ConnectionOptions options{.servers = {own_},
                                       .software_version = version_,
                                       .connect_timeout = kConnectTimeout,
-                                      .request_timeout = kAttemptTimeout,
+                                      .request_timeout = attempt_timeout_,
                                       .security = login_};
     connection_ =
         STROM_CO_TRY(co_await client::Connection::open(*runtime_, loop_, std::move(options), deadline));

@@ -21,8 +21,12 @@ rpc::ClientSecurity login_of(const Host& host, const Request& request);
 
 class Session {
  public:
+  // It is short, so that a hung server leaves time to try another one.
+  static constexpr async::Duration kAttemptTimeout = std::chrono::seconds(2);
+
   // Connects on first use. `host` outlives the session.
-  Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login);
+  Session(const Host& host, async::EventLoop& loop, rpc::ClientSecurity login,
+          async::Duration attempt_timeout = kAttemptTimeout);
   // After close().
   ~Session();
   async::Task<void> close();
@@ -52,6 +56,7 @@ class Session {
   async::EventLoop& loop_;
   const std::string version_;
   const rpc::ClientSecurity login_;
+  const async::Duration attempt_timeout_;
   const async::Address own_;  // as advertised
   std::unique_ptr<LocalRuntime> runtime_;
   rpc::ChannelPool channels_;

@@ -5,6 +5,7 @@
 #include "tests/fuzz/documents.h"
 #include "tests/fuzz/filters.h"
 #include "tests/fuzz/group_inputs.h"
+#include "tests/fuzz/http_bodies.h"
 #include "tests/fuzz/http_requests.h"
 #include "tests/fuzz/iceberg_metadata.h"
 #include "tests/fuzz/input_files.h"
@@ -58,6 +59,7 @@ std::span<const Target> targets() {
       {"backup_archives", backup_archives, backup_archive_seeds},
       {"group_requests", group_requests, group_request_seeds},
       {"group_rows", group_rows, group_row_seeds},
+      {"http_bodies", http_bodies, http_body_seeds},
       {"http_requests", http_requests, http_request_seeds},
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"input_files", input_files, input_file_seeds},

@@ -60,6 +60,13 @@ class Api:
         assert status == 200, document
         return document
 
+    def change(self, method, path, document=None, status=200, **query):
+        """Returns the response, or its message if `status` is that of an error. A string is sent as it is."""
+        body = document if document is None or isinstance(document, str) else json.dumps(document)
+        found, response = self.call(method, path, query, body, {"Content-Type": "application/json"})
+        assert found == status, response
+        return response if status == 200 else response["error"]["message"]
+
     def error(self, status, path, **query):
         """The message of a request that must fail."""
         found, document = self.call("GET", path, query)

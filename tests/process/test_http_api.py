@@ -87,7 +87,7 @@ def test_tables_are_searched_and_paged(server, api):
         page = api.get("tables", **query)
         return page["total"], [f"{table['database']}.{table['table']}" for table in page["tables"]]
 
-    assert api.get("databases") == {"databases": ["Archive", "fluss", "shop"]}
+    assert api.get("databases")["databases"] == ["Archive", "fluss", "shop"]
     assert names(search="oRDERS", offset=4, limit=2) == (10, ["Archive.Orders4", "shop.Orders0"])
     assert names(search="p.orders3") == (1, ["shop.Orders3"])
     assert names(database="shop", offset=99) == (5, [])

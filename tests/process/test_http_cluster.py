@@ -42,6 +42,12 @@ def test_a_killed_server_appears_and_recovers(make_cluster):
     [lost] = [bucket["bucket"] for bucket in api.get(BUCKETS, server=2)["buckets"]]
     cursor = api.get("tables/fluss/single/rows")["cursor"]
 
+    with cluster.client("coordinator") as first, cluster.client("tablet-2") as second:
+        for client in (first, second):
+            client.call(wire.API_VERSIONS, wire.text(1, "test") + wire.text(2, "1"))
+        expected = {(server, f"127.0.0.1:{client.socket.getsockname()[1]}") for server, client in [(-1, first), (2, second)]}
+        poll(lambda: {(one["server"], one["address"]) for one in api.get("clients")["clients"]} == expected, "wrong clients")
+
     cluster.kill("tablet-2")
     poll(lambda: states(api) == ["up", "up", "down"], "the server is not shown as down")
     poll(lambda: api.get("cluster")["health"]["under_replicated_buckets"] == 3, "the ISRs do not shrink")
@@ -54,6 +60,10 @@ def test_a_killed_server_appears_and_recovers(make_cluster):
     assert page["summary"]["rows"] == "2" and "1 of 3 buckets" in page["missing"][0]
     rows = api.get("tables/fluss/single/rows")
     assert len(rows["rows"]) == 2 and rows["missing"]
+    oldest = api.get("tables/fluss/single/rows", **{"from": "oldest"})
+    assert (len(oldest["rows"]), oldest["at_end"]) == (2, False)
+    assert f"bucket {lost} has no reachable leader" in api.error(503, "tables/fluss/single/rows", from_time=0)
+    assert api.get("doctor")["findings"][0]["level"] == "error"
     assert "tablet server 2" in api.get("traffic")["missing"][0]
     cursor = api.get("tables/fluss/single/rows", cursor=cursor)["cursor"]
 
@@ -62,6 +72,8 @@ def test_a_killed_server_appears_and_recovers(make_cluster):
     with cluster.client("tablet-2") as client:
         client.produce(client.table_id("fluss.single"), wire.indexed_batch([(7, "x")]), bucket=lost)
     assert [row["values"][0] for row in api.get("tables/fluss/single/rows", cursor=cursor)["rows"]] == ["7"]
+    rest = api.get("tables/fluss/single/rows", cursor=oldest["cursor"])
+    assert ([row["values"][0] for row in rest["rows"]], rest["at_end"]) == ([str(lost), "7"], True)
 
     cli.strom(cluster, "table", "drop", "single")
     cli.strom(cluster, "cluster", "rebalance", "start", "--follow")
@@ -75,6 +87,22 @@ def test_a_killed_server_appears_and_recovers(make_cluster):
     assert [table["table"] for table in api.get("tables")["tables"]] == ["triple"]
     api.error(503, "tables/fluss/triple/buckets")
     assert api.get("/ready") == {"status": "ready"}
+
+
+@pytest.mark.full
+def test_a_running_rebalance_conflicts_and_can_be_cancelled(make_cluster):
+    """The paused server never catches up, so the moves to it keep running."""
+    cluster = make_cluster({**ANY_PORT, "strom.http.writes": "true", "zookeeper.client.session-timeout": "60s"}, servers=2)
+    api = Api(cluster, "coordinator")
+    cli.strom(cluster, "table", "create", "t", "--column", "a INT", "--buckets", 4, "--set", "table.replication.factor=1")
+    poll(lambda: cluster.serves("fluss.t"), "the table is not served")
+    cli.strom(cluster, "cluster", "tag", 0, "permanent-offline")
+    cluster.pause("tablet-1")
+    started = api.change("POST", "rebalance")
+    assert "already running" in api.change("POST", "rebalance", status=409)
+    api.change("DELETE", "rebalance", status=409, id="another")
+    assert api.change("DELETE", "rebalance", id=started["id"]) == started
+    assert api.get("rebalance")["status"] == "cancelled"
 
 
 @pytest.mark.full

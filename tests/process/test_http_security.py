@@ -57,6 +57,7 @@ def secured(request, tmp_path_factory):
             "security.protocol.map": f"CLIENT:SASL,FLUSS:{request.param}",
             **({"strom.internal.principals": "User:peer"} if request.param == "SASL" else {}),
         }
+        server.with_options({"strom.http.writes": "true"})
         start(server.with_options(SECURED | FOREIGN_SECRETS | listeners | {"strom.logging.level": "debug"}))
         populate(server)
         yield server
@@ -65,7 +66,9 @@ def secured(request, tmp_path_factory):
 
 def check_every_route(api, user):
     for pattern, item in SPEC["paths"].items():
-        [method] = set(item) & {"get", "post"}
+        method = "post" if pattern == "/api/v1/sql" else "get"
+        if method not in item:
+            continue
         path = pattern.format(database="fluss", table="orders") + QUERIES.get(pattern.rsplit("/", 1)[1], "")
         body = json.dumps({"sql": "SELECT 1"}) if method == "post" else None
         status, headers, content = api.request(method.upper(), path, body, {"Content-Type": "application/json"})
@@ -80,13 +83,29 @@ def check_every_route(api, user):
 
 def test_the_specification_has_every_route():
     source = "".join(path.read_text() for path in (ROOT / "src/http").rglob("*.cc"))
-    routes = set(re.findall(r'(?:\{|"GET", |"POST", )"(/[^"]+)",', source))
+    routes = set(re.findall(r'(?:\{|"[A-Z]+",\s+)"(/[^"]+)",', source))
     assert routes == set(SPEC["paths"])
 
 
 @pytest.mark.parametrize("user", PERMISSIONS)
 def test_every_route_needs_its_permission(secured, user):
     check_every_route(UserApi(secured, user), user)
+
+
+@pytest.mark.parametrize("user", PERMISSIONS)
+def test_every_change_needs_its_permission(secured, user):
+    """A permitted request fails later, on its unknown parameter or because the table exists, so nothing changes."""
+    api = UserApi(secured, user)
+    for pattern, item in SPEC["paths"].items():
+        for method in set(item) - {"get"} if pattern != "/api/v1/sql" else []:
+            path = pattern.format(database="fluss", table="orders", partition="p")
+            permitted = user == "admin" or item[method]["x-permission"] in PERMISSIONS[user]
+            refusal = 403 if user else 401
+            if item[method]["operationId"] == "createTable":
+                body = {"database": "fluss", "table": "orders", "columns": [{"name": "k", "type": "INT"}]}
+                api.change("POST", path, body, 409 if permitted else refusal)
+            else:
+                api.change(method.upper(), path, {}, 400 if permitted else refusal, unknown="1")
 
 
 def test_lists_show_only_what_the_user_may_describe(secured):

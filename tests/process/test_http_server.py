@@ -72,7 +72,7 @@ def test_the_host_header_is_checked(api, path):
 
 def test_a_wildcard_allows_every_host(make_server):
     api = Api(make_server({**ANY_PORT, "strom.http.allowed-hosts": "*"}).start())
-    assert api.call("GET", "databases", headers={"Host": "any.example"}) == (200, {"databases": ["fluss"]})
+    assert api.call("GET", "databases", headers={"Host": "any.example"}) == (200, api.get("databases"))
 
 
 @pytest.mark.parametrize("path", ["/", "/api/v1/databases", "/absent"])
@@ -95,8 +95,9 @@ def test_the_console_and_the_specification_are_served(api):
 
 def test_routing(api):
     for path, item in SPEC["paths"].items():
-        status, headers, _ = api.request("DELETE", re.sub("{.*?}", "x", path))
-        assert (status, headers["Allow"]) == (405, "GET, HEAD" if "get" in item else "POST"), path
+        status, headers, _ = api.request("PUT", re.sub("{.*?}", "x", path))
+        allowed = {method.upper() for method in item} | ({"HEAD"} if "get" in item else set())
+        assert (status, set(headers["Allow"].split(", "))) == (405, allowed), path
     for path in ["/api/v1", "/api/v1/tables//t", "/../etc/passwd", "/api%2Fv1/databases", "*"]:
         assert api.request("GET", path)[0] == 404, path
     received = exchange(api, HEALTH.replace(b"GET", b"HEAD"))

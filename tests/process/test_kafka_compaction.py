@@ -113,6 +113,9 @@ def test_default_directory_holds_the_base_and_every_reader_sees_it(make_listener
     server.start()
     clients.await_partitions(topic, 1)
     assert contents(clients, topic) == expected
+    for start in ["oldest", "newest"]:
+        page = Api(server).get(f"tables/kafka/{topic}/rows", limit=len(expected), **{"from": start})
+        assert [int(row["offset"]) for row in page["rows"]] == [offset for offset, _, _ in expected]
     assert table_rows(server, topic) == [(key, value) for _, key, value in expected]
     assert sql.values(server, f"SELECT count(*) FROM kafka.{topic}") == [(len(expected),)]
     assert clients.offsets(topic) == (0, 17)

@@ -54,6 +54,10 @@ def test_only_the_right_password_logs_in(start, tmp_path, topic, mechanism):
     admin = log_in(server, "admin", mechanism)
     admin.produce(topic, [b"v"])
     assert admin.values(topic) == [b"v"]
+    admin.admin.list_topics(timeout=LIMIT_S)
+    listed = secured.UserApi(server, "admin").get("clients")["clients"]
+    assert {(one["protocol"], one["listener"], one["principal"], one["software"]) for one in listed} == {
+        ("kafka", "KAFKA", "User:admin", "confluent-kafka-python")}
     name, text = connection_error(log_in(server, "alice", mechanism, "wrong", {"log_level": 0}))
     assert (name, "authentication failed" in text) == ("_AUTHENTICATION", True)
     assert {event["user"] for event in audited(server, tmp_path, "login failed")} == {"alice"}

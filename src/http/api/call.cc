@@ -18,9 +18,14 @@ using rpc::ApiKey;
 Json Page::describe(size_t total) const { return {{"total", total}, {"offset", offset}, {"limit", limit}}; }
 
 Result<std::optional<int32_t>> ApiCall::integer(std::string_view name, int32_t min, int32_t max) const {
+  const auto value = STROM_TRY(integer64(name, min, max));
+  return value ? std::optional(static_cast<int32_t>(*value)) : std::nullopt;
+}
+
+Result<std::optional<int64_t>> ApiCall::integer64(std::string_view name, int64_t min, int64_t max) const {
   const auto given = text(name);
-  if (!given) return std::optional<int32_t>();
-  int32_t value = 0;
+  if (!given) return std::optional<int64_t>();
+  int64_t value = 0;
   const char* end = given->data() + given->size();
   const auto [stopped, error] = std::from_chars(given->data(), end, value);
   if (error == std::errc() && stopped == end && value >= min && value <= max) return std::optional(value);
@@ -115,9 +120,17 @@ Task<Result<std::vector<client::PartitionInfo>>> ApiCall::partitions(model::Tabl
   co_return sorted;
 }
 
+bool ApiCall::allows(auth::Operation operation, const auth::Resource& resource) const {
+  return request.user == nullptr || host.access.allows(*request.user, operation, resource);
+}
+
 bool ApiCall::describes_cluster() const {
-  return request.user == nullptr ||
-         host.access.allows(*request.user, auth::Operation::kDescribe, auth::Resource::cluster());
+  return allows(auth::Operation::kDescribe, auth::Resource::cluster());
+}
+
+Task<Result<client::Admin>> ApiCall::admin() {
+  client::Connection* connection = STROM_CO_TRY(co_await session.connection(deadline));
+  co_return client::Admin(*connection);
 }
 
 Response json_response(const Json& body) {

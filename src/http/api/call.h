@@ -10,7 +10,9 @@
 
 #include <nlohmann/json_fwd.hpp>
 
+#include "auth/acl.h"
 #include "base/options_dynamic.h"
+#include "client/admin.h"
 #include "format/row/value.h"
 #include "http/message.h"
 #include "http/session.h"
@@ -41,6 +43,7 @@ struct ApiCall {
   std::vector<std::string> missing = {};  // why the response is partial
 
   Result<std::optional<int32_t>> integer(std::string_view name, int32_t min, int32_t max = INT32_MAX) const;
+  Result<std::optional<int64_t>> integer64(std::string_view name, int64_t min, int64_t max = INT64_MAX) const;
   // The first value is the default.
   Result<std::string_view> choice(std::string_view name,
                                   std::initializer_list<std::string_view> values) const;
@@ -48,8 +51,12 @@ struct ApiCall {
   std::optional<std::string> text(std::string_view name) const;
   Result<Page> page() const;
 
+  // Asks the ACLs without logging a denial.
+  bool allows(auth::Operation operation, const auth::Resource& resource) const;
   // Whether the user has DESCRIBE on the cluster.
   bool describes_cluster() const;
+
+  async::Task<Result<client::Admin>> admin();
 
   // The table that the path names.
   Result<model::TablePath> table_path() const;

@@ -1,6 +1,7 @@
 // GET /api/v1/session, /api/v1/cluster, /api/v1/traffic and /api/v1/config
 #include <nlohmann/json.hpp>
 
+#include "auth/access_control.h"
 #include "auth/session.h"
 #include "base/options_dynamic.h"
 #include "http/api/bucket_status.h"
@@ -142,8 +143,16 @@ Json sql_limits_json(const Host& host) {
 
 ApiTask get_session(ApiCall& call) {
   const auto& user = call.request.user;
+  const auto cluster = auth::Resource::cluster();
+  const Json can = {{"create_database", call.allows(auth::Operation::kCreate, cluster)},
+                    {"rebalance", call.allows(auth::Operation::kWrite, cluster)},
+                    {"list_users", call.describes_cluster()},
+                    {"list_clients", call.describes_cluster()}};
   co_return Json{{"user", user != nullptr ? Json(user->principal_name) : Json()},
                  {"describe_cluster", call.describes_cluster()},
+                 {"writes", call.host.options.get(option::kHttpWrites)},
+                 {"authorizer", call.host.access.authorizes()},
+                 {"can", can},
                  {"sql", sql_limits_json(call.host)}};
 }
 

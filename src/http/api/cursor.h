@@ -1,5 +1,5 @@
-// Cursor: where a live tail continues. The client holds it, so the server keeps no state between polls. Pure;
-// any thread.
+// Cursor: a position between the records of each bucket, from which to read in either direction. The client
+// holds it, so the server keeps no state between polls. Pure; any thread.
 //     TABLE_ID.BUCKET.NEWEST_PARTITION_ID{_PARTITION_ID.BUCKET.OFFSET}[~PARTITION]      -1 is none
 #pragma once
 

@@ -1,12 +1,12 @@
 // GET /api/v1/tables/{database}/{table}/scan and /lookup: the current rows of a primary-key table.
-#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
 #include "client/kv_scanner.h"
 #include "client/lookuper.h"
 #include "http/api/bucket_status.h"
 #include "http/api/routes.h"
-#include "text/value_text.h"
+#include "http/api/row_query.h"
+#include "rpc/yield.h"
 
 namespace strom::http {
 
@@ -25,12 +25,11 @@ class RowList {
   bool truncated() const { return truncated_; }
   size_t room() const { return limit_ - rows_.size(); }
 
-  void add(const std::vector<RowValue>& rows) {
-    for (const RowValue& row : rows) {
-      truncated_ = room() == 0 || bytes_ >= kMaxRowsBytes;
-      if (truncated_) return;
-      rows_.push_back(cells_json(row, columns_, bytes_));
-    }
+  void truncate() { truncated_ = true; }
+
+  void add(const RowValue& row) {
+    if (room() == 0 || bytes_ >= kMaxRowsBytes) return truncate();
+    rows_.push_back(cells_json(row, columns_, bytes_));
   }
 
   Json finish() {
@@ -49,30 +48,6 @@ class RowList {
   bool truncated_ = false;
 };
 
-Result<RowValue> parse_key(const ApiCall& call, const std::vector<model::Column>& columns) {
-  std::vector<std::string_view> texts;
-  for (const auto& [name, value] : call.request.query) {
-    if (name == "key") texts.emplace_back(value);
-  }
-  if (texts.size() != columns.size()) {
-    std::vector<std::string_view> names;
-    names.reserve(columns.size());
-    for (const model::Column& column : columns) names.emplace_back(column.name);
-    return make_error(ErrorCode::kInvalidConfig, "expected one key parameter for each of {}, found {}",
-                      fmt::join(names, ", "), texts.size());
-  }
-  RowValue key;
-  for (size_t i = 0; i < columns.size(); ++i) {
-    auto value = text::parse_value(texts[i], columns[i].type);
-    if (!value.ok()) {
-      return make_error(ErrorCode::kInvalidConfig, "invalid key column {}: {}", columns[i].name,
-                        value.error().message);
-    }
-    key.fields.push_back(*std::move(value));
-  }
-  return key;
-}
-
 Task<Result<std::vector<RowValue>>> look_up(ApiCall& call, client::Lookuper& lookuper, bool prefix) {
   const auto columns = prefix ? STROM_CO_TRY(lookuper.prefix_columns()) : lookuper.key_columns();
   RowValue key = STROM_CO_TRY(parse_key(call, columns));
@@ -83,36 +58,82 @@ Task<Result<std::vector<RowValue>>> look_up(ApiCall& call, client::Lookuper& loo
   co_return rows;
 }
 
-Task<Status> drain(client::KvScanner& scanner, RowList& list, async::Deadline deadline) {
-  while (!scanner.finished() && !list.truncated()) {
-    const auto batches = STROM_CO_TRY(co_await scanner.poll(deadline));
-    if (batches.empty() && !scanner.finished())
-      co_return make_error(ErrorCode::kRequestTimeOut, "the scan timed out");
-    for (const client::KvRows& batch : batches) {
-      if (!list.truncated()) list.add(STROM_CO_TRY(batch.decode()));
+// Reads the partitions of one response.
+class TableScan {
+ public:
+  TableScan(ApiCall& call, const model::TableInfo& table, RowList& list,
+            std::optional<format::Predicate> filter, int64_t max_scanned)
+      : call_(call),
+        table_(table),
+        list_(list),
+        filter_(std::move(filter)),
+        max_scanned_(max_scanned),
+        scan_deadline_(call.within(kMaxKvScanTime)) {}
+
+  int64_t scanned() const { return scanned_; }
+
+  // Reads some buckets of one partition; its name is empty for a table without partitions.
+  Task<Status> read(std::string partition, std::vector<model::BucketId> buckets) {
+    client::KvScanOptions options{.buckets = std::move(buckets)};
+    if (filter_)
+      options.page_bytes = kFilteredPageBytes;
+    else
+      options.limit =
+          static_cast<int32_t>(list_.room() + 1);  // One more row shows whether the result is truncated.
+    for (const model::Column& column : list_.columns()) options.columns.push_back(column.name);
+    if (table_.is_partitioned())
+      options.partitions =
+          STROM_CO_TRY(model::ResolvedPartition::from_name(table_.partition_keys, partition)).spec();
+    client::Connection* connection = STROM_CO_TRY(co_await call_.session.connection(call_.deadline));
+    const auto scanner = STROM_CO_TRY(
+        co_await client::KvScanner::open(*connection, table_.path, std::move(options), call_.deadline));
+    Status drained = make_error(ErrorCode::kTableNotExist, "table {} was altered or recreated", table_.path);
+    if (scanner->table().table_id == table_.table_id && scanner->columns() == list_.columns())
+      drained = co_await drain(*scanner);
+    co_await scanner->close();
+    co_return drained;
+  }
+
+ private:
+  // A scan cannot be continued, so it gets more time than a page of the log.
+  static constexpr async::Duration kMaxKvScanTime = 3 * kMaxScanTime;
+  static constexpr int32_t kFilteredPageBytes = 512 << 10;
+
+  Task<Status> drain(client::KvScanner& scanner) {
+    while (!scanner.finished() && !list_.truncated()) {
+      const auto batches = STROM_CO_TRY(co_await scanner.poll(call_.deadline));
+      if (batches.empty() && !scanner.finished())
+        co_return make_error(ErrorCode::kRequestTimeOut, "the scan timed out");
+      for (const client::KvRows& batch : batches) {
+        if (!list_.truncated()) examine(STROM_CO_TRY(batch.decode()));
+        co_await rpc::Yield{call_.session.loop()};
+      }
+    }
+    co_return Status();
+  }
+
+  void examine(const std::vector<RowValue>& rows) {
+    const bool late = filter_ && scan_deadline_.passed(call_.session.loop());
+    for (const RowValue& row : rows) {
+      if (late || scanned_ == max_scanned_) {
+        call_.missing.push_back(fmt::format(
+            "Only {} rows were searched; use SQL or `strom scan --where` to search all.", scanned_));
+        return list_.truncate();
+      }
+      ++scanned_;
+      if (!filter_ || filter_->matches(row)) list_.add(row);
+      if (list_.truncated()) return;
     }
   }
-  co_return Status();
-}
 
-// Some buckets of one partition; its name is empty for a table without partitions.
-Task<Status> scan_partition(ApiCall& call, const model::TableInfo& table, std::string partition,
-                            std::vector<model::BucketId> buckets, RowList& list) {
-  // One more row shows whether the result is truncated.
-  client::KvScanOptions options{.buckets = std::move(buckets),
-                                .limit = static_cast<int32_t>(list.room() + 1)};
-  for (const model::Column& column : list.columns()) options.columns.push_back(column.name);
-  if (table.is_partitioned())
-    options.partitions =
-        STROM_CO_TRY(model::ResolvedPartition::from_name(table.partition_keys, partition)).spec();
-  client::Connection* connection = STROM_CO_TRY(co_await call.session.connection(call.deadline));
-  const auto scanner = STROM_CO_TRY(
-      co_await client::KvScanner::open(*connection, table.path, std::move(options), call.deadline));
-  Status drained = make_error(ErrorCode::kTableNotExist, "table {} was dropped and recreated", table.path);
-  if (scanner->table().table_id == table.table_id) drained = co_await drain(*scanner, list, call.deadline);
-  co_await scanner->close();
-  co_return drained;
-}
+  ApiCall& call_;
+  const model::TableInfo& table_;
+  RowList& list_;
+  const std::optional<format::Predicate> filter_;
+  const int64_t max_scanned_;
+  const async::Deadline scan_deadline_;
+  int64_t scanned_ = 0;
+};
 
 }  // namespace
 
@@ -123,6 +144,8 @@ ApiTask scan_rows(ApiCall& call) {
     co_return make_error(ErrorCode::kNonPrimaryKeyTable, "table {} has no primary key; read its rows instead",
                          table.path);
   }
+  auto filter = STROM_CO_TRY(parse_where(call, table));
+  const int64_t max_scanned = STROM_CO_TRY(parse_max_scanned(call));
   const auto buckets = STROM_CO_TRY(co_await read_buckets(call, table.path, call.text("partition")));
   std::map<std::string, std::vector<model::BucketId>> written;
   for (const BucketStatus& bucket : buckets) {
@@ -130,14 +153,17 @@ ApiTask scan_rows(ApiCall& call) {
       written[bucket.path().partition_name()].push_back(bucket_key(bucket).bucket);
   }
   RowList list(call, table.schema.columns(), page.limit);
+  TableScan scan(call, table, list, std::move(filter), max_scanned);
   for (auto& [partition, ids] : written) {
-    const Status scanned = co_await scan_partition(call, table, partition, std::move(ids), list);
+    const Status scanned = co_await scan.read(partition, std::move(ids));
     if (scanned.code() == ErrorCode::kAuthorization) co_return scanned.error();
     if (!scanned.ok())
       call.missing.push_back(fmt::format("The scan ended early: {}.", scanned.error().message));
     if (!scanned.ok() || list.truncated()) break;
   }
-  co_return list.finish();
+  Json body = list.finish();
+  body["scanned"] = std::to_string(scan.scanned());
+  co_return body;
 }
 
 ApiTask lookup_rows(ApiCall& call) {
@@ -150,7 +176,7 @@ ApiTask lookup_rows(ApiCall& call) {
   co_await lookuper->close();
   if (!rows.ok()) co_return rows.error();
   RowList list(call, lookuper->columns(), page.limit);
-  list.add(*rows);
+  for (const RowValue& row : *rows) list.add(row);
   co_return list.finish();
 }
 

@@ -1,6 +1,6 @@
 #include "http/api/log_window.h"
 
-#include <numeric>
+#include <functional>
 #include <tuple>
 
 #include "async/join.h"
@@ -23,15 +23,21 @@ constexpr async::Duration kDecodeReserve = std::chrono::milliseconds(500);
 }  // namespace
 
 Task<Status> LogWindow::read(const std::vector<LogRange>& ranges) {
-  if (ranges.empty()) co_return Status();
+  std::vector<size_t> indexes;
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    if (ranges[i].from < ranges[i].to) indexes.push_back(i);
+  }
+  if (indexes.empty()) co_return Status();
+  // Once recently written buckets have filled the window, the others need no fetch.
+  if (keep_ == Keep::kNewest)
+    std::ranges::sort(indexes, std::greater(), [&](size_t i) { return ranges[i].last_write; });
   servers_ = STROM_CO_TRY(co_await call_.session.tablet_servers(call_.deadline));
   const Deadline deadline{call_.deadline.at + -kDecodeReserve, call_.deadline.stop};
-  std::vector<size_t> indexes(ranges.size());
-  std::iota(indexes.begin(), indexes.end(), 0);
   const auto results = co_await async::for_each(call_.session.loop(), std::move(indexes), kConcurrentFetches,
                                                 [&](size_t i) { return read_range(i, ranges[i], deadline); });
   const auto failed = std::ranges::find(results, false, &Status::ok);
-  if (failed != results.end()) {
+  failed_ = failed != results.end();
+  if (failed_) {
     call_.missing.push_back(fmt::format("Failed to read {} of {} buckets: {}.",
                                         std::ranges::count(results, false, &Status::ok), results.size(),
                                         failed->error().message));
@@ -57,7 +63,9 @@ Task<Status> LogWindow::read_range(size_t index, LogRange range, Deadline deadli
       const format::LogBatchView& batch = batches.batch();
       if (batch.next_offset() <= range.from) continue;
       time = std::max(time, batch.commit_timestamp());
-      const model::Offset from = std::max(range.from, batch.base_offset());
+      const model::Offset from = std::clamp(batch.base_offset(), range.from, range.to);
+      if (from > range.from)
+        parts_.push_back({index, time, range.from, from, Slice()});  // Compaction left a gap.
       range.from = std::min(range.to, batch.next_offset());
       if (from >= range.from) continue;
       // A copy, because a slice would keep the whole response alive.

@@ -24,7 +24,7 @@ struct BatchPart {
   model::Timestamp time;  // of the commit, but never before that of an earlier batch of the bucket
   model::Offset from;
   model::Offset to;
-  Slice batch;  // empty if the batch has no records, but still takes an offset
+  Slice batch;  // empty if these offsets have no records
 };
 
 class LogWindow {
@@ -34,11 +34,12 @@ class LogWindow {
       : call_(call), keep_(keep), max_records_(max_records) {}
 
   // Fetches from the leaders. Buckets that fail are noted in call.missing. With kOldest, the parts of each
-  // range are a gap-free prefix of it.
+  // range are a gap-free prefix of it. With kNewest they are a suffix, if the range was read to its end.
   async::Task<Status> read(const std::vector<LogRange>& ranges);
 
   // Those to keep come first: newest first for kNewest.
   const std::vector<BatchPart>& parts() const { return parts_; }
+  bool failed() const { return failed_; }
 
  private:
   async::Task<Status> read_range(size_t index, LogRange range, async::Deadline deadline);
@@ -52,6 +53,7 @@ class LogWindow {
   std::map<model::ServerId, Error> failed_servers_;
   std::vector<BatchPart> parts_;
   bool full_ = false;
+  bool failed_ = false;
 };
 
 }  // namespace strom::http

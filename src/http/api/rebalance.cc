@@ -1,10 +1,14 @@
-// GET /api/v1/rebalance
+// /api/v1/rebalance: shows, starts and cancels a rebalance.
+#include "admin/rebalance.h"
+
 #include <array>
 #include <set>
 
 #include <nlohmann/json.hpp>
 
+#include "base/display_text.h"
 #include "http/api/json.h"
+#include "http/api/json_body.h"
 #include "http/api/routes.h"
 #include "rpc/proto/status.pb.h"
 
@@ -86,6 +90,22 @@ Json move_json(const model::TableBucket& bucket, const client::RebalanceProgress
           {"new_replicas", number_array(move.new_replicas)}};
 }
 
+Result<std::vector<client::RebalanceGoal>> parse_goals(std::string_view json) {
+  using enum client::RebalanceGoal;
+  const std::map<std::string, client::RebalanceGoal> known{
+      {"replicas", kReplicas}, {"leaders", kLeaders}, {"racks", kRacks}};
+  const JsonBody body(json, {"goals"});
+  std::vector<client::RebalanceGoal> goals;
+  for (const std::string& name : body.texts("goals")) {
+    if (known.contains(name))
+      goals.push_back(known.at(name));
+    else
+      body.reject("goals", fmt::format("found '{}'; valid values: replicas, leaders, racks", excerpt(name)));
+  }
+  STROM_TRY(body.status());
+  return goals;
+}
+
 }  // namespace
 
 ApiTask get_rebalance(ApiCall& call) {
@@ -109,6 +129,21 @@ ApiTask get_rebalance(ApiCall& call) {
   for (const model::TableBucket& bucket : page.of(buckets))
     moves.push_back(move_json(bucket, progress, names));
   co_return body;
+}
+
+ApiTask start_rebalance(ApiCall& call) {
+  auto goals = STROM_CO_TRY(parse_goals(call.request.body));
+  auto cluster = STROM_CO_TRY(co_await call.admin());
+  const std::string id =
+      STROM_CO_TRY(co_await admin::start_rebalance(cluster, std::move(goals), call.deadline));
+  co_return Json::object({{"id", id}});
+}
+
+ApiTask cancel_rebalance(ApiCall& call) {
+  auto cluster = STROM_CO_TRY(co_await call.admin());
+  const std::string id =
+      STROM_CO_TRY(co_await admin::cancel_rebalance(cluster, call.text("id"), call.deadline));
+  co_return Json::object({{"id", id}});
 }
 
 }  // namespace strom::http

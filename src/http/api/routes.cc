@@ -3,53 +3,98 @@
 #include <nlohmann/json.hpp>
 
 #include "auth/access_control.h"
+#include "base/display_text.h"
 #include "http/api/sql.h"
+#include "http/api/write_guard.h"
 
 namespace strom::http {
 
 namespace {
 
 constexpr async::Duration kApiTimeout = std::chrono::seconds(5);
+constexpr async::Duration kSlowApiTimeout = std::chrono::seconds(30);
 constexpr size_t kMaxRunningCalls = 16;
 
 // What the user needs for a route. The protocol requests of its handler are checked as well, and filter
 // lists.
-enum class Needs { kLogin, kDescribeCluster, kDescribeTable, kReadTable };
+struct Needs {
+  auth::Operation operation;
+  auth::ResourceType resource;
+};
+constexpr std::optional<Needs> kLogin;
+constexpr Needs kDescribeCluster{auth::Operation::kDescribe, auth::ResourceType::kCluster};
+constexpr Needs kCreateCluster{auth::Operation::kCreate, auth::ResourceType::kCluster};
+constexpr Needs kWriteCluster{auth::Operation::kWrite, auth::ResourceType::kCluster};
+constexpr Needs kDescribeTable{auth::Operation::kDescribe, auth::ResourceType::kTable};
+constexpr Needs kReadTable{auth::Operation::kRead, auth::ResourceType::kTable};
+constexpr Needs kWriteTable{auth::Operation::kWrite, auth::ResourceType::kTable};
+constexpr Needs kAlterTable{auth::Operation::kAlter, auth::ResourceType::kTable};
+constexpr Needs kDropTable{auth::Operation::kDrop, auth::ResourceType::kTable};
 
 struct ApiRoute {
+  std::string_view method;
   std::string_view pattern;
-  Needs needs;
+  std::optional<Needs> needs;
   ApiTask (*handler)(ApiCall&);
+  bool takes_id = false;
 };
 
 constexpr ApiRoute kApiRoutes[] = {
-    {"/api/v1/session", Needs::kLogin, get_session},
-    {"/api/v1/cluster", Needs::kDescribeCluster, get_cluster},
-    {"/api/v1/traffic", Needs::kDescribeCluster, get_traffic},
-    {"/api/v1/config", Needs::kDescribeCluster, get_config},
-    {"/api/v1/rebalance", Needs::kDescribeCluster, get_rebalance},
-    {"/api/v1/groups", Needs::kLogin, list_groups},
-    {"/api/v1/group", Needs::kLogin, get_group},
-    {"/api/v1/databases", Needs::kLogin, list_databases},
-    {"/api/v1/tables", Needs::kLogin, list_tables},
-    {"/api/v1/tables/{database}/{table}", Needs::kDescribeTable, get_table},
-    {"/api/v1/tables/{database}/{table}/schemas", Needs::kDescribeTable, list_schemas},
-    {"/api/v1/tables/{database}/{table}/partitions", Needs::kDescribeTable, list_partitions},
-    {"/api/v1/tables/{database}/{table}/buckets", Needs::kDescribeTable, list_buckets},
-    {"/api/v1/tables/{database}/{table}/storage", Needs::kDescribeTable, get_storage},
-    {"/api/v1/tables/{database}/{table}/rows", Needs::kReadTable, list_rows},
-    {"/api/v1/tables/{database}/{table}/scan", Needs::kReadTable, scan_rows},
-    {"/api/v1/tables/{database}/{table}/lookup", Needs::kReadTable, lookup_rows}};
+    {"GET", "/api/v1/session", kLogin, get_session},
+    {"GET", "/api/v1/cluster", kDescribeCluster, get_cluster},
+    {"GET", "/api/v1/traffic", kDescribeCluster, get_traffic},
+    {"GET", "/api/v1/config", kDescribeCluster, get_config},
+    {"GET", "/api/v1/rebalance", kDescribeCluster, get_rebalance},
+    {"GET", "/api/v1/groups", kLogin, list_groups},
+    {"GET", "/api/v1/group", kLogin, get_group},
+    {"GET", "/api/v1/databases", kLogin, list_databases},
+    {"GET", "/api/v1/tables", kLogin, list_tables},
+    {"GET", "/api/v1/tables/{database}/{table}", kDescribeTable, get_table},
+    {"GET", "/api/v1/tables/{database}/{table}/schemas", kDescribeTable, list_schemas},
+    {"GET", "/api/v1/tables/{database}/{table}/partitions", kDescribeTable, list_partitions},
+    {"GET", "/api/v1/tables/{database}/{table}/buckets", kDescribeTable, list_buckets},
+    {"GET", "/api/v1/tables/{database}/{table}/storage", kDescribeTable, get_storage},
+    {"GET", "/api/v1/tables/{database}/{table}/rows", kReadTable, list_rows},
+    {"GET", "/api/v1/tables/{database}/{table}/scan", kReadTable, scan_rows},
+    {"GET", "/api/v1/tables/{database}/{table}/lookup", kReadTable, lookup_rows},
+    {"GET", "/api/v1/tables/{database}/{table}/options", kDescribeTable, list_table_options},
+    {"GET", "/api/v1/users", kDescribeCluster, list_users},
+    {"GET", "/api/v1/acls", kLogin, list_acls},
+    {"GET", "/api/v1/clients", kDescribeCluster, list_clients}};
+
+// These have more time and a queue of their own, so that they never hold up the others.
+constexpr ApiRoute kSlowApiRoutes[] = {
+    {"GET", "/api/v1/doctor", kDescribeCluster, list_findings},
+    {"POST", "/api/v1/rebalance", kWriteCluster, start_rebalance},
+    {"DELETE", "/api/v1/rebalance", kWriteCluster, cancel_rebalance, true},
+    {"POST", "/api/v1/databases", kCreateCluster, create_database},
+    {"POST", "/api/v1/tables", kLogin, create_table},
+    {"PATCH", "/api/v1/tables/{database}/{table}", kAlterTable, alter_table},
+    {"DELETE", "/api/v1/tables/{database}/{table}", kDropTable, drop_table, true},
+    {"POST", "/api/v1/tables/{database}/{table}/partitions", kWriteTable, create_partition},
+    {"DELETE", "/api/v1/tables/{database}/{table}/partitions/{partition}", kWriteTable, drop_partition},
+    {"POST", "/api/v1/tables/{database}/{table}/sync", kWriteTable, start_sync}};
+
+// Ignoring `partition=…` or `dry-run=true` in a DELETE would drop more than the caller meant.
+Status check_change_arguments(const ApiRoute& route, const Request& request) {
+  for (const auto& [name, value] : request.query) {
+    if (route.takes_id && name == "id" && !value.empty()) continue;
+    return make_error(ErrorCode::kInvalidConfig, "unexpected parameter {}='{}'; nothing was changed",
+                      excerpt(name), excerpt(value));
+  }
+  if (route.method != "DELETE" || request.body.empty() || request.body == "{}") return {};
+  return make_error(ErrorCode::kInvalidConfig, "this DELETE takes no body; nothing was changed");
+}
 
 ApiTask run_authorized(const ApiRoute& route, ApiCall& call) {
-  if (call.request.user != nullptr && route.needs != Needs::kLogin) {
+  if (call.request.user != nullptr && route.needs) {
     auth::Resource resource = auth::Resource::cluster();
-    if (route.needs != Needs::kDescribeCluster)
+    if (route.needs->resource == auth::ResourceType::kTable)
       resource = auth::Resource::table(STROM_CO_TRY(call.table_path()));
-    const auto operation =
-        route.needs == Needs::kReadTable ? auth::Operation::kRead : auth::Operation::kDescribe;
-    STROM_CO_TRY(call.host.access.authorize(*call.request.user, operation, resource, route.pattern));
+    STROM_CO_TRY(
+        call.host.access.authorize(*call.request.user, route.needs->operation, resource, route.pattern));
   }
+  if (route.method != "GET") STROM_CO_TRY(check_change_arguments(route, call.request));
   co_return co_await route.handler(call);
 }
 
@@ -61,6 +106,12 @@ int http_status(ErrorCode code) {
     case ErrorCode::kNonPrimaryKeyTable:
     case ErrorCode::kPartitionSpecInvalid:
     case ErrorCode::kTableNotPartitioned:
+    case ErrorCode::kBucketMaxNum:
+    case ErrorCode::kConfig:
+    case ErrorCode::kInvalidAlterTable:
+    case ErrorCode::kInvalidReplicationFactor:
+    case ErrorCode::kLakeStorageNotConfigured:
+    case ErrorCode::kPartitionMaxNum:
       return 400;
     case ErrorCode::kAuthorization:
       return 403;
@@ -69,6 +120,15 @@ int http_status(ErrorCode code) {
     case ErrorCode::kPartitionNotExists:
     case ErrorCode::kServerNotExist:
       return 404;
+    case ErrorCode::kDatabaseAlreadyExist:
+    case ErrorCode::kTableAlreadyExist:
+    case ErrorCode::kLakeTableAlreadyExist:
+    case ErrorCode::kPartitionAlreadyExists:
+    case ErrorCode::kInsufficientKvLeaderReplicaCapacity:
+    case ErrorCode::kInvalidServerRackInfo:
+    case ErrorCode::kRebalanceFailure:
+    case ErrorCode::kNoRebalanceInProgress:
+      return 409;
     case ErrorCode::kRequestTimeOut:
       return 504;
     default:
@@ -79,9 +139,18 @@ int http_status(ErrorCode code) {
 // Gives each call a session and a deadline, and bounds how many run at once.
 class ApiRunner {
  public:
-  ApiRunner(const Host& host, async::EventLoop& loop) : host_(host), finished_(loop) {}
+  struct Timeouts {
+    async::Duration call;
+    async::Duration attempt;
+  };
+
+  ApiRunner(const Host& host, async::EventLoop& loop, Timeouts timeouts)
+      : host_(host), timeouts_(timeouts), finished_(loop) {}
 
   async::Task<Response> run(const ApiRoute& route, const Request& request, async::StopSource& stop) {
+    if (route.method != "GET") {
+      if (auto refusal = refuse_write(host_, request)) co_return *std::move(refusal);
+    }
     async::EventLoop& loop = finished_.loop();
     const auto queue_deadline = async::Deadline::after(loop, kApiTimeout, &stop);
     while (running_ >= kMaxRunningCalls) {
@@ -89,8 +158,8 @@ class ApiRunner {
       co_return error_response(429, fmt::format("{} API requests are running; retry later", running_));
     }
     ++running_;
-    Session session(host_, loop, login_of(host_, request));
-    ApiCall call{host_, request, session, async::Deadline::after(loop, kApiTimeout, &stop)};
+    Session session(host_, loop, login_of(host_, request), timeouts_.attempt);
+    ApiCall call{host_, request, session, async::Deadline::after(loop, timeouts_.call, &stop)};
     const Result<Json> body = co_await run_authorized(route, call);
     co_await session.close();
     --running_;
@@ -101,6 +170,7 @@ class ApiRunner {
 
  private:
   const Host& host_;
+  const Timeouts timeouts_;
   size_t running_ = 0;
   async::WaitList finished_;
 };
@@ -108,13 +178,18 @@ class ApiRunner {
 }  // namespace
 
 void add_api_routes(Router& router, const Host& host, async::EventLoop& loop) {
-  const auto runner = std::make_shared<ApiRunner>(host, loop);
-  for (const ApiRoute& route : kApiRoutes) {
-    router.add("GET", route.pattern, Access::kApi,
-               [runner, &route](const Request& request, async::StopSource& stop) {
-                 return runner->run(route, request, stop);
-               });
-  }
+  const auto add_all = [&](std::span<const ApiRoute> routes, ApiRunner::Timeouts timeouts) {
+    const auto runner = std::make_shared<ApiRunner>(host, loop, timeouts);
+    for (const ApiRoute& route : routes) {
+      router.add(std::string(route.method), route.pattern, Access::kApi,
+                 [runner, &route](const Request& request, async::StopSource& stop) {
+                   return runner->run(route, request, stop);
+                 });
+    }
+  };
+  add_all(kApiRoutes, {.call = kApiTimeout, .attempt = Session::kAttemptTimeout});
+  // A change is not repeated once it was sent, so its one attempt gets all the time.
+  add_all(kSlowApiRoutes, {.call = kSlowApiTimeout, .attempt = kSlowApiTimeout});
   router.add("POST", "/api/v1/sql", Access::kApi,
              [sql = std::make_shared<SqlRunner>(host, loop)](
                  const Request& request, async::StopSource& stop) { return sql->run(request, stop); });

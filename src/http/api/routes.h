@@ -22,12 +22,32 @@ ApiTask list_groups(ApiCall& call);
 ApiTask get_group(ApiCall& call);
 // rebalance.cc
 ApiTask get_rebalance(ApiCall& call);
+ApiTask start_rebalance(ApiCall& call);
+ApiTask cancel_rebalance(ApiCall& call);
+// access.cc
+ApiTask list_users(ApiCall& call);
+ApiTask list_acls(ApiCall& call);
+// clients.cc
+ApiTask list_clients(ApiCall& call);
+// findings.cc
+ApiTask list_findings(ApiCall& call);
 // tables.cc
 ApiTask list_databases(ApiCall& call);
 ApiTask list_tables(ApiCall& call);
 ApiTask get_table(ApiCall& call);
 ApiTask list_schemas(ApiCall& call);
+// partitions.cc
 ApiTask list_partitions(ApiCall& call);
+// table_options.cc
+ApiTask list_table_options(ApiCall& call);
+// table_changes.cc
+ApiTask create_database(ApiCall& call);
+ApiTask create_table(ApiCall& call);
+ApiTask alter_table(ApiCall& call);
+ApiTask drop_table(ApiCall& call);
+ApiTask create_partition(ApiCall& call);
+ApiTask drop_partition(ApiCall& call);
+ApiTask start_sync(ApiCall& call);
 // buckets.cc
 ApiTask list_buckets(ApiCall& call);
 // storage.cc

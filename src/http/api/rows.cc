@@ -1,12 +1,11 @@
-// GET /api/v1/tables/{database}/{table}/rows: the newest records of a log, or those after a cursor.
+// GET /api/v1/tables/{database}/{table}/rows: one page of a log, forwards or backwards from a position.
 #include <nlohmann/json.hpp>
 
+#include "base/check.h"
 #include "client/log_rows.h"
 #include "format/log_batch.h"
-#include "http/api/bucket_status.h"
-#include "http/api/cursor.h"
 #include "http/api/json.h"
-#include "http/api/log_window.h"
+#include "http/api/log_seek.h"
 #include "http/api/routes.h"
 #include "rpc/yield.h"
 
@@ -16,6 +15,14 @@ using async::Task;
 using model::Offset;
 
 namespace {
+
+// The first window is small, which suffices if many records match. Each further one is larger.
+constexpr int64_t kFirstFilterWindow = 1000;
+constexpr int64_t kWindowGrowth = 16;
+constexpr int64_t kMaxWindowRecords = 1 << 20;
+// A step backwards fetches its whole range of every bucket, so the ranges share about this many bytes.
+constexpr int64_t kBackwardBytes = 16 << 20;
+constexpr int64_t kMinBackwardBytesPerBucket = 512 << 10;
 
 std::string_view change_word(format::ChangeType change) {
   switch (change) {
@@ -33,113 +40,71 @@ std::string_view change_word(format::ChangeType change) {
   return "append";
 }
 
-Result<Cursor> cursor_of(const ApiCall& call, const model::TableInfo& table) {
-  if (const auto text = call.text("cursor")) {
-    Cursor cursor = STROM_TRY(Cursor::parse(*text));
-    if (cursor.table == table.table_id) return cursor;
-    return make_error(ErrorCode::kInvalidConfig,
-                      "the cursor is of table ID {}, but {} has ID {}; start again without a cursor",
-                      cursor.table, table.path, table.table_id);
-  }
-  Cursor cursor{.table = table.table_id, .partition = call.text("partition")};
-  const int32_t last_bucket = table.is_rescaled() ? INT32_MAX : table.bucket_count - 1;
-  if (const auto bucket = STROM_TRY(call.integer("bucket", 0, last_bucket)))
-    cursor.bucket = model::BucketId(*bucket);
-  return cursor;
-}
-
-// Reads one response.
+// Reads one response. A bucket's position moves only over adjacent records that were examined, so reading may
+// stop anywhere without skipping or repeating one.
 class RowReader {
  public:
-  RowReader(ApiCall& call, const model::TableInfo& table, Cursor cursor, size_t limit)
+  RowReader(ApiCall& call, const model::TableInfo& table, const RowQuery& query, LogStart start)
       : call_(call),
         table_(table),
-        cursor_(std::move(cursor)),
-        tail_(call.text("cursor").has_value()),
-        limit_(limit) {}
+        query_(query),
+        start_(std::move(start)),
+        logs_(start_.logs),
+        first_window_(query.filter ? kFirstFilterWindow : query.limit),
+        scan_deadline_(call.within(kMaxScanTime)) {}
 
   Task<Result<Json>> read() {
-    auto buckets = STROM_CO_TRY(co_await read_buckets(call_, table_.path, cursor_.partition));
-    follow(std::move(buckets));
-    if (table_.is_rescaled()) STROM_CO_TRY(co_await add_bucket_counts());
-    LogWindow window(call_, tail_ ? LogWindow::Keep::kOldest : LogWindow::Keep::kNewest, limit_);
-    STROM_CO_TRY(co_await window.read(ranges_));
-    for (const BatchPart& part : window.parts()) {
-      if (bytes_ >= kMaxRowsBytes) break;
-      STROM_CO_TRY(co_await add_rows(part));
-      co_await rpc::Yield{call_.session.loop()};
+    for (int64_t size = first_window_; !should_stop();
+         size = std::min(size * kWindowGrowth, kMaxWindowRecords)) {
+      if (!STROM_CO_TRY(co_await read_window(std::min(size, query_.max_scanned - scanned_)))) break;
     }
-    if (!tail_) std::reverse(rows_.begin(), rows_.end());
-    int64_t remaining = 0;
-    for (const LogRange& range : ranges_) remaining += range.to - cursor_.next.at(range.bucket);
-    co_return Json{{"columns", result_columns_json(table_.schema.columns())},
-                   {"rows", std::move(rows_)},
-                   {"cursor", cursor_.to_string()},
-                   {"remaining", std::to_string(remaining)},
-                   {"missing", call_.missing}};
+    co_return response();
   }
 
  private:
-  Task<Status> add_bucket_counts() {
-    const auto partitions = STROM_CO_TRY(co_await call_.partitions(table_.path));
-    std::map<std::optional<model::PartitionId>, std::optional<int32_t>> counts;
-    for (const client::PartitionInfo& partition : partitions) counts[partition.id] = partition.bucket_count;
-    for (LogRange& range : ranges_) range.bucket_count = counts[range.bucket.partition];
-    co_return Status();
+  int64_t room() const { return query_.limit - static_cast<int64_t>(rows_.size()); }
+  bool is_full() const { return room() == 0 || bytes_ >= kMaxRowsBytes || scanned_ >= query_.max_scanned; }
+  bool should_stop() const {
+    return is_full() || (scanned_ >= first_window_ && scan_deadline_.passed(call_.session.loop()));
   }
 
-  // Chooses the buckets of the next cursor, and what to read of each.
-  void follow(std::vector<BucketStatus> buckets) {
-    if (cursor_.bucket) {
-      std::erase_if(buckets,
-                    [&](const BucketStatus& one) { return bucket_key(one).bucket != cursor_.bucket; });
+  LogRange next_range(const BucketLog& log, int64_t window_size) const {
+    LogRange range = log.all;
+    if (query_.forwards()) {
+      range.from = log.position;
+      return range;
     }
-    const size_t total = buckets.size();
-    const Cursor before = cursor_;
-    for (const BucketStatus& bucket : buckets) {
-      cursor_.newest_partition =
-          std::max(cursor_.newest_partition, bucket_key(bucket).partition.value_or(model::PartitionId(-1)));
-    }
-    std::erase_if(buckets, [&](const BucketStatus& bucket) {
-      const model::TableBucket key = bucket_key(bucket);
-      return tail_ && !before.next.contains(key) &&
-             !(key.partition && *key.partition > before.newest_partition);
-    });
-    std::ranges::sort(buckets, {}, [](const BucketStatus& bucket) {
-      const proto::PbReplicaStatus& leader = bucket.leader_status();
-      return std::tuple(-leader.last_write_ms(), -leader.high_watermark(), bucket_key(bucket));
-    });
-    buckets.resize(std::min(buckets.size(), kMaxCursorBuckets));
-    if (buckets.size() < total) {
-      call_.missing.push_back(fmt::format(
-          "Only {} of {} buckets are read, the most recently written; choose a partition or bucket.",
-          buckets.size(), total));
-    }
-    cursor_.next.clear();
-    for (const BucketStatus& bucket : buckets) {
-      const auto known = before.next.find(bucket_key(bucket));
-      add_range(bucket, known != before.next.end() ? known->second : tail_ ? Offset(0) : kUnknownOffset);
-    }
-    if (expired_ > 0)
-      call_.missing.push_back(fmt::format("{} records expired before they were read.", expired_));
+    const int64_t bytes = std::max(kBackwardBytes / std::ssize(logs_), kMinBackwardBytesPerBucket);
+    range.to = log.position;
+    range.from = std::max(range.from,
+                          range.to - std::min(window_size, std::max(query_.limit, bytes / log.record_bytes)));
+    // Local records stay readable while remote storage fails.
+    if (range.to > log.local_start) range.from = std::max(range.from, log.local_start);
+    return range;
   }
 
-  void add_range(const BucketStatus& bucket, Offset next) {
-    const model::TableBucket key = bucket_key(bucket);
-    cursor_.next[key] = next;
-    if (!bucket.has_leader_status()) return;
-    const proto::PbReplicaStatus& leader = bucket.leader_status();
-    const Offset start(first_offset(leader));
-    const Offset end(leader.high_watermark());
-    if (next == kUnknownOffset) next = end;
-    expired_ += std::max<int64_t>(start - next, 0);
-    cursor_.next[key] = next = std::max(next, start);
-    LogRange range{key, model::ServerId(bucket.leader()), next, end, std::nullopt};
-    if (!tail_) range.from = std::max(start, end - static_cast<int64_t>(limit_));
-    if (leader.has_last_write_ms()) range.last_write = model::Timestamp(leader.last_write_ms());
-    if (range.from >= range.to) return;
-    ranges_.push_back(range);
-    partition_names_.push_back(json_if(bucket.path().has_partition_name(), bucket.path().partition_name()));
+  // Returns whether another window may get further.
+  Task<Result<bool>> read_window(int64_t size) {
+    const bool forwards = query_.forwards();
+    std::vector<LogRange> ranges;
+    ranges.reserve(logs_.size());
+    for (const BucketLog& log : logs_) ranges.push_back(next_range(log, size));
+    LogWindow window(call_, forwards ? LogWindow::Keep::kOldest : LogWindow::Keep::kNewest,
+                     static_cast<size_t>(query_.filter ? size : room()));
+    STROM_CO_TRY(co_await window.read(ranges));
+    const int64_t scanned_before = scanned_;
+    for (const BatchPart& part : window.parts()) {
+      BucketLog& log = logs_[part.range];
+      if ((forwards ? part.from : part.to) != log.position)
+        continue;  // The fetch of the records between failed.
+      STROM_CO_TRY(co_await examine(part, log));
+      co_await rpc::Yield{call_.session.loop()};
+      // The next record by time may be one of this bucket that the window did not reach.
+      const bool exhausted =
+          !forwards && log.position == ranges[part.range].from && log.position > log.all.from;
+      if (exhausted || should_stop()) break;
+    }
+    co_return scanned_ > scanned_before && !window.failed();
   }
 
   Task<Result<std::shared_ptr<const client::RowMapping>>> mapping(model::SchemaId id) {
@@ -153,59 +118,93 @@ class RowReader {
     co_return mappings_[id];
   }
 
-  // In the window's order. A batch that cannot be decoded is noted and skipped, so that a tail gets past it.
-  Task<Status> add_rows(const BatchPart& part) {
-    const model::TableBucket& key = ranges_[part.range].bucket;
-    if (tail_) cursor_.next[key] = part.to;
-    if (part.batch.empty()) co_return Status();
-    const auto batch = STROM_CO_TRY(format::LogBatchView::parse(part.batch.view()));
-    Result<std::vector<client::ChangedRow>> rows = std::vector<client::ChangedRow>();
-    if (const Status intact = batch.check_crc(); intact.ok()) {
+  // A batch that cannot be decoded is noted and has no rows, so that a reader gets past it.
+  Task<Result<std::vector<client::ChangedRow>>> decode(const BatchPart& part,
+                                                       const format::LogBatchView& batch) {
+    const model::TableBucket& key = logs_[part.range].all.bucket;
+    Status intact = batch.check_crc();
+    if (intact.ok()) {
       const auto columns = STROM_CO_TRY(co_await mapping(batch.schema()));
       const auto count = static_cast<int32_t>(part.to - part.from);
-      rows = client::LogRows(key, nullptr, part.batch, columns, {part.from, count}).decode_changes();
-    } else {
-      rows = intact.error();
+      auto rows = client::LogRows(key, nullptr, part.batch, columns, {part.from, count}).decode_changes();
+      if (rows.ok()) co_return rows;
+      intact = rows.error();
     }
-    if (!rows.ok()) {
-      call_.missing.push_back(fmt::format("Skipped offsets {} to {} of bucket {}: {}.", part.from,
-                                          part.to - 1, key.bucket, rows.error().message));
+    call_.missing.push_back(fmt::format("Skipped offsets {} to {} of bucket {}: {}.", part.from, part.to - 1,
+                                        key.bucket, intact.error().message));
+    co_return std::vector<client::ChangedRow>();
+  }
+
+  void advance(BucketLog& log, int64_t offsets) {
+    log.position = query_.forwards() ? log.position + offsets : log.position - offsets;
+    scanned_ += offsets;
+    STROM_CHECK(log.position >= log.all.from && log.position <= log.all.to, "left the log of {}",
+                log.all.bucket);
+  }
+
+  Task<Status> examine(const BatchPart& part, BucketLog& log) {
+    if (part.batch.empty()) {
+      advance(log, part.to - part.from);
       co_return Status();
     }
-    for (size_t done = 0; done < rows->size() && bytes_ < kMaxRowsBytes; ++done) {
-      const size_t index = tail_ ? done : rows->size() - 1 - done;
-      const Offset offset = part.from + static_cast<int64_t>(index);
-      rows_.push_back({{"partition", partition_names_[part.range]},
-                       {"bucket", key.bucket.value},
+    const auto batch = STROM_CO_TRY(format::LogBatchView::parse(part.batch.view()));
+    const auto rows = STROM_CO_TRY(co_await decode(part, batch));
+    if (rows.empty()) advance(log, part.to - part.from);
+    for (size_t done = 0; done < rows.size() && !is_full(); ++done) {
+      const Offset offset = query_.forwards() ? log.position : log.position - 1;
+      const client::ChangedRow& record = rows[static_cast<size_t>(offset - part.from)];
+      advance(log, 1);
+      if (query_.filter && !query_.filter->matches(record.row)) continue;
+      rows_.push_back({{"partition", or_null(log.partition_name)},
+                       {"bucket", log.all.bucket.bucket.value},
                        {"offset", std::to_string(offset.value)},
                        {"time", batch.commit_timestamp().value},
-                       {"change", change_word((*rows)[index].change)},
-                       {"values", cells_json((*rows)[index].row, table_.schema.columns(), bytes_)}});
-      if (tail_) cursor_.next[key] = offset.next();
+                       {"change", change_word(record.change)},
+                       {"values", cells_json(record.row, table_.schema.columns(), bytes_)}});
     }
     co_return Status();
   }
 
+  Json response() {
+    const bool forwards = query_.forwards();
+    if (!forwards) std::reverse(rows_.begin(), rows_.end());
+    Cursor reached = start_.cursor;
+    for (const BucketLog& log : logs_) reached.next.at(log.all.bucket) = log.position;
+    int64_t earlier = 0;
+    int64_t remaining = 0;
+    for (const BucketLog& log : forwards ? start_.logs : logs_) earlier += log.position - log.all.from;
+    for (const BucketLog& log : forwards ? logs_ : start_.logs) remaining += log.all.to - log.position;
+    return {{"columns", result_columns_json(table_.schema.columns())},
+            {"rows", std::move(rows_)},
+            {"cursor", (forwards ? reached : start_.cursor).to_string()},
+            {"before", (forwards ? start_.cursor : reached).to_string()},
+            {"remaining", std::to_string(remaining)},
+            {"earlier", std::to_string(earlier)},
+            {"scanned", std::to_string(scanned_)},
+            {"at_end", start_.is_complete() && (forwards ? remaining : earlier) == 0},
+            {"missing", call_.missing}};
+  }
+
   ApiCall& call_;
   const model::TableInfo& table_;
-  Cursor cursor_;
-  const bool tail_;
-  const size_t limit_;
-  std::vector<LogRange> ranges_;
-  std::vector<Json> partition_names_;  // by range
-  int64_t expired_ = 0;
+  const RowQuery& query_;
+  const LogStart start_;
+  std::vector<BucketLog> logs_;  // with the positions reached
+  const int64_t first_window_;
+  const async::Deadline scan_deadline_;
   std::map<model::SchemaId, std::shared_ptr<const client::RowMapping>> mappings_;
   Json rows_ = Json::array();
   size_t bytes_ = 0;
+  int64_t scanned_ = 0;
 };
 
 }  // namespace
 
 ApiTask list_rows(ApiCall& call) {
-  const Page page = STROM_CO_TRY(call.page());
   const auto table = STROM_CO_TRY(co_await call.table());
-  Cursor cursor = STROM_CO_TRY(cursor_of(call, table));
-  RowReader reader(call, table, std::move(cursor), page.limit);
+  const RowQuery query = STROM_CO_TRY(co_await parse_row_query(call, table));
+  LogStart start = STROM_CO_TRY(co_await seek_log(call, table, query));
+  RowReader reader(call, table, query, std::move(start));
   co_return co_await reader.read();
 }
 

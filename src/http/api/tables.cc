@@ -1,4 +1,4 @@
-// GET /api/v1/databases, /api/v1/tables, and a table's definition, schemas and partitions. They need only the
+// GET /api/v1/databases, /api/v1/tables, and a table's definition and schemas. They need only the
 // metadata store, unless the list includes usage.
 #include <nlohmann/json.hpp>
 
@@ -140,12 +140,29 @@ Json properties_json(const model::Properties& properties) {
   return sorted;
 }
 
+Json table_rights_json(const ApiCall& call, const model::TablePath& path) {
+  using enum auth::Operation;
+  const auto table = auth::Resource::table(path);
+  const bool writes = call.allows(kWrite, table);
+  return {{"read", call.allows(kRead, table)},
+          {"write", writes},
+          {"alter", call.allows(kAlter, table)},
+          {"drop", call.allows(kDrop, table)},
+          {"create_partition", writes},
+          {"drop_partition", writes},
+          {"sync", writes}};
+}
+
 }  // namespace
 
 ApiTask list_databases(ApiCall& call) {
   const auto names = STROM_CO_TRY(co_await database_names(call));
   Json body;
   body["databases"] = names;
+  Json& creatable = body["can_create_table"] = Json::array();
+  for (const std::string& name : names) {
+    if (call.allows(auth::Operation::kCreate, auth::Resource::database(name))) creatable.push_back(name);
+  }
   co_return body;
 }
 
@@ -186,6 +203,7 @@ ApiTask get_table(ApiCall& call) {
                {"prefix_key", std::move(prefix_key)},
                {"partition_keys", table.partition_keys},
                {"bucket_keys", table.bucket_keys},
+               {"can", table_rights_json(call, table.path)},
                {"rescaled", table.is_rescaled()},
                {"options", properties_json(table.properties)},
                {"custom_properties", properties_json(table.custom_properties)}});
@@ -208,25 +226,6 @@ ApiTask list_schemas(ApiCall& call) {
     list.push_back({{"id", ids[i].value},
                     {"columns", columns_json(*schemas[i])},
                     {"primary_key", schemas[i]->primary_key()}});
-  }
-  co_return body;
-}
-
-ApiTask list_partitions(ApiCall& call) {
-  const Page page = STROM_CO_TRY(call.page());
-  const auto table = STROM_CO_TRY(co_await call.table());
-  std::vector<client::PartitionInfo> partitions;
-  if (table.is_partitioned()) partitions = STROM_CO_TRY(co_await call.partitions(table.path));
-  const std::string search = to_lower(call.text("search").value_or(""));
-  std::erase_if(partitions,
-                [&](const auto& info) { return !to_lower(info.partition.name()).contains(search); });
-  Json body = page.describe(partitions.size());
-  Json& list = body["partitions"] = Json::array();
-  for (const client::PartitionInfo& info : page.of(partitions)) {
-    list.push_back({{"id", std::to_string(info.id.value)},
-                    {"name", info.partition.name()},
-                    {"values", info.partition.values},
-                    {"bucket_count", info.bucket_count.value_or(table.bucket_count)}});
   }
   co_return body;
 }

@@ -1,0 +1,40 @@
+// The parameters of the routes that read rows. Lives on: the HTTP loop.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "format/predicate.h"
+#include "http/api/call.h"
+#include "http/api/cursor.h"
+
+namespace strom::http {
+
+// A request examines no further records after this time.
+inline constexpr async::Duration kMaxScanTime = std::chrono::seconds(1);
+
+// Parses the `key` parameters, one per column.
+Result<format::RowValue> parse_key(const ApiCall& call, const std::vector<model::Column>& columns);
+// Parses `where`, for rows of the table's current schema.
+Result<std::optional<format::Predicate>> parse_where(const ApiCall& call, const model::TableInfo& table);
+Result<int64_t> parse_max_scanned(const ApiCall& call);
+
+// What a request of the route `rows` asks for.
+struct RowQuery {
+  enum class Start { kNewest, kOldest, kOffset, kTime, kAfterCursor, kBeforeCursor };
+
+  Start start = Start::kNewest;
+  int64_t offset_or_time = 0;
+  Cursor cursor;  // In a first request, it has only the table, the partition and the bucket.
+  std::optional<format::Predicate> filter;
+  bool by_key = false;
+  int64_t limit = 0;
+  int64_t max_scanned = 0;
+
+  bool forwards() const { return start != Start::kNewest && start != Start::kBeforeCursor; }
+  bool continues() const { return start == Start::kAfterCursor || start == Start::kBeforeCursor; }
+};
+
+async::Task<Result<RowQuery>> parse_row_query(ApiCall& call, const model::TableInfo& table);
+
+}  // namespace strom::http

@@ -1,0 +1,123 @@
+// The routes that change databases, tables and partitions, and that start a lake sync.
+#include <nlohmann/json.hpp>
+
+#include "admin/lake_worker.h"
+#include "admin/property_hints.h"
+#include "base/display_text.h"
+#include "http/api/json_body.h"
+#include "http/api/routes.h"
+#include "http/api/table_bodies.h"
+#include "model/lake_warnings.h"
+
+namespace strom::http {
+
+namespace {
+
+client::IfExists if_exists_of(bool if_not_exists) {
+  return if_not_exists ? client::IfExists::kIgnore : client::IfExists::kFail;
+}
+
+Json changed_table_json(const model::TablePath& path, const std::vector<std::string>& warnings) {
+  return {{"database", path.database}, {"table", path.table}, {"warnings", warnings}};
+}
+
+async::Task<Result<model::TableInfo>> partitioned_table(ApiCall& call) {
+  auto table = STROM_CO_TRY(co_await call.table());
+  if (table.is_partitioned()) co_return table;
+  co_return make_error(ErrorCode::kTableNotPartitioned, "table {} is not partitioned", table.path);
+}
+
+}  // namespace
+
+ApiTask create_database(ApiCall& call) {
+  const JsonBody body(call.request.body, {"database", "comment", "if_not_exists"});
+  const std::string name = body.required_text("database");
+  const model::DatabaseDescriptor descriptor{.comment = body.text("comment")};
+  const auto if_exists = if_exists_of(body.flag("if_not_exists").value_or(false));
+  STROM_CO_TRY(body.status());
+  auto cluster = STROM_CO_TRY(co_await call.admin());
+  STROM_CO_TRY(co_await cluster.create_database(name, descriptor, if_exists, call.deadline));
+  co_return Json::object({{"database", name}});
+}
+
+ApiTask create_table(ApiCall& call) {
+  const NewTable table = STROM_CO_TRY(parse_new_table(call.request.body));
+  auto cluster = STROM_CO_TRY(co_await call.admin());
+  STROM_CO_TRY(co_await cluster.create_table(table.path, table.descriptor, if_exists_of(table.if_not_exists),
+                                             call.deadline));
+  std::vector<std::string> warnings;
+  if (table.descriptor.properties.contains(model::kLakeEnabledKey)) {
+    const auto created = co_await call.table(table.path);  // The server has chosen the lake format.
+    if (created.ok()) warnings = model::connector_warnings(created->descriptor());
+  }
+  for (const auto& [key, value] : table.descriptor.custom_properties) {
+    if (auto warning = admin::mistaken_property_warning(key)) warnings.push_back(*std::move(warning));
+  }
+  co_return changed_table_json(table.path, warnings);
+}
+
+ApiTask alter_table(ApiCall& call) {
+  const model::TablePath path = STROM_CO_TRY(call.table_path());
+  admin::TableChange change = STROM_CO_TRY(parse_table_change(call.request.body));
+  client::Connection* connection = STROM_CO_TRY(co_await call.session.connection(call.deadline));
+  std::vector<std::string> warnings;
+  STROM_CO_TRY(co_await admin::alter_table(*connection, path, std::move(change), warnings, call.deadline));
+  co_return changed_table_json(path, warnings);
+}
+
+ApiTask drop_table(ApiCall& call) {
+  const model::TablePath path = STROM_CO_TRY(call.table_path());
+  auto cluster = STROM_CO_TRY(co_await call.admin());
+  if (const auto id = STROM_CO_TRY(call.integer64("id", 0))) {
+    const auto table = STROM_CO_TRY(co_await call.table());
+    if (table.table_id.value != *id) {
+      co_return make_error(ErrorCode::kTableAlreadyExist,
+                           "table {} has ID {}, expected {}; nothing was dropped", path, table.table_id, *id);
+    }
+  }
+  STROM_CO_TRY(co_await cluster.drop_table(path, client::IfMissing::kFail, call.deadline));
+  co_return changed_table_json(path, {});
+}
+
+ApiTask create_partition(ApiCall& call) {
+  const JsonBody body(call.request.body, {"values", "if_not_exists"});
+  model::PartitionSpec spec;
+  for (const auto& [key, value] : body.entries("values")) {
+    if (!value) body.reject("values", fmt::format("'{}' is null", excerpt(key)));
+    spec.entries.emplace_back(key, value.value_or(""));
+  }
+  const auto if_exists = if_exists_of(body.flag("if_not_exists").value_or(false));
+  STROM_CO_TRY(body.status());
+  const auto table = STROM_CO_TRY(co_await partitioned_table(call));
+  const auto partition = STROM_CO_TRY(
+      model::resolve_partition(table.path, table.partition_keys, spec, model::PartitionUse::kNew));
+  auto cluster = STROM_CO_TRY(co_await call.admin());
+  STROM_CO_TRY(co_await cluster.create_partition(table.path, spec, if_exists, call.deadline));
+  co_return Json::object({{"partition", partition.name()}});
+}
+
+ApiTask drop_partition(ApiCall& call) {
+  const std::string& name = call.request.path_parameters.at("partition");
+  const auto table = STROM_CO_TRY(co_await partitioned_table(call));
+  const auto partition = STROM_CO_TRY(model::ResolvedPartition::from_name(table.partition_keys, name));
+  auto cluster = STROM_CO_TRY(co_await call.admin());
+  STROM_CO_TRY(
+      co_await cluster.drop_partition(table.path, partition.spec(), client::IfMissing::kFail, call.deadline));
+  co_return Json::object({{"partition", name}});
+}
+
+ApiTask start_sync(ApiCall& call) {
+  const model::TablePath path = STROM_CO_TRY(call.table_path());
+  STROM_CO_TRY(JsonBody(call.request.body, {}).status());
+  client::LakeClient lake(*STROM_CO_TRY(co_await call.session.connection(call.deadline)));
+  const model::Timestamp requested = STROM_CO_TRY(co_await lake.request_sync(path, call.deadline));
+  std::vector<std::string> warnings;
+  const auto status = co_await lake.status(path, call.deadline);
+  if (status.ok() && !status->tables.empty()) {
+    std::string reason = admin::missing_lake_worker(*status, status->tables.front());
+    if (!reason.empty()) warnings.push_back(std::move(reason));
+  }
+  co_return Json{{"requested", requested.value}, {"warnings", warnings}};
+}
+
+}  // namespace strom::http
