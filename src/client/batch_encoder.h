@@ -31,6 +31,8 @@ class BatchEncoder {
 
   // The batch. Nothing may be added any more.
   virtual Buffer finish() = 0;
+  // Finishes the batch with another sequence than the one that the encoder was made with.
+  virtual Buffer finish_as(model::BatchSequence sequence) = 0;
 };
 
 // What the servers tell batches apart by.

@@ -50,6 +50,7 @@ size_t BatchQueue::add_block_rows(const format::arrow::BlockRows& rows, std::spa
 }
 
 void BatchQueue::add_batch(const MakeBatch& make, int32_t rows, async::Instant now) {
+  STROM_CHECK(!settings_.repeatable, "a repeatable writer takes no encoded batches");
   seal();
   push(make(next_number()), rows, now);
 }
@@ -57,7 +58,10 @@ void BatchQueue::add_batch(const MakeBatch& make, int32_t rows, async::Instant n
 void BatchQueue::seal() {
   if (encoder_ == nullptr) return;
   const int32_t rows = encoder_->rows();
-  Buffer bytes = encoder_->finish();
+  Buffer bytes = settings_.repeatable
+                     ? encoder_->finish_as(settings_.repeatable->fingerprint(rows, settings_.schema))
+                     : encoder_->finish();
+  sealed_bytes_ += filled_;
   memory_ -= std::exchange(filled_, 0);
   encoder_.reset();
   push(Slice::own(std::move(bytes)), rows, first_row_);

@@ -17,6 +17,7 @@
 
 #include "async/event_loop.h"
 #include "client/batch_encoder.h"
+#include "client/repeatable_write.h"
 #include "client/retry.h"
 #include "format/row/value.h"
 #include "model/table_bucket.h"
@@ -46,6 +47,8 @@ struct QueueSettings {
   size_t batch_bytes = 0;
   size_t max_in_flight = 1;
   RetryPolicy retry;
+  std::optional<RepeatableWrite> repeatable = std::nullopt;  // If set, it numbers the batches.
+  model::SchemaId schema{};
 };
 
 class BatchQueue {
@@ -87,6 +90,8 @@ class BatchQueue {
   // Sends nothing before this time, whatever is acknowledged meanwhile.
   void hold_until(async::Instant time) { retry_at_ = std::max(retry_at_, time); }
 
+  // Returns the size of all values that were ever added, before compression.
+  size_t added_bytes() const { return sealed_bytes_ + filled_; }
   bool empty() const { return batches_.empty(); }
   const PendingBatch& oldest() const { return batches_.front(); }
   int64_t unacknowledged_rows() const;
@@ -97,6 +102,7 @@ class BatchQueue {
  private:
   void push(rpc::Payload bytes, int32_t rows, async::Instant first_row);
   BatchNumber next_number() const {
+    if (settings_.repeatable) return {settings_.repeatable->writer(next_), model::kNoSequence};
     return {settings_.writer, settings_.writer == model::kNoWriter ? model::kNoSequence : next_};
   }
 
@@ -104,6 +110,7 @@ class BatchQueue {
   size_t& memory_;
   std::unique_ptr<BatchEncoder> encoder_;  // of the batch that is being filled
   size_t filled_ = 0;                      // bytes of the encoder's values
+  size_t sealed_bytes_ = 0;
   async::Instant first_row_;
   std::deque<PendingBatch> batches_;
   model::BatchSequence next_{0};

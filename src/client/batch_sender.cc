@@ -1,9 +1,12 @@
 #include "client/batch_sender.h"
 
+#include "auth/crypto.h"
+#include "base/endian.h"
 #include "client/admin.h"
 #include "client/batch_sender_target.h"
 #include "client/call.h"
 #include "model/historical.h"
+#include "model/writer_ranges.h"
 #include "rpc/proto/log.pb.h"
 
 namespace strom::client {
@@ -19,6 +22,8 @@ constexpr size_t kRemembered = 5;  // batches of one writer that a server can te
 }  // namespace
 
 Status WriterOptions::validate() const {
+  if (repeatable && !idempotent)
+    return make_error(ErrorCode::kInvalidConfig, "a repeatable writer must be idempotent");
   if (!idempotent || (max_in_flight <= kRemembered && acks == -1)) return {};
   return make_error(ErrorCode::kInvalidConfig,
                     "an idempotent writer requires acks=-1 and at most {} in-flight batches per bucket, "
@@ -34,8 +39,9 @@ BatchSender::BatchSender(Connection& connection, model::TableInfo table,
       options_(std::move(options)),
       queue_settings_{.make_encoder = [this](BatchNumber number) { return protocol_->make_encoder(number); },
                       .batch_bytes = options_.batch_bytes,
-                      .max_in_flight = options_.max_in_flight,
-                      .retry = connection.options().retry},
+                      .max_in_flight = options_.repeatable ? 1 : options_.max_in_flight,
+                      .retry = connection.options().retry,
+                      .schema = table_.schema_id},
       scope_(connection.loop()),
       work_(connection.loop()),
       settled_(connection.loop()) {}
@@ -49,7 +55,9 @@ Task<Status> BatchSender::start(Deadline deadline) {
 }
 
 Task<Result<model::WriterId>> BatchSender::new_writer_id(Deadline deadline) {
-  if (!options_.idempotent) co_return model::kNoWriter;
+  if (!options_.idempotent || options_.repeatable) co_return model::kNoWriter;
+  if (options_.short_lived)
+    co_return model::kShortLivedWriters.id_of(load_le<uint64_t>(as_bytes(auth::random_bytes(8)).data()));
   proto::InitWriterRequest request;
   set_path(request.add_table_path(), table_.path);
   auto response =
@@ -58,7 +66,7 @@ Task<Result<model::WriterId>> BatchSender::new_writer_id(Deadline deadline) {
 }
 
 BatchSender::Target* BatchSender::ready_target(const std::string& partition) {
-  if (memory_ >= options_.memory_bytes || failed_) return nullptr;
+  if (is_full() || failed_) return nullptr;
   const auto found = targets_.find(partition);
   return found != targets_.end() ? found->second.get() : nullptr;
 }
@@ -66,7 +74,10 @@ BatchSender::Target* BatchSender::ready_target(const std::string& partition) {
 Task<Result<BatchSender::Target*>> BatchSender::target(std::string partition, Deadline deadline) {
   STROM_CO_TRY(co_await room(deadline));
   if (auto found = targets_.find(partition); found != targets_.end()) co_return found->second.get();
-  auto made = STROM_CO_TRY(co_await make_target(partition, deadline));
+  auto result = co_await make_target(partition, deadline);
+  // A flush at this point would end batches where a repetition does not.
+  if (!result.ok() && options_.repeatable) fail(result.error());
+  auto made = STROM_CO_TRY(std::move(result));
   co_return targets_.try_emplace(std::move(partition), std::move(made)).first->second.get();
 }
 
@@ -75,6 +86,7 @@ Task<Result<std::unique_ptr<BatchSender::Target>>> BatchSender::make_target(std:
   auto made =
       std::make_unique<Target>(Target{.path = {table_.path, std::nullopt}, .settings = queue_settings_});
   if (table_.is_partitioned()) made->path.partition = partition;
+  if (options_.repeatable) made->settings.repeatable = options_.repeatable->of_partition(partition);
   auto placement = co_await place(made->path, deadline);
   // The coordinator refuses to create an expired partition; the leader checks that it is one.
   const bool absent = placement.code() == ErrorCode::kPartitionSpecInvalid ||
@@ -91,9 +103,18 @@ Task<Result<std::unique_ptr<BatchSender::Target>>> BatchSender::make_target(std:
   co_return made;
 }
 
+// The memory in use depends on when acknowledgements arrive, so a repeatable writer does not look at it.
+bool BatchSender::is_full() const {
+  return (options_.repeatable ? 2 * added_bytes_ : memory_) >= options_.memory_bytes;
+}
+
 // Waits until less than memory_bytes are taken.
 Task<Status> BatchSender::room(Deadline deadline) {
-  while (!failed_ && memory_ >= options_.memory_bytes) {
+  if (options_.repeatable && is_full()) {
+    STROM_CO_TRY(co_await flush(deadline));
+    added_bytes_ = 0;
+  }
+  while (!failed_ && is_full()) {
     seal_all();  // nothing else would make room before the linger time
     const async::WaitResult waited = co_await settled_.wait(deadline);
     if (waited != async::WaitResult::kReady) {
@@ -152,7 +173,9 @@ Status BatchSender::add(Target& target, model::BucketId bucket, const format::Ro
                         format::ChangeType change) {
   BatchQueue& to = queue(target, bucket);
   const bool was_filling = to.filling();
+  const size_t before = to.added_bytes();
   STROM_TRY(to.add(row, change, connection_.loop().now()));
+  added_bytes_ += to.added_bytes() - before;
   ++totals_.rows_taken;
   if (!was_filling || !to.filling()) wake();  // a batch that was begun, or one that is full
   return {};
@@ -160,7 +183,10 @@ Status BatchSender::add(Target& target, model::BucketId bucket, const format::Ro
 
 size_t BatchSender::add_block_rows(Target& target, model::BucketId bucket,
                                    const format::arrow::BlockRows& rows, std::span<const uint32_t> chosen) {
-  const size_t added = queue(target, bucket).add_block_rows(rows, chosen, connection_.loop().now());
+  BatchQueue& to = queue(target, bucket);
+  const size_t before = to.added_bytes();
+  const size_t added = to.add_block_rows(rows, chosen, connection_.loop().now());
+  added_bytes_ += to.added_bytes() - before;
   totals_.rows_taken += added;
   wake();
   return added;
@@ -174,6 +200,10 @@ void BatchSender::add_batch(Target& target, model::BucketId bucket, const MakeBa
 
 // Another one than before, by chance, with a leader if there is one.
 model::BucketId BatchSender::any_bucket(Target& target) {
+  if (const auto& repeatable = target.settings.repeatable) {
+    if (!target.chosen) target.chosen = repeatable->bucket(target.placement->bucket_count());
+    return *target.chosen;
+  }
   if (target.chosen && queue(target, *target.chosen).filling()) return *target.chosen;
   std::vector<model::BucketId> candidates;
   for (int32_t i = 0; i < target.placement->bucket_count(); ++i) {

@@ -97,6 +97,7 @@ class BatchSender {
                                                               async::Deadline deadline);
   async::Task<Result<model::WriterId>> new_writer_id(async::Deadline deadline);
   async::Task<Result<std::unique_ptr<Target>>> make_target(std::string partition, async::Deadline deadline);
+  bool is_full() const;
   async::Task<Status> room(async::Deadline deadline);
   BatchQueue& queue(Target& target, model::BucketId bucket);
   void seal_all();
@@ -121,6 +122,7 @@ class BatchSender {
   std::optional<Error> failed_;
   std::map<std::string, std::unique_ptr<Target>> targets_;  // by partition name, "" for the table
   size_t memory_ = 0;
+  size_t added_bytes_ = 0;  // A repeatable writer flushes by this count of value bytes.
   bool woken_ = false;
   async::TaskScope scope_;
   async::WaitList work_;     // for run()

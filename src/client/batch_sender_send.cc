@@ -25,7 +25,7 @@ Instant BatchSender::send_what_is_ready() {
   std::vector<Request> requests;
   for (auto& [name, target] : targets_) {
     for (auto& queue : target->queues) {
-      if (queue == nullptr || !queue->filling()) continue;
+      if (queue == nullptr || !queue->filling() || options_.repeatable) continue;
       const Instant due = queue->filling_since() + options_.linger;
       if (due <= now) {
         queue->seal();

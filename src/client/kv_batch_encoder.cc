@@ -1,6 +1,7 @@
 #include "client/kv_batch_encoder.h"
 
 #include "client/table_keys.h"
+#include "format/kv_batch_sequence.h"
 
 namespace strom::client {
 
@@ -22,6 +23,12 @@ Status KvBatchEncoder::add(const format::RowValue& row, format::ChangeType chang
   }
   ++count_;
   return {};
+}
+
+Buffer KvBatchEncoder::finish_as(model::BatchSequence sequence) {
+  Buffer batch = finish();
+  format::set_kv_batch_sequence(batch, sequence);
+  return batch;
 }
 
 }  // namespace strom::client

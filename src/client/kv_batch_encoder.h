@@ -35,6 +35,7 @@ class KvBatchEncoder final : public BatchEncoder {
   int32_t rows() const override { return count_; }
   size_t value_bytes() const override { return batch_.size(); }
   Buffer finish() override { return std::move(batch_).finish(); }
+  Buffer finish_as(model::BatchSequence sequence) override;
 
  private:
   std::shared_ptr<const KvRowFormat> rows_;

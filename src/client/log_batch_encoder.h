@@ -26,6 +26,10 @@ class LogBatchEncoder final : public BatchEncoder {
 
   // The encoder is empty then and can be used again.
   Buffer finish() override;
+  Buffer finish_as(model::BatchSequence sequence) override {
+    number_.sequence = sequence;
+    return finish();
+  }
 
  private:
   model::DataType row_type_;

@@ -3,9 +3,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "async/event_loop.h"
 #include "base/result.h"
+#include "client/repeatable_write.h"
 #include "model/table_bucket.h"
 
 namespace strom::client {
@@ -37,6 +39,12 @@ struct WriterOptions {
   // How long a bucket gets nothing at most, after a server that can hardly store more has said so.
   async::Duration longest_hold = std::chrono::seconds(3);
   std::function<void(const WrittenBatch&)> on_batch;  // on the loop; must not wait
+  // The writer is closed within an hour, so the servers need not remember it for longer.
+  bool short_lived = false;
+  // If this is set, batches depend only on the writer's calls, never on timing, and the servers drop those
+  // that a writer of the same identity has stored. A batch that differs fails with kOutOfOrderSequence.
+  // `linger` and `max_in_flight` do not apply. Only one task may call the writer, and not append_encoded().
+  std::optional<RepeatableWrite> repeatable = std::nullopt;
 
   // kInvalidConfig: they contradict each other.
   Status validate() const;

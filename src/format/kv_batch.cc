@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "format/kv_batch_sequence.h"
 #include "format/row/byte_reader.h"
 
 namespace strom::format {
@@ -128,6 +129,11 @@ Buffer KvBatchBuilder::finish() && {
   store_length_and_count(bytes_, kCountOffset, record_count_);
   store_le(bytes_.data() + kCrcOffset, crc32c(ByteView(bytes_).subspan(kSchemaOffset)));
   return std::move(bytes_);
+}
+
+void set_kv_batch_sequence(MutableBytes batch, model::BatchSequence sequence) {
+  store_le(batch.data() + kSequenceOffset, sequence.value);
+  store_le(batch.data() + kCrcOffset, crc32c(ByteView(batch).subspan(kSchemaOffset)));
 }
 
 Result<KvValue> KvValue::parse(ByteView bytes) {

@@ -2,7 +2,24 @@
 
 #include <algorithm>
 
+#include "model/writer_ranges.h"
+
 namespace strom::log {
+
+namespace {
+
+// Each request adds such writers, so they must expire sooner than others. Their age counts from the newest.
+size_t expire_range(WriterState::Windows& windows, const model::WriterRange& range) {
+  model::Timestamp newest(0);
+  for (const auto& [writer, window] : windows) {
+    if (range.contains(writer)) newest = std::max(newest, window.last().timestamp);
+  }
+  return std::erase_if(windows, [&](const auto& entry) {
+    return range.contains(entry.first) && entry.second.last().timestamp < newest - range.lifetime.count();
+  });
+}
+
+}  // namespace
 
 model::BatchSequence next_sequence(model::BatchSequence sequence) {
   return sequence.value == INT32_MAX ? model::BatchSequence(0) : sequence.next();
@@ -46,8 +63,10 @@ void WriterState::note_epoch(model::WriterId writer) {
 }
 
 size_t WriterState::expire(model::Timestamp before) {
-  const size_t count =
+  size_t count =
       std::erase_if(windows_, [&](const auto& entry) { return entry.second.last().timestamp < before; });
+  count += expire_range(windows_, model::kShortLivedWriters);
+  count += expire_range(windows_, model::kSingleBatchWriters);
   std::erase_if(epochs_, [this](const auto& entry) {
     return !windows_.contains(model::Producer{entry.first, entry.second}.writer());
   });
@@ -87,6 +106,16 @@ Status WriterStateUpdate::check_producer(model::Producer producer, model::BatchS
 Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId writer,
                                                            const WrittenBatch& batch) {
   if (writer != writer_) turn_to(writer);
+  if (model::kSingleBatchWriters.contains(writer)) {
+    if (origin_ == AppendOrigin::kLeader && !window_.empty()) {
+      if (window_.last().sequence == batch.sequence) return std::optional(window_.last());
+      return make_error(ErrorCode::kOutOfOrderSequence,
+                        "the batch at offset {} was first written with other rows or another schema",
+                        window_.last().base_offset());
+    }
+    window_.add(batch);
+    return std::optional<WrittenBatch>();
+  }
   const bool is_producer = model::Producer::is_producer(writer);
   model::BatchSequence first = batch.sequence;
   if (is_producer) {

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "log/writer_snapshot.h"
+#include "model/writer_ranges.h"
 
 namespace strom::log {
 namespace {
@@ -35,6 +36,31 @@ TEST(WriterState, NewWriter) {
   EXPECT_TRUE(append(state, 0, 0).ok());
   EXPECT_TRUE(append(state, 3, 1, AppendOrigin::kFollower, WriterId(43)).ok());
   EXPECT_EQ(state.size(), 2u);
+}
+
+// The sequence of a single-batch writer is a fingerprint: the same one is a duplicate, and no other is taken.
+TEST(WriterState, SingleBatchWriterRefusesAnotherFingerprint) {
+  WriterState first;
+  const WriterId writer = model::kSingleBatchWriters.id_of(7);
+  EXPECT_FALSE(append(first, 500, 3, AppendOrigin::kLeader, writer).value().has_value());
+  WriterState state = parse_writer_snapshot(make_writer_snapshot(first, Offset(4)).json, Offset(4)).value();
+  EXPECT_EQ(append(state, 500, 9, AppendOrigin::kLeader, writer).value(), written(500, 3));
+  for (const int32_t other : {0, 499, 501})
+    EXPECT_EQ(append(state, other, 9, AppendOrigin::kLeader, writer).code(), ErrorCode::kOutOfOrderSequence);
+  EXPECT_FALSE(append(state, 500, 9, AppendOrigin::kFollower, writer).value().has_value());
+}
+
+// Writers of single requests expire after their range's lifetime, and other writers do not.
+TEST(WriterState, RequestWritersExpireEarly) {
+  for (const model::WriterRange& range : {model::kShortLivedWriters, model::kSingleBatchWriters}) {
+    WriterState state;
+    state.restore(kWriter, written(0, 0));
+    state.restore(range.id_of(1), written(0, 1));
+    state.restore(range.id_of(2), written(0, 2));
+    state.restore(range.id_of(UINT64_MAX), written(0, 2 + range.lifetime.count()));
+    EXPECT_EQ(state.expire(Timestamp(0)), 1u);
+    EXPECT_FALSE(state.windows().contains(range.id_of(1)));
+  }
 }
 
 // D-41: the last five batches are duplicates with their original offsets; an older one is out of order.
