@@ -1,13 +1,13 @@
 #include "query_limits.h"
 
 #include <csignal>
-#include <fstream>
 #include <thread>
 
 #include <unistd.h>
 
 #include "base/quantity.h"
 #include "cli/output/row_sink.h"
+#include "process/own_memory.h"
 
 namespace strom::app {
 
@@ -18,15 +18,6 @@ constexpr Millis kWatchInterval{10};
 constexpr int64_t kStoppingWriteBytes = int64_t{64} << 20;
 
 std::atomic<bool> query_terminated = false;
-
-// Resident memory without mapped files.
-int64_t anonymous_bytes() {
-  int64_t size = 0;
-  int64_t resident = 0;
-  int64_t files = 0;
-  std::ifstream("/proc/self/statm") >> size >> resident >> files;
-  return (resident - files) * sysconf(_SC_PAGESIZE);
-}
 
 }  // namespace
 
@@ -48,7 +39,8 @@ Error QueryLimits::memory_exceeded() const {
 }
 
 std::optional<Error> QueryLimits::exceeded(std::chrono::steady_clock::time_point deadline) const {
-  if (anonymous_bytes() > request_.memory_limit_bytes + request_.scan_memory_bytes) return memory_exceeded();
+  if (process::anonymous_bytes() > request_.memory_limit_bytes + request_.scan_memory_bytes)
+    return memory_exceeded();
   if (std::chrono::steady_clock::now() >= deadline) {
     return make_error(query::kQueryInterrupted,
                       "the query exceeded its time limit of {}; narrow it, or run it with strom sql",
@@ -80,7 +72,8 @@ void QueryLimits::enforce() {
     const std::scoped_lock lock(mutex_);
     stopped_ = reason;
     if (writer_ == nullptr || now >= end_at ||
-        anonymous_bytes() > request_.memory_limit_bytes + request_.scan_memory_bytes + kStoppingWriteBytes)
+        process::anonymous_bytes() >
+            request_.memory_limit_bytes + request_.scan_memory_bytes + kStoppingWriteBytes)
       end_query(request_, with_count(*reason));
     // It is repeated because the engine forgets an interrupt when it begins a statement.
     writer_.load()->interrupt();

@@ -66,12 +66,16 @@ Result<Descriptor> open_stream(const ChildOptions& options, int number, Descript
 Result<pid_t> spawn(ChildOptions& options, const std::array<Descriptor, kStandardStreams>& streams) {
   std::vector<char*> argv(options.command.size() + 1);
   std::ranges::transform(options.command, argv.begin(), [](std::string& word) { return word.data(); });
+  const bool passes = options.passed_descriptor >= 0;
+  Descriptor passed;
+  if (passes) passed = STROM_TRY(duplicate(options.passed_descriptor));
   posix_spawn_file_actions_t actions;
   posix_spawn_file_actions_init(&actions);
   for (int number = 0; number < kStandardStreams; ++number)
     posix_spawn_file_actions_adddup2(&actions, streams[number].get(), number);
+  if (passes) posix_spawn_file_actions_adddup2(&actions, passed.get(), kPassedDescriptor);
   // Sockets and the files of libraries may lack close-on-exec.
-  posix_spawn_file_actions_addclosefrom_np(&actions, kStandardStreams);
+  posix_spawn_file_actions_addclosefrom_np(&actions, passes ? kPassedDescriptor + 1 : kStandardStreams);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t signals;

@@ -30,6 +30,9 @@ enum class Group {
   kNewSession,  // As kOwn, and the child outlives the terminal.
 };
 
+// The number of ChildOptions::passed_descriptor in the child.
+inline constexpr int kPassedDescriptor = 3;
+
 struct ChildOptions {
   std::vector<std::string> command;  // A program without a slash is searched for on PATH.
   std::string executable;            // If set, this file is run instead of the first word.
@@ -41,6 +44,7 @@ struct ChildOptions {
   Group group = Group::kParent;
   bool low_priority = false;
   std::optional<int> oom_score;  // Raises the child's oom_score_adj by this much, up to 1000.
+  int passed_descriptor = -1;    // If set, the child inherits this file.
 };
 
 // How a child ended.
