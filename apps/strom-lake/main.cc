@@ -8,6 +8,7 @@
 #include "arrow_input.h"
 #include "cli/crash_report.h"
 #include "cli/stop_signals.h"
+#include "cli/upload/upload_command.h"
 #include "cli/usage_error.h"
 #include "columnar/batch.h"
 #include "subcommands.h"
@@ -32,6 +33,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
       {"append", add_append_command(app)},
       {"upsert", add_upsert_command(app)},
       {"delete", add_delete_command(app)},
+      {"http-upload", add_upload_command(app)},
       {"table", add_table_command(app)},
       {"flight", add_flight_command(app)},
       {"query", add_query_command(app)},

@@ -7,6 +7,7 @@
 #include "cli/crash_report.h"
 #include "cli/lake_process.h"
 #include "cli/stop_signals.h"
+#include "cli/upload/upload_command.h"
 #include "cli/usage_error.h"
 #include "strom/backup/commands.h"
 #include "strom/commands.h"
@@ -44,6 +45,7 @@ int main(int argc, char** argv) {
       {"append", add_append_command(app)},
       {"upsert", add_upsert_command(app)},
       {"delete", add_delete_command(app)},
+      {"http-upload", add_upload_command(app)},
       {"lookup", add_lookup_command(app)},
       {"scan", add_scan_command(app)},
       {"sql", add_strom_lake_command(app, "sql", "Query tables with SQL, or start an interactive shell.")},

@@ -7,6 +7,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "base/options_value.h"
+
 namespace strom::http {
 
 namespace {
@@ -104,6 +106,11 @@ std::optional<std::string_view> Request::header(std::string_view lower_case_name
 
 std::optional<std::string_view> Request::parameter(std::string_view name) const {
   return find_field(query, name);
+}
+
+std::string media_type(const Request& request) {
+  const std::string_view type = request.header("content-type").value_or("");
+  return to_lower(type.substr(0, type.find_first_of("; \t")));
 }
 
 Response error_response(int status, std::string_view message) {

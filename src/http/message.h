@@ -15,6 +15,8 @@ struct Session;
 
 namespace strom::http {
 
+class Upload;
+
 using Fields = std::vector<std::pair<std::string, std::string>>;
 
 struct Request {
@@ -27,6 +29,7 @@ struct Request {
   std::map<std::string, std::string> path_parameters;  // set by the router
   std::string peer;                                    // the client's address, set by the server
   std::shared_ptr<const auth::Session> user;           // set by the gate; null where no login is needed
+  Upload* upload = nullptr;                            // It takes the place of `body` in an upload route.
 
   // Sets `segments` and `query`. A target that does not start with a slash has no segments.
   void set_target(std::string_view target);
@@ -36,6 +39,9 @@ struct Request {
 
   friend bool operator==(const Request&, const Request&) = default;
 };
+
+// Returns the request's Content-Type in lower case and without parameters, or an empty string.
+std::string media_type(const Request& request);
 
 struct Response {
   int status = 200;

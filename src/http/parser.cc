@@ -5,6 +5,7 @@
 #include <boost/beast/http/basic_parser.hpp>
 #include <fmt/format.h>
 
+#include "base/check.h"
 #include "base/options_value.h"
 
 namespace strom::http {
@@ -30,10 +31,11 @@ class RequestParser::Message final : public beast::http::basic_parser<true> {
  public:
   Message() {
     header_limit(kMaxHeaderBytes);
-    body_limit(kMaxBodyBytes);
+    body_limit(UINT64_MAX);  // The limit depends on the route.
   }
 
   Request request;
+  uint64_t chunked_bytes = 0;  // The sum of the announced chunk sizes.
 
  private:
   using Text = beast::string_view;
@@ -56,49 +58,89 @@ class RequestParser::Message final : public beast::http::basic_parser<true> {
   size_t on_chunk_body_impl(uint64_t, Text body, Code& error) override { return on_body_impl(body, error); }
   void on_response_impl(int, Text, int, Code&) override {}
   void on_body_init_impl(const boost::optional<uint64_t>&, Code&) override {}
-  void on_chunk_header_impl(uint64_t, Text, Code&) override {}
+  void on_chunk_header_impl(uint64_t size, Text, Code&) override { chunked_bytes += size; }
   void on_finish_impl(Code&) override {}
 
   bool header_done_ = false;
 };
 
-RequestParser::RequestParser() : message_(std::make_unique<Message>()) {}
+RequestParser::RequestParser(std::function<bool(const Request&)> is_upload)
+    : is_upload_(std::move(is_upload)), message_(std::make_unique<Message>()) {}
 RequestParser::~RequestParser() = default;
 
-std::optional<Request> RequestParser::next() {
-  beast::error_code error;
-  size_t used = 0;
-  while (!rejection_ && !error && !message_->is_done() && used < input_.size()) {
-    const bool in_header = !message_->is_header_done();
-    const size_t step =
-        message_->put(boost::asio::const_buffer(input_.data() + used, input_.size() - used), error);
-    used += step;
-    consumed_ += step;
-    const bool incomplete = error == beast::http::error::need_more;
-    const size_t size = consumed_ + (incomplete ? input_.size() - used : 0);
-    if (error == beast::http::error::header_limit || (in_header && size > kMaxHeaderBytes)) {
-      rejection_ = header_too_large();
-    } else if (error == beast::http::error::body_limit || size > kMaxRequestBytes) {
-      rejection_ = body_too_large();
-    } else if (error && !incomplete) {
-      rejection_ = error_response(400, "invalid HTTP request: " + error.message());
-    }
-  }
-  input_.erase(0, used);
-  if (rejection_ || !message_->is_done()) return std::nullopt;
-
-  Request request = std::move(message_->request);
+void RequestParser::check_headers() {
+  Request& request = message_->request;
   request.keep_alive = message_->keep_alive();
   // A proxy and this server could disagree about the host, or about where the body ends.
   if (std::ranges::count(request.headers, "host", &Fields::value_type::first) > 1) {
     rejection_ = error_response(400, "invalid HTTP request: duplicate Host header");
   } else if (request.header("transfer-encoding") && !message_->chunked()) {
     rejection_ = error_response(400, "invalid HTTP request: Transfer-Encoding must be chunked");
+  } else if (is_upload_ && is_upload_(request)) {
+    in_upload_ = true;
+  } else if (message_->content_length().value_or(0) > kMaxBodyBytes) {
+    rejection_ = body_too_large();
   }
-  if (rejection_) return std::nullopt;
+}
+
+// Stops at the end of the input, of the request, or of an upload's headers.
+void RequestParser::parse() {
+  const std::string& body = message_->request.body;
+  const bool upload = in_upload_;
+  beast::error_code error;
+  size_t used = 0;
+  while (!rejection_ && !error && !message_->is_done() && used < input_.size() && upload == in_upload_) {
+    const bool in_header = !message_->is_header_done();
+    const size_t body_before = body.size();
+    const size_t step =
+        message_->put(boost::asio::const_buffer(input_.data() + used, input_.size() - used), error);
+    used += step;
+    // In an upload, the limit applies to what lies between two parts of the body.
+    consumed_ = upload && body.size() > body_before ? 0 : consumed_ + step;
+    const bool incomplete = error == beast::http::error::need_more;
+    const size_t size = consumed_ + (incomplete ? input_.size() - used : 0);
+    if (error == beast::http::error::header_limit || (in_header && size > kMaxHeaderBytes)) {
+      rejection_ = header_too_large();
+    } else if (upload && size > kMaxRequestBytes) {
+      rejection_ = error_response(400, "invalid HTTP request: a chunk header or trailer is too long");
+    } else if (!upload && (message_->chunked_bytes > kMaxBodyBytes || size > kMaxRequestBytes)) {
+      rejection_ = body_too_large();
+    } else if (error && !incomplete) {
+      rejection_ = error_response(400, "invalid HTTP request: " + error.message());
+    } else if (in_header && message_->is_header_done()) {
+      check_headers();
+    }
+  }
+  input_.erase(0, used);
+}
+
+void RequestParser::start_message() {
   message_ = std::make_unique<Message>();
   consumed_ = 0;
+  in_upload_ = false;
+}
+
+std::optional<Request> RequestParser::next() {
+  STROM_CHECK(!in_upload_, "the body of an upload would be read as a request");
+  parse();
+  if (rejection_ || (!in_upload_ && !message_->is_done())) return std::nullopt;
+  Request request = std::exchange(message_->request, {});
+  if (!in_upload_) start_message();
   return request;
+}
+
+std::optional<uint64_t> RequestParser::upload_size() const {
+  STROM_CHECK(in_upload_, "there is no upload");
+  const auto size = message_->content_length();
+  return size ? std::optional(*size) : std::nullopt;
+}
+
+std::string RequestParser::take_upload() {
+  STROM_CHECK(in_upload_, "there is no upload");
+  parse();
+  std::string bytes = std::exchange(message_->request.body, {});
+  if (!rejection_ && message_->is_done()) start_message();
+  return bytes;
 }
 
 }  // namespace strom::http

@@ -20,6 +20,19 @@ void Router::add(std::string method, std::string_view pattern, Access access, Ha
   routes_.push_back({std::move(method), std::move(parsed.segments), access, std::move(handler)});
 }
 
+void Router::add_upload(std::string_view pattern, Handler handler) {
+  add("POST", pattern, Access::kApi, std::move(handler));
+  routes_.back().upload = true;
+}
+
+bool Router::is_upload(const Request& request) const {
+  const auto found = std::ranges::find_if(routes_, [&](const Route& route) {
+    return route.method == request.method &&
+           std::ranges::equal(route.segments, request.segments, segment_matches);
+  });
+  return found != routes_.end() && found->upload;
+}
+
 async::Task<Response> Router::dispatch(Request request, async::StopSource& stop) const {
   const std::string method = request.method == "HEAD" ? "GET" : request.method;
   const std::string path = fmt::format("/{}", fmt::join(request.segments, "/"));

@@ -30,6 +30,10 @@ class Router {
   // `pattern` is a path in which a segment `{name}` matches any non-empty segment. GET includes HEAD.
   void add(std::string method, std::string_view pattern, Access access, Handler handler);
 
+  // Adds a POST route of the API whose handler reads a body of any size from Request::upload.
+  void add_upload(std::string_view pattern, Handler handler);
+  bool is_upload(const Request& request) const;
+
   // 404 for an unknown path, 405 for another method.
   async::Task<Response> dispatch(Request request, async::StopSource& stop) const;
 
@@ -39,6 +43,7 @@ class Router {
     std::vector<std::string> segments;
     Access access;
     Handler handler;
+    bool upload = false;
   };
 
   Guard guard_;

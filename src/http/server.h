@@ -38,6 +38,7 @@ class Server {
 
  private:
   struct Peer;
+  class PeerUpload;
 
   async::Task<void> accept_all();
   async::Task<void> serve(std::unique_ptr<async::Connection> connection);
@@ -45,7 +46,7 @@ class Server {
   async::Task<std::unique_ptr<async::Connection>> handshake(std::unique_ptr<async::Connection> connection);
   async::Task<std::optional<Request>> read_request(Peer& peer);
   async::Task<Response> handle(Request request, Peer& peer);
-  async::Task<void> reject(async::Connection& connection, Response response);
+  async::Task<void> reject(async::Connection& connection, Response response, bool upload);
 
   std::unique_ptr<async::Listener> listener_;
   const Router& router_;

@@ -4,6 +4,7 @@
 #include "async/run_blocking.h"
 #include "base/logging.h"
 #include "http/api/routes.h"
+#include "http/api/write_rows.h"
 #include "http/assets.h"
 #include "http/gate.h"
 #include "http/probes.h"
@@ -113,6 +114,7 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
   add_probe_routes(state->router, state->host, state->loop);
   if (options.get(option::kHttpApiEnabled)) {
     add_api_routes(state->router, state->host, state->loop);
+    add_write_routes(state->router, state->host, state->loop);
     add_asset_routes(state->router);
   }
   log_listener(state->host, (*listener)->local(), tls != nullptr);

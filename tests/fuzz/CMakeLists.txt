@@ -19,7 +19,7 @@ fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake
 fuzz_sources(http_bodies http_bodies.cc src/http/api/json_body.cc src/http/api/table_bodies.cc src/text/condition.cc)
 fuzz_sources(groups group_inputs.cc)
 fuzz_sources(http http_requests.cc src/client/basic_credentials.cc src/http/api/cursor.cc src/http/message.cc
-             src/http/origin.cc src/http/parser.cc)
+             src/http/origin.cc src/http/parser.cc src/http/api/upload_options.cc)
 fuzz_sources(kafka kafka_inputs.cc)
 fuzz_sources(kafka_admin kafka_admin.cc src/server/kafka/sasl_login.cc)
 fuzz_sources(logins logins.cc src/rpc/messages/target_table.cc src/rpc/messages/lookup.cc)

@@ -2,6 +2,7 @@
 
 #include "client/basic_credentials.h"
 #include "http/api/cursor.h"
+#include "http/api/upload_options.h"
 #include "http/origin.h"
 #include "http/parser.h"
 
@@ -9,13 +10,34 @@ namespace strom::fuzz {
 
 namespace {
 
+bool is_upload(const http::Request& request) {
+  return request.method == "POST" && !request.segments.empty() && request.segments.back() == "rows";
+}
+
+// No parameter may become a word that the loader would take for a path.
+void check_upload_options(const http::Request& request) {
+  for (const auto action : {http::UploadAction::kWrite, http::UploadAction::kPreview}) {
+    const auto options = http::parse_upload_options(request, action);
+    if (!options.ok()) continue;
+    for (const std::string& word : options->arguments)
+      STROM_CHECK(word.empty() || word.starts_with("--"), "'{}' is not an option", word);
+  }
+}
+
+// Returns the complete requests, uploads with their bodies.
 std::vector<http::Request> parse_in_pieces(std::string_view text, size_t piece) {
-  http::RequestParser parser;
+  http::RequestParser parser(is_upload);
   std::vector<http::Request> requests;
   for (size_t at = 0; at < text.size() && !parser.rejection(); at += piece) {
     parser.feed(text.substr(at, piece));
-    while (auto request = parser.next()) requests.push_back(*std::move(request));
+    while (true) {
+      if (parser.in_upload()) requests.back().body += parser.take_upload();
+      auto request = parser.in_upload() ? std::nullopt : parser.next();
+      if (!request) break;
+      requests.push_back(*std::move(request));
+    }
   }
+  if (parser.in_upload()) requests.pop_back();
   return requests;
 }
 
@@ -28,7 +50,9 @@ void http_requests(ByteView input) {
   const auto requests = parse_in_pieces(text, text.size());
   STROM_CHECK(parse_in_pieces(text, piece) == requests, "pieces of {} bytes give other requests", piece);
   for (const http::Request& request : requests) {
-    STROM_CHECK(request.body.size() <= http::kMaxBodyBytes, "a body of {} bytes", request.body.size());
+    check_upload_options(request);
+    STROM_CHECK(is_upload(request) || request.body.size() <= http::kMaxBodyBytes, "a body of {} bytes",
+                request.body.size());
     (void)http::OriginPolicy({"example.com"}).check(request);
     if (const auto login = client::parse_basic_credentials(request.header("authorization").value_or("")))
       STROM_CHECK(!login->user.empty() && !login->user.contains(':'), "invalid user '{}'", login->user);
@@ -46,6 +70,11 @@ std::vector<Buffer> http_request_seeds() {
       seed({6},
            "GET /api/v1/tables/a%2Fb/t/rows?cursor=7.-1.3_3.0.12_3.1.-1~eu%24a&limit=5 HTTP/1.1\r\n"
            "Host: example.com.\r\nAuthorization: Basic YWxpY2U6czpjcmV0\r\n\r\n"),
+      seed(
+          {3},
+          "POST /api/v1/tables/d/t/rows?null=&pad-rows=true&filename=a.csv HTTP/1.1\r\nIdempotency-Key: k\r\n"
+          "Content-Type: text/csv\r\nTransfer-Encoding: chunked\r\n\r\n2\r\na\n\r\n1;x\r\n1\r\n0\r\n\r\n"
+          "POST /rows HTTP/1.1\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}"),
       seed({2},
            "POST /api/v1/sql HTTP/1.1\r\nHost: localhost\r\nOrigin: http://localhost\r\n"
            "Content-Length: 2\r\n\r\n{}"),

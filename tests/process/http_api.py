@@ -24,7 +24,8 @@ def http_port(read_log):
 def validate(method, path, status, body):
     [pattern] = [name for name in SPEC["paths"] if re.fullmatch(re.sub("{.*?}", "[^/]+", name), path)]
     operation = SPEC["paths"][pattern][method.lower()]
-    response = operation["responses"].get(str(status), SPEC["components"]["responses"]["Error"])
+    failure = operation["responses"].get("default", {}).get("$ref", "Error").split("/")[-1]
+    response = operation["responses"].get(str(status), SPEC["components"]["responses"][failure])
     schema = response["content"]["application/json"]["schema"]
     jsonschema.Draft202012Validator({**schema, "components": SPEC["components"]}).validate(body)
 

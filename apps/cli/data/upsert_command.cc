@@ -68,11 +68,7 @@ Status delete_keys(const Arguments& arguments, const model::TableInfo& table, Se
 Result<model::TableInfo> table_to_delete_from(Session& session, const std::string& name) {
   auto table = STROM_TRY(keyed_table_of(session, name));
   if (table.schema.auto_increment_columns().empty()) return table;
-  fmt::print(
-      stderr,
-      "warning: {} has an auto-increment column, so a deleted row stays, with its key and that column; "
-      "its other columns become null\n",
-      table.path);
+  fmt::print(stderr, "warning: {}\n", kept_row_warning(table.path));
   return table;
 }
 

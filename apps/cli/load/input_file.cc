@@ -93,11 +93,11 @@ Status InputFile::recognize() {
   if (head.starts_with("\x28\xb5\x2f\xfd")) compression_ = FileCompression::kZstd;
   FileFormat& format = arguments_.format;
   if (format == FileFormat::kByName && path == "-") head = peek_standard_input();
-  if (text::is_workbook(head) || (format == FileFormat::kByName && has_workbook_name(path)))
+  if (text::is_workbook(head) || (format == FileFormat::kByName && has_workbook_name(name())))
     return make_error(ErrorCode::kInvalidConfig, "{} {}", name(), text::kWorkbookProblem);
   if (format != FileFormat::kByName) return {};
   format = format_by_content(head);
-  if (format == FileFormat::kByName) format = format_by_name(path);
+  if (format == FileFormat::kByName) format = format_by_name(name());
   if (format != FileFormat::kByName) return {};
   return make_error(ErrorCode::kInvalidConfig,
                     "cannot infer the format of {}: specify --format csv, tsv, json, parquet or arrow",

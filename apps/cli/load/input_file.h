@@ -12,6 +12,8 @@ namespace strom::app {
 enum class FileFormat : uint8_t { kByName, kCsv, kTsv, kJson, kArrow, kParquet };
 enum class FileCompression : uint8_t { kNone, kGzip, kZstd };
 
+struct LoadHook;
+
 struct FileArguments {
   std::string file = "-";
   FileFormat format = FileFormat::kByName;
@@ -20,6 +22,8 @@ struct FileArguments {
   ReadOptions read;
   uint64_t skip_rows = 0;
   bool dry_run = false;
+  std::string shown_name;    // If set, it stands for the path in messages and gives the extension.
+  LoadHook* hook = nullptr;  // If set, it outlives the load.
 };
 
 // Returns kByName if the extension is not that of a supported format.
@@ -44,7 +48,10 @@ class InputFile {
   static Result<InputFile> open(FileArguments arguments);
 
   const FileArguments& arguments() const { return arguments_; }
-  std::string name() const { return arguments_.file == "-" ? "standard input" : arguments_.file; }
+  std::string name() const {
+    if (!arguments_.shown_name.empty()) return arguments_.shown_name;
+    return arguments_.file == "-" ? "standard input" : arguments_.file;
+  }
   bool is_text() const {
     return arguments_.format == FileFormat::kCsv || arguments_.format == FileFormat::kJson;
   }

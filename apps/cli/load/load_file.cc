@@ -7,6 +7,7 @@
 #include "base/display_text.h"
 #include "base/options.h"
 #include "cli/load/file_check.h"
+#include "cli/load/load_hook.h"
 #include "cli/load/loader.h"
 #include "client/append_writer.h"
 #include "client/row_mapping.h"
@@ -50,11 +51,18 @@ std::vector<std::string> writable_columns(const model::Schema& schema) {
   return names;
 }
 
-Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const model::TableInfo& table,
+client::WriterOptions writer_options_of(const InputSet& input) {
+  const LoadHook* hook = input.arguments().hook;
+  return hook != nullptr ? hook->writer : client::WriterOptions();
+}
+
+Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const InputSet& input,
+                                                                 const model::TableInfo& table,
                                                                  const std::vector<std::string>& columns,
                                                                  Session& session) {
   return session.run([&](Deadline until) {
-    return client::UpsertWriter::open(session.connection(), table.path, {.columns = columns}, until);
+    return client::UpsertWriter::open(session.connection(), table.path,
+                                      {.columns = columns, .writer = writer_options_of(input)}, until);
   });
 }
 
@@ -99,7 +107,7 @@ Status append_file(const InputSet& input, const model::TableInfo& table,
                       column.name);
   }
   const auto writer = STROM_TRY(session.run([&](Deadline until) {
-    return client::AppendWriter::open(session.connection(), table.path, {}, until);
+    return client::AppendWriter::open(session.connection(), table.path, writer_options_of(input), until);
   }));
   const model::Schema& schema = writer->table().schema;
   const ColumnMatcher matcher =
@@ -110,7 +118,7 @@ Status append_file(const InputSet& input, const model::TableInfo& table,
 
 Status upsert_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, Session& session) {
-  const auto writer = STROM_TRY(open_upsert_writer(table, columns, session));
+  const auto writer = STROM_TRY(open_upsert_writer(input, table, columns, session));
   const model::Schema& schema = writer->table().schema;
   const ColumnMatcher matcher =
       columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kReplace)
@@ -118,8 +126,15 @@ Status upsert_file(const InputSet& input, const model::TableInfo& table,
   return load_into(*writer, &client::UpsertWriter::upsert_rows, input, matcher, "upserted", "into", session);
 }
 
+std::string kept_row_warning(const model::TablePath& path) {
+  return fmt::format(
+      "{} has an auto-increment column, so a deleted row stays, with its key and that column; "
+      "its other columns become null",
+      path);
+}
+
 Status delete_file(const InputSet& input, const model::TableInfo& table, Session& session) {
-  const auto writer = STROM_TRY(open_upsert_writer(table, {}, session));
+  const auto writer = STROM_TRY(open_upsert_writer(input, table, {}, session));
   const model::Schema& schema = writer->table().schema;
   const ColumnMatcher matcher(schema, schema.primary_key(), ColumnMatcher::Use::kChosen);
   return load_into(*writer, &client::UpsertWriter::remove_rows, input, matcher, "deleted", "from", session);
@@ -139,6 +154,7 @@ Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::
   auto columns = input.infer_columns(notices);
   if (!columns.ok()) return columns;
   for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
+  if (LoadHook* hook = input.arguments().hook) hook->warnings = notices.warnings;
   // As numbers, the keys 1.1 and 1.10 would be one.
   for (model::Column& column : *columns) {
     if (input.is_text() && contains(key, column.name) && column.type.root == model::TypeRoot::kDouble)

@@ -26,6 +26,8 @@ Status append_file(const InputSet& input, const model::TableInfo& table,
 Status upsert_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, Session& session);
 Status delete_file(const InputSet& input, const model::TableInfo& table, Session& session);
+// Returns the warning for deletes from a table with an auto-increment column.
+std::string kept_row_warning(const model::TablePath& path);
 
 // The columns for `table create --from`. Those in `given` replace inferred ones of the same name, or are
 // added.

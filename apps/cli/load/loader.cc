@@ -1,6 +1,7 @@
 #include "cli/load/loader.h"
 
 #include "base/display_text.h"
+#include "cli/load/load_hook.h"
 
 namespace strom::app {
 
@@ -115,6 +116,18 @@ Status Loader::read_all() {
   return {};
 }
 
+void Loader::report_to(LoadHook& hook, const Status& read, const Status& flushed) const {
+  hook.warnings.insert(hook.warnings.end(), notices_.warnings.begin(), notices_.warnings.end());
+  hook.acknowledged = writer_.totals().rows_written;
+  hook.valid_rows = good_rows_;
+  hook.skipped_rows = bad_rows_ + notices_.empty_rows_skipped + notices_.headers_skipped;
+  hook.write_failed = !flushed.ok();
+  if (read.ok() || hook.write_failed) return;
+  const RecordPlace place = pipeline_.failed_at().value_or(current_place());
+  hook.stopped_row = place.record + 1;
+  if (input_.is_text() && place.position > 0) hook.stopped_line = place.position;
+}
+
 Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t acknowledged) const {
   if (!flushed.ok()) {
     const std::string hint =
@@ -174,6 +187,7 @@ Status Loader::run() {
   print_warnings();
   progress_.clear();
   const uint64_t acknowledged = writer_.totals().rows_written;
+  if (LoadHook* hook = input_.arguments().hook) report_to(*hook, read, flushed);
   if (!read.ok() || !flushed.ok()) return report_failure(read, flushed, acknowledged);
   std::string summary =
       input_.arguments().dry_run

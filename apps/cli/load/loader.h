@@ -29,6 +29,7 @@ class Loader {
   RecordPlace current_place() const { return {source_->position(), records_, source_->file_index()}; }
   std::string place_text(const RecordPlace& place) const;
   void note_skipping();
+  void report_to(LoadHook& hook, const Status& read, const Status& flushed) const;
   Error report_failure(const Status& read, const Status& flushed, uint64_t acknowledged) const;
 
   const InputSet input_;

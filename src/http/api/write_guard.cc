@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "base/options_value.h"
 
 namespace strom::http {
 
@@ -16,11 +15,6 @@ bool needs_preflight(std::string_view type) {
 }
 
 }  // namespace
-
-std::string media_type(const Request& request) {
-  const std::string_view type = request.header("content-type").value_or("");
-  return to_lower(type.substr(0, type.find_first_of("; \t")));
-}
 
 std::optional<Response> refuse_write(const Host& host, const Request& request) {
   STROM_CHECK(request.method != "GET" && request.method != "HEAD", "a link could trigger this write");

@@ -3,15 +3,11 @@
 #pragma once
 
 #include <optional>
-#include <string>
 
 #include "http/host.h"
 #include "http/message.h"
 
 namespace strom::http {
-
-// Returns the request's Content-Type in lower case and without parameters, or an empty string.
-std::string media_type(const Request& request);
 
 // Returns 403 unless strom.http.writes is set, and 415 for a request that a browser would send to another
 // site without a CORS preflight. This server grants no preflight, so another site's page cannot write even

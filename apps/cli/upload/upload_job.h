@@ -1,0 +1,43 @@
+// UploadJob: what a server asks its child process to do with an uploaded file. One thread. The responses are
+// specified in docs/openapi.json.
+#pragma once
+
+#include <nlohmann/json.hpp>
+
+#include "cli/load/input_file.h"
+#include "cli/session.h"
+
+namespace strom::app {
+
+using UploadJson = nlohmann::ordered_json;
+
+struct UploadJob {
+  // Parses the server's JSON object. An invalid option fails with kInvalidConfig.
+  static Result<UploadJob> parse(const std::string& text);
+
+  std::string action;  // This is "write", "delete" or "preview".
+  std::string table;
+  std::string key;  // The Idempotency-Key, or empty.
+  ServerArguments server;
+  int parent = 0;  // The server's process ID.
+  int64_t memory_bytes = 0;
+  std::vector<std::string> arguments;
+
+  // The following are parsed from `arguments`.
+  FileArguments file;
+  std::vector<std::string> columns;
+  std::vector<std::string> primary_key;
+  std::vector<std::string> partition_keys;
+  std::vector<std::string> column_types;
+  bool check = false;
+  size_t limit = 20;
+  bool partial = false;
+};
+
+UploadJson upload_error(int status, std::string_view message);
+
+// Each returns the response's body. It may replace the process with strom-lake, which starts over.
+UploadJson write_upload(UploadJob job);
+UploadJson preview_upload(UploadJob job);
+
+}  // namespace strom::app

@@ -1,0 +1,108 @@
+// write_upload() of upload_job.h.
+#include <fstream>
+
+#include "auth/crypto.h"
+#include "cli/load/load_file.h"
+#include "cli/load/load_hook.h"
+#include "cli/upload/upload_job.h"
+#include "client/retry.h"
+
+namespace strom::app {
+
+namespace {
+
+// Hashes all that decides which rows a request writes. A retry across an upgrade needs the same value.
+Result<std::string> upload_identity(const UploadJob& job, const InputFile& file) {
+  constexpr size_t kHashedBlockBytes = 64 << 10;
+  const auto sha256 = [](std::string_view text) { return auth::digest(auth::Hash::kSha256, text); };
+  std::string hash;
+  const auto add = [&](std::string_view part) { hash = sha256(hash + sha256(part)); };
+  add(job.server.login.resolved->act_as);
+  add(job.key);
+  add(job.action);
+  add(std::to_string(job.arguments.size()));
+  for (const std::string& argument : job.arguments) add(argument);
+  std::ifstream body(file.arguments().file, std::ios::binary);
+  for (std::string block(kHashedBlockBytes, '\0'); body.good();) {
+    body.read(block.data(), std::ssize(block));
+    add(std::string_view(block).substr(0, static_cast<size_t>(body.gcount())));
+  }
+  if (body.bad() || !body.eof()) return Error{ErrorCode::kLogStorage, "failed to read the buffered upload"};
+  return hash;
+}
+
+// Returns the name of the operation.
+Result<std::string> load_upload(const UploadJob& job, LoadHook& hook) {
+  const InputFile file = STROM_TRY(InputFile::open(job.file));
+  hook.writer.short_lived = true;
+  if (!job.key.empty()) {
+    std::string identity = STROM_TRY(upload_identity(job, file));
+    hook.writer.repeatable = {.identity = std::move(identity), .pin_schema = job.file.read.skip_bad_rows};
+  }
+  const auto session = STROM_TRY(Session::open(job.server));
+  const model::TablePath path = STROM_TRY(parse_table(job.table));
+  const model::TableInfo table = STROM_TRY(table_of(*session, path));
+  if (job.action == "delete") {
+    if (!table.schema.auto_increment_columns().empty()) hook.warnings.push_back(kept_row_warning(path));
+    STROM_TRY(delete_file(file, table, *session));
+    return job.action;
+  }
+  STROM_TRY(table.has_primary_key() ? upsert_file(file, table, job.columns, *session)
+                                    : append_file(file, table, job.columns, *session));
+  return std::string(table.has_primary_key() ? "upsert" : "append");
+}
+
+int upload_status(ErrorCode code, const LoadHook& hook) {
+  switch (code) {
+    case ErrorCode::kCorruptRecord:
+    case ErrorCode::kCorruptMessage:
+      return 400;
+    case ErrorCode::kAuthorization:
+      return 403;
+    case ErrorCode::kDatabaseNotExist:
+    case ErrorCode::kTableNotExist:
+    case ErrorCode::kPartitionNotExists:
+      return 404;
+    case ErrorCode::kOutOfOrderSequence:
+      return hook.writer.repeatable ? 409 : 503;
+    case ErrorCode::kStorage:  // The readers use these two codes as well.
+    case ErrorCode::kUnknownServerError:
+      return hook.write_failed ? 500 : 400;
+    case ErrorCode::kAuthenticate:
+      return 503;
+    case ErrorCode::kRequestTimeOut:
+      return 504;
+    case ErrorCode::kDiskWriteLocked:
+      return 507;
+    default:
+      return client::may_pass(code) ? 503 : 400;
+  }
+}
+
+}  // namespace
+
+UploadJson write_upload(UploadJob job) {
+  LoadHook hook;
+  job.file.hook = &hook;
+  const auto operation = load_upload(job, hook);
+  if (operation.ok()) {
+    return {{"operation", *operation},       {"acknowledged", hook.acknowledged},
+            {"valid_rows", hook.valid_rows}, {"skipped_rows", hook.skipped_rows},
+            {"dry_run", job.file.dry_run},   {"warnings", hook.warnings}};
+  }
+  const int status = upload_status(operation.code(), hook);
+  const std::string conflict =
+      "the table or the server has changed since this Idempotency-Key was first used; no row was written "
+      "twice, but some may be missing: ";
+  UploadJson body = upload_error(status, (status == 409 ? conflict : "") + operation.error().message);
+  body["acknowledged"] = hook.acknowledged;
+  body["bad_row"] = nullptr;
+  if (hook.stopped_row && status < 500) {
+    body["bad_row"] = {{"row", *hook.stopped_row},
+                       {"line", hook.stopped_line ? UploadJson(*hook.stopped_line) : UploadJson()}};
+  }
+  body["warnings"] = hook.warnings;
+  return body;
+}
+
+}  // namespace strom::app

@@ -1,0 +1,226 @@
+#include "http/api/write_rows.h"
+
+#include <nlohmann/json.hpp>
+
+#include "async/wait_list.h"
+#include "async/worker.h"
+#include "auth/access_control.h"
+#include "base/logging.h"
+#include "http/api/call.h"
+#include "http/api/spool_file.h"
+#include "http/api/upload_options.h"
+#include "http/api/write_guard.h"
+#include "http/upload.h"
+#include "model/writer_ranges.h"
+#include "process/capture.h"
+#include "process/memory_shares.h"
+#include "rpc/login_properties.h"
+
+namespace strom::http {
+
+using async::Deadline;
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kUploadQueueTimeout = std::chrono::seconds(5);
+// A load must end before the logs may forget its writer.
+constexpr async::Duration kLoadTimeout = model::kShortLivedWriters.lifetime;
+constexpr size_t kMaxLoaderOutputBytes = 32 << 20;
+constexpr int64_t kMinLoaderMemoryBytes = 256 << 20;
+
+struct UploadRoute {
+  std::string_view pattern;
+  UploadAction action;
+  std::string_view name;
+};
+
+constexpr UploadRoute kUploadRoutes[] = {
+    {"/api/v1/tables/{database}/{table}/rows", UploadAction::kWrite, "write"},
+    {"/api/v1/tables/{database}/{table}/rows/delete", UploadAction::kDelete, "delete"},
+    {"/api/v1/preview", UploadAction::kPreview, "preview"}};
+
+// A request whose headers have passed all checks.
+struct UploadCall {
+  const UploadRoute& route;
+  const Request& request;
+  std::string table;  // It is empty for a preview.
+  UploadOptions options;
+};
+
+// Returns the response to an error that precedes the load.
+Response upload_refusal(const Error& error) {
+  constexpr std::pair<ErrorCode, int> kStatuses[] = {
+      {ErrorCode::kAuthorization, 403},  {ErrorCode::kRequestTimeOut, 408},
+      {ErrorCode::kRecordTooLarge, 413}, {ErrorCode::kUnsupportedVersion, 415},
+      {ErrorCode::kNetwork, 503},        {ErrorCode::kStorage, 507}};
+  for (const auto& [code, status] : kStatuses) {
+    if (code == error.code) return error_response(status, error.message);
+  }
+  return error_response(400, error.message);
+}
+
+Status check_upload_size(const Host& host, uint64_t bytes) {
+  const auto limit = static_cast<uint64_t>(host.options.get(option::kHttpWritesMaxBodySize).bytes);
+  if (bytes <= limit) return {};
+  return make_error(ErrorCode::kRecordTooLarge,
+                    "the request body exceeds {} bytes; split it or raise strom.http.writes.max-body-size",
+                    limit);
+}
+
+Result<UploadCall> admit_upload(const Host& host, const UploadRoute& route, const Request& request) {
+  std::string table;
+  if (route.action != UploadAction::kPreview) {
+    const model::TablePath path{request.path_parameters.at("database"), request.path_parameters.at("table")};
+    STROM_TRY(path.validate());
+    if (request.user != nullptr) {
+      STROM_TRY(host.access.authorize(*request.user, auth::Operation::kWrite, auth::Resource::table(path),
+                                      route.pattern));
+    }
+    table = fmt::format("{}", path);
+  }
+  UploadOptions options = STROM_TRY(parse_upload_options(request, route.action));
+  STROM_TRY(check_upload_size(host, request.upload->size().value_or(0)));
+  return UploadCall{route, request, std::move(table), std::move(options)};
+}
+
+// apps/cli/upload/upload_job.h describes the members.
+std::string loader_input(const Host& host, const UploadCall& call) {
+  model::Properties properties;
+  rpc::put_login(login_of(host, call.request), properties);
+  Json login = Json::object();
+  for (const auto& [key, value] : properties) login[key] = value;
+  const process::QueryMemory memory = process::divide_query_memory(
+      host.memory_bytes / 4, static_cast<size_t>(host.options.get(option::kHttpWritesMaxConcurrent)));
+  return json_response(
+             {{"action", call.route.name},
+              {"table", call.table},
+              {"arguments", call.options.arguments},
+              {"file_name", call.options.file_name},
+              {"key", call.options.idempotency_key},
+              {"server", child_bootstrap_address(host).to_string()},
+              {"login", std::move(login)},
+              {"parent", ::getpid()},
+              {"memory_bytes", std::max(memory.operator_bytes + memory.scan_bytes, kMinLoaderMemoryBytes)}})
+      .body;
+}
+
+// Returns the body of the response. That of a failure has its status in `error`.
+Json loader_outcome(const UploadCall& call, const Result<process::Captured>& child, bool stopping) {
+  const auto failure = [&](int status, std::string message) {
+    if (!call.table.empty()) message += "; some rows may have been written";
+    return Json{{"error", {{"status", status}, {"message", std::move(message)}}}};
+  };
+  if (!child.ok() && stopping) return failure(503, "the server is shutting down");
+  if (child.code() == ErrorCode::kRequestTimeOut) return failure(504, "the load timed out after 1 h");
+  if (!child.ok()) return failure(500, child.error().message);
+  Json body = Json::parse(child->output, nullptr, false);
+  if (child->exit.success() && body.is_object()) return body;
+  log_warn("http", "upload process failed end=\"{}\" stderr={:?}", child->exit.to_string(), child->errors);
+  return failure(500, fmt::format("the loading process ended with {}", child->exit.to_string()));
+}
+
+int outcome_status(const Json& body) {
+  const auto error = body.find("error");
+  if (error == body.end()) return 200;
+  const auto status = error->find("status");
+  return status != error->end() && status->is_number_integer() ? status->get<int>() : 500;
+}
+
+class UploadRunner {
+ public:
+  UploadRunner(const Host& host, async::EventLoop& loop) : host_(host), loop_(loop), finished_(loop) {}
+
+  Task<Response> run(const UploadRoute& route, const Request& request, async::StopSource& stop) {
+    if (auto refusal = refuse_write(host_, request)) co_return *std::move(refusal);
+    const auto call = admit_upload(host_, route, request);
+    if (!call.ok()) co_return upload_refusal(call.error());
+    // A client that sends nothing must not occupy one of the few slots.
+    auto first = co_await request.upload->read();
+    if (!first.ok()) co_return upload_refusal(first.error());
+    const auto deadline = Deadline::after(loop_, kUploadQueueTimeout, &stop);
+    while (running_ >= host_.options.get(option::kHttpWritesMaxConcurrent)) {
+      if (co_await finished_.wait(deadline) == async::WaitResult::kReady) continue;
+      co_return error_response(429,
+                               fmt::format("the limit of {} running uploads is reached; retry later or raise "
+                                           "strom.http.writes.max-concurrent",
+                                           running_));
+    }
+    ++running_;
+    SpoolFile file;
+    const Status spooled = co_await spool(*request.upload, *std::move(first), file);
+    Response response;
+    if (spooled.ok()) response = co_await load(*call, file, stop);
+    host_.runtime.pool().submit([file = std::move(file)]() mutable { file.close(); });
+    --running_;
+    finished_.notify_all();
+    if (!spooled.ok()) co_return upload_refusal(spooled.error());
+    co_return response;
+  }
+
+ private:
+  Task<Status> spool(Upload& upload, std::string piece, SpoolFile& file) {
+    if (upload.ended()) {
+      STROM_CO_TRY(check_upload_size(host_, piece.size()));
+      file = STROM_CO_TRY(SpoolFile::in_memory());
+      co_return file.append(piece);
+    }
+    async::Worker& pool = host_.runtime.pool();
+    const auto options = co_await host_.current_options(loop_);
+    if (!options.ok()) co_return Error{ErrorCode::kNetwork, options.error().message};
+    const auto create = [&, size = upload.size().value_or(0)] {
+      return SpoolFile::on_disk(host_.runtime.disk(), *options, size);
+    };
+    const auto append = [&] { return file.append(piece); };
+    file = STROM_CO_TRY(co_await async::run_on(pool, loop_, create));
+    for (uint64_t total = piece.size();; total += piece.size()) {
+      STROM_CO_TRY(check_upload_size(host_, total));
+      STROM_CO_TRY(co_await async::run_on(pool, loop_, append));
+      if (upload.ended()) co_return Status();
+      piece = STROM_CO_TRY(co_await upload.read());
+    }
+  }
+
+  Task<Response> load(const UploadCall& call, const SpoolFile& file, async::StopSource& stop) {
+    process::ChildOptions options = process::capture_options({"strom", "http-upload"});
+    options.executable = "/proc/self/exe";  // This is the running version even after an upgrade.
+    options.input_text = loader_input(host_, call);
+    options.passed_descriptor = file.descriptor();
+    const auto child = process::Child::start(std::move(options));
+    if (!child.ok())
+      co_return error_response(503, "failed to start the loading process: " + child.error().message);
+    const auto captured = co_await process::capture(
+        loop_, **child,
+        {.max_bytes = kMaxLoaderOutputBytes, .deadline = Deadline::after(loop_, kLoadTimeout, &stop)});
+    const Json body = loader_outcome(call, captured, stop.stop_requested());
+    Response response = json_response(body);
+    response.status = outcome_status(body);
+    if (call.request.user != nullptr && !call.table.empty()) {
+      const auto rows = body.find("acknowledged");
+      host_.access.audit("http write", *call.request.user,
+                         {{"request", std::string(call.route.name)},
+                          {"table", call.table},
+                          {"rows", rows == body.end() ? "unknown" : rows->dump()},
+                          {"result", std::to_string(response.status)}});
+    }
+    co_return response;
+  }
+
+  const Host& host_;
+  async::EventLoop& loop_;
+  int32_t running_ = 0;
+  async::WaitList finished_;
+};
+
+}  // namespace
+
+void add_write_routes(Router& router, const Host& host, async::EventLoop& loop) {
+  const auto runner = std::make_shared<UploadRunner>(host, loop);
+  for (const UploadRoute& route : kUploadRoutes) {
+    router.add_upload(route.pattern, [runner, &route](const Request& request, async::StopSource& stop) {
+      return runner->run(route, request, stop);
+    });
+  }
+}
+
+}  // namespace strom::http
