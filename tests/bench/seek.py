@@ -37,7 +37,7 @@ def get(url: str, **query: object) -> tuple[Any, float]:
 
 
 def measure(table: str, rows: int) -> dict[str, list[float]]:
-    ends = [int(bucket["high_watermark"]) for bucket in get(f"{table}/buckets")[0]["buckets"]]
+    ends = [int(bucket["high_watermark"]) for bucket in get(f"{table}/buckets", limit=1000)[0]["buckets"]]
     assert sum(ends) >= rows, ends
     chance = random.Random(1)
     times: dict[str, list[float]] = {}
