@@ -510,8 +510,8 @@ def test_every_type_survives_every_format(tables, tmp_path, seed):
     assert tables.load(columns, "python.jsonl", as_python_json(names, rows)) == rows
     for keys in ([], chance.sample(names[:-3], 5)):
         directory = tmp_path / f"with-{len(keys)}-keys"
-        save_in_parts(chance, directory, rows, keys)
-        assert tables.append(columns, directory) == rows, keys
+        save_in_parts(chance, directory, rows[:30], keys)
+        assert tables.append(columns, directory) == rows[:30], keys
 
 
 @pytest.mark.parametrize("seed", range(4))

@@ -210,12 +210,24 @@ def test_a_bad_row_is_found_before_the_table_is_created(tables, name, content, a
         (["25-12-2024 13:00"], "use --date-format %d-%m-%Y"),
         (["1/2/2024"], "give their order with --date-format"),
         (["1,234", "12,345,678"], "--thousands-comma"),
+        (["1", "2", "Total"], "because it has 'Total'; most of its values have another type"),
+        (["#DIV/0!", "1.5", "2"], "because it has '#DIV/0!'"),
+        (["2024-01-02", "soon", "2024-01-03"], "because it has 'soon'"),
     ],
 )
 def test_a_string_column_names_the_option_for_its_type(tables, values, advice):
     rows, said = create(tables, "v.csv", "id,v\n" + "".join(f'1,"{value}"\n' for value in values))
     assert [row["v"] for row in rows] == values
     assert advice in said
+
+
+def test_codes_and_text_are_strings_without_a_warning(tables):
+    assert "warning" not in create(tables, "z.csv", "zip,title\n10115,1984\n01234,Emma\n20095,Ulysses\n")[1]
+
+
+def test_an_empty_file_and_a_footer_are_explained(tables):
+    assert "it is empty" in refusal(tables, "e.csv", "")
+    assert "--skip-bad-rows if the line is a note" in refusal(tables, "f.csv", "id,name\n1,a\n(1 row)\n")
 
 
 @pytest.mark.parametrize("output", ["arrow-stream", "arrow", "parquet"])

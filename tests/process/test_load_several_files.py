@@ -170,7 +170,7 @@ def test_text_files_unite_their_columns(tables, save):
         [3, None, None, {"x": 1, "y": None}],
         [4, None, None, {"x": None, "y": True}],
     ]
-    assert "a.csv: the input lacks p" in done.stderr
+    assert "a.csv: the input lacks p, which becomes null\n" in done.stderr
 
 
 def test_typed_files_widen_their_columns(tables, written):

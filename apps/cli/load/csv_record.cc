@@ -24,8 +24,9 @@ Status check_record_width(std::span<const text::CsvCell> cells, CsvWidth width, 
   if (cells.size() < width.named && !options.pad_rows) {
     const bool other_delimiter =
         cells.size() == 1 && cells[0].text.find_first_of(",;\t|") != std::string_view::npos;
-    return wrong_width(other_delimiter ? "check --delimiter"
-                                       : "use --pad-rows to fill short rows with nulls");
+    if (other_delimiter) return wrong_width("check --delimiter");
+    return wrong_width(fmt::format("use --pad-rows to fill short rows with nulls{}",
+                                   cells.size() == 1 ? ", or --skip-bad-rows if the line is a note" : ""));
   }
   for (size_t i = width.named; i < cells.size(); ++i) {
     if (text::trim_spaces(cells[i].text).empty()) continue;

@@ -69,6 +69,7 @@ Result<std::unique_ptr<RowSource>> InputSet::read(const ColumnMatcher& columns, 
 }
 
 Result<std::vector<model::Column>> InputSet::infer_columns(LoadNotices& notices) {
+  inferred_ = true;
   SchemaGuess guess;
   FileWarnings warnings(notices.warnings);
   for (Member& member : members_) {
@@ -81,7 +82,8 @@ Result<std::vector<model::Column>> InputSet::infer_columns(LoadNotices& notices)
   }
   warnings.finish();
   if (guess.empty())
-    return make_error(ErrorCode::kCorruptRecord, "{} has no columns; check --format", name());
+    return make_error(ErrorCode::kCorruptRecord, "{} has no columns: it is empty, or needs another --format",
+                      name());
   for (const Member& member : members_) {
     for (const DirectoryValue& value : member.values) {
       if (!single_file_) guess.add_directory_value(value, arguments().read.cells);

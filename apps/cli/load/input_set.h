@@ -31,6 +31,7 @@ class InputSet {
   bool is_text() const { return !has_format(FileFormat::kArrow) && !has_format(FileFormat::kParquet); }
   // Whether the user named exactly one file, rather than several, a directory or a glob.
   bool is_single_file() const { return single_file_; }
+  bool has_inferred_columns() const { return inferred_; }
   // Returns a text such as "a.csv, line 7" for a RowSource's file_index() and position().
   std::string place_text(size_t file_index, uint64_t position) const;
 
@@ -45,6 +46,7 @@ class InputSet {
 
   std::vector<Member> members_;
   bool single_file_ = true;
+  bool inferred_ = false;
 };
 
 // Reads the files in order, one open at a time, and adds the directories' values to their records.

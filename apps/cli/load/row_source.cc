@@ -74,8 +74,9 @@ void ColumnMatcher::note_unsupplied(LoadNotices& notices) const {
   }
   if (missing.empty()) return;
   notices.warnings.push_back(
-      fmt::format("the input lacks {}, which becomes null; use --columns to name the columns that it has",
-                  excerpt(fmt::to_string(fmt::join(missing, ", ")), kListedNameBytes)));
+      fmt::format("the input lacks {}, which becomes null{}",
+                  excerpt(fmt::to_string(fmt::join(missing, ", ")), kListedNameBytes),
+                  new_table_ ? "" : "; use --columns to name the columns that it has"));
 }
 
 Status ColumnMatcher::check_missing(const std::vector<bool>& present, LoadNotices& notices) const {

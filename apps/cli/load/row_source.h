@@ -65,6 +65,11 @@ class ColumnMatcher {
   // Warns of appended columns that no record had. Call it after the last record, since JSON records differ.
   void note_unsupplied(LoadNotices& notices) const;
   bool ignores_unknown() const { return use_ == Use::kChosen; }
+  // A new table has no stored values to keep, and its command has no --columns to recommend.
+  void use_for_new_table() {
+    use_ = Use::kAppend;
+    new_table_ = true;
+  }
   // Declares that the file may lack the column, because the caller has a value for it.
   void supply_elsewhere(size_t position) { std::erase(expected_, position); }
   // These are the wanted columns that only the file can supply.
@@ -77,6 +82,7 @@ class ColumnMatcher {
   std::vector<size_t> wanted_;
   std::vector<size_t> expected_;
   Use use_;
+  bool new_table_ = false;
   std::unordered_map<std::string, std::optional<size_t>> by_folded_name_;  // nullopt: ambiguous
 };
 

@@ -100,6 +100,7 @@ class SequenceSource final : public RowSource {
 
   Status open_member() {
     open_.emplace(columns_);
+    if (input_.has_inferred_columns()) open_->columns.use_for_new_table();
     for (const DirectoryValue& value : member().values) STROM_TRY(add_directory(value));
     open_->source = STROM_TRY(member().file.read(open_->columns, open_->notices));
     return {};

@@ -128,29 +128,52 @@ bool TypeGuess::add_time(std::string_view text, const text::CellRules& rules) {
 
 void TypeGuess::add_text(std::string_view text, const text::CellRules& rules) {
   text = text::trim_spaces(text);
-  if ((kinds_ & kOther) != 0 || text.empty()) return;
+  if (text.empty()) return;
+  if ((kinds_ & kOther) != 0) return count_only(text, rules, false);
   if (text == "true" || text == "false" || text == "True" || text == "False" || text == "TRUE" ||
       text == "FALSE") {
     kinds_ |= kBoolean;
+    ++typed_values_;
   } else if ((!rules.date_format.empty() && add_time(text, rules)) || add_number(text, rules)) {
-    return;
+    ++typed_values_;
   } else {
     add_string(text, rules);
   }
 }
 
 void TypeGuess::add_string(std::string_view text, const text::CellRules& rules) {
-  if ((kinds_ & kOther) != 0 || (rules.date_format.empty() && add_unread_date(text)) || add_time(text, rules))
-    return;
-  if (text::is_common_null_text(text)) {
+  if ((kinds_ & kOther) != 0) return count_only(text, rules, true);
+  if ((rules.date_format.empty() && add_unread_date(text)) || add_time(text, rules)) {
+    ++typed_values_;
+  } else if (text::is_common_null_text(text)) {
     null_text_ = text;
   } else {
-    add_other();
+    add_other(text);
   }
 }
 
+void TypeGuess::add_other(std::string_view text) {
+  kinds_ |= kOther;
+  ++other_values_;
+  first_other_ = excerpt(text);
+}
+
+void TypeGuess::count_only(std::string_view text, const text::CellRules& rules, bool is_string) {
+  if (is_clearly_text()) return;
+  TypeGuess alone;
+  if (is_string) {
+    alone.add_string(text, rules);
+  } else {
+    alone.add_text(text, rules);
+  }
+  merge(alone);
+}
+
 void TypeGuess::merge(const TypeGuess& other) {
+  typed_values_ += other.typed_values_;
+  other_values_ += other.other_values_;
   if ((kinds_ & kOther) != 0) return;
+  first_other_ = other.first_other_;
   kinds_ |= other.kinds_;
   whole_digits_ = std::max(whole_digits_, other.whole_digits_);
   fraction_digits_ = std::max(fraction_digits_, other.fraction_digits_);
@@ -201,6 +224,14 @@ void TypeGuess::explain_string(std::string_view column, std::vector<std::string>
     warnings.push_back(fmt::format("column {} is a STRING because it has '{}'; {}", excerpt(column),
                                    excerpt(value), advice));
   };
+  // Postal codes and phone numbers are strings on purpose.
+  const bool is_code = (first_other_.starts_with('0') || first_other_.starts_with('+')) &&
+                       first_other_.find_first_not_of("0123456789", 1) == std::string::npos;
+  if (other_values_ > 0 && other_values_ < typed_values_ && !is_code) {
+    warn(first_other_,
+         "most of its values have another type: use --null if that text means null, or --column and "
+         "--skip-bad-rows to leave out such rows");
+  }
   if (has_unread_number()) {
     warn(unread_number_,
          "use --decimal-comma if numbers are written as 1.234,5, or --thousands-comma if as 1,234.5");

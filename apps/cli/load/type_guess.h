@@ -12,8 +12,6 @@ class TypeGuess {
   void add_text(std::string_view text, const text::CellRules& rules);
   // A JSON string: never a number or a boolean.
   void add_string(std::string_view text, const text::CellRules& rules);
-  // A value that only STRING holds.
-  void add_other() { kinds_ |= kOther; }
   // The result is the same as if the other's texts had been added.
   void merge(const TypeGuess& other);
   bool empty() const { return kinds_ == 0 && null_text_.empty(); }
@@ -41,13 +39,23 @@ class TypeGuess {
     kUnreadNumber = 256,
     kUnreadDate = 512
   };
+  // Adds a value that only STRING holds.
+  void add_other(std::string_view text);
+  // Once the type is STRING, values are only counted, until the column is clearly one of text.
+  void count_only(std::string_view text, const text::CellRules& rules, bool is_string);
+  bool is_clearly_text() const { return other_values_ > typed_values_ + kOtherValuesExamined; }
   bool add_number(std::string_view text, const text::CellRules& rules);
   bool add_unread_number(std::string_view text);
   bool add_unread_date(std::string_view text);
   bool add_time(std::string_view text, const text::CellRules& rules);
   model::DataType type_without_null_text() const;
 
+  static constexpr uint64_t kOtherValuesExamined = 20;
+
   uint16_t kinds_ = 0;
+  uint64_t typed_values_ = 0;
+  uint64_t other_values_ = 0;
+  std::string first_other_;
   std::string null_text_;
   size_t whole_digits_ = 0;
   size_t fraction_digits_ = 0;
