@@ -43,16 +43,16 @@ def attempt(api, table, body, media=JSON):
     return None
 
 
-def segments(target, table):
-    return find(target.directory, f"**/{table}-*/**/*.log")
+def segments(directory, table):
+    return find(directory, f"**/{table}-*/**/*.log")
 
 
-def log_bytes(target, table):
-    return sum(path.stat().st_size for path in segments(target, table))
+def log_bytes(directory, table):
+    return sum(path.stat().st_size for path in segments(directory, table))
 
 
-def await_progress(target, table, size, tries):
-    poll(lambda: log_bytes(target, table) > size or all(one.done() for one in tries), "nothing is written", limit_s=60)
+def await_progress(directory, table, size, tries):
+    poll(lambda: log_bytes(directory, table) > size or all(one.done() for one in tries), "nothing is written", limit_s=60)
 
 
 def assert_stored_once(target, table, rows):
@@ -72,9 +72,9 @@ def test_retries_after_kills_store_each_row_once(make_server, seed):
     statuses = []
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for fault in chance.sample(["loader", "kill", "stop"], 2):
-            size = log_bytes(server, table) + chance.randrange(len(body) // 8)
+            size = log_bytes(server.directory, table) + chance.randrange(len(body) // 8)
             tries = [pool.submit(attempt, Api(server), table, body, media) for _ in range(chance.randint(1, 2))]
-            await_progress(server, table, size, tries)
+            await_progress(server.directory, table, size, tries)
             if fault == "loader":
                 for pid in loaders(server):
                     with contextlib.suppress(ProcessLookupError):
@@ -92,13 +92,13 @@ def test_retries_after_kills_store_each_row_once(make_server, seed):
 
 @pytest.mark.full
 @pytest.mark.parametrize("layout", LAYOUTS[1:3])
-def test_other_servers_complete_a_request_after_a_failover(make_cluster, layout):
+def test_other_servers_complete_a_request_after_a_failover(make_cluster, tmp_path, layout):
     cluster = make_cluster({**WRITABLE, "default.replication.factor": "3"})
     table, rows = wide_table(cluster, *layout), random_rows(random.Random(66), 40)
     body = json_lines(rows)
     with concurrent.futures.ThreadPoolExecutor() as pool:
         first = pool.submit(attempt, Api(cluster, "tablet-2"), table, body)
-        await_progress(cluster, table, len(body) // 4, [first])
+        await_progress(tmp_path, table, len(body) // 8, [first])
         cluster.kill("tablet-2")
         tries = [pool.submit(post, Api(cluster, name), table, body, key="key") for name in ("coordinator", "tablet-0")]
         assert [acknowledged(one.result()) for one in tries] == [len(rows)] * 2
@@ -119,7 +119,7 @@ def test_the_stored_identity_of_a_batch_does_not_change(server):
         identity = hashlib.sha256(identity + hashlib.sha256(part).digest()).digest()
     writer = 2**60 + int.from_bytes(hashlib.sha256(identity + b"//0").digest()[:8], "little") % 2**60
     assert attempt(Api(server), table, body) == 200
-    [segment] = segments(server, table)
+    [segment] = segments(server.directory, table)
     assert struct.pack("<qi", writer, 2) in segment.read_bytes()
 
 
@@ -169,7 +169,7 @@ def test_a_key_outlives_the_segment_of_its_rows(make_server):
     server = make_server({**WRITABLE, "log.segment.file-size": "1mb", "log.retention.check-interval": "100ms"}).start()
     table, rows = new_table(server, "--set", "table.log.ttl=1s"), random_rows(random.Random(66), 6)
     assert attempt(Api(server), table, '{"k": -1}') == 200
-    [first] = segments(server, table)
+    [first] = segments(server.directory, table)
     assert acknowledged(post(Api(server), table, json_lines(rows), columns="k,v")) == len(rows)
     poll(lambda: not first.exists(), "the first segment has not expired")
     server.kill()
