@@ -8,6 +8,7 @@ import ssl
 import subprocess
 
 import wire
+from cluster import Cluster
 from http_api import ANY_PORT, Api
 from server import BINARY
 
@@ -48,6 +49,12 @@ def make_secrets(directory):
 def basic(user, secret=None):
     text = f"{user}:{password(user) if secret is None else secret}"
     return {"Authorization": "Basic " + base64.b64encode(text.encode()).decode()}
+
+
+class SecuredCluster(Cluster):
+    def start(self, status=0):
+        options = [word for key, value in self.options.items() for word in ("-D", f"{key}={value}")]
+        return self.strom("cluster", "start", str(self.servers), str(self.home), "--port", str(self.port), "--secure", *options)
 
 
 class User:

@@ -13,6 +13,7 @@ from cluster import Cluster, free_ports
 from harness import poll
 from local_proxy import Proxy
 from roles import ZooKeeper
+from secured import SecuredCluster
 
 TABLE = ["table", "create", "events", "--column", "a INT", "--buckets", "3", "--set", "table.replication.factor=3"]
 
@@ -28,12 +29,6 @@ def append(target, values, *flags):
 
 def is_green(target, *flags):
     return cli.run(target, "cluster", "health", "--check", *flags).returncode == 0
-
-
-class SecuredCluster(Cluster):
-    def start(self, status=0):
-        options = [word for key, value in self.options.items() for word in ("-D", f"{key}={value}")]
-        return self.strom("cluster", "start", str(self.servers), str(self.home), "--port", str(self.port), "--secure", *options)
 
 
 def test_a_secured_local_cluster_fails_over_and_the_proxy_follows_a_server_that_moves(tmp_path, monkeypatch):
