@@ -1,8 +1,10 @@
 // The frame around all pages: navigation, cluster health, theme and keyboard shortcuts.
+
 import type { ComponentChildren } from "preact";
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { apiUrl, login } from "./api/client";
 import { ClusterContext } from "./api/cluster_context";
+import { SessionContext } from "./api/session_context";
 import type { Cluster, Session } from "./api/types";
 import { type Resource, useApi } from "./api/use_api";
 import { useStaleness } from "./api/use_staleness";
@@ -10,28 +12,33 @@ import { useTraffic } from "./api/use_traffic";
 import { duration } from "./lib/format";
 import { href, useRoute } from "./lib/router";
 import { type Theme, useTheme } from "./lib/theme";
+import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
 import { GroupsPage } from "./pages/groups";
 import { LoginRequiredPage } from "./pages/login_required";
 import { HEALTH, OverviewPage } from "./pages/overview";
 import { RebalancePage } from "./pages/rebalance";
-import { SqlPage } from "./pages/sql";
+import { SecurityPage } from "./pages/security";
+import { SqlPage } from "./pages/sql/sql";
 import { TablePage } from "./pages/table/table";
 import { TablesPage } from "./pages/tables";
 import { Badge, Card, Empty, Notice, PageHeader } from "./ui/basics";
 import { Icon, type IconName } from "./ui/icon";
+import { Toast } from "./ui/toast";
 
 const SECTIONS: [path: string, title: string, icon: IconName][] = [
   ["", "Overview", "overview"],
   ["tables", "Tables", "table"],
   ["sql", "SQL", "sql"],
   ["groups", "Groups", "groups"],
+  ["clients", "Clients", "clients"],
+  ["security", "Security", "lock"],
   ["rebalance", "Rebalance", "rebalance"],
   ["config", "Configuration", "config"],
 ];
 
 /** Without DESCRIBE on the cluster. */
-const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => ["tables", "sql", "groups"].includes(path));
+const RESTRICTED_SECTIONS = SECTIONS.filter(([path]) => ["tables", "sql", "groups", "security"].includes(path));
 
 interface SidebarProps {
   section: string;
@@ -47,15 +54,26 @@ function Sidebar({ section, session, cluster: { data, error }, stale, theme, onT
   const reported = stale ? ({ tone: "warn", label: "Stale" } as const) : data && HEALTH[data.health.status];
   const health = (restricted ? session.error : error) ? ({ tone: "bad", label: "Disconnected" } as const) : reported;
   const otherTheme = theme === "dark" ? "light" : "dark";
+  // A narrow screen shows the navigation only on request.
+  const [unfolded, setUnfolded] = useState(false);
   return (
-    <aside class="sidebar">
+    <aside class={unfolded ? "sidebar" : "sidebar folded"}>
       <div class="brand">
         <img src="icon.svg" alt="" width="26" height="26" />
         Strom
       </div>
+      <button type="button" class="menu" aria-expanded={unfolded} onClick={() => setUnfolded(!unfolded)}>
+        <Icon name={unfolded ? "close" : "menu"} />
+        Menu
+      </button>
       <nav aria-label="Main">
         {(restricted ? RESTRICTED_SECTIONS : SECTIONS).map(([path, title, icon]) => (
-          <a key={path} href={href([path])} aria-current={path === section ? "page" : undefined}>
+          <a
+            key={path}
+            onClick={() => setUnfolded(false)}
+            href={href([path])}
+            aria-current={path === section ? "page" : undefined}
+          >
             <Icon name={icon} />
             {title}
           </a>
@@ -160,7 +178,9 @@ function Console() {
     if (path.length > 1) return <NotFoundPage />;
     if (section === "") return <OverviewPage cluster={cluster} stale={stale} samples={samples} theme={theme} />;
     if (section === "tables") return <TablesPage query={query} restricted={restricted} />;
-    if (section === "sql") return <SqlPage query={query} limits={sql} />;
+    if (section === "sql") return <SqlPage query={query} session={session.data} theme={theme} />;
+    if (section === "clients") return <ClientsPage query={query} />;
+    if (section === "security") return <SecurityPage query={query} session={session.data} />;
     if (section === "groups") return <GroupsPage query={query} />;
     if (section === "rebalance") return <RebalancePage query={query} />;
     return section === "config" ? <ConfigPage query={query} cluster={cluster.data} /> : <NotFoundPage />;
@@ -174,9 +194,12 @@ function Console() {
       <main ref={main} class={stale || cluster.error ? "stack outdated" : "stack"} tabIndex={-1}>
         {stale && <StaleNotice ageMs={staleMs} />}
         <ClusterContext.Provider value={cluster.data}>
-          <ErrorBoundary key={pageKey}>{page()}</ErrorBoundary>
+          <SessionContext.Provider value={session.data}>
+            <ErrorBoundary key={pageKey}>{page()}</ErrorBoundary>
+          </SessionContext.Provider>
         </ClusterContext.Provider>
       </main>
+      <Toast />
     </div>
   );
 }

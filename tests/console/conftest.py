@@ -1,4 +1,4 @@
-"""Fixtures for the browser tests: Chromium, and one cluster of three tablet servers with the tables of shop.py."""
+"""Fixtures for the browser tests: Chromium, a read-only cluster with the tables of shop.py, and the secured one of office.py."""
 
 import contextlib
 import os
@@ -11,6 +11,8 @@ from playwright.sync_api import expect, sync_playwright
 
 import shop
 from cluster import Cluster
+from office import CLUSTER_OPTIONS, Office
+from secured import SecuredCluster
 from server import Server, free_port
 
 # Only loopback resolves, so the browser's own background requests go nowhere.
@@ -28,11 +30,11 @@ def browser():
 
 
 def serve_local_assets(context, directory):
-    """Replaces the embedded console with a bundle on disk, under the server's own headers."""
+    """Replaces the embedded console with a bundle on disk. The page keeps the server's content security policy."""
 
     def replace(route):
         name = urllib.parse.urlsplit(route.request.url).path[1:]
-        route.fulfill(response=route.fetch(), body=(pathlib.Path(directory) / name).read_bytes())
+        route.fulfill(path=pathlib.Path(directory) / name)
 
     context.route("**/app.{js,css}", replace)
 
@@ -50,7 +52,8 @@ def page(browser):
         if urllib.parse.urlsplit(request.url.removeprefix("blob:")).hostname != "localhost":
             problems.append(f"request to {request.url}")
 
-    with browser.new_context(viewport={"width": 1360, "height": 860}) as context:
+    # The secured cluster has its own CA.
+    with browser.new_context(viewport={"width": 1360, "height": 860}, ignore_https_errors=True) as context:
         context.set_default_timeout(TIMEOUT_MS)
         if directory := os.environ.get("STROM_CONSOLE_ASSETS"):
             serve_local_assets(context, directory)
@@ -80,6 +83,15 @@ def cluster(shared_cluster):
         shared_cluster.revive(name)
     shared_cluster.wait_until_in_sync()
     return shared_cluster
+
+
+@pytest.fixture(scope="session")
+def office(tmp_path_factory):
+    with contextlib.ExitStack() as stack:
+        cluster = SecuredCluster(tmp_path_factory.mktemp("office"), **CLUSTER_OPTIONS)
+        stack.push(cluster)
+        cluster.start()
+        yield Office(cluster)
 
 
 @pytest.fixture

@@ -41,6 +41,11 @@ def region(page, name):
     return page.get_by_role("region", name=name, exact=True)
 
 
+def dialog(page):
+    """The topmost dialog."""
+    return page.get_by_role("dialog").last
+
+
 def fact(scope, label):
     """The value of a label in a description list."""
     return scope.locator(f'dt:text-is("{label}") + dd')

@@ -31,7 +31,7 @@ def test_a_user_sees_only_their_tables_until_they_lose_them(page, server, tmp_pa
     admin.grant("erin", "describe", "--table", "fluss.salaries")
     page.on("response", lambda response: response.status == 403 and forbidden.append(response.url))
     log_in(page, server, "erin")
-    expect(page.get_by_role("navigation", name="Main").get_by_role("link")).to_have_text(["Tables", "SQL", "Groups"])
+    expect(page.get_by_role("navigation", name="Main").get_by_role("link")).to_have_text(["Tables", "SQL", "Groups", "Security"])
     expect(column(page, "Tables", 1)).to_contain_text(["orders", "salaries"])
     expect(column(page, "Tables", 1)).to_have_count(2)
     page.evaluate("location.hash = '#/tables/fluss/orders'")
@@ -39,9 +39,12 @@ def test_a_user_sees_only_their_tables_until_they_lose_them(page, server, tmp_pa
     link(page, "Query").click()
     button(page, "Run").click()
     expect(column(page, "Result", 3)).to_have_text(["row of orders"])
+    link(page, "Security").click()
+    link(page, "Users").click()
+    expect(heading(page, "You may not list users")).to_be_visible()
     assert not forbidden
 
-    for path in ("tables/fluss/salaries", "config", "tables/fluss/secret"):
+    for path in ("tables/fluss/salaries", "config", "clients", "tables/fluss/secret"):
         with page.expect_response(lambda response: response.status == 403):
             page.evaluate(f"location.hash = '#/{path}'")
         expect(page.get_by_role("alert")).to_contain_text("Access denied")

@@ -94,3 +94,15 @@ def test_an_empty_server_that_stops_and_restarts(page, make_server):
     for tier in ("Remote storage", "Lake"):
         expect(region(page, tier)).to_contain_text("Not enabled")
     expect(region(page, "Remote storage")).to_contain_text("set explicitly")
+
+
+def test_a_phone_folds_the_navigation_and_shows_whole_values(page, cluster):
+    page.set_viewport_size({"width": 400, "height": 800})
+    for path, table in (("", "Tablet servers"), ("tables", "Tables"), ("tables/shop/orders/changelog?from=time", "Records")):
+        visit(page, cluster, path)
+        expect(rows(page, table).first).to_be_visible()
+        assert page.evaluate("document.documentElement.scrollWidth") == 400, path
+    button(page, "Menu").click()
+    link(page, "Configuration").click()
+    expect(column(page, "Options", 2).first).to_be_in_viewport(ratio=1)
+    assert page.get_by_role("main").bounding_box()["y"] < 60

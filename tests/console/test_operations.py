@@ -48,7 +48,7 @@ def test_a_killed_server_appears_and_recovers(page, cluster):
     expect(health(page)).to_have_text("Degraded")
     expect(fact(page, "Servers up")).to_have_text("2 of 3")
     expect(page.get_by_role("main").get_by_role("status").first).to_contain_text(re.compile(r"server 1\b"))
-    expect(page.get_by_role("main")).to_contain_text("Run strom doctor")
+    expect(region(page, "Doctor's findings")).to_contain_text(re.compile(r"server 1\b"))
     link(page, "Tables").click()
     events = rows(page, "Tables").filter(has=link(page, "shop.events")).get_by_role("cell")
     expect(events.nth(2)).to_have_text("Under-replicated")

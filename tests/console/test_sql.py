@@ -41,3 +41,21 @@ def test_errors_cancellation_and_truncation(page, cluster):
     page.reload()
     expect(page.get_by_label("SQL query")).to_have_value("SELECT * FROM range(5000)")
     expect(region(page, "Result")).to_have_count(0)
+
+
+def test_column_names_a_chart_and_the_history(page, cluster):
+    visit(page, cluster, "sql")
+    button(page, "Show columns of shop.events").click()
+    button(page, MARKUP_NAME).click()
+    expect(page.get_by_label("SQL query")).to_have_value(f'SELECT "{MARKUP_NAME}"\nFROM shop.events\nLIMIT 100')
+    sql = "SELECT region, max(customer) AS top FROM shop.orders GROUP BY ALL"
+    run_query(page, sql)
+    button(page, "Chart").click()
+    page.get_by_role("img", name="top by region").hover()
+    expect(page.get_by_role("list", name="Legend")).to_have_text(f"top {MAX_BIGINT}")
+    link(page, "SQL").click()
+    page.reload()
+    button(page, sql).click()
+    expect(page.get_by_label("SQL query")).to_have_value(sql)
+    button(page, "Clear").click()
+    expect(region(page, "History").get_by_role("button")).to_have_count(0)

@@ -25,6 +25,9 @@ export interface Session {
   user: string | null;
   describe_cluster: boolean;
   sql: Cluster["sql"];
+  /** The option strom.http.writes. `can` reflects only the ACLs. */
+  writes: boolean;
+  can: Record<"create_database" | "rebalance" | "list_users" | "list_clients", boolean>;
 }
 
 export interface Placement {
@@ -106,6 +109,7 @@ export interface Traffic extends Incomplete {
 
 export interface Databases {
   databases: string[];
+  can_create_table: string[];
 }
 
 export interface TableSummary extends TablePath {
@@ -152,14 +156,22 @@ export interface Table extends TablePath {
   custom_properties: Record<string, string>;
   created: number;
   modified: number;
+  can: Record<"read" | "write" | "alter" | "drop" | "create_partition" | "drop_partition" | "sync", boolean>;
 }
 
 export interface Schemas extends Page {
   schemas: { id: number; columns: Column[]; primary_key: string[] }[];
 }
 
-export interface Partitions extends Page {
-  partitions: { id: Int64; name: string; values: string[]; bucket_count: number }[];
+export interface Partitions extends Page, Incomplete {
+  partitions: {
+    id: Int64;
+    name: string;
+    values: string[];
+    bucket_count: number;
+    rows: Int64 | null;
+    size_bytes: number | null;
+  }[];
 }
 
 export interface Bucket extends Placement {
@@ -237,8 +249,13 @@ export interface LogRecord {
 export interface Rows extends Incomplete {
   columns: ResultColumn[];
   rows: LogRecord[];
+  /** The positions after and before the page, and the unfiltered records beyond each. */
   cursor: string;
   remaining: Int64;
+  before: string;
+  earlier: Int64;
+  scanned: Int64;
+  at_end: boolean;
 }
 
 export interface Result {
@@ -331,6 +348,43 @@ export interface Option {
   source: "default" | "server" | "dynamic";
   secret: boolean;
   description: string | null;
+}
+
+export interface TableOption extends Omit<Option, "source" | "secret"> {
+  source: "table" | "default" | "custom";
+  alterable: boolean;
+}
+
+export interface Users extends Page {
+  users: { name: string; source: string; super_user: boolean; created: number | null; modified: number | null }[];
+}
+
+export interface Acls extends Page {
+  enabled: boolean;
+  acls: { principal: string; operation: string; resource_type: string; resource_name: string; host: string }[];
+}
+
+export interface Clients extends Page, Incomplete {
+  clients: {
+    server: number;
+    protocol: string;
+    listener: string;
+    address: string;
+    principal: string | null;
+    software: string | null;
+    since: number;
+  }[];
+}
+
+export interface Finding {
+  level: "error" | "warning" | "note";
+  check: string;
+  message: string;
+  remedy: string | null;
+}
+
+export interface Doctor {
+  findings: Finding[];
 }
 
 export interface Config {

@@ -37,9 +37,26 @@ export function retryDelay(error: ApiError): number | undefined {
   return error.status === 0 || error.status >= 500 ? RETRY_MS : undefined;
 }
 
+const changes = new EventTarget();
+
+/** Reloads every document on the page, after the user has changed something. */
+export const refreshAll = () => changes.dispatchEvent(new Event("changed"));
+
+/** Counts the calls of refreshAll(). */
+export function useRevision(): number {
+  const [revision, setRevision] = useState(0);
+  useEffect(() => {
+    const advance = () => setRevision((count) => count + 1);
+    changes.addEventListener("changed", advance);
+    return () => changes.removeEventListener("changed", advance);
+  }, []);
+  return revision;
+}
+
 const pathOf = (url: string) => url.split("?")[0];
 
 export function useApi<T>(url: string, refreshMs?: number, enabled = true): Resource<T> {
+  const revision = useRevision();
   const [attempt, setAttempt] = useState(0);
   const [state, setState] = useState<{ url: string; attempt: number; data?: T; error?: ApiError }>();
   useEffect(
@@ -58,7 +75,7 @@ export function useApi<T>(url: string, refreshMs?: number, enabled = true): Reso
           return error.status === 403 ? undefined : (retryDelay(error) ?? refreshMs);
         }
       }),
-    [url, refreshMs, attempt, enabled],
+    [url, refreshMs, attempt, enabled, revision],
   );
   return {
     data: enabled && state && pathOf(state.url) === pathOf(url) ? state.data : undefined,

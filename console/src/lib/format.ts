@@ -1,9 +1,11 @@
 // Numbers, sizes and times as text. Unknown values become a dash.
-import type { Int64 } from "../api/types";
+import type { Int64, TablePath } from "../api/types";
 
 export const UNKNOWN = "–";
 
 type Maybe<T> = T | null | undefined;
+
+export const tableName = ({ database, table }: TablePath) => `${database}.${table}`;
 
 /** Groups digits without converting to a floating-point number. */
 export function count(value: Maybe<number | Int64>): string {

@@ -25,9 +25,9 @@ export function tokenize(sql: string): Token[] {
   });
 }
 
-function identifier(name: string): string {
+export function identifier(name: string): string {
   return /^[a-z_][a-z\d_]*$/.test(name) && !KEYWORDS.has(name) ? name : `"${name.replaceAll('"', '""')}"`;
 }
 
 export const sqlName = ({ database, table }: TablePath) => `${identifier(database)}.${identifier(table)}`;
-export const previewQuery = (table: TablePath) => `SELECT *\nFROM ${sqlName(table)}\nLIMIT 100`;
+export const previewQuery = (table: TablePath, columns = "*") => `SELECT ${columns}\nFROM ${sqlName(table)}\nLIMIT 100`;

@@ -1,4 +1,5 @@
 // The effective configuration of any server. The API hides secrets.
+
 import { apiUrl } from "../api/client";
 import type { Cluster, Config, Option } from "../api/types";
 import { useApi } from "../api/use_api";
@@ -7,28 +8,10 @@ import { Badge, Card, Empty, PageHeader } from "../ui/basics";
 import { CheckFilter, SearchFilter, SelectFilter } from "../ui/filters";
 import { Grid, type GridColumn } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
+import { filterOptions, OPTION_COLUMNS } from "../ui/option_columns";
 
 const COLUMNS: GridColumn<Option>[] = [
-  {
-    title: "Option",
-    class: "wide",
-    cell: ({ key, description }) => (
-      <>
-        <span class="mono name">{key}</span>
-        <p class="muted text">{description}</p>
-      </>
-    ),
-  },
-  {
-    title: "Value",
-    class: "setting",
-    cell: (option) => (
-      <>
-        {option.value ? <span class="mono text">{option.value}</span> : <i class="null">not set</i>}
-        {option.default && option.default !== option.value && <p class="muted">{`Default: ${option.default}`}</p>}
-      </>
-    ),
-  },
+  ...OPTION_COLUMNS,
   {
     title: "Source",
     hint: "Server: configuration file, -D, or derived from the machine. Dynamic: set for the cluster at run time.",
@@ -45,10 +28,7 @@ function serverChoices({ answered_by, servers }: Cluster): [string, string][] {
 
 export function ConfigPage({ query, cluster }: { query: URLSearchParams; cluster?: Cluster }) {
   const config = useApi<Config>(apiUrl(["config"], { server: query.get("server") }), 10_000);
-  const search = (query.get("search") ?? "").toLowerCase();
-  const options = (config.data?.options ?? [])
-    .filter(({ source }) => query.get("changed") !== "true" || source !== "default")
-    .filter(({ key, value, description }) => [key, value, description].some((text) => text?.toLowerCase().includes(search)));
+  const options = filterOptions(config.data?.options ?? [], query);
   return (
     <>
       <PageHeader title="Configuration" subtitle="The options in effect. Secrets are hidden." />
@@ -66,7 +46,7 @@ export function ConfigPage({ query, cluster }: { query: URLSearchParams; cluster
             {options.length === 0 ? (
               <Empty title="No option matches" />
             ) : (
-              <Grid label="Options" rows={options} columns={COLUMNS} />
+              <Grid stacks label="Options" rows={options} columns={COLUMNS} />
             )}
           </Card>
         )}

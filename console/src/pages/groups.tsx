@@ -73,6 +73,7 @@ const MEMBER_COLUMNS: GridColumn<GroupMember>[] = [
 function OffsetGrid({ offsets }: { offsets: GroupOffset[] }) {
   return (
     <Grid
+      stacks
       label="Committed offsets"
       rows={offsets}
       columns={[
@@ -117,7 +118,7 @@ function GroupDetails({ details, group }: { details: Group; group: GroupSummary 
       </Card>
       {details.members.length > 0 && (
         <Card title="Members">
-          <Grid label="Members" rows={details.members} rowKey={({ id }) => id} columns={MEMBER_COLUMNS} />
+          <Grid stacks label="Members" rows={details.members} rowKey={({ id }) => id} columns={MEMBER_COLUMNS} />
         </Card>
       )}
     </>
@@ -171,7 +172,7 @@ function GroupList({ query }: { query: URLSearchParams }) {
             {data.total === 0 ? (
               <NoGroups filtered={Boolean(search)} />
             ) : (
-              <Grid label="Consumer groups" rows={data.groups} rowKey={({ id }) => id} columns={GROUP_COLUMNS} />
+              <Grid stacks label="Consumer groups" rows={data.groups} rowKey={({ id }) => id} columns={GROUP_COLUMNS} />
             )}
             <Pager page={data} />
           </Card>

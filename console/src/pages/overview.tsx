@@ -1,4 +1,5 @@
 // Cluster health with its reasons, live traffic, and the servers.
+
 import type { Cluster, Disk, Health, Server } from "../api/types";
 import type { Resource } from "../api/use_api";
 import { bytes, compact, count, duration, latency, plural, sentenceCase, timestamp, UNKNOWN } from "../lib/format";
@@ -10,6 +11,7 @@ import { Chart, type ChartSpec } from "../ui/chart";
 import { Grid } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
 import { PLACEMENT_COLUMNS } from "../ui/placement";
+import { Findings } from "./findings";
 
 export const HEALTH = {
   green: { tone: "good", label: "Healthy", summary: "Green: every bucket has a leader and all replicas are in sync" },
@@ -122,10 +124,11 @@ function Servers({ cluster: { servers, coordinator, standalone, time } }: { clus
         <Empty title="No tablet server is known" command="strom tablet --config server.yaml" />
       ) : (
         <Grid
+          stacks
           label="Tablet servers"
           rows={servers}
           columns={[
-            { title: "ID", class: "number", cell: ({ id }) => id },
+            { title: "ID", class: "number server-id", cell: ({ id }) => id },
             { title: "State", cell: (server) => <ServerState server={server} /> },
             { title: "Address", class: "mono", cell: ({ address }) => address ?? UNKNOWN },
             servers.some(({ rack }) => rack) && { title: "Rack", cell: ({ rack }) => rack ?? UNKNOWN },
@@ -174,11 +177,6 @@ function HealthNotice({ health: { status, reasons }, outdated }: { health: Healt
   return (
     <Notice tone={tone} title={outdated ? `Last known health was ${status}` : summary}>
       <Sentences items={reasons} />
-      {status !== "green" && (
-        <p class="text">
-          Run <code>strom doctor</code> for causes and remedies.
-        </p>
-      )}
     </Notice>
   );
 }
@@ -199,6 +197,8 @@ export function OverviewPage({ cluster, stale, samples, theme }: Props) {
           <>
             <HealthNotice health={data.health} outdated={stale || !!cluster.error} />
             <Totals cluster={data} />
+            {/* A change of health runs the checks again. */}
+            <Findings key={data.health.status} />
             <Servers cluster={data} />
             <AffectedBuckets health={data.health} />
             <div class="charts">

@@ -1,9 +1,14 @@
 // The progress of the running or last rebalance.
+import { useContext } from "preact/hooks";
+import { RebalanceForm, StopRebalanceForm } from "../actions/operations";
 import { apiUrl } from "../api/client";
+import { ClusterContext } from "../api/cluster_context";
+import { SessionContext } from "../api/session_context";
 import type { Move, Rebalance, RebalanceStatus } from "../api/types";
 import { useApi } from "../api/use_api";
 import { count, sentenceCase, UNKNOWN } from "../lib/format";
 import { paging, tableHref } from "../lib/router";
+import { Action, lacks } from "../ui/action";
 import { Badge, Card, Empty, Meter, PageHeader, type Tone } from "../ui/basics";
 import { Grid, Pager } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
@@ -69,18 +74,44 @@ function Progress({ rebalance, status }: { rebalance: Rebalance; status: Rebalan
   );
 }
 
+function Controls({ rebalance: { id, status } }: { rebalance: Rebalance }) {
+  const denied = !useContext(SessionContext)?.can.rebalance && lacks("WRITE", "the cluster");
+  const servers = useContext(ClusterContext)?.servers ?? [];
+  const racks = servers.length > 0 && servers.every(({ rack }) => rack);
+  const running = status === "running" || status === "not_started";
+  return (
+    <div class="row actions">
+      {running && (
+        <Action key={id} label="Stop rebalance" icon="close" obstacle={denied}>
+          {(close) => <StopRebalanceForm id={id} onClose={close} />}
+        </Action>
+      )}
+      <Action
+        label="Start rebalance"
+        icon="play"
+        look="primary"
+        obstacle={denied || (running && "A rebalance is already running.")}
+      >
+        {(close) => <RebalanceForm racks={racks} onClose={close} />}
+      </Action>
+    </div>
+  );
+}
+
 export function RebalancePage({ query }: { query: URLSearchParams }) {
   const rebalance = useApi<Rebalance>(apiUrl(["rebalance"], paging(query)), 2000);
   return (
     <>
-      <PageHeader title="Rebalance" subtitle="The running rebalance, or else the last one." />
+      <PageHeader title="Rebalance" subtitle="The running rebalance, or else the last one.">
+        {rebalance.data && <Controls rebalance={rebalance.data} />}
+      </PageHeader>
       <Loaded resource={rebalance}>
         {(data) =>
           data.status ? (
             <Progress rebalance={data} status={data.status} />
           ) : (
             <Card>
-              <Empty title="No rebalance has run" command="strom cluster rebalance">
+              <Empty title="No rebalance has run">
                 A rebalance evens out replicas and leaders after you add or decommission a server.
               </Empty>
             </Card>

@@ -21,13 +21,15 @@ interface Props<T> {
   rowKey?: (row: T) => string;
   /** Scrolls vertically under a fixed heading. */
   bounded?: boolean;
+  /** On a narrow screen, shows the cells of a row below each other. */
+  stacks?: boolean;
 }
 
-export function Grid<T>({ label, columns, rows, rowKey, bounded }: Props<T>) {
+export function Grid<T>({ label, columns, rows, rowKey, bounded, stacks }: Props<T>) {
   const shown = columns.filter((column) => column !== false);
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
-    <div class={bounded ? "grid bounded" : "grid"} tabIndex={0}>
+    <div class={`grid ${bounded ? "bounded" : ""} ${stacks ? "stacks" : ""}`} tabIndex={0}>
       <table aria-label={label}>
         <thead>
           <tr>
@@ -43,7 +45,7 @@ export function Grid<T>({ label, columns, rows, rowKey, bounded }: Props<T>) {
           {rows.map((row, position) => (
             <tr key={rowKey?.(row) ?? position}>
               {shown.map((column, index) => (
-                <td key={index} class={column.class}>
+                <td key={index} class={column.class} data-title={(stacks && index > 0 && column.title) || undefined}>
                   {column.cell(row)}
                 </td>
               ))}

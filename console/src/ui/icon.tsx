@@ -20,6 +20,17 @@ const PATHS = {
   pause: "M5.5 3.5v9M10.5 3.5v9",
   refresh: "M13.3 9A5.4 5.4 0 1 1 12 4.3l1.5 1.5M13.5 2.5v3.3h-3.3",
   download: "M8 2.5v8M5 7.5l3 3 3-3M3 13.5h10",
+  upload: "M8 10.5v-8M5 5.5l3-3 3 3M3 13.5h10",
+  add: "M8 3v10M3 8h10",
+  edit: "M2.5 13.5l.7-3.2L11 2.5 13.5 5l-7.8 7.8zM9.5 4 12 6.5",
+  remove: "M2.5 4.5h11M6 4.5v-2h4v2M4 4.5l.6 9h6.8l.6-9",
+  copy: "M5.5 5.5h8v8h-8zM10.5 5.5v-3h-8v8h3",
+  close: "M4 4l8 8M12 4l-8 8",
+  menu: "M2.5 4h11M2.5 8h11M2.5 12h11",
+  lock: "M3.5 7h9v6.5h-9zM5.5 7V5a2.5 2.5 0 0 1 5 0v2",
+  clients: "M2 3h12v8H2zM5.5 13.5h5M8 11v2.5",
+  history: "M8 1.5a6.5 6.5 0 1 0 0 13 6.5 6.5 0 0 0 0-13M8 4.5V8l2.5 1.5",
+  collapse: "M4 6l4 4 4-4",
   expand: "M6 4l4 4-4 4",
 };
 

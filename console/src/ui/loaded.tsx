@@ -1,8 +1,10 @@
 // The loading, error, stale and incomplete states that every view of an API document shares.
+
 import type { ComponentChildren } from "preact";
 import { useContext } from "preact/hooks";
 import { ClusterContext } from "../api/cluster_context";
 import type { Resource } from "../api/use_api";
+import { href } from "../lib/router";
 import { Notice, Sentences } from "./basics";
 
 interface Props<T> {
@@ -29,7 +31,7 @@ export function Loaded<T extends object>({ resource: { data, error, loading, rel
         <Notice tone="bad" title={errorTitle(error.status, data !== undefined)}>
           {noCoordinator && error.status >= 503 && (
             <p class="text">
-              No coordinator is reachable, and this view needs one. Run <code>strom doctor</code> for causes and remedies.
+              No coordinator is reachable, and this view needs one. The <a href={href([])}>overview</a> has causes and remedies.
             </p>
           )}
           <p class="text">{error.message}</p>

@@ -1,43 +1,14 @@
 // Rows of a table or a query, with a dialog for one whole row and a CSV download. Values are never parsed.
-import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import type { Cell, ResultColumn } from "../api/types";
+import type { Update } from "../lib/changes";
 import { toCsv } from "../lib/csv";
 import { isNumericType } from "../lib/format";
 import { Grid, type GridColumn } from "./grid";
 import { Icon } from "./icon";
-
-const PREVIEW_CHARACTERS = 200;
-
-function Value({ cell, whole }: { cell?: Cell; whole?: boolean }) {
-  if (cell === null || cell === undefined) return <i class="null">NULL</i>;
-  if (whole) return <bdi>{cell}</bdi>;
-  const preview = cell.slice(0, PREVIEW_CHARACTERS).replace(/\r?\n/g, "↵");
-  return <bdi>{cell.length > PREVIEW_CHARACTERS ? `${preview}…` : preview}</bdi>;
-}
-
-function RowDialog({ columns, values, onClose }: { columns: ResultColumn[]; values: Cell[]; onClose: () => void }) {
-  const dialog = useRef<HTMLDialogElement>(null);
-  useLayoutEffect(() => dialog.current?.showModal(), []);
-  return (
-    <dialog ref={dialog} class="card" aria-label="Row" onClose={onClose}>
-      <header>
-        <h2>Row</h2>
-        <button type="button" onClick={() => dialog.current?.close()}>
-          Close
-        </button>
-      </header>
-      <Grid
-        label="Values"
-        rows={columns.map((column, index) => ({ ...column, cell: values[index] }))}
-        columns={[
-          { title: "Column", cell: ({ name }) => name },
-          { title: "Type", class: "mono muted", cell: ({ type }) => type },
-          { title: "Value", class: "mono text wide", cell: ({ cell }) => <Value cell={cell} whole /> },
-        ]}
-      />
-    </dialog>
-  );
-}
+import { RowDialog } from "./row_dialog";
+import { ShortValue } from "./value";
 
 interface Props<T> {
   label: string;
@@ -47,12 +18,31 @@ interface Props<T> {
   rowKey?: (row: T) => string;
   /** Columns in front of the values. */
   leading?: (GridColumn<T> | false)[];
+  /** The update that a row is one side of. Its changed cells are marked. */
+  update?: (row: T) => Update | undefined;
+  /** For the row's dialog. */
+  facts?: (row: T) => ComponentChildren;
+  actions?: (row: T, columns: ResultColumn[], close: () => void) => ComponentChildren;
 }
 
-export function ResultGrid<T>({ label, columns, rows, values, rowKey, leading = [] }: Props<T>) {
-  const [opened, setOpened] = useState<Cell[]>();
+export function ResultGrid<T>({ label, columns, rows, values, rowKey, leading = [], update, facts, actions }: Props<T>) {
+  // The dialog keeps its row and columns while a live tail moves on.
+  const [opened, setOpened] = useState<{ row: T; columns: ResultColumn[]; update?: Update }>();
+  const close = () => setOpened(undefined);
+  const cell = (row: T, index: number) => {
+    const value = <ShortValue cell={values(row)[index]} />;
+    const change = update?.(row);
+    if (!change?.changed.includes(index)) return value;
+    return change.after === values(row) ? <ins>{value}</ins> : <del>{value}</del>;
+  };
   const opener = (row: T) => (
-    <button type="button" class="quiet" aria-label="Show row" onClick={() => setOpened(values(row))}>
+    <button
+      type="button"
+      class="quiet"
+      aria-label="Show row"
+      title="Show row"
+      onClick={() => setOpened({ row, columns, update: update?.(row) })}
+    >
       <Icon name="expand" />
     </button>
   );
@@ -60,7 +50,7 @@ export function ResultGrid<T>({ label, columns, rows, values, rowKey, leading = 
     title: name,
     detail: type,
     class: isNumericType(type) ? "mono number" : "mono cell",
-    cell: (row: T) => <Value cell={values(row)[index]} />,
+    cell: (row: T) => cell(row, index),
   }));
   const filler = { title: "", class: "filler", cell: () => null };
   return (
@@ -72,7 +62,16 @@ export function ResultGrid<T>({ label, columns, rows, values, rowKey, leading = 
         rowKey={rowKey}
         columns={[{ title: "", class: "opener", cell: opener }, ...leading, ...valueColumns, filler]}
       />
-      {opened && <RowDialog columns={columns} values={opened} onClose={() => setOpened(undefined)} />}
+      {opened && (
+        <RowDialog
+          columns={opened.columns}
+          values={values(opened.row)}
+          update={opened.update}
+          facts={facts?.(opened.row)}
+          actions={actions?.(opened.row, opened.columns, close)}
+          onClose={close}
+        />
+      )}
     </>
   );
 }

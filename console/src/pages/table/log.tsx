@@ -1,16 +1,26 @@
-// The newest records of a log table or a changelog, with a live tail.
+// The records of a log table or a changelog: seek, paging, filters, one key's history and a live tail.
+import { useState } from "preact/hooks";
 import type { LogRecord, Rows, Table } from "../../api/types";
-import { useLog } from "../../api/use_log";
-import { plural, timestamp } from "../../lib/format";
+import { type Log, useLog } from "../../api/use_log";
+import { isCut } from "../../lib/cells";
+import { findUpdates, type Update } from "../../lib/changes";
+import { plural, tableName, timestamp } from "../../lib/format";
 import { setQuery } from "../../lib/router";
-import { Badge, Card, Empty, type Tone } from "../../ui/basics";
+import { toRow } from "../../lib/row_edit";
+import { Badge, Card, Empty, Fact, type Tone } from "../../ui/basics";
 import { NumberFilter } from "../../ui/filters";
+import { Check } from "../../ui/form";
 import { Icon } from "../../ui/icon";
 import { Loaded } from "../../ui/loaded";
 import { CsvButton, ResultGrid } from "../../ui/result_grid";
-import { LimitFilter, PartitionFilter, rowLimit } from "./filters";
+import { ShortValue } from "../../ui/value";
+import { KeyFilter, LimitFilter, PartitionFilter, WhereFilter } from "./filters";
+import { LogPager, logView, StartControl } from "./log_controls";
+import { HistoryLink } from "./row_actions";
 import type { TabProps } from "./tab";
 
+const LISTED_CHANGES = 3;
+const CHANGE_CHARACTERS = 24;
 const CHANGES: Record<LogRecord["change"], [Tone, string]> = {
   append: ["good", "+A append"],
   insert: ["good", "+I insert"],
@@ -28,70 +38,154 @@ function exported(table: Table, { columns, rows }: Rows) {
   };
 }
 
-function Records({ table, log, live }: { table: Table; log: Rows; live: boolean }) {
-  if (log.rows.length === 0) {
-    const command = `strom ${table.kind === "log" ? "append" : "upsert"} ${table.database}.${table.table} rows.csv`;
-    return (
-      <Card>
-        {log.missing.length > 0 ? (
-          <Empty title="No records could be read" />
-        ) : (
-          <Empty title={live ? "Waiting for records" : "No records"} command={command} />
-        )}
-      </Card>
-    );
-  }
-  const records = log.rows.toReversed();
+const ChangeBadge = ({ change }: Pick<LogRecord, "change">) => <Badge tone={CHANGES[change][0]}>{CHANGES[change][1]}</Badge>;
+
+/** Repeats the changed cells in front of the row, since those of a wide table are off the screen. */
+function ChangedCells({ columns, update: { before, after, changed } }: Pick<Rows, "columns"> & { update: Update }) {
+  if (changed.length === 0) return <i>{after.some(isCut) ? "None in the part shown" : "None"}</i>;
+  return (
+    <>
+      {changed.slice(0, LISTED_CHANGES).map((index) => (
+        <p key={index}>
+          {`${columns[index]?.name}: `}
+          <del>
+            <ShortValue cell={before[index]} length={CHANGE_CHARACTERS} />
+          </del>
+          {" → "}
+          <ins>
+            <ShortValue cell={after[index]} length={CHANGE_CHARACTERS} />
+          </ins>
+        </p>
+      ))}
+      {changed.length > LISTED_CHANGES && <p>{`and ${changed.length - LISTED_CHANGES} more`}</p>}
+    </>
+  );
+}
+
+function Position({ record: { partition, bucket, offset, time, change } }: { record: LogRecord }) {
+  return (
+    <>
+      {partition && <Fact label="Partition">{partition}</Fact>}
+      <Fact label="Bucket">{bucket}</Fact>
+      <Fact label="Offset">{offset}</Fact>
+      <Fact label="Commit time">{timestamp(time, true)}</Fact>
+      {change !== "append" && (
+        <Fact label="Change">
+          <ChangeBadge change={change} />
+        </Fact>
+      )}
+    </>
+  );
+}
+
+function RecordGrid({ table, query, page: { columns, rows }, newestFirst }: TabProps & { page: Rows; newestFirst: boolean }) {
+  const keyed = table.kind !== "log";
+  const key = table.primary_key.map((name) => columns.findIndex((column) => column.name === name));
+  const updates = findUpdates(keyed ? rows : [], key, !!query.get("where"));
+  const changedCells = (record: LogRecord) => {
+    const update = record.change === "update_after" && updates.get(record);
+    return update && <ChangedCells columns={columns} update={update} />;
+  };
+  return (
+    <ResultGrid
+      label="Records"
+      columns={columns}
+      rows={newestFirst ? rows.toReversed() : rows}
+      rowKey={({ partition, bucket, offset }) => `${partition}/${bucket}/${offset}`}
+      values={({ values }) => values}
+      update={(record) => updates.get(record)}
+      facts={(record) => <Position record={record} />}
+      actions={({ values }, shown, close) => keyed && <HistoryLink table={table} row={toRow(shown, values)} onDone={close} />}
+      leading={[
+        { title: "Commit time", class: "meta roomy", cell: ({ time }) => timestamp(time, true) },
+        { title: "Bucket", class: "meta number roomy", cell: ({ bucket }) => bucket },
+        { title: "Offset", class: "meta number", cell: ({ offset }) => offset },
+        keyed && { title: "Change", class: "meta", cell: ({ change }) => <ChangeBadge change={change} /> },
+        updates.size > 0 && { title: "Changed cells", class: "meta changes", cell: changedCells },
+      ]}
+    />
+  );
+}
+
+interface RecordsProps extends TabProps {
+  log: Log;
+  page: Rows;
+  live: boolean;
+}
+
+function NoRecords({ table, log, page, live, filtered }: RecordsProps & { filtered: boolean }) {
+  if (page.missing.length > 0) return <Empty title="No records could be read" />;
+  if (log.stopSearch) return <Empty title="Searching…" />;
+  if (live) return <Empty title={filtered ? "Waiting for matching records" : "Waiting for records"} />;
+  if (filtered && !page.at_end) return <Empty title="No match so far">Go to the next page to continue the search.</Empty>;
+  if (filtered) return <Empty title="No record matches">The log holds only the records within the table's retention.</Empty>;
+  if (page.earlier !== "0" || page.remaining !== "0") return <Empty title="No records at this position" />;
+  return (
+    <Empty title="No records" command={`strom ${table.kind === "log" ? "append" : "upsert"} ${tableName(table)} rows.csv`} />
+  );
+}
+
+function Records(props: RecordsProps) {
+  const { table, query, log, page, live } = props;
+  const newestFirst = live || !query.get("from");
+  const filtered = !!query.get("where") || query.has("key");
   const aside = (
     <div class="row">
       {live && <Badge tone="good">Live</Badge>}
-      <span class="muted">{`${plural(records.length, "record")}, newest first`}</span>
-      <CsvButton name={table.table} {...exported(table, log)} />
+      {live && page.remaining !== "0" && <Badge tone="warn">{`${plural(page.remaining, "record")} behind`}</Badge>}
+      <span class="muted">{`${plural(page.rows.length, "record")}, ${newestFirst ? "newest" : "oldest"} first`}</span>
+      {page.rows.length > 0 && <CsvButton name={table.table} {...exported(table, page)} />}
     </div>
   );
   return (
-    <Card title={table.kind === "log" ? "Newest rows" : "Newest changes"} aside={aside}>
-      <ResultGrid
-        label="Records"
-        columns={log.columns}
-        rows={records}
-        rowKey={({ partition, bucket, offset }) => `${partition}/${bucket}/${offset}`}
-        values={({ values }) => values}
-        leading={[
-          { title: "Commit time", class: "meta", cell: ({ time }) => timestamp(time, true) },
-          { title: "Bucket", class: "meta number", cell: ({ bucket }) => bucket },
-          { title: "Offset", class: "meta number", cell: ({ offset }) => offset },
-          table.kind !== "log" && {
-            title: "Change",
-            class: "meta",
-            cell: ({ change }) => <Badge tone={CHANGES[change][0]}>{CHANGES[change][1]}</Badge>,
-          },
-        ]}
-      />
+    <Card title={query.has("key") ? "History of the key" : table.kind === "log" ? "Rows" : "Changes"} aside={aside}>
+      {page.rows.length === 0 ? (
+        <NoRecords {...props} filtered={filtered} />
+      ) : (
+        <RecordGrid key={query.get("page")} {...props} newestFirst={newestFirst} />
+      )}
+      {!live && <LogPager log={log} page={page} filtered={filtered} newestFirst={newestFirst} />}
     </Card>
   );
 }
 
 export function LogTab({ table, query }: TabProps) {
   const live = query.get("live") === "true";
-  const filter = { partition: query.get("partition"), bucket: query.get("bucket") };
-  const log = useLog(table, filter, rowLimit(query), live);
+  const log = useLog(table, logView(query, live), live);
+  const [asksKey, setAsksKey] = useState(false);
+  const byKey = query.has("key");
+  const toggleKey = (on: boolean) => {
+    setAsksKey(on);
+    if (byKey) setQuery({ key: null, page: null });
+  };
   return (
     <>
       <div class="row toolbar">
-        <PartitionFilter table={table} query={query} />
-        <NumberFilter query={query} name="bucket" label="Bucket" max={table.rescaled ? undefined : table.bucket_count - 1} />
+        <StartControl query={query} />
+        {!byKey && <PartitionFilter table={table} query={query} />}
+        {!byKey && (
+          <NumberFilter query={query} name="bucket" label="Bucket" max={table.rescaled ? undefined : table.bucket_count - 1} />
+        )}
         <LimitFilter query={query} />
-        <button type="button" class="end" onClick={log.reload}>
+        {table.kind !== "log" && <Check label="One key" checked={byKey || asksKey} onChange={toggleKey} />}
+      </div>
+      {(byKey || asksKey) && <KeyFilter table={table} query={query} />}
+      <div class="row toolbar">
+        <WhereFilter table={table} query={query} />
+        <button type="button" onClick={log.reload}>
           <Icon name="refresh" />
           Refresh
         </button>
-        <button type="button" class="primary" onClick={() => setQuery({ live: live ? null : "true" }, true)}>
+        <button
+          type="button"
+          class="primary"
+          onClick={() => setQuery({ live: live ? null : "true", from: null, at: null, page: null }, true)}
+        >
           <Icon name={live ? "pause" : "play"} />
           {live ? "Pause" : "Live tail"}
         </button>
       </div>
-      <Loaded resource={log}>{(data) => <Records table={table} log={data} live={live} />}</Loaded>
+      <Loaded resource={log}>{(page) => <Records table={table} query={query} log={log} page={page} live={live} />}</Loaded>
     </>
   );
 }

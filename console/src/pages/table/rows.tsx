@@ -1,22 +1,25 @@
 // The current rows of a primary-key table: a sample, and lookups by key or key prefix.
+
 import type { ComponentChildren } from "preact";
-import { useLayoutEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { tableUrl } from "../../api/client";
 import type { Table, Values } from "../../api/types";
 import { useApi } from "../../api/use_api";
 import { plural } from "../../lib/format";
-import { setQuery } from "../../lib/router";
+import { setQuery, tableHref } from "../../lib/router";
+import { toRow } from "../../lib/row_edit";
 import { Card, Empty } from "../../ui/basics";
 import { SelectFilter } from "../../ui/filters";
 import { Icon } from "../../ui/icon";
 import { Loaded } from "../../ui/loaded";
 import { CsvButton, ResultGrid } from "../../ui/result_grid";
-import { LimitFilter, PartitionFilter, rowLimit } from "./filters";
+import { KeyField, LimitFilter, PartitionFilter, rowLimit, WhereFilter } from "./filters";
+import { RowActions } from "./row_actions";
 import type { TabProps } from "./tab";
 
 function CurrentRows({ table, values, empty }: { table: Table; values: Values; empty: ComponentChildren }) {
   const { columns, rows, truncated, missing } = values;
-  if (rows.length === 0) return <Card>{missing.length > 0 ? <Empty title="No rows could be read" /> : empty}</Card>;
+  if (rows.length === 0) return <Card>{missing.length > 0 ? <Empty title="No rows in the part that was read" /> : empty}</Card>;
   const aside = (
     <div class="row">
       <span class="muted">{truncated ? `A sample of ${plural(rows.length, "row")}` : plural(rows.length, "row")}</span>
@@ -25,19 +28,31 @@ function CurrentRows({ table, values, empty }: { table: Table; values: Values; e
   );
   return (
     <Card title="Current rows" aside={aside}>
-      <ResultGrid label="Rows" columns={columns} rows={rows} values={(row) => row} />
+      <ResultGrid
+        label="Rows"
+        columns={columns}
+        rows={rows}
+        values={(row) => row}
+        actions={(row, shown, close) => <RowActions table={table} row={toRow(shown, row)} onDone={close} />}
+      />
     </Card>
   );
 }
 
 export function RowsTab({ table, query }: TabProps) {
-  const scan = useApi<Values>(tableUrl(table, "scan", { partition: query.get("partition"), limit: rowLimit(query) }));
-  const empty = <Empty title="No rows" command={`strom upsert ${table.database}.${table.table} rows.csv`} />;
+  const where = query.get("where");
+  const scan = useApi<Values>(tableUrl(table, "scan", { where, partition: query.get("partition"), limit: rowLimit(query) }));
+  const empty = where ? (
+    <Empty title="No row matches" />
+  ) : (
+    <Empty title="No rows" command={`strom upsert ${table.database}.${table.table} rows.csv`} />
+  );
   return (
     <>
       <div class="row toolbar">
         <PartitionFilter table={table} query={query} />
         <LimitFilter query={query} />
+        <WhereFilter table={table} query={query} />
         <button type="button" class="end" onClick={scan.reload}>
           <Icon name="refresh" />
           Refresh
@@ -52,18 +67,6 @@ function LookupResult({ table, url }: { table: Table; url: string }) {
   const empty = <Empty title="No row has this key" />;
   return (
     <Loaded resource={useApi<Values>(url)}>{(values) => <CurrentRows table={table} values={values} empty={empty} />}</Loaded>
-  );
-}
-
-function KeyField({ table, name, value }: { table: Table; name: string; value: string }) {
-  const [text, setText] = useState(value);
-  useLayoutEffect(() => setText(value), [value]);
-  const type = table.columns.find((column) => column.name === name)?.type;
-  return (
-    <label class="field">
-      <span>{name}</span>
-      <input name="key" class="mono" placeholder={type} value={text} onInput={(event) => setText(event.currentTarget.value)} />
-    </label>
   );
 }
 
@@ -94,6 +97,7 @@ export function LookupTab({ table, query }: TabProps) {
         <button type="submit" class="primary">
           Look up
         </button>
+        {!prefix && key.length === names.length && <a href={tableHref(table, "changelog", { key })}>History of this key</a>}
       </form>
       {key.length === names.length ? (
         <LookupResult key={`${submissions} ${url}`} table={table} url={url} />

@@ -1,9 +1,12 @@
 // A table's columns, and how its schema has changed.
+
+import { AddColumnForm, DropColumnForm, EditColumnForm } from "../../actions/alter";
 import { tableUrl } from "../../api/client";
 import type { Column, Schemas, Table } from "../../api/types";
 import { useApi } from "../../api/use_api";
 import { count } from "../../lib/format";
 import { paging, tableHref } from "../../lib/router";
+import { Action, denial } from "../../ui/action";
 import { Badge, Card } from "../../ui/basics";
 import { Grid, Pager } from "../../ui/grid";
 import { Loaded } from "../../ui/loaded";
@@ -20,6 +23,27 @@ function Roles({ table, column: { name, aggregate, auto_increment } }: { table: 
       {auto_increment && <Badge>Auto-increment</Badge>}
       {aggregate && <Badge>{`Aggregate: ${aggregate}`}</Badge>}
     </span>
+  );
+}
+
+function Controls({ table, column }: { table: Table; column: Column }) {
+  const { name } = column;
+  const denied = denial(table, "alter");
+  const isKey = [...table.primary_key, ...table.partition_keys, ...table.bucket_keys].includes(name);
+  return (
+    <>
+      <Action label={`Edit column ${name}`} icon="edit" look="quiet" obstacle={denied}>
+        {(close) => <EditColumnForm table={table} column={column} onClose={close} />}
+      </Action>
+      <Action
+        label={`Drop column ${name}`}
+        icon="remove"
+        look="quiet"
+        obstacle={denied ?? (isKey && "A key column cannot be dropped.")}
+      >
+        {(close) => <DropColumnForm table={table} name={name} onClose={close} />}
+      </Action>
+    </>
   );
 }
 
@@ -47,13 +71,22 @@ function Schema({ table, query, history }: TabProps & { history: Schemas }) {
   }));
   const isCurrent = chosen.id === table.schema_id;
   const aside = (
-    <Badge tone={isCurrent ? "neutral" : "warn"}>{`Schema ${chosen.id}, ${isCurrent ? "current" : "superseded"}`}</Badge>
+    <div class="row">
+      <Badge tone={isCurrent ? "neutral" : "warn"}>{`Schema ${chosen.id}, ${isCurrent ? "current" : "superseded"}`}</Badge>
+      {isCurrent && (
+        <Action label="Add column" icon="add" obstacle={denial(table, "alter")}>
+          {(close) => <AddColumnForm table={table} onClose={close} />}
+        </Action>
+      )}
+    </div>
   );
   return (
     <>
       <Card title="Columns" aside={aside}>
         <Grid
+          stacks
           label="Columns"
+          rowKey={({ name }) => name}
           rows={chosen.columns}
           columns={[
             { title: "Name", class: "mono name", cell: ({ name }) => name },
@@ -61,6 +94,7 @@ function Schema({ table, query, history }: TabProps & { history: Schemas }) {
             { title: "Nullable", cell: ({ nullable }) => (nullable ? "Yes" : "No") },
             { title: "Role", cell: (column) => <Roles table={table} column={column} /> },
             { title: "Comment", class: "muted text wide", cell: ({ comment }) => comment },
+            isCurrent && { title: "", class: "controls", cell: (column) => <Controls table={table} column={column} /> },
           ]}
         />
       </Card>

@@ -1,9 +1,13 @@
 // Where a table's data is: which part of its log each tier holds, and the state of tiering.
+
 import type { ComponentChildren } from "preact";
+import { EnableLakeForm } from "../../actions/alter";
+import { SyncForm } from "../../actions/operations";
 import { tableUrl } from "../../api/client";
 import type { Lake, Storage, Table } from "../../api/types";
 import { useApi } from "../../api/use_api";
 import { bytes, count, duration, plural, timestamp, UNKNOWN } from "../../lib/format";
+import { Action, denial } from "../../ui/action";
 import { Badge, Card, Empty, Fact, Notice, type Tone } from "../../ui/basics";
 import { Icon, type IconName } from "../../ui/icon";
 import { Loaded } from "../../ui/loaded";
@@ -92,17 +96,32 @@ function Coverage({ storage: { records, expired_records, local, remote, lake, mi
         />
         <div class="axis muted">
           <span>Oldest</span>
-          {lake && <span class="lag-key">Not in the lake yet</span>}
           <span>Newest</span>
         </div>
+        {lake && <span class="lag-key muted">Not in the lake yet</span>}
       </div>
     </Card>
   );
 }
 
-function TierCard({ title, state, children }: { title: string; state?: [Tone, string]; children: ComponentChildren }) {
+interface TierCardProps {
+  title: string;
+  state?: [Tone, string];
+  action?: ComponentChildren;
+  children: ComponentChildren;
+}
+
+function TierCard({ title, state, action, children }: TierCardProps) {
   return (
-    <Card title={title} aside={state && <Badge tone={state[0]}>{state[1]}</Badge>}>
+    <Card
+      title={title}
+      aside={
+        <div class="row">
+          {state && <Badge tone={state[0]}>{state[1]}</Badge>}
+          {action}
+        </div>
+      }
+    >
       <dl class="facts padded">{children}</dl>
     </Card>
   );
@@ -129,18 +148,28 @@ function RemoteCard({ remote }: Pick<Storage, "remote">) {
 
 function LakeCard({ table, lake, standalone }: { table: Table; lake: Lake | null; standalone?: boolean }) {
   if (!lake) {
-    const command = `strom table alter ${table.database}.${table.table} --set table.datalake.enabled=true`;
+    const enable = (
+      <Action label="Enable lake" icon="lake" obstacle={denial(table, "alter")}>
+        {(close) => <EnableLakeForm table={table} onClose={close} />}
+      </Action>
+    );
     return (
-      <Card title="Lake">
-        <Empty title="Not enabled" command={command}>
-          {!standalone && "A cluster needs datalake.format on every server before this command works:"}
+      <Card title="Lake" aside={enable}>
+        <Empty title="Not enabled">
+          The option table.datalake.enabled turns tiering on.
+          {!standalone && " A cluster first needs datalake.format on every server."}
         </Empty>
       </Card>
     );
   }
+  const sync = (
+    <Action label="Sync now" icon="refresh" obstacle={denial(table, "sync")}>
+      {(close) => <SyncForm table={table} onClose={close} />}
+    </Action>
+  );
   const lag = lake.lag_records === null ? UNKNOWN : plural(lake.lag_records, "record");
   return (
-    <TierCard title="Lake" state={LAKE_STATES[lake.state]}>
+    <TierCard title="Lake" state={LAKE_STATES[lake.state]} action={sync}>
       <Fact label="Lag">{lake.lag_ms && lake.lag_records !== "0" ? `${lag}, ${duration(lake.lag_ms)}` : lag}</Fact>
       <Fact label="Freshness target">{duration(lake.freshness_ms)}</Fact>
       <Fact label="Last commit">{lake.snapshot_id === null ? "None yet" : timestamp(lake.commit_time)}</Fact>

@@ -1,10 +1,15 @@
 // One table: its heading and tabs.
+
 import type { FunctionComponent } from "preact";
+import { LoadForm } from "../../actions/load";
+import { AddRowForm } from "../../actions/rows";
+import { DropTableForm } from "../../actions/tables";
 import { tableUrl } from "../../api/client";
 import type { Cluster, Table, TablePath } from "../../api/types";
 import { useApi } from "../../api/use_api";
 import { href, tableHref } from "../../lib/router";
 import { previewQuery } from "../../lib/sql_text";
+import { Action, denial } from "../../ui/action";
 import { Card, Empty, PageHeader } from "../../ui/basics";
 import { Icon } from "../../ui/icon";
 import { Loaded } from "../../ui/loaded";
@@ -53,6 +58,28 @@ function Tabs({ tab, ...props }: TabProps & { tab: string }) {
   );
 }
 
+function Controls({ table, sqlEnabled }: { table: Table; sqlEnabled?: boolean }) {
+  return (
+    <div class="row actions">
+      {sqlEnabled && (
+        <a class="button" href={href(["sql"], { q: previewQuery(table) })}>
+          <Icon name="sql" />
+          Query
+        </a>
+      )}
+      <Action label="Add row" icon="add" obstacle={denial(table, "write")}>
+        {(close) => <AddRowForm table={table} onClose={close} />}
+      </Action>
+      <Action label="Load file" icon="upload" obstacle={denial(table, "write")}>
+        {(close) => <LoadForm table={table} onClose={close} />}
+      </Action>
+      <Action label="Drop table" icon="remove" look="danger" obstacle={denial(table, "drop")}>
+        {(close) => <DropTableForm table={table} onClose={close} />}
+      </Action>
+    </div>
+  );
+}
+
 interface Props {
   path: TablePath;
   tab?: string;
@@ -71,12 +98,7 @@ export function TablePage({ path, tab = "data", query, cluster, sqlEnabled }: Pr
       </nav>
       <PageHeader title={`${path.database}.${path.table}`} subtitle={table?.comment}>
         {table && <TableBadges table={{ ...table, partitioned: table.partition_keys.length > 0 }} />}
-        {table && sqlEnabled && (
-          <a class="button end" href={href(["sql"], { q: previewQuery(path) })}>
-            <Icon name="sql" />
-            Query
-          </a>
-        )}
+        {table && <Controls key={table.id} table={table} sqlEnabled={sqlEnabled} />}
       </PageHeader>
       <Loaded resource={resource}>{(data) => <Tabs tab={tab} table={data} query={query} cluster={cluster} />}</Loaded>
     </>

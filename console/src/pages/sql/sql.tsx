@@ -1,17 +1,18 @@
 // SQL over the lake and the stream. A link fills the editor, but never runs its query.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { apiUrl, runSql, toApiError } from "../api/client";
-import type { Cluster, SqlResult, TablePath, Tables } from "../api/types";
-import { useApi } from "../api/use_api";
-import { count, duration, latency, plural } from "../lib/format";
-import { PAGE_SIZE, setQuery } from "../lib/router";
-import { previewQuery, sqlName } from "../lib/sql_text";
-import { Badge, Card, Empty, Notice, PageHeader } from "../ui/basics";
-import { SearchFilter } from "../ui/filters";
-import { Pager } from "../ui/grid";
-import { Icon } from "../ui/icon";
-import { CsvButton, ResultGrid } from "../ui/result_grid";
-import { SqlEditor } from "../ui/sql_editor";
+import { runSql, toApiError } from "../../api/client";
+import type { Session, SqlResult } from "../../api/types";
+import { duration, latency, plural } from "../../lib/format";
+import { PAGE_SIZE, setQuery } from "../../lib/router";
+import type { Theme } from "../../lib/theme";
+import { Badge, Card, Empty, Notice, PageHeader } from "../../ui/basics";
+import { Pager } from "../../ui/grid";
+import { Icon } from "../../ui/icon";
+import { CsvButton, ResultGrid } from "../../ui/result_grid";
+import { SqlEditor } from "../../ui/sql_editor";
+import { Catalog, type Insert } from "./catalog";
+import { History, useHistory } from "./history";
+import { ResultChart } from "./result_chart";
 
 type Run =
   { state: "idle" | "running" | "cancelled" } | { state: "failed"; message: string } | { state: "finished"; result: SqlResult };
@@ -47,15 +48,37 @@ function useQueryRun(mayWrite: boolean) {
   return { run, start, cancel: () => controller.current?.abort() };
 }
 
-function Result({ result: { columns, rows, truncated, elapsed_ms } }: { result: SqlResult }) {
+interface View {
+  theme: Theme;
+  charted: boolean;
+  setCharted: (charted: boolean) => void;
+}
+
+function Result({ result, view: { theme, charted, setCharted } }: { result: SqlResult; view: View }) {
+  const { columns, rows, truncated, elapsed_ms } = result;
   const [offset, setOffset] = useState(0);
   const aside = (
     <div class="row">
       {truncated && <Badge tone="warn">Truncated at the server's limit</Badge>}
       <span class="muted" role="status">{`${plural(rows.length, "row")} in ${latency(elapsed_ms)}`}</span>
+      <div class="switch">
+        <button type="button" aria-pressed={!charted} onClick={() => setCharted(false)}>
+          Table
+        </button>
+        <button type="button" aria-pressed={charted} onClick={() => setCharted(true)}>
+          Chart
+        </button>
+      </div>
       <CsvButton name="query" columns={columns} rows={rows} />
     </div>
   );
+  if (charted && rows.length > 0) {
+    return (
+      <Card title="Result" aside={aside}>
+        <ResultChart result={result} theme={theme} />
+      </Card>
+    );
+  }
   return (
     <Card title="Result" aside={aside}>
       <ResultGrid label="Result" columns={columns} rows={rows.slice(offset, offset + PAGE_SIZE)} values={(row) => row} />
@@ -65,17 +88,17 @@ function Result({ result: { columns, rows, truncated, elapsed_ms } }: { result: 
   );
 }
 
-function Finished({ result }: { result: SqlResult }) {
+function Finished({ result, view }: { result: SqlResult; view: View }) {
   const time = latency(result.elapsed_ms);
   if (result.changed_rows !== null) {
     return <Notice tone="good" title={`${plural(result.changed_rows, "row")} changed in ${time}`} />;
   }
   if (result.columns.length === 0) return <Notice tone="good" title={`Statement finished in ${time}`} />;
-  return <Result result={result} />;
+  return <Result result={result} view={view} />;
 }
 
-function Outcome({ run, write }: { run: Run; write: boolean }) {
-  if (run.state === "finished") return <Finished result={run.result} />;
+function Outcome({ run, write, view }: { run: Run; write: boolean; view: View }) {
+  if (run.state === "finished") return <Finished result={run.result} view={view} />;
   if (run.state === "running") return <p class="loading">Running…</p>;
   if (run.state === "cancelled") {
     return (
@@ -98,27 +121,10 @@ function Outcome({ run, write }: { run: Run; write: boolean }) {
   );
 }
 
-function TablePicker({ query, onPick }: { query: URLSearchParams; onPick: (table: TablePath) => void }) {
-  const { data, error } = useApi<Tables>(apiUrl(["tables"], { search: query.get("search") }));
-  return (
-    <Card title="Tables">
-      <div class="picker">
-        <SearchFilter query={query} name="search" label="Search tables" />
-        {data?.tables.map((table) => (
-          <button key={sqlName(table)} type="button" class="quiet" title="Insert into the query" onClick={() => onPick(table)}>
-            <Icon name="table" />
-            <span>{`${table.database}.${table.table}`}</span>
-          </button>
-        ))}
-        {data?.total === 0 && <p class="muted">No tables</p>}
-        {data && data.total > data.tables.length && <p class="muted">{`${count(data.total - data.tables.length)} more`}</p>}
-        {error && <p class="muted text">{error.message}</p>}
-      </div>
-    </Card>
-  );
-}
-
-export function SqlPage({ query, limits }: { query: URLSearchParams; limits?: Cluster["sql"] }) {
+export function SqlPage({ query, session, theme }: { query: URLSearchParams; session?: Session; theme: Theme }) {
+  const limits = session?.sql;
+  const history = useHistory(session);
+  const [charted, setCharted] = useState(false);
   const linked = query.get("q") ?? "";
   const [text, setText] = useState(linked);
   const input = useRef<HTMLTextAreaElement>(null);
@@ -131,13 +137,14 @@ export function SqlPage({ query, limits }: { query: URLSearchParams; limits?: Cl
   const submit = () => {
     if (!canRun) return;
     setQuery({ q: text });
+    history.add(text.trim());
     void start(text);
   };
-  const insert = (table: TablePath) => {
+  const insert: Insert = (name, wholeQuery) => {
     const area = input.current;
     if (!area) return;
-    if (text.trim() === "") area.value = previewQuery(table);
-    else area.setRangeText(sqlName(table), area.selectionStart, area.selectionEnd, "end");
+    if (text.trim() === "") area.value = wholeQuery;
+    else area.setRangeText(name, area.selectionStart, area.selectionEnd, "end");
     setText(area.value);
     area.focus();
   };
@@ -170,9 +177,12 @@ export function SqlPage({ query, limits }: { query: URLSearchParams; limits?: Cl
               )}
             </footer>
           </Card>
-          <Outcome run={run} write={write} />
+          <Outcome run={run} write={write} view={{ theme, charted, setCharted }} />
         </div>
-        <TablePicker query={query} onPick={insert} />
+        <div class="stack">
+          <Catalog query={query} sql={text} onInsert={insert} />
+          <History history={history} onPick={setText} />
+        </div>
       </div>
     </>
   );

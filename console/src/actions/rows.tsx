@@ -1,0 +1,136 @@
+// Adds, edits and deletes one row.
+import { useState } from "preact/hooks";
+import type { Written } from "../api/change_types";
+import { get, tableUrl, toApiError } from "../api/client";
+import type { Cell, Table, Values } from "../api/types";
+import { upload, useIdempotencyKey } from "../api/upload";
+import { tableName } from "../lib/format";
+import { editWrite, keyOf, mergeEngine, type Row, rowBody, toRow, updatesPartially } from "../lib/row_edit";
+import { ActionForm } from "../ui/action";
+import { Fact } from "../ui/basics";
+import { ShortValue } from "../ui/value";
+import { CellField } from "./cell_field";
+import type { TableFormProps } from "./tables";
+
+type RowFormProps = TableFormProps & { row: Row; onDone: () => void };
+
+async function lookUp(table: Table, row: Row): Promise<Row | undefined> {
+  try {
+    const { columns, rows } = await get<Values>(tableUrl(table, "lookup", { key: keyOf(table, row) }));
+    return rows[0] && toRow(columns, rows[0]);
+  } catch (error) {
+    if (toApiError(error).status === 404) return undefined;
+    throw error;
+  }
+}
+
+function useRowFields(table: Table, initial: Row, exists: boolean) {
+  const [edits, setEdits] = useState<Row>(new Map());
+  const change = (name: string, edit: Cell | undefined) => {
+    const changed = new Map(edits);
+    if (edit === undefined) changed.delete(name);
+    else changed.set(name, edit);
+    setEdits(changed);
+  };
+  const fields = table.columns
+    .filter(({ name }) => initial.has(name))
+    .map((column) => {
+      const { name } = column;
+      const isKey = table.primary_key.includes(name);
+      return (
+        <CellField
+          key={name}
+          column={column}
+          initial={initial.get(name) ?? null}
+          edit={edits.get(name)}
+          isKey={isKey}
+          readOnly={exists && (isKey || column.auto_increment)}
+          onChange={(edit) => change(name, edit)}
+        />
+      );
+    });
+  return { edits, fields };
+}
+
+export function AddRowForm({ table, onClose }: TableFormProps) {
+  const columns = table.columns.filter((column) => !column.auto_increment);
+  const initial: Row = new Map(columns.map(({ name, nullable }) => [name, nullable ? null : ""]));
+  const { edits, fields } = useRowFields(table, initial, false);
+  const keyFor = useIdempotencyKey();
+  const engine = mergeEngine(table);
+  const replaces = table.kind === "primary_key" && !engine;
+  const run = async () => {
+    const row = new Map([...initial, ...edits]);
+    const [url, body] = [tableUrl(table, "rows"), rowBody(columns, row)];
+    if (replaces && table.can.read && (await lookUp(table, row))) {
+      throw new Error("A row with this key already exists. To change it, open it under Lookup and choose Edit.");
+    }
+    const { warnings } = await upload<Written>(url, body, { idempotencyKey: keyFor(url, body) });
+    return { title: `Wrote a row to ${tableName(table)}`, warnings };
+  };
+  return (
+    <ActionForm wide repeatable title={`Add a row to ${tableName(table)}`} verb="Add" run={run} onClose={onClose}>
+      {engine && <p class="muted">{`If the key exists, the ${engine} merge engine decides what is stored.`}</p>}
+      {replaces && !table.can.read && <p class="muted">This replaces any row with the same key.</p>}
+      {fields}
+    </ActionForm>
+  );
+}
+
+export function EditRowForm({ table, row, onDone, onClose }: RowFormProps) {
+  const { edits, fields } = useRowFields(table, row, true);
+  const keyFor = useIdempotencyKey();
+  const run = async () => {
+    const current = await lookUp(table, row);
+    if (!current) throw new Error("This row has been deleted since it was read.");
+    const { body, columns } = editWrite(table, { shown: row, current, edits });
+    if (!columns) {
+      // The loader warns if it would round a value, which may be one that the user left alone.
+      const { warnings } = await upload<Written>(tableUrl(table, "rows", { "dry-run": "true" }), body);
+      if (warnings.length > 0) throw new Error(`The row cannot be stored exactly: ${warnings.join(" ")}`);
+    }
+    const url = tableUrl(table, "rows", { columns });
+    const { warnings } = await upload<Written>(url, body, { idempotencyKey: keyFor(url, body) });
+    onDone();
+    return { title: "Saved the row", warnings };
+  };
+  return (
+    <ActionForm wide repeatable title="Edit the row" verb="Save" ready={edits.size > 0} run={run} onClose={onClose}>
+      <p class="muted">
+        {updatesPartially(table)
+          ? "Only the cells that you change are written."
+          : "This table accepts only whole rows. Saving reads the row again and writes it back, which can overwrite a simultaneous write to this key."}
+        {mergeEngine(table) && " An edit that lowers the version is ignored."}
+      </p>
+      {fields}
+    </ActionForm>
+  );
+}
+
+export function DeleteRowForm({ table, row, onDone, onClose }: RowFormProps) {
+  const keyFor = useIdempotencyKey();
+  const key = table.columns.filter(({ name }) => table.primary_key.includes(name));
+  const keepsKey = table.columns.some((column) => column.auto_increment);
+  const run = async () => {
+    const [url, body] = [`${tableUrl(table, "rows")}/delete`, rowBody(key, row)];
+    const { warnings } = await upload<Written>(url, body, { idempotencyKey: keyFor(url, body) });
+    onDone();
+    return { title: keepsKey ? "Cleared the row" : "Deleted the row", warnings };
+  };
+  return (
+    <ActionForm repeatable title="Delete the row" verb="Delete" confirm={tableName(table)} run={run} onClose={onClose}>
+      <p>
+        {keepsKey
+          ? "The key and its auto-increment value stay, and the other cells of this row become null:"
+          : "This deletes the row with the key:"}
+      </p>
+      <dl class="facts inline">
+        {key.map(({ name }) => (
+          <Fact key={name} label={name}>
+            <ShortValue cell={row.get(name)} />
+          </Fact>
+        ))}
+      </dl>
+    </ActionForm>
+  );
+}

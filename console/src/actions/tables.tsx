@@ -1,0 +1,107 @@
+// Creates and drops databases, tables and partitions.
+import { useState } from "preact/hooks";
+import type { Warned } from "../api/change_types";
+import { apiUrl, send, tableUrl } from "../api/client";
+import type { Table } from "../api/types";
+import { tableName } from "../lib/format";
+import { href, setQuery, tableHref } from "../lib/router";
+import { emptyDraft, toNewTable } from "../lib/table_draft";
+import { ActionForm } from "../ui/action";
+import { TextField } from "../ui/form";
+import { TableFields } from "./table_fields";
+
+export interface TableFormProps {
+  table: Table;
+  onClose: () => void;
+}
+
+export interface NewTableFormProps {
+  /** Where the user may create a table, and the one to suggest. */
+  databases: string[];
+  database: string;
+  onClose: () => void;
+}
+
+export function CreateDatabaseForm({ onClose }: { onClose: () => void }) {
+  const [name, setName] = useState("");
+  const run = async () => {
+    const database = name.trim();
+    await send("POST", apiUrl(["databases"]), { database });
+    setQuery({ database, search: null, page: null });
+    return { title: `Created the database ${database}` };
+  };
+  return (
+    <ActionForm title="Create a database" verb="Create" run={run} onClose={onClose}>
+      <TextField required label="Database name" hint="ASCII letters, digits, _ and -." value={name} onChange={setName} />
+    </ActionForm>
+  );
+}
+
+export function CreateTableForm({ databases, database, onClose }: NewTableFormProps) {
+  const [draft, setDraft] = useState(emptyDraft(database, [{ name: "", type: "" }]));
+  const run = async () => {
+    const table = toNewTable(draft);
+    const { warnings } = await send<Warned>("POST", apiUrl(["tables"]), table);
+    location.hash = tableHref(table, "schema");
+    return { title: `Created ${tableName(table)}`, warnings };
+  };
+  return (
+    <ActionForm wide title="Create a table" verb="Create" ready={draft.columns.length > 0} run={run} onClose={onClose}>
+      <TableFields databases={databases} draft={draft} onChange={(change) => setDraft({ ...draft, ...change })} />
+    </ActionForm>
+  );
+}
+
+export function DropTableForm({ table, onClose }: TableFormProps) {
+  // The confirmation does not extend to a table that takes the name in the meantime.
+  const [id] = useState(table.id);
+  const name = tableName(table);
+  const run = async () => {
+    await send("DELETE", tableUrl(table, undefined, { id }));
+    location.replace(href(["tables"]));
+    return { title: `Dropped ${name}` };
+  };
+  return (
+    <ActionForm title={`Drop ${name}`} verb="Drop" confirm={name} run={run} onClose={onClose}>
+      <p>This permanently deletes the table and its rows. Its readers and writers will fail.</p>
+      {table.lake_format && <p>Rows that were tiered stay in the lake.</p>}
+    </ActionForm>
+  );
+}
+
+export function CreatePartitionForm({ table, onClose }: TableFormProps) {
+  const [values, setValues] = useState(new Map<string, string>());
+  const run = async () => {
+    const { partition } = await send<{ partition: string }>("POST", tableUrl(table, "partitions"), {
+      values: Object.fromEntries(values),
+    });
+    return { title: `Created the partition ${partition}` };
+  };
+  return (
+    <ActionForm title="Create a partition" verb="Create" run={run} onClose={onClose}>
+      {table.partition_keys.map((key) => (
+        <TextField
+          key={key}
+          required
+          label={key}
+          hint="ASCII letters, digits, _ and -."
+          value={values.get(key) ?? ""}
+          onChange={(value) => setValues(new Map(values).set(key, value))}
+        />
+      ))}
+    </ActionForm>
+  );
+}
+
+export function DropPartitionForm({ table, name, onClose }: TableFormProps & { name: string }) {
+  const run = async () => {
+    await send("DELETE", apiUrl(["tables", table.database, table.table, "partitions", name]));
+    return { title: `Dropped the partition ${name}` };
+  };
+  return (
+    <ActionForm title={`Drop the partition ${name}`} verb="Drop" confirm={name} run={run} onClose={onClose}>
+      <p>{`This permanently deletes the partition and its rows from ${tableName(table)}.`}</p>
+      {table.lake_format && <p>Rows that were tiered stay in the lake.</p>}
+    </ActionForm>
+  );
+}

@@ -1,0 +1,48 @@
+// The requests that change something, and their responses, as docs/openapi.json specifies them.
+import type { Cell, Int64, ResultColumn, TablePath } from "./types";
+
+export interface Warned {
+  warnings: string[];
+}
+
+export interface NewColumn {
+  name: string;
+  type: string;
+  nullable?: boolean;
+  comment?: string;
+}
+
+export interface NewTable extends TablePath {
+  columns: NewColumn[];
+  primary_key: string[];
+  partition_keys: string[];
+  bucket_keys?: string[];
+  bucket_count?: number;
+  comment?: string;
+  options: Record<string, string>;
+}
+
+export interface TableChange {
+  /** Null resets an option. */
+  options?: Record<string, string | null>;
+  bucket_count?: number;
+  add_columns?: NewColumn[];
+  rename_columns?: { from: string; to: string }[];
+  drop_columns?: string[];
+  modify_columns?: (Partial<NewColumn> & { name: string })[];
+}
+
+export interface Written extends Warned {
+  acknowledged: number | Int64;
+  valid_rows: number | Int64;
+  skipped_rows: number | Int64;
+}
+
+export interface Preview extends Warned {
+  format: string;
+  columns: ResultColumn[];
+  rows: Cell[][];
+  row_count: number | Int64;
+  /** What inference found out about the file. A load into the inferred columns must repeat it. */
+  parameters: Record<string, string>;
+}
