@@ -17,6 +17,8 @@ namespace {
 constexpr int64_t kReadBatchRows = 8192;
 constexpr int64_t kReadBatchBytes = int64_t{8} << 20;
 constexpr int64_t kColumnBufferBytes = int64_t{1} << 20;
+// The request for the footer has fetched a smaller file whole.
+constexpr int64_t kMinCoalescedFileBytes = int64_t{256} << 10;
 
 bool has_nanoseconds(const arrow::DataType& type) {
   if (type.id() == arrow::Type::TIMESTAMP) {
@@ -55,8 +57,9 @@ int64_t batch_rows_of(const parquet::FileMetaData& footer) {
 // columns that need nanoseconds get a reader of their own.
 class ParquetCursor {
  public:
-  Status open(const std::shared_ptr<arrow::io::RandomAccessFile>& file, const SchemaPtr& schema,
+  Status open(lake::Store& store, const std::string& path, int64_t bytes, const SchemaPtr& schema,
               const ColumnRules& rules, const ParquetSelection& selection) {
+    auto file = open_store_file(store, path, bytes);
     schema_ = schema;
     deleted_ = selection.deleted;
     auto reader = STROM_TRY(open_reader(file, false, {}));
@@ -69,6 +72,14 @@ class ParquetCursor {
                                 selection.first_row, selection.end_row);
     for (const RowGroup& group : groups_) rows_left_ += group.rows;
     if (groups_.empty()) return {};
+    if (selection.coalesce_reads && bytes >= kMinCoalescedFileBytes) {
+      const auto ranges = coalesce_chunks(*footer_, groups_, stored_leaves(*reader, resolved), bytes);
+      whole_chunks_ = !ranges.empty();
+      if (whole_chunks_) {
+        file = open_store_file(store, path, bytes, ranges);
+        reader = STROM_TRY(open_reader(file, false, {}));
+      }
+    }
     const auto nanos = [](const auto& field) { return has_nanoseconds(*field->type()); };
     if (std::ranges::any_of(schema->fields(), nanos)) {
       STROM_TRY(add_part(STROM_TRY(open_reader(file, true, {})), rules, true));
@@ -127,7 +138,7 @@ class ParquetCursor {
   Result<std::unique_ptr<Reader>> open_reader(const std::shared_ptr<arrow::io::RandomAccessFile>& file,
                                               bool nanoseconds, const std::vector<int>& dictionary_leaves) {
     parquet::ReaderProperties properties;
-    properties.enable_buffered_stream();
+    if (!whole_chunks_) properties.enable_buffered_stream();
     properties.set_buffer_size(kColumnBufferBytes);
     parquet::arrow::FileReaderBuilder builder;
     STROM_TRY(from_arrow(builder.Open(file, properties, footer_)));
@@ -147,6 +158,14 @@ class ParquetCursor {
     for (const auto& field : stored) fields.push_back(field.field);
     return resolve_columns(fields, schema_->fields(), rules,
                            [&](size_t i) { return has_only_nulls(*footer_, stored[i]); });
+  }
+
+  static std::vector<int> stored_leaves(const Reader& reader, const std::vector<ResolvedColumn>& resolved) {
+    std::vector<int> leaves;
+    for (const ResolvedColumn& column : resolved) {
+      if (column.stored) add_leaves(reader.manifest().schema_fields[*column.stored], leaves);
+    }
+    return leaves;
   }
 
   // Null unless the wanted column of this name is stored, and not nested.
@@ -241,6 +260,7 @@ class ParquetCursor {
   std::shared_ptr<parquet::FileMetaData> footer_;
   std::vector<Part> parts_;
   std::vector<RowGroup> groups_;
+  bool whole_chunks_ = false;  // Each column chunk is one read.
   int64_t rows_left_ = 0;
   std::shared_ptr<const std::vector<bool>> deleted_;
   size_t group_ = 0;  // of the next row; only kept up to date if there are deleted rows
@@ -265,8 +285,7 @@ Result<BatchStream> read_parquet(lake::Store& store, const std::string& path, in
                                  const SchemaPtr& schema, const ColumnRules& rules,
                                  const ParquetSelection& selection) {
   auto cursor = std::make_unique<ParquetCursor>();
-  STROM_TRY(reading(
-      path, [&] { return cursor->open(open_store_file(store, path, bytes), schema, rules, selection); }));
+  STROM_TRY(reading(path, [&] { return cursor->open(store, path, bytes, schema, rules, selection); }));
   return BatchStream(
       [cursor = std::move(cursor), path] { return reading(path, [&] { return cursor->next(); }); });
 }

@@ -22,6 +22,9 @@ struct ParquetSelection {
   std::shared_ptr<const std::vector<bool>> deleted = nullptr;  // by position in the file
   // These string columns are returned as Arrow dictionaries if the file stores them with small ones.
   std::set<std::string> dictionaries = {};
+  // Neighbouring column chunks are fetched in one request. The stream then holds up to two row groups of 16
+  // MiB.
+  bool coalesce_reads = false;
 };
 
 // Returns the selected rows in file order, conformed to `schema`, which may have no columns. `bytes` is the

@@ -1,6 +1,7 @@
 #include "columnar/row_groups.h"
 
 #include <algorithm>
+#include <utility>
 
 #include <arrow/type.h>
 #include <arrow/type_traits.h>
@@ -16,6 +17,26 @@ using format::Value;
 
 // As stored. Consumers convert a dictionary again for each batch, so a large one costs more than it saves.
 constexpr int64_t kMaxPassedDictionaryBytes = 4096;
+// Transferring this many unwanted bytes costs less than another request.
+constexpr int64_t kMaxCoalescedGapBytes = int64_t{128} << 10;
+constexpr int64_t kMaxCoalescedGroupBytes = int64_t{16} << 20;
+
+// Returns the chunks in file order, or none if one is outside the file.
+std::vector<CoalescedRange> chunk_ranges(const parquet::RowGroupMetaData& group,
+                                         const std::vector<int>& leaves, int64_t file_bytes) {
+  std::vector<CoalescedRange> chunks;
+  for (const int leaf : leaves) {
+    const auto chunk = group.ColumnChunk(leaf);
+    int64_t start = chunk->data_page_offset();
+    if (chunk->has_dictionary_page() && chunk->dictionary_page_offset() > 0)
+      start = std::min(start, chunk->dictionary_page_offset());
+    const int64_t bytes = chunk->total_compressed_size();
+    if (start < 0 || bytes <= 0 || bytes > file_bytes - start) return {};
+    chunks.push_back({start, start + bytes});
+  }
+  std::ranges::sort(chunks, {}, &CoalescedRange::start);
+  return chunks;
+}
 
 // The file may be older or newer than a change of the column's integer type.
 Value as_widest_integer(const Value& value) {
@@ -85,6 +106,26 @@ bool has_small_dictionaries(const parquet::FileMetaData& footer, const std::vect
   return std::ranges::all_of(groups, [&](const RowGroup& group) {
     return has_small_dictionary(*footer.RowGroup(group.index)->ColumnChunk(leaf));
   });
+}
+
+std::vector<CoalescedRange> coalesce_chunks(const parquet::FileMetaData& footer,
+                                            const std::vector<RowGroup>& groups,
+                                            const std::vector<int>& leaves, int64_t file_bytes) {
+  std::vector<CoalescedRange> ranges;
+  for (const RowGroup& group : groups) {
+    int64_t bytes = 0;
+    for (const CoalescedRange& chunk : chunk_ranges(*footer.RowGroup(group.index), leaves, file_bytes)) {
+      if (!ranges.empty() && chunk.start < ranges.back().end) return {};
+      // A range that is still small continues into the next row group.
+      const bool joins = !ranges.empty() && chunk.start - ranges.back().end <= kMaxCoalescedGapBytes &&
+                         (bytes > 0 || ranges.back().end - ranges.back().start < 2 * kMaxCoalescedGapBytes);
+      if (!joins) ranges.push_back({chunk.start, chunk.start, 0});
+      bytes += chunk.end - std::exchange(ranges.back().end, chunk.end);
+      ++ranges.back().reads;
+    }
+    if (bytes == 0 || bytes > kMaxCoalescedGroupBytes) return {};
+  }
+  return ranges;
 }
 
 }  // namespace strom::columnar

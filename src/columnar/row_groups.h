@@ -6,6 +6,7 @@
 #include <parquet/metadata.h>
 
 #include "columnar/lake_table.h"
+#include "columnar/store_file.h"
 
 namespace strom::columnar {
 
@@ -30,5 +31,11 @@ std::vector<RowGroup> choose_row_groups(const parquet::FileMetaData& footer,
 // Whether, in each of these row groups, all pages of the column refer to a small dictionary.
 bool has_small_dictionaries(const parquet::FileMetaData& footer, const std::vector<RowGroup>& groups,
                             int leaf);
+
+// Joins the neighbouring column chunks of these leaves in each row group. Returns no range if the chunks of
+// one row group are too large to hold at once, or if the footer places one out of order or outside the file.
+std::vector<CoalescedRange> coalesce_chunks(const parquet::FileMetaData& footer,
+                                            const std::vector<RowGroup>& groups,
+                                            const std::vector<int>& leaves, int64_t file_bytes);
 
 }  // namespace strom::columnar

@@ -104,6 +104,48 @@ TEST_F(RowGroupSelection, AnotherRowCountThanTheManifestsIsCorruption) {
   EXPECT_EQ(read_ids({.file_rows = kFileRows + 1}).code(), ErrorCode::kCorruptRecord);
 }
 
+// Returns incompressible columns, and stores them as "/wide".
+std::shared_ptr<arrow::Table> write_random_table(lake::Store& store, int64_t rows, int64_t group_rows,
+                                                 std::mt19937_64& random) {
+  arrow::FieldVector fields;
+  arrow::ArrayVector columns;
+  for (const char* name : {"a", "b", "c", "d"}) {
+    std::vector<uint64_t> values(static_cast<size_t>(rows));
+    std::ranges::generate(values, std::ref(random));
+    fields.push_back(arrow::field(name, arrow::int64()));
+    columns.push_back(
+        std::make_shared<arrow::Int64Array>(rows, arrow::Buffer::FromVector(std::move(values))));
+  }
+  auto table = arrow::Table::Make(arrow::schema(fields), columns);
+  const auto sink = *arrow::io::BufferOutputStream::Create();
+  EXPECT_TRUE(parquet::arrow::WriteTable(*table, arrow::default_memory_pool(), sink, group_rows).ok());
+  const auto content = *sink->Finish();
+  EXPECT_TRUE(store.write("/wide", Buffer(content->data(), content->data() + content->size())).ok());
+  return table;
+}
+
+TEST(CoalescedReads, ReturnAnyColumnsUnchangedAndNeighboursInOneRequestPerRowGroup) {
+  ASSERT_TRUE(initialize_arrow().ok());
+  constexpr int64_t kRows = 80'000;
+  std::mt19937_64 random(1);
+  for (const int64_t group_rows : {500, 8000, 40'000}) {
+    lake::MemoryStore store;
+    const auto table = write_random_table(store, kRows, group_rows, random);
+    const int64_t bytes = std::ssize(store.read("/wide").value().value());
+    for (std::vector<int> columns{0, 1, 2, 3}; !columns.empty(); columns.pop_back()) {
+      std::ranges::shuffle(columns, random);
+      const auto expected = *table->SelectColumns(columns);
+      store.requests = 0;
+      BatchStream stream =
+          read_parquet(store, "/wide", bytes, expected->schema(), {}, {.coalesce_reads = true}).value();
+      arrow::RecordBatchVector batches;
+      while (const Batch batch = stream().value()) batches.push_back(batch);
+      EXPECT_TRUE(expected->Equals(**arrow::Table::FromRecordBatches(batches))) << group_rows;
+      if (columns.size() == 4) EXPECT_LE(store.requests.load(), 1 + (kRows / group_rows));
+    }
+  }
+}
+
 TEST(KeySieve, PassesEveryAddedKeyAndFewOthersAsItGrows) {
   std::mt19937 random(1);
   KeySieve sieve({"id", "name", "time"});

@@ -1,5 +1,6 @@
 #include "columnar/store_file.h"
 
+#include <map>
 #include <mutex>
 
 #include <arrow/buffer.h>
@@ -14,14 +15,18 @@ constexpr int64_t kReadAheadBytes = int64_t{256} << 10;
 
 class StoreFile final : public arrow::io::RandomAccessFile {
  public:
-  StoreFile(lake::Store& store, std::string path, int64_t size)
-      : store_(store), path_(std::move(path)), size_(size) {}
+  StoreFile(lake::Store& store, std::string path, int64_t size, const std::vector<CoalescedRange>& ranges)
+      : store_(store), path_(std::move(path)), size_(size) {
+    for (const CoalescedRange& range : ranges) coalesced_[range.end] = {range};
+  }
 
   // NOLINTBEGIN(readability-identifier-naming)
   using RandomAccessFile::ReadAt;
   arrow::Result<std::shared_ptr<arrow::Buffer>> ReadAt(int64_t position, int64_t count) override {
     if (position < 0 || count < 0 || position > size_) return arrow::Status::IOError("read outside the file");
     count = std::min(count, size_ - position);
+    ARROW_ASSIGN_OR_RAISE(auto slice, read_coalesced(position, count));
+    if (slice != nullptr) return slice;
     if (count >= kReadAheadBytes) return fetch(position, count);
     const std::scoped_lock lock(mutex_);
     if (window_ == nullptr || position < window_start_ ||
@@ -58,6 +63,28 @@ class StoreFile final : public arrow::io::RandomAccessFile {
   // NOLINTEND(readability-identifier-naming)
 
  private:
+  struct HeldRange {
+    CoalescedRange range;
+    std::shared_ptr<arrow::Buffer> bytes = nullptr;
+  };
+
+  // Returns null unless a coalesced range has all the bytes.
+  arrow::Result<std::shared_ptr<arrow::Buffer>> read_coalesced(int64_t position, int64_t count) {
+    const std::scoped_lock lock(mutex_);
+    std::shared_ptr<arrow::Buffer> slice;
+    const auto found = coalesced_.upper_bound(position);
+    if (found == coalesced_.end() || position < found->second.range.start) return slice;
+    auto& [range, bytes] = found->second;
+    if (position + count <= range.end) {
+      if (bytes == nullptr) {
+        ARROW_ASSIGN_OR_RAISE(bytes, fetch(range.start, range.end - range.start));
+      }
+      slice = arrow::SliceBuffer(bytes, position - range.start, count);
+    }
+    if (--range.reads == 0) coalesced_.erase(found);
+    return slice;
+  }
+
   arrow::Result<std::shared_ptr<arrow::Buffer>> fetch(int64_t position, int64_t count) {
     auto bytes = store_.read_range(path_, static_cast<uint64_t>(position), static_cast<uint64_t>(count));
     if (!bytes.ok()) return arrow::Status::IOError(bytes.error().message);
@@ -73,13 +100,15 @@ class StoreFile final : public arrow::io::RandomAccessFile {
   std::mutex mutex_;
   std::shared_ptr<arrow::Buffer> window_;
   int64_t window_start_ = 0;
+  std::map<int64_t, HeldRange> coalesced_;  // by end
 };
 
 }  // namespace
 
 std::shared_ptr<arrow::io::RandomAccessFile> open_store_file(lake::Store& store, std::string path,
-                                                             int64_t bytes) {
-  return std::make_shared<StoreFile>(store, std::move(path), bytes);
+                                                             int64_t bytes,
+                                                             const std::vector<CoalescedRange>& ranges) {
+  return std::make_shared<StoreFile>(store, std::move(path), bytes, ranges);
 }
 
 }  // namespace strom::columnar

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <arrow/io/type_fwd.h>
 
@@ -10,8 +11,16 @@
 
 namespace strom::columnar {
 
-// `bytes` is the file's size. `store` outlives the file.
+// A range of a file that one request fetches, and that is kept until `reads` reads have started in it.
+struct CoalescedRange {
+  int64_t start = 0;
+  int64_t end = 0;
+  int32_t reads = 1;
+};
+
+// `bytes` is the file's size, and `ranges` lie within it. `store` outlives the file.
 std::shared_ptr<arrow::io::RandomAccessFile> open_store_file(lake::Store& store, std::string path,
-                                                             int64_t bytes);
+                                                             int64_t bytes,
+                                                             const std::vector<CoalescedRange>& ranges = {});
 
 }  // namespace strom::columnar

@@ -102,9 +102,12 @@ void add_file_parts(const FilesPtr& files, const PlainFile& file, const ReadPtr&
     const int64_t end = i + 1 == count ? INT64_MAX : (i + 1) * share;
     parts.emplace_back([files, &file, read, deleted, first = i * share, end]() -> Result<BatchStream> {
       auto positions = STROM_TRY(deleted->take());
-      return read_plain_file(
-          *files, file, *read,
-          {.first_row = first, .end_row = end, .file_rows = file.rows, .deleted = std::move(positions)});
+      return read_plain_file(*files, file, *read,
+                             {.first_row = first,
+                              .end_row = end,
+                              .file_rows = file.rows,
+                              .deleted = std::move(positions),
+                              .coalesce_reads = true});
     });
   }
 }
