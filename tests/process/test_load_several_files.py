@@ -196,6 +196,14 @@ def test_partitioned_exports_give_their_rows(tables, written, writer):
     assert "warning" not in done.stderr
 
 
+@pytest.mark.parametrize(("name", "text"), [("p.csv", "id,name\n1,\n"), ("p.jsonl", '{"id": 1, "name": null}\n')])
+def test_a_directory_name_does_not_replace_a_null_in_the_file(tables, save, name, text):
+    save({f"name=x/{name}": text})
+    rows, said = append(tables, f"name=x/{name}")
+    assert rows == [[1, None]]
+    assert "column name differs from the directory name" in said
+
+
 def test_directory_names_supply_columns(tables, save):
     save({"run=1/name=a+b%2Fc%/p.csv": "id\n1\n", "run=1/name=x/p.csv": people(2), "run=2/name=NULL/p.csv": "id\n3\n"})
     rows, said = append(tables, "run=1")

@@ -57,7 +57,8 @@ class SequenceSource final : public RowSource {
     for (DirectoryColumn& directory : open_->directories) {
       format::Value& field = row.fields[directory.position];
       const std::string& name = columns_.schema().columns()[directory.position].name;
-      if (field.is_null()) {
+      const std::vector<bool>& in_file = open_->notices.supplied;
+      if (field.is_null() && (in_file.empty() || !in_file[directory.position])) {
         if (!directory.value.ok()) {
           return make_error(directory.value.code(), "column {}, from the directory name: {}", name,
                             directory.value.error().message);
