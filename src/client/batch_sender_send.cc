@@ -48,7 +48,10 @@ bool BatchSender::collect(Target& target, std::vector<Request>& requests, Instan
   for (size_t i = 0; i < target.queues.size(); ++i) {
     BatchQueue* queue = target.queues[i].get();
     if (queue == nullptr || queue->empty()) continue;
-    const Instant limit = queue->oldest().first_row + options_.linger + options_.delivery_timeout;
+    // A repeatable batch may fill for any time, so only the caller's deadline limits its delivery.
+    const Instant limit = options_.repeatable
+                              ? Instant::never()
+                              : queue->oldest().first_row + options_.linger + options_.delivery_timeout;
     if (limit <= now && !queue->oldest().on_its_way) {
       fail(target.trouble.value_or(make_error(ErrorCode::kRequestTimeOut, "delivery timed out")));
       return true;

@@ -43,7 +43,7 @@ struct WriterOptions {
   bool short_lived = false;
   // If this is set, batches depend only on the writer's calls, never on timing, and the servers drop those
   // that a writer of the same identity has stored. A batch that differs fails with kOutOfOrderSequence.
-  // `linger` and `max_in_flight` do not apply. Only one task may call the writer, and not append_encoded().
+  // `linger`, `max_in_flight` and `delivery_timeout` are unused. One task may write, but no encoded batches.
   std::optional<RepeatableWrite> repeatable = std::nullopt;
 
   // kInvalidConfig: they contradict each other.
