@@ -66,10 +66,11 @@ void log_listener(const Host& host, const async::Address& address, bool encrypte
     log_warn("http", "HTTP logins send passwords in clear text; set strom.http.tls=true address={}",
              address.to_string());
   } else if (!is_secured(host) && with_api) {
+    const bool writes = host.options.get(option::kHttpWrites) || host.options.get(option::kHttpSqlWrite);
     log_warn("http",
-             "the console and the HTTP API show table data without authentication; restrict access to the "
+             "the console and the HTTP API {} table data without authentication; restrict access to the "
              "port or set strom.http.api.enabled=false address={}",
-             address.to_string());
+             writes ? "show, change and delete" : "show", address.to_string());
   }
 }
 

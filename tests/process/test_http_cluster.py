@@ -151,6 +151,7 @@ def test_ten_thousand_buckets(make_server):
     assert api.get(f"{path}/buckets", sort="size", limit=1)["buckets"][0]["partition"] == "p7"
     rows = api.get(f"{path}/rows")
     assert [row["values"] for row in rows["rows"]] == [["1", "p7"]] and "256 of 10000 buckets" in rows["missing"][0]
+    assert rows["omitted_buckets"] == 10_000 - 256
     assert api.get(f"{path}/rows", cursor=rows["cursor"])["rows"] == []
     for route in ["cluster", "traffic", "tables", f"{path}/buckets?sort=size", f"{path}/storage", f"{path}/rows"]:
         times = []

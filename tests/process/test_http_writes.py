@@ -35,10 +35,10 @@ def api(server):
     return Api(server)
 
 
-def begin(api, table, *headers):
+def begin(api, table, *headers, route="tables/fluss/{}/rows"):
     """Sends the head of a CSV upload, and returns the socket."""
     connection = socket.create_connection(("localhost", api.port), timeout=30)
-    lines = [f"POST /api/v1/tables/fluss/{table}/rows HTTP/1.1", "Host: localhost", f"Content-Type: {CSV}", *headers, "", ""]
+    lines = [f"POST /api/v1/{route.format(table)} HTTP/1.1", "Host: localhost", f"Content-Type: {CSV}", *headers, "", ""]
     connection.sendall("\r\n".join(lines).encode())
     return connection
 
@@ -96,6 +96,9 @@ def test_a_bad_row_is_reported_as_by_the_command_line(server, api):
     assert failure["error"]["message"] in cli.failure(server, "append", new_table(server), "--format", "csv", stdin=text)
     _, checked = post(api, table, text, CSV, dry_run="true", skip_bad_rows="true")
     assert (checked["acknowledged"], checked["valid_rows"], checked["skipped_rows"]) == (0, 3, 1)
+    for mistake in (text.replace("k,v", "k,typo"), text.replace("1,a", '1,"a')):
+        status, failure = post(api, table, mistake, CSV, skip_rows=2)
+        assert (status, failure["acknowledged"], failure["bad_row"]["row"]) == (400, 0, 3)  # It never goes back.
     assert acknowledged(post(api, table, text.replace("x", "3"), CSV, skip_rows=2)) == 2
     assert [row["k"] for row in stored(server, table)] == [1, 2, 3, 4]
 
@@ -213,6 +216,16 @@ def test_uploads_beyond_the_limit_are_refused_and_none_delays_a_shutdown(make_se
         connection.sendall(b"\n" * 1_000_000)
         poll(lambda: send(api, "preview", "a\n1\n", CSV)[0] == 429, "the second upload is not refused")
         server.stop()
+
+
+@pytest.mark.full
+def test_stalled_previews_leave_slots_for_writes(make_server):
+    server = make_server({**WRITABLE, "strom.http.io-timeout": "5min", "strom.http.writes.max-concurrent": 2}).start()
+    api, table = Api(server), new_table(server)
+    with begin(api, None, "Content-Length: 2000000", route="preview") as connection:
+        connection.sendall(b"\n" * 1_000_000)
+        poll(lambda: send(api, "preview", "a\n1\n", CSV)[0] == 429, "the second preview is not refused")
+        assert acknowledged(post(api, table, json_lines(ROWS))) == 2
 
 
 @pytest.mark.parametrize(("name", "text"), [("a.csv", "Report\nk;v\n1;7\n2;b\n"), ("a.json", '[{"k":1,"v":7},{"k":2,"v":"b"}]')])

@@ -124,7 +124,7 @@ void Loader::report_to(LoadHook& hook, const Status& read, const Status& flushed
   hook.write_failed = !flushed.ok();
   if (read.ok() || hook.write_failed) return;
   const RecordPlace place = pipeline_.failed_at().value_or(current_place());
-  hook.stopped_row = place.record + 1;
+  hook.stopped_row = std::max(place.record, input_.arguments().skip_rows) + 1;
   if (input_.is_text() && place.position > 0) hook.stopped_line = place.position;
 }
 

@@ -70,7 +70,8 @@ class LogSeek {
       return std::tuple(-leader.last_write_ms(), -leader.high_watermark(), bucket_key(bucket));
     });
     buckets_.resize(std::min(buckets_.size(), kMaxCursorBuckets));
-    if (buckets_.size() == total) return;
+    start_.omitted_buckets = total - buckets_.size();
+    if (start_.omitted_buckets == 0) return;
     call_.missing.push_back(fmt::format(
         "Only {} of {} buckets are read, the most recently written; choose a partition or bucket.",
         buckets_.size(), total));

@@ -182,6 +182,7 @@ class RowReader {
             {"earlier", std::to_string(earlier)},
             {"scanned", std::to_string(scanned_)},
             {"at_end", start_.is_complete() && (forwards ? remaining : earlier) == 0},
+            {"omitted_buckets", start_.omitted_buckets},
             {"missing", call_.missing}};
   }
 

@@ -139,7 +139,10 @@ class UploadRunner {
     auto first = co_await request.upload->read();
     if (!first.ok()) co_return upload_refusal(first.error());
     const auto deadline = Deadline::after(loop_, kUploadQueueTimeout, &stop);
-    while (running_ >= host_.options.get(option::kHttpWritesMaxConcurrent)) {
+    const int32_t limit = host_.options.get(option::kHttpWritesMaxConcurrent);
+    // A preview needs no permission, so previews must leave slots for the writers.
+    const int32_t previews = route.action == UploadAction::kPreview ? 1 : 0;
+    while (running_ >= limit || previewing_ + previews > std::max(limit / 2, 1)) {
       if (co_await finished_.wait(deadline) == async::WaitResult::kReady) continue;
       co_return error_response(429,
                                fmt::format("the limit of {} running uploads is reached; retry later or raise "
@@ -147,12 +150,14 @@ class UploadRunner {
                                            running_));
     }
     ++running_;
+    previewing_ += previews;
     SpoolFile file;
     const Status spooled = co_await spool(*request.upload, *std::move(first), file);
     Response response;
     if (spooled.ok()) response = co_await load(*call, file, stop);
     host_.runtime.pool().submit([file = std::move(file)]() mutable { file.close(); });
     --running_;
+    previewing_ -= previews;
     finished_.notify_all();
     if (!spooled.ok()) co_return upload_refusal(spooled.error());
     co_return response;
@@ -209,6 +214,7 @@ class UploadRunner {
   const Host& host_;
   async::EventLoop& loop_;
   int32_t running_ = 0;
+  int32_t previewing_ = 0;
   async::WaitList finished_;
 };
 
