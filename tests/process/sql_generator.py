@@ -149,10 +149,11 @@ class Table:
             return f"{rng.choice(['', '', 'NOT '])}({left} {rng.choice(['AND', 'AND', 'OR'])} {right})"
         column = rng.choice([*self.fixed, *self.columns])
         name, literals = prefix + column.name, [self.literal(column) for _ in range(3)]
+        nested = column.type.startswith("STRUCT") or column.type.endswith("[]")  # DuckDB fails on some ranges of these.
         return rng.choice([
             *(f"{name} {operator} {literals[0]}" for operator in ("=", "=", "<>", "<", "<=", ">", ">=", "IS DISTINCT FROM")),
             f"{name} IN ({', '.join(literals)})",
-            f"{name} BETWEEN {literals[0]} AND {literals[1]}",
+            f"{name} >= {literals[0]}" if nested else f"{name} BETWEEN {literals[0]} AND {literals[1]}",
             f"{name} IS {rng.choice(['', 'NOT '])}NULL",
             f"{name}::VARCHAR LIKE '{rng.choice(['a%', '%1', '1%'])}'",
             f"({prefix}k = {self.literal(self.key)} AND {prefix}p = {self.literal(self.fixed[1])})",
