@@ -68,6 +68,8 @@ test("writes that would not do what the form shows are refused", () => {
   assert.match(deleteObstacle(table({ "table.merge-engine": "versioned" })), /ignore/);
   assert.match(keyObstacle(table(), row({ k: "a\uFFFD" })), /UTF-8/);
   assert.throws(() => rowBody([column("v", "ARRAY<INT>")], row({ v: '[1], "k": 2' })), /as JSON/);
+  const garbled = row({ k: "1", v: "a\uFFFD" });
+  assert.throws(() => editWrite(table(), { shown: garbled, current: garbled, edits: row({ v: "a\uFFFDb" }) }), /UTF-8/);
   const widened = row({ k: "1", v: "a", added: "b" });
   assert.throws(() => editWrite(table(), { shown: widened, current: widened, edits: row({ v: "c" }) }), /columns/);
 });

@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from locators import button, column, dialog, heading
-from office import OWNER, expect_refusal, expect_unavailable, fill, submit
+from office import OWNER, choose_file, expect_refusal, expect_unavailable, fill, submit
 from secured import basic
 from shop import DECIMAL, MARKUP, MAX_BIGINT
 
@@ -90,20 +90,50 @@ def test_a_truncated_cell_is_never_written_back(page, office):
     expect_refusal(page, "has been deleted")
 
 
-@pytest.mark.full
-def test_a_retry_after_a_lost_response_appends_once(page, office):
-    def lose_response(route):
-        assert route.fetch(headers=route.request.headers | basic(OWNER)).ok
-        route.abort()
+def lose_response(route, **request):
+    assert route.fetch(headers=route.request.headers | basic(OWNER), **request).ok
+    route.abort()
 
-    office.create("payments", "n INT")
-    office.visit(page, "tables/fluss/payments")
-    page.route("**/payments/rows", lose_response, times=1)
+
+@pytest.mark.full
+@pytest.mark.parametrize(("table", "key"), [("payments", []), ("payers", ["--primary-key", "n"])])
+def test_a_retry_after_a_lost_response_writes_once(page, office, table, key):
+    office.create(table, "n INT", *key)
+    office.visit(page, f"tables/fluss/{table}")
+    page.route(f"**/{table}/rows", lose_response, times=1)
     button(page, "Add row").click()
     fill(dialog(page), n=1)
     expect_refusal(page, "Not confirmed")
     submit(page, "Wrote a row")
-    assert office.scan("payments") == [{"n": 1}]
+    assert office.scan(table) == [{"n": 1}]
+
+
+@pytest.mark.full
+def test_an_unconfirmed_load_is_not_repeated_from_a_new_dialog(page, office):
+    text = "n\n1\n"
+    office.create("refunds", "n INT")
+    office.visit(page, "tables/fluss/refunds")
+    page.route(lambda url: url.endswith("rows?filename=a.csv"), lambda route: lose_response(route, post_data=text), times=1)
+    button(page, "Load file").click()
+    choose_file(page, "a.csv", text)
+    expect_refusal(page, "Not confirmed")
+    button(dialog(page), "Cancel").click()
+    expect(button(page, "Show row")).to_have_count(1)
+    button(page, "Load file").click()
+    choose_file(page, "renamed.csv", text)
+    submit(page, "Loaded 1 row")
+    assert office.scan("refunds") == [{"n": 1}]
+
+
+@pytest.mark.full
+def test_adding_to_an_aggregated_row_keeps_its_other_cells(page, office):
+    engine = ["--set", "table.merge-engine=aggregation", "--aggregate", "n=sum", "--aggregate", "v=last_value"]
+    office.create("sums", "k INT, n INT, v STRING", "--primary-key", "k", *engine, rows=[{"k": 1, "n": 5, "v": "paid"}])
+    office.visit(page, "tables/fluss/sums")
+    button(page, "Add row").click()
+    fill(dialog(page), k=1, n=2)
+    submit(page, "Wrote a row")
+    assert office.scan("sums") == [{"k": 1, "n": 7, "v": "paid"}]
 
 
 @pytest.mark.full

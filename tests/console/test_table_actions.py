@@ -137,3 +137,12 @@ def test_the_lake_is_enabled_and_synced(page, office):
     button(page, "Sync now").click()
     submit(page, "Requested a sync")
     expect(region(page, "Where the data is")).to_contain_text("Lake2 records")
+
+
+@pytest.mark.full
+def test_the_mask_of_a_secret_cannot_be_saved_as_its_value(page, office):
+    office.create("vault", "n INT", "--set", "my.password=abc")
+    office.visit(page, "tables/fluss/vault/options")
+    button(page, "Edit my.password").click()
+    expect(dialog(page).get_by_label("Value", exact=True)).to_have_value("")
+    expect(button(dialog(page), "Save")).to_be_disabled()

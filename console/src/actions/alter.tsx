@@ -102,10 +102,14 @@ export function DropColumnForm({ table, name, onClose }: TableFormProps & { name
   );
 }
 
+/** The API returns this instead of a secret. */
+const HIDDEN_VALUE = "******";
+
 /** Without `option`, the user names one. */
 export function OptionForm({ table, option, onClose }: TableFormProps & { option?: TableOption }) {
   const [typedKey, setKey] = useState("");
-  const [value, setValue] = useState(option?.value ?? "");
+  const hidden = option?.value === HIDDEN_VALUE;
+  const [value, setValue] = useState(hidden ? "" : (option?.value ?? ""));
   const [reset, setReset] = useState(false);
   const key = option?.key ?? typedKey.trim();
   const deletes = RETENTION.test(key);
@@ -114,6 +118,7 @@ export function OptionForm({ table, option, onClose }: TableFormProps & { option
     <ActionForm
       title={option ? `Edit ${key}` : "Add a property"}
       verb="Save"
+      ready={!hidden || reset || value !== ""}
       confirm={deletes && tableName(table)}
       run={run}
       onClose={onClose}

@@ -41,6 +41,7 @@ const FLAGS = [
   ["pad-rows", "Fill short rows with nulls"],
   ["skip-empty-rows", "Skip empty rows"],
   ["keep-header-rows", "Keep rows that equal the header"],
+  ["json-as-text", "Text columns accept any value"],
   ["skip-bad-rows", "Skip invalid rows"],
 ] as const;
 

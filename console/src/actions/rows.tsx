@@ -1,5 +1,5 @@
 // Adds, edits and deletes one row.
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import type { Written } from "../api/change_types";
 import { get, tableUrl, toApiError } from "../api/client";
 import type { Cell, Table, Values } from "../api/types";
@@ -59,18 +59,26 @@ export function AddRowForm({ table, onClose }: TableFormProps) {
   const keyFor = useIdempotencyKey();
   const engine = mergeEngine(table);
   const replaces = table.kind === "primary_key" && !engine;
+  // A null for an untouched cell would replace the aggregate of last_value.
+  const partial = engine === "aggregation" && updatesPartially(table);
+  const unconfirmed = useRef<string>();
   const run = async () => {
     const row = new Map([...initial, ...edits]);
-    const [url, body] = [tableUrl(table, "rows"), rowBody(columns, row)];
-    if (replaces && table.can.read && (await lookUp(table, row))) {
+    const written = columns.filter(({ name }) => !partial || edits.has(name) || table.primary_key.includes(name));
+    const url = tableUrl(table, "rows", { columns: partial ? written.map(({ name }) => name).join(",") : null });
+    const body = rowBody(written, row);
+    // A retry would find its own row.
+    if (replaces && table.can.read && body !== unconfirmed.current && (await lookUp(table, row))) {
       throw new Error("A row with this key already exists. To change it, open it under Lookup and choose Edit.");
     }
+    unconfirmed.current = body;
     const { warnings } = await upload<Written>(url, body, { idempotencyKey: keyFor(url, body) });
     return { title: `Wrote a row to ${tableName(table)}`, warnings };
   };
   return (
     <ActionForm wide repeatable title={`Add a row to ${tableName(table)}`} verb="Add" run={run} onClose={onClose}>
       {engine && <p class="muted">{`If the key exists, the ${engine} merge engine decides what is stored.`}</p>}
+      {engine && <p class="muted">{partial ? "Cells that you leave null are not written." : "Nulls are written too."}</p>}
       {replaces && !table.can.read && <p class="muted">This replaces any row with the same key.</p>}
       {fields}
     </ActionForm>

@@ -1,7 +1,7 @@
 // The state of a load: the file, its options, what the server says about them, and the progress of uploads.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { toApiError } from "../api/client";
-import { upload, useIdempotencyKey } from "../api/upload";
+import { loadOnce, upload } from "../api/upload";
 import { Meter } from "../ui/basics";
 import type { FileOptions } from "./file_fields";
 
@@ -17,7 +17,6 @@ export function useFile<T>(inspect: (sendFile: SendFile, query: FileOptions) => 
   const [inspected, setInspected] = useState<{ file: File; options: FileOptions; result?: T; error?: string }>();
   const [progress, setProgress] = useState<{ step: string; sent: number }>();
   const controller = useRef<AbortController>();
-  const keyFor = useIdempotencyKey();
   const query = { ...options, filename: file?.name ?? "" };
 
   const sender =
@@ -27,11 +26,7 @@ export function useFile<T>(inspect: (sendFile: SendFile, query: FileOptions) => 
       const onProgress = (sent: number) => setProgress({ step, sent });
       onProgress(0);
       try {
-        return await upload(url, file, {
-          signal,
-          onProgress,
-          idempotencyKey: step === "Loading" ? keyFor(url, file) : undefined,
-        });
+        return await (step === "Loading" ? loadOnce : upload)(url, file, { signal, onProgress });
       } finally {
         setProgress(undefined);
       }
@@ -75,6 +70,7 @@ export function useFile<T>(inspect: (sendFile: SendFile, query: FileOptions) => 
       controller.current = new AbortController();
       return sender(controller.current.signal);
     },
-    stop: () => controller.current?.abort(),
+    /** The server completes a load whose file has arrived, so that cannot be stopped. */
+    stop: progress?.step === "Loading" && progress.sent === file?.size ? undefined : () => controller.current?.abort(),
   };
 }

@@ -42,12 +42,26 @@ async function checkReadable(file: Blob): Promise<void> {
     });
 }
 
+const newKey = () => `console-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
+
+/** The keys of unconfirmed loads outlive their dialogs, so that loading a file again only completes it. */
+const unconfirmedLoads = new Map<string, string>();
+
+export async function loadOnce<T>(url: string, file: File, options: UploadOptions): Promise<T> {
+  const request = JSON.stringify([url.replace(/([?&]filename=)[^&]*/, "$1"), file.size]);
+  const idempotencyKey = unconfirmedLoads.get(request) ?? newKey();
+  unconfirmedLoads.set(request, idempotencyKey);
+  const result = await upload<T>(url, file, { ...options, idempotencyKey });
+  unconfirmedLoads.delete(request);
+  return result;
+}
+
 /** Returns the same key for the same request, so that a retry from one dialog writes nothing twice. */
-export function useIdempotencyKey(): (url: string, body: File | string) => string {
+export function useIdempotencyKey(): (url: string, body: string) => string {
   const keys = useRef(new Map<string, string>()).current;
   return (url, body) => {
-    const request = JSON.stringify([url, typeof body === "string" ? body : [body.size, body.lastModified]]);
-    const key = keys.get(request) ?? `console-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
+    const request = JSON.stringify([url, body]);
+    const key = keys.get(request) ?? newKey();
     keys.set(request, key);
     return key;
   };

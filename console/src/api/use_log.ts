@@ -77,7 +77,8 @@ export function useLog(table: TablePath, view: LogView, live: boolean): Log {
         const error = toApiError(thrown);
         const denied = error.status === 403;
         const cursorMayBeStale = last !== undefined && !denied;
-        last = undefined;
+        // A cursor survives an outage, and starting again could skip matching records.
+        if (error.status >= 400 && error.status < 500 && error.status !== 429) last = undefined;
         if (!signal.aborted) setState((old) => ({ key, error, data: old?.key === key && !denied ? old.data : undefined }));
         return cursorMayBeStale ? TAIL_INTERVAL_MS : retryDelay(error);
       }

@@ -49,11 +49,11 @@ function field({ name, type }: Column, cell: Cell): string {
 export const rowBody = (columns: Column[], row: Row) =>
   `{${columns.map((column) => field(column, row.get(column.name) ?? null)).join(",")}}`;
 
-/** The server refuses a partial update with a merge engine, or with a NOT NULL column outside the key. */
+/** The server refuses a partial update with a merge engine other than aggregation, or a NOT NULL column outside the key. */
 export function updatesPartially(table: Schema): boolean {
   const allows = ({ name, nullable, auto_increment }: Column) =>
     !name.includes(",") && (nullable || auto_increment || table.primary_key.includes(name));
-  return !mergeEngine(table) && table.columns.every(allows);
+  return [undefined, "aggregation"].includes(mergeEngine(table)) && table.columns.every(allows);
 }
 
 /** `shown` is the row that the user has edited, and `current` the stored row now. Throws if no write is safe. */
@@ -67,6 +67,9 @@ export function editWrite(table: Schema, { shown, current, edits }: Record<"show
       throw new Error(`Another writer has changed ${name} since this row was read. Refresh the rows, and edit it again.`);
     }
     if (isCut(cell) && cell === shown.get(name)) throw new Error(`The new value of ${name} is its truncated text.`);
+    if (cell?.includes("\uFFFD") && shown.get(name)?.includes("\uFFFD")) {
+      throw new Error(`The value of ${name} may not be valid UTF-8. Replace its unreadable characters too, or use a client.`);
+    }
   }
   const partial = updatesPartially(table);
   const columns = table.columns.filter(({ name, auto_increment }) =>

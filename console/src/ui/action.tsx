@@ -1,6 +1,6 @@
 // Everything that changes the cluster: a button that says why it is unavailable, and a dialog that sends the request.
 import type { ComponentChildren } from "preact";
-import { useContext, useRef, useState } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { type ApiError, toApiError } from "../api/client";
 import { SessionContext } from "../api/session_context";
 import type { Table } from "../api/types";
@@ -88,8 +88,10 @@ interface FormProps extends Omit<DialogProps, "busy"> {
   run: () => Promise<Report>;
 }
 
+const isUncertain = (status: number) => status === 0 || status >= 500;
+
 function Failure({ error: { message, status }, repeatable }: { error: ApiError; repeatable?: boolean }) {
-  const uncertain = status === 0 || status >= 500;
+  const uncertain = isUncertain(status);
   const advice = repeatable
     ? "Rows may have been written. Submitting this form again, unchanged, writes none twice."
     : "The change may have been applied. Check before you repeat it.";
@@ -105,6 +107,14 @@ export function ActionForm({ verb, confirm, ready = true, repeatable, status, on
   const [typed, setTyped] = useState("");
   const [{ busy, error }, setState] = useState<{ busy?: boolean; error?: ApiError }>({});
   const running = useRef(false);
+  // A failed action may have changed something. Refreshing at once could remove the dialog.
+  const failed = useRef(false);
+  useEffect(
+    () => () => {
+      if (failed.current) refreshAll();
+    },
+    [],
+  );
   const enabled = ready && !busy && (!confirm || typed === confirm);
   const submit = async (event: Event) => {
     event.preventDefault();
@@ -116,10 +126,12 @@ export function ActionForm({ verb, confirm, ready = true, repeatable, status, on
     setState({ busy: true });
     try {
       announce(await run());
+      failed.current = false;
       dialog.onClose();
       refreshAll();
     } catch (thrown) {
       const failure = toApiError(thrown);
+      failed.current ||= isUncertain(failure.status);
       setState({ error: failure });
       // The browser's Back button can remove the dialog.
       if (!form.isConnected) announce({ title: `Failed: ${dialog.title}`, warnings: [failure.message] });
