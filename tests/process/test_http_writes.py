@@ -247,6 +247,17 @@ def test_a_preview_checks_all_rows_against_the_planned_table(api):
         assert status == 400 and f"line {line}" in failure["error"]["message"]
     for name in ("primary_key", "column", "partition_by"):
         assert send(api, "preview", text, CSV, check="true", **{name: "absent"})[0] == 400
+    many = "k,v\n" + "".join(f"{k},p{k}\n" for k in range(1001))
+    status, failure = send(api, "preview", many, CSV, check="true", partition_by="v")
+    assert status == 400 and "max.partition.num" in failure["error"]["message"]
+
+
+def test_a_parquet_column_that_the_preview_accepts_as_text_loads_as_text(server, api, tmp_path):
+    cli.strom(server, "sql", f"COPY (SELECT 1::BIGINT AS k, true AS v) TO '{tmp_path}/a.parquet'")
+    table, body = new_table(server), (tmp_path / "a.parquet").read_bytes()
+    _, preview = send(api, "preview", body, BYTES, check="true", column="v STRING")
+    assert acknowledged(post(api, table, body, BYTES, **preview["parameters"])) == 1
+    assert stored(server, table) == [{"k": 1, "v": "true"}]
 
 
 def test_a_partial_preview_shows_only_whole_rows(api):

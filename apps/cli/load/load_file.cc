@@ -66,20 +66,6 @@ Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const InputSet&
   });
 }
 
-// Returns nothing if the user may not read the cluster's options.
-std::optional<size_t> server_partition_limit(Session& session) {
-  const auto set = session.ask([](client::Admin& admin, Deadline until) { return admin.options(until); });
-  if (!set.ok()) return std::nullopt;
-  const auto found =
-      std::ranges::find(*set, std::string_view("max.partition.num"), &client::ClusterOption::key);
-  if (found == set->end() || !found->value)
-    return static_cast<size_t>(Options().get(option::kMaxPartitionNum));
-  size_t limit = 0;
-  const std::string& text = *found->value;
-  if (std::from_chars(text.data(), text.data() + text.size(), limit).ec != std::errc()) return std::nullopt;
-  return limit;
-}
-
 Status check_before_creating(const model::TablePath& path, const model::TableDescriptor& descriptor,
                              const InputSet& input, Session& session) {
   const model::TableInfo table{
@@ -97,6 +83,19 @@ Status check_before_creating(const model::TablePath& path, const model::TableDes
 }
 
 }  // namespace
+
+std::optional<size_t> server_partition_limit(Session& session) {
+  const auto set = session.ask([](client::Admin& admin, Deadline until) { return admin.options(until); });
+  if (!set.ok()) return std::nullopt;
+  const auto found =
+      std::ranges::find(*set, std::string_view("max.partition.num"), &client::ClusterOption::key);
+  if (found == set->end() || !found->value)
+    return static_cast<size_t>(Options().get(option::kMaxPartitionNum));
+  size_t limit = 0;
+  const std::string& text = *found->value;
+  if (std::from_chars(text.data(), text.data() + text.size(), limit).ec != std::errc()) return std::nullopt;
+  return limit;
+}
 
 Status append_file(const InputSet& input, const model::TableInfo& table,
                    const std::vector<std::string>& columns, Session& session) {

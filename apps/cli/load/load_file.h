@@ -40,4 +40,7 @@ Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::
 Status create_and_load(const model::TablePath& path, const model::TableDescriptor& descriptor,
                        const InputSet& input, Session& session);
 
+// Returns max.partition.num, or nothing if the user may not read the cluster's options.
+std::optional<size_t> server_partition_limit(Session& session);
+
 }  // namespace strom::app

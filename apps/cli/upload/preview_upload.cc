@@ -106,7 +106,7 @@ Result<PreviewRows> read_preview(RowSource& source, const UploadJob& job, const 
 UploadJson inferred_parameters(const FileArguments& file) {
   if (file.format == FileFormat::kJson) return {{"format", "json"}, {"json-as-text", "true"}};
   if (file.format != FileFormat::kCsv)
-    return {{"format", file.format == FileFormat::kArrow ? "arrow" : "parquet"}};
+    return {{"format", file.format == FileFormat::kArrow ? "arrow" : "parquet"}, {"json-as-text", "true"}};
   UploadJson parameters = {{"format", "csv"}, {"skip-lines", std::to_string(file.read.skip_lines)}};
   if (file.read.delimiter) parameters["delimiter"] = std::string(1, *file.read.delimiter);
   return parameters;
@@ -134,9 +134,14 @@ Result<UploadJson> make_preview(const UploadJob& job, const LoadHook& hook) {
   if (job.check) {
     const auto table =
         STROM_TRY(model::normalize({.schema = matcher.schema(), .partition_keys = job.partition_keys}));
+    std::optional<size_t> max_partitions;
+    if (!table.partition_keys.empty()) {
+      const auto session = STROM_TRY(Session::open(job.server));
+      max_partitions = server_partition_limit(*session);
+    }
     LoadNotices checked;
-    STROM_TRY(
-        check_file(file, matcher, {.schema = table.schema, .partition_keys = table.partition_keys}, checked));
+    STROM_TRY(check_file(file, matcher, {.schema = table.schema, .partition_keys = table.partition_keys},
+                         checked, max_partitions));
     notices.rounded_time = checked.rounded_time;
   }
   const auto source = STROM_TRY(file.read(matcher, notices));
