@@ -94,6 +94,8 @@ def test_a_bad_row_is_reported_as_by_the_command_line(server, api):
     status, failure = post(api, table, text, CSV, filename="standard input")
     assert (status, failure["acknowledged"], failure["bad_row"]) == (400, 2, {"row": 3, "line": 4})
     assert failure["error"]["message"] in cli.failure(server, "append", new_table(server), "--format", "csv", stdin=text)
+    assert "skip-rows=2" in failure["warnings"][-1]
+    assert "has no rows" in post(api, table, "k,v1,a", CSV, columns="k")[1]["warnings"][-1]
     _, checked = post(api, table, text, CSV, dry_run="true", skip_bad_rows="true")
     assert (checked["acknowledged"], checked["valid_rows"], checked["skipped_rows"]) == (0, 3, 1)
     for mistake in (text.replace("k,v", "k,typo"), text.replace("1,a", '1,"a')):

@@ -204,6 +204,18 @@ def test_a_directory_name_does_not_replace_a_null_in_the_file(tables, save, name
     assert "column name differs from the directory name" in said
 
 
+def test_slips_with_files_are_pointed_out(tables, save):
+    save({"d/x/a.csv": people(1), "d/x/b.csv": "ID,name\n2,n2\n", "d/README.txt": "name\nDo not edit\n"})
+    rows, said = append(tables, "d")
+    assert rows == [[1, "n1"], [2, "n2"]]
+    assert "README.txt: skipped" in said
+    assert "only ** matches" in refusal(tables, "d/*.csv")
+    table = tables.name()
+    created = run(tables.server, "table", "create", table, "--from", "d", "--primary-key", "name")
+    assert "id and ID differ only in case" in created.stderr
+    assert "use --file" in run(tables.server, "delete", table, "d/x/a.csv").stderr
+
+
 def test_directory_names_supply_columns(tables, save):
     save({"run=1/name=a+b%2Fc%/p.csv": "id\n1\n", "run=1/name=x/p.csv": people(2), "run=2/name=NULL/p.csv": "id\n3\n"})
     rows, said = append(tables, "run=1")

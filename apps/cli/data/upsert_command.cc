@@ -1,5 +1,7 @@
 // strom upsert: rows of a file, or of standard input, into a table with a primary key: new ones, or new
 // versions. strom delete: rows go by their keys.
+#include <filesystem>
+
 #include "cli/commands.h"
 #include "cli/load/load_file.h"
 #include "cli/session.h"
@@ -76,6 +78,9 @@ Status delete_rows(const Arguments& arguments, Session& session) {
   if (arguments.paths.empty() && !arguments.keys.empty()) {
     if (arguments.file.dry_run)
       return make_error(ErrorCode::kInvalidConfig, "--dry-run checks a file: use --file");
+    if (std::error_code ignored; std::filesystem::is_regular_file(arguments.keys.front(), ignored))
+      fmt::print(stderr,
+                 "warning: the key is also the name of a file; use --file to delete the keys in it\n");
     return delete_keys(arguments, STROM_TRY(table_to_delete_from(session, arguments.table)), session);
   }
   const auto file = STROM_TRY(InputSet::open(arguments.file, arguments.paths));

@@ -10,6 +10,7 @@
 #include <fnmatch.h>
 
 #include "base/contains.h"
+#include "base/options_value.h"
 #include "cli/load/directory_values.h"
 #include "cli/load/file_warnings.h"
 #include "cli/load/input_file.h"
@@ -110,7 +111,9 @@ class FileSearch {
          !reason && entry != fs::directory_iterator(); entry.increment(reason)) {
       const std::string name = entry->path().filename();
       if (name != wildcard && ::fnmatch(wildcard.c_str(), name.c_str(), 0) != 0) continue;
-      if (!is_hidden_name(name) || is_hidden_name(wildcard)) {
+      if (to_lower(name) == "readme.txt") {
+        warnings_.add((path / name).native(), "skipped as documentation; name it to load it");
+      } else if (!is_hidden_name(name) || is_hidden_name(wildcard)) {
         STROM_TRY(visit(path / name, rest));
       } else if (rest.empty() && name.starts_with('_') && format_by_name(name) != FileFormat::kByName) {
         warnings_.add((path / name).native(), "skipped, because its name starts with _; name it to load it");
@@ -134,8 +137,9 @@ Result<std::vector<std::string>> expand_argument(const std::string& argument, Fi
   STROM_TRY(glob ? search.visit({}, pattern) : search.visit(path, {}));
   std::vector<std::string> found = search.found();
   if (!found.empty()) return found;
-  return make_error(ErrorCode::kInvalidConfig, "no file {} {}; names that start with . or _ are skipped",
-                    glob ? "matches" : "found in", argument);
+  return make_error(ErrorCode::kInvalidConfig, "no file {} {}; names that start with . or _ are skipped{}",
+                    glob ? "matches" : "found in", argument,
+                    glob && !argument.contains("**") ? ", and only ** matches across directories" : "");
 }
 
 // A pipe has no canonical path, and is known by its name.

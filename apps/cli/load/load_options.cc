@@ -53,7 +53,7 @@ void add_file_options(CLI::App& command, FileArguments& arguments, const std::st
   flag("--no-quotes", read.no_quotes, "Quotes in a CSV file are ordinary characters.");
   flag("--pad-rows", read.pad_rows, "Fill CSV rows that have too few fields with nulls.");
   option("--skip-lines", read.skip_lines, "Ignore this many lines at the start of a CSV file.")
-      ->check(CLI::NonNegativeNumber);
+      ->check(CLI::Range(int64_t{0}, INT64_MAX).description("NONNEGATIVE"));
   option("--encoding", arguments.encoding, "Text encoding, such as windows-1252. Default: UTF-8 or UTF-16.");
   option("--null", read.cells.nulls, "Text that means null, such as NA; may be repeated.")
       ->allow_extra_args(false);
@@ -66,7 +66,7 @@ void add_file_options(CLI::App& command, FileArguments& arguments, const std::st
   flag("--skip-empty-rows", read.skip_empty_rows, "Skip CSV rows whose fields are all empty.");
   flag("--skip-bad-rows", read.skip_bad_rows, "Report and skip rows that do not fit the table.");
   option("--skip-rows", arguments.skip_rows, "Skip this many rows, counted over all files, to resume a load.")
-      ->check(CLI::NonNegativeNumber);
+      ->check(CLI::Range(int64_t{0}, INT64_MAX).description("NONNEGATIVE"));
   flag("--dry-run", arguments.dry_run, "Check the input and write nothing.");
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "base/options_value.h"
 #include "cli/load/common_type.h"
 #include "text/json_value.h"
 
@@ -157,10 +158,17 @@ model::DataType SchemaGuess::text_type(size_t position, LoadNotices& notices) co
 std::vector<model::Column> SchemaGuess::columns(LoadNotices& notices) const {
   STROM_CHECK(origins_.size() == record_->members.size(), "every column has an origin");
   std::vector<model::Column> columns;
+  std::map<std::string, size_t> by_lower_name;
   for (size_t i = 0; i < origins_.size(); ++i) {
     Origin origin = origins_[i];
     origin.add(text_type(i, notices), "the text files");
     columns.push_back({record_->members[i].name, without_unknown(origin.type)});
+    if (const auto [first, added] = by_lower_name.try_emplace(to_lower(columns[i].name), i); !added) {
+      notices.warnings.push_back(
+          fmt::format("columns {} and {} differ only in case; SQL reads the first by either name, and adds a "
+                      "suffix such as _1 to the second",
+                      excerpt(columns[first->second].name), excerpt(columns[i].name)));
+    }
     if (origin.different.empty()) continue;
     notices.warnings.push_back(
         fmt::format("column {} is {} and {}, so it becomes {}; --column sets another type",

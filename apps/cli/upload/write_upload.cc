@@ -86,6 +86,9 @@ UploadJson write_upload(UploadJob job) {
   job.file.hook = &hook;
   const auto operation = load_upload(job, hook);
   if (operation.ok()) {
+    if (hook.valid_rows + hook.skipped_rows + job.file.skip_rows == 0)
+      hook.warnings.emplace_back(
+          "the body has no rows; curl's -d removes line breaks, so use --data-binary for a file");
     return {{"operation", *operation},       {"acknowledged", hook.acknowledged},
             {"valid_rows", hook.valid_rows}, {"skipped_rows", hook.skipped_rows},
             {"dry_run", job.file.dry_run},   {"warnings", hook.warnings}};
@@ -100,6 +103,12 @@ UploadJson write_upload(UploadJob job) {
   if (hook.stopped_row && status < 500) {
     body["bad_row"] = {{"row", *hook.stopped_row},
                        {"line", hook.stopped_line ? UploadJson(*hook.stopped_line) : UploadJson()}};
+    if (hook.acknowledged > 0) {
+      hook.warnings.push_back(
+          fmt::format("send the corrected body with skip-rows={}, or its first rows are written again, even "
+                      "with the same Idempotency-Key",
+                      *hook.stopped_row - 1));
+    }
   }
   body["warnings"] = hook.warnings;
   return body;
