@@ -227,9 +227,44 @@ STROM_OPTION(kShutdownRetryInterval, "tablet-server.controlled-shutdown.retry-in
              "Delay between attempts to transfer bucket leadership during a graceful shutdown.")
 
 // Metadata of a cluster of several processes. `strom server` keeps its own.
+STROM_OPTION(kEtcdEndpoints, "strom.etcd.endpoints", std::string, "", kServer, {},
+             "Comma-separated client addresses of etcd's members (host:port). `strom coordinator` and `strom "
+             "tablet` need this option or zookeeper.address; `strom server` uses an embedded metadata store.")
+STROM_OPTION(kEtcdRoot, "strom.etcd.root", std::string, "/strom", kServer, {},
+             "Prefix of the cluster's keys in etcd.")
+STROM_OPTION(kEtcdSessionTimeout, "strom.etcd.session-timeout", Duration, "30 s", kServer,
+             between(1, 86400000),
+             "Lifetime of a server's lease in etcd, after which an unresponsive server is considered dead. "
+             "It is rounded up to seconds, and etcd's minimum is usually 2 s.")
+STROM_OPTION(kEtcdConnectionTimeout, "strom.etcd.connection-timeout", Duration, "15 s", kServer,
+             between(1, 86400000),
+             "Timeout of a metadata request while etcd is unreachable or has no quorum.")
+STROM_OPTION(kEtcdHistory, "strom.etcd.history-retention", Duration, "10 min", kCoordinator,
+             between(100, 604800000), "Age at which the coordinator compacts etcd's old revisions.")
+STROM_OPTION(kEtcdCaPath, "strom.etcd.ssl.ca.path", std::string, "", kServer, {},
+             "PEM file with the CA of etcd's members and clients. Setting it enables TLS for etcd.")
+STROM_OPTION(kEtcdCertificatePath, "strom.etcd.ssl.certificate.path", std::string, "", kServer, {},
+             "PEM file with the certificate that this machine presents as a client of etcd, and as a member.")
+STROM_OPTION(kEtcdKeyPath, "strom.etcd.ssl.key.path", std::string, "", kServer, {},
+             "PEM file with the unencrypted private key of strom.etcd.ssl.certificate.path.")
+STROM_OPTION(kEtcdMembers, "strom.etcd.members", std::string, "", kServer, {},
+             "For `strom metadata serve`: comma-separated members, each as "
+             "NAME=HOST[:CLIENT_PORT[:PEER_PORT]]. The ports default to 2379 and 2380.")
+STROM_OPTION(
+    kEtcdName, "strom.etcd.name", std::string, "", kServer, {},
+    "For `strom metadata serve`: this member's name in strom.etcd.members. Defaults to the host name.")
+STROM_OPTION(kEtcdBindAddress, "strom.etcd.bind-address", std::string, "", kServer, {},
+             "For `strom metadata serve`: the IP address on which the member listens. Defaults to that of "
+             "its host in strom.etcd.members.")
+STROM_OPTION(kEtcdDataDir, "strom.etcd.data.dir", std::string, "", kServer, {},
+             "For `strom metadata serve`: the member's data directory.")
+STROM_OPTION(kEtcdQuota, "strom.etcd.quota", MemorySize, "2gb", kServer, at_least(1048576),
+             "For `strom metadata serve`: the database size at which etcd refuses writes.")
+STROM_OPTION(kEtcdExecutable, "strom.etcd.executable", std::string, "", kServer, {},
+             "Path of etcd. Defaults to `strom-etcd` in the directory of `strom`, then `etcd` on PATH.")
 STROM_OPTION(kZooKeeperAddress, "zookeeper.address", std::string, "", kServer, {},
-             "Comma-separated list of ZooKeeper servers (host:port). Required by `strom coordinator` and "
-             "`strom tablet`; `strom server` uses an embedded metadata store.")
+             "Comma-separated list of ZooKeeper servers (host:port), for a cluster that keeps its metadata "
+             "there instead of in etcd.")
 STROM_OPTION(kZooKeeperRoot, "zookeeper.path.root", std::string, "/fluss", kServer, {},
              "Root znode of the cluster's metadata.")
 STROM_OPTION(kZooKeeperSessionTimeout, "zookeeper.client.session-timeout", Duration, "60 s", kServer,
@@ -239,7 +274,7 @@ STROM_OPTION(kZooKeeperSessionTimeout, "zookeeper.client.session-timeout", Durat
 STROM_OPTION(
     kFastFailover, "strom.fast-failover.enabled", bool, "true", kCoordinator, {},
     "Whether a tablet server or coordinator that refuses connections is considered crashed and fails "
-    "over at once. If false, failover waits for the ZooKeeper session timeout.")
+    "over at once. If false, failover waits for the metadata store's session timeout.")
 STROM_OPTION(kZooKeeperConnectionTimeout, "zookeeper.client.connection-timeout", Duration, "15 s", kServer,
              at_least(1), "Timeout of a metadata request while ZooKeeper is unreachable.")
 STROM_OPTION(kZooKeeperUser, "strom.zookeeper.digest.username", std::string, "strom", kServer, {},
@@ -429,6 +464,28 @@ STROM_OPTION(kKvStandby, "strom.kv.standby.enabled", bool, "true", kTablet, {},
 STROM_OPTION(kKvThreads, "strom.kv.threads", int32_t, "0", kTablet, between(0, 1024),
              "Number of KV flush threads, and of compaction threads; 0 means one per available CPU core.")
 
+// Ingest and the schema registry.
+STROM_OPTION(kIngestMemory, "strom.ingest.memory", MemorySize, "32mb", kCoordinator, at_least(1048576),
+             "Memory budget of an ingest pipeline for rows that are not yet acknowledged.")
+STROM_OPTION(
+    kIngestCheckpointInterval, "strom.ingest.checkpoint-interval", Duration, "10 s", kCoordinator,
+    between(10, 3600000),
+    "Interval between a pipeline's checkpoints. A source must keep its log from the last checkpoint on.")
+STROM_OPTION(kIngestWorkerTimeout, "strom.ingest.worker-timeout", Duration, "30 s", kCoordinator,
+             between(100, 3600000), "Time without a heartbeat after which an ingest worker is replaced.")
+STROM_OPTION(kIngestMaxLag, "strom.ingest.max-lag", Duration, "5 min", kCoordinator, at_least(1),
+             "Lag of a pipeline above which the cluster's health is yellow.")
+STROM_OPTION(kIngestSecretsDir, "strom.ingest.secrets.dir", std::string, "", kCoordinator, {},
+             "If set, a pipeline may name only password and certificate files below this directory.")
+STROM_OPTION(kRegistryUrl, "strom.registry.url", std::string, "", kServer, {},
+             "URL of an existing schema registry for pipelines. If not set, they use the built-in one.")
+STROM_OPTION(kRegistryCredentialsPath, "strom.registry.credentials.path", std::string, "", kServer, {},
+             "File with USER:PASSWORD for the registry at strom.registry.url.")
+STROM_OPTION(kRegistryCaPath, "strom.registry.ssl.ca.path", std::string, "", kServer, {},
+             "PEM file with the CA of the registry at strom.registry.url. Defaults to the system's CAs.")
+STROM_OPTION(kRegistryListen, "strom.registry.listen", OptionalHostPort, "", kServer, {},
+             "Address at which this server serves the built-in schema registry. If not set, it does not.")
+
 // Strom's own.
 STROM_OPTION(kHttpListen, "strom.http.listen", OptionalHostPort, "", kServer, {},
              "Address of the HTTP listener for the web console, the JSON API, metrics and health checks. If "
@@ -450,7 +507,8 @@ STROM_OPTION(kHttpMaxConnections, "strom.http.max-connections", int32_t, "128", 
              "Maximum number of open HTTP connections. At the limit, a new connection replaces the one that "
              "has waited longest for a request.")
 STROM_OPTION(kHttpIoTimeout, "strom.http.io-timeout", Duration, "30 s", kServer, at_least(1),
-             "Time that an HTTP client has to send a whole request, and to read a whole response.")
+             "Time that an HTTP client has to send a whole request, or 256 KiB of an upload, and to read a "
+             "whole response.")
 STROM_OPTION(kHttpWrites, "strom.http.writes", bool, "false", kServer, {},
              "Whether the HTTP API and the console may write and delete rows, and change tables and the "
              "cluster, as far as the user's ACLs allow. SQL statements need strom.http.sql.write instead.")

@@ -1,9 +1,9 @@
 // Metastore: the cluster's metadata as a tree of small versioned nodes, with ZooKeeper's rules: paths like
 // "/a/b", a version per node that counts its changes, atomic multi-operations, ephemeral nodes that go with
 // the session that made them, one-shot watches. Which nodes there are is fixed in model/node_paths.h.
-// Implementations: EmbeddedMetastore (one process, RocksDB), ZooKeeperMetastore (a cluster), SimMetastore
-// (simulator); one contract test for all. Lives on: the loop it was made for. Upstream counterpart:
-// zk/ZooKeeperClient.
+// Implementations: EmbeddedMetastore (one process, RocksDB), etcd/etcd.h and zookeeper.h (a cluster),
+// SimMetastore (simulator); one contract test for all. Lives on: the loop it was made for. Upstream
+// counterpart: zk/ZooKeeperClient.
 #pragma once
 
 #include <functional>
@@ -15,6 +15,7 @@
 #include "async/task.h"
 #include "base/bytes.h"
 #include "base/result.h"
+#include "metastore/store_status.h"
 
 namespace strom::metastore {
 
@@ -78,6 +79,8 @@ class Metastore {
 
   // False while calls would wait for a connection to the store, or fail.
   virtual bool connected() const { return true; }
+  // Returns what is known about the store, without asking it.
+  virtual StoreStatus status() const { return {}; }
 
   // Calls `changed` once, at the next change of the node's data, its existence, or the set of its children.
   // What is read after this call was there before it. After a lost connection it may be called without a

@@ -11,6 +11,7 @@ namespace strom::model {
 const Features& supported_features() {
   static const Features features{
       std::string(feature::kConsumerGroups),
+      std::string(feature::kIngest),
       std::string(feature::kKafkaTopics),
       std::string(feature::kPeerIdentity),
   };

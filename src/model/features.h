@@ -21,6 +21,8 @@ inline constexpr std::string_view kPeerIdentity = "peer-identity";
 inline constexpr std::string_view kKafkaTopics = "kafka-topics";
 // The cluster has the internal table of consumer groups, whose name older releases take for invalid.
 inline constexpr std::string_view kConsumerGroups = "consumer-groups";
+// Logs may hold the source positions of ingest pipelines, which must never expire.
+inline constexpr std::string_view kIngest = "ingest";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

@@ -147,3 +147,16 @@ STROM_API(kCommitOffsets, 20092, "STROM_COMMIT_OFFSETS", 0, 0, kTablet, kAdmin, 
 STROM_API(kDeleteGroup, 20093, "STROM_DELETE_GROUP", 0, 0, kTablet, kAdmin, kDrop, kGroup, DeleteGroup)
 STROM_API(kCreateGroupTable, 20094, "STROM_CREATE_GROUP_TABLE", 0, 0, kCoordinator, kControl, kInternal,
           kCluster, CreateGroupTable)
+STROM_API(kAlterPipeline, 20100, "STROM_ALTER_PIPELINE", 0, 0, kCoordinator, kAdmin, kAll, kCluster,
+          AlterPipeline)
+STROM_API(kListPipelines, 20101, "STROM_LIST_PIPELINES", 0, 0, kCoordinator, kAdmin, kDescribe, kCluster,
+          ListPipelines)
+STROM_API(kSyncPipeline, 20102, "STROM_SYNC_PIPELINE", 0, 0, kCoordinator, kAdmin, kDescribe, kCluster,
+          SyncPipeline)
+STROM_API(kIngestHeartbeat, 20103, "STROM_INGEST_HEARTBEAT", 0, 0, kCoordinator, kControl, kAll, kCluster,
+          IngestHeartbeat)
+STROM_API(kSourcePositions, 20104, "STROM_SOURCE_POSITIONS", 0, 0, kTablet, kAdmin, kAll, kCluster,
+          SourcePositions)
+STROM_API(kReadRegistry, 20110, "STROM_READ_REGISTRY", 0, 0, kBoth, kAdmin, kDescribe, kTable, ReadRegistry)
+STROM_API(kAlterRegistry, 20111, "STROM_ALTER_REGISTRY", 0, 0, kCoordinator, kAdmin, kWrite, kTable,
+          AlterRegistry)
