@@ -1,0 +1,233 @@
+// Ingest pipelines: the definition that a user gives, the checkpoint that its worker stores, and the report
+// that the worker sends. Values only; any thread. Format: docs/formats/pipelines.md. Fluss has no
+// counterpart. Each parse_json() fails with kInvalidConfig, and ignores unknown members.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/result.h"
+#include "model/ids.h"
+#include "model/properties.h"
+
+namespace strom::model {
+
+inline constexpr size_t kMaxPipelines = 64;
+inline constexpr size_t kMaxPipelineTables = 1000;
+inline constexpr size_t kMaxPipelineBytes = 256 << 10;            // of Pipeline::to_json()
+inline constexpr size_t kMaxPipelineCheckpointBytes = 700 << 10;  // of PipelineCheckpoint::to_json()
+inline constexpr int32_t kSourceIdsPerPipeline = 1 << 16;
+
+// The parents of one node per pipeline name, which holds a Pipeline or a PipelineCheckpoint.
+inline constexpr std::string_view kPipelinesNode = "/strom/ingest/pipelines";
+inline constexpr std::string_view kPipelineCheckpointsNode = "/strom/ingest/checkpoints";
+
+// Keys of Pipeline::settings. Each is also the flag of `strom ingest create` and `strom ingest alter` that
+// sets it. Pipeline::validate() has checked the values. The first value listed applies if a key is absent.
+namespace pipeline_setting {
+inline constexpr std::string_view kPasswordFile = "password-file";  // an absolute path on the server
+inline constexpr std::string_view kCaFile = "source-ca-file";       // likewise
+inline constexpr std::string_view kCertificateFile = "source-cert-file";
+inline constexpr std::string_view kKeyFile = "source-key-file";
+inline constexpr std::string_view kOnBadValue = "on-bad-value";  // stop, null
+// Only for topics.
+inline constexpr std::string_view kFormat = "format";  // json, connect-json, registry
+// Chosen by the source if absent; string, bytes, int, long, or one of the formats.
+inline constexpr std::string_view kKeyFormat = "key-format";
+inline constexpr std::string_view kMode = "mode";  // append, upsert, debezium
+// Depends on the mode if absent; dead-letter, stop.
+inline constexpr std::string_view kOnBadRecord = "on-bad-record";
+inline constexpr std::string_view kUnchangedPlaceholder = "unchanged-placeholder";
+inline constexpr std::string_view kKafkaPrefix = "kafka.";  // followed by the key of a --kafka-property
+}  // namespace pipeline_setting
+
+enum class PipelineSource : uint8_t { kOwnTopics, kKafka, kPostgres, kMySql };
+
+// SCHEME://[USER@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?KEY=VALUE&...], with percent escapes decoded. The
+// schemes are postgres, postgresql, mysql, mariadb and kafka. The empty text names the cluster's own topics.
+struct SourceUrl {
+  struct Host {
+    std::string name;   // an IPv6 address has no brackets
+    uint16_t port = 0;  // the scheme's default if the URL has none
+  };
+  PipelineSource kind = PipelineSource::kOwnTopics;
+  std::string user = {};
+  std::vector<Host> hosts = {};  // exactly one for a database
+  std::string database = {};
+  Properties parameters = {};  // the source's check must refuse those that it does not know
+
+  // Fails with kInvalidConfig, also if the URL holds a password. The error never quotes the text.
+  static Result<SourceUrl> parse(std::string_view text);
+};
+
+struct Pipeline {
+  // Given by the user.
+  std::string name;
+  std::string from = {};      // a SourceUrl
+  std::string database = {};  // of all target tables; the worker creates it
+  // The patterns of --tables, or the regular expressions of --topics. Empty selects all tables of a database.
+  std::vector<std::string> include = {};
+  std::vector<std::string> exclude = {};  // in the same syntax
+  Properties settings = {};
+  // For new target tables. As in `strom table create`, keys without the prefix `table.` are custom.
+  Properties table_properties = {};
+  std::optional<int32_t> buckets = {};
+
+  // Set by the coordinator.
+  std::string id = {};  // 16 random hexadecimal digits
+  // The pipeline owns kSourceIdsPerPipeline source IDs from this one on, all above 0 and below 2^28.
+  int32_t first_source_id = 0;
+  Timestamp created = {};
+  // Starts at 1, and grows with each change. Every change restarts the worker, which then retries its stopped
+  // tables.
+  int64_t revision = 0;
+  bool paused = false;
+  std::string pause_reason = {};  // empty if a user paused it
+  // It was restored from a backup and not resumed since, so its slot may belong to a cluster that still runs.
+  bool restored = false;
+  int64_t resync_all = 0;                             // the revision of the last resync of everything, or 0
+  std::map<std::string, int64_t> resync_tables = {};  // later resyncs, by target table
+
+  // Requires a valid `from`.
+  PipelineSource source() const;
+  bool reads_topics() const;
+  std::string setting(std::string_view key, std::string_view absent = {}) const;
+  // Returns the revision of the last resync that covers this target table, or 0. The worker keeps it in the
+  // checkpoint, and resyncs the table when it has grown.
+  int64_t resync_revision(const std::string& table) const;
+  // Returns the name of the replication slot and the publication: [a-z0-9_]{1,63}, and unique by the ID.
+  std::string slot_name() const;
+
+  // Checks what the user gives. Fails with kInvalidConfig, without quoting anything that may be a secret.
+  Status validate() const;
+  std::string to_json() const;
+  static Result<Pipeline> parse_json(std::string_view text);
+  friend bool operator==(const Pipeline&, const Pipeline&) = default;
+};
+
+struct PipelineTable {
+  std::string source;  // "public.orders", or a topic
+  std::string table;   // the target, in the pipeline's database
+  friend bool operator==(const PipelineTable&, const PipelineTable&) = default;
+};
+
+struct PipelineCheckpoint {
+  // The coordinator stores a checkpoint only if this is one more than the stored version. It writes version 0
+  // itself, with the tables that the source check found and an empty state.
+  int64_t version = 0;
+  Timestamp time = {};  // set by the coordinator
+  // The tables that this pipeline owns, dead-letter tables included. The worker must store a checkpoint that
+  // lists a table before it creates or writes that table.
+  std::vector<PipelineTable> tables = {};
+  // For the cluster's own topics: the offset of each partition from which retention must keep the log.
+  std::map<TableId, std::vector<Offset>> topic_offsets = {};
+  // The worker's own versioned document, in UTF-8. The coordinator does not read it.
+  std::string state = {};
+
+  std::string to_json() const;
+  static Result<PipelineCheckpoint> parse_json(std::string_view text);
+  friend bool operator==(const PipelineCheckpoint&, const PipelineCheckpoint&) = default;
+};
+
+enum class IngestTableState : uint8_t {
+  kWaiting,     // for its copy, or for its first record
+  kCopying,     // includes being emptied for a resync
+  kCatchingUp,  // copied, but not yet consistent
+  kStreaming,
+  kStopped,
+};
+std::string_view to_string(IngestTableState state);
+
+struct IngestTableReport {
+  std::string source;
+  std::string table;
+  IngestTableState state = IngestTableState::kWaiting;
+  int64_t copied_rows = 0;
+  std::optional<int64_t> estimated_rows = {};  // of the whole copy
+  // These counts may start at 0 with each worker.
+  int64_t changes = 0;
+  int64_t dead_letters = 0;
+  int64_t nulled_values = 0;
+  std::string error = {};  // why it is stopped, with the remedy
+  friend bool operator==(const IngestTableReport&, const IngestTableReport&) = default;
+};
+
+// A risk in the source. It appears in `strom ingest status` and `strom doctor`.
+struct SourceWarning {
+  std::string code;  // such as "retained_wal"
+  std::string message;
+  std::string remedy = {};
+  bool urgent = false;  // it also turns the cluster's health yellow
+  friend bool operator==(const SourceWarning&, const SourceWarning&) = default;
+};
+
+struct PipelineReport {
+  std::vector<IngestTableReport> tables = {};
+  // The age of the oldest change that has not arrived: 0 if there is none, and absent if it is unknown.
+  std::optional<Millis> lag = {};
+  std::optional<int64_t> lag_records = {};     // of topics
+  std::optional<int64_t> retained_bytes = {};  // of log that the source keeps for this pipeline
+  std::string position = {};                   // in the source's notation, for display
+  std::string error = {};                      // why the whole pipeline does not advance, with the remedy
+  bool needs_user = false;                     // retrying cannot end `error`, so `sync` fails at once
+  std::vector<SourceWarning> warnings = {};
+
+  std::string to_json() const;
+  static Result<PipelineReport> parse_json(std::string_view text);
+  friend bool operator==(const PipelineReport&, const PipelineReport&) = default;
+};
+
+// The one line on the standard input of `strom-lake ingest-check`, `ingest-drop` and `ingest-worker`.
+struct IngestJob {
+  Pipeline pipeline;
+  PipelineCheckpoint checkpoint = {};  // the stored one; empty for the check of a new pipeline
+  std::string server = {};             // HOST:PORT of the cluster
+  std::string worker = {};             // the name for heartbeats
+  // The login for rpc::take_login(), and those of the server's strom.ingest.*, strom.registry.* and
+  // strom.logging.level that are set.
+  Properties options = {};
+
+  std::string to_json() const;
+  static Result<IngestJob> parse_json(std::string_view text);
+  friend bool operator==(const IngestJob&, const IngestJob&) = default;
+};
+
+// The one line on the standard output of `ingest-check` and `ingest-drop`, which are killed after 20 s. The
+// check leaves nothing in the source or the cluster. The drop succeeds if there is nothing to remove.
+struct IngestJobResult {
+  std::string error = {};                  // empty on success; may have several lines
+  std::vector<PipelineTable> tables = {};  // what the check found
+  std::vector<SourceWarning> warnings = {};
+
+  std::string to_json() const;
+  static Result<IngestJobResult> parse_json(std::string_view text);
+  friend bool operator==(const IngestJobResult&, const IngestJobResult&) = default;
+};
+
+// A worker sends one about every 200 ms, from its start on. It is replaced after strom.ingest.worker-timeout
+// without one, so it must stop sending them if its work hangs.
+struct IngestHeartbeat {
+  std::string pipeline;  // the name
+  std::string worker;
+  std::optional<PipelineReport> report = {};          // absent if it has not changed
+  std::optional<PipelineCheckpoint> checkpoint = {};  // to store; repeating the stored one succeeds
+  // The highest IngestOrders::sync_requested for which this holds: the worker read the source's tables and
+  // log end after it got that number, and each table that is not stopped is consistent and acknowledged up to
+  // there. The report must be at least as new.
+  int64_t sync_reached = 0;
+};
+
+struct IngestOrders {
+  bool replaced = false;  // nothing was stored, and the worker must exit
+  int64_t sync_requested = 0;
+  // If not empty, the checkpoint was not stored, because it lists these tables of other pipelines. The values
+  // are the owners' names. The worker reports such a table as stopped, and checkpoints without it.
+  std::map<std::string, std::string> foreign_tables = {};
+};
+
+}  // namespace strom::model
