@@ -1,0 +1,123 @@
+// SourceWriter: writes the changes of replayable sources into one table, each exactly once.
+//     auto writer = STROM_CO_TRY(co_await SourceWriter::open(connection, path, {.checkpoint = last}, until));
+//     for (each change after the checkpoint) {
+//       if (writer->full()) STROM_CO_TRY(co_await writer->wait_for_room(until));
+//       STROM_CO_TRY(writer->write({source, position}, row));  // skipped if its bucket has it
+//     }
+//     last = STROM_CO_TRY(co_await writer->checkpoint(until));   // store it, then release the source's log
+//     co_await writer->close();
+// Every replay must give a change the same position and key, and omit no change after the checkpoint. Any
+// number of writers may then run at once. Needs ALL on the cluster. Lives on: the connection's loop.
+// Rationale: docs/decisions/0069-source-positions.md. Fluss has no counterpart.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <span>
+
+#include "client/source_positions.h"
+#include "format/row/value.h"
+#include "model/table_info.h"
+
+namespace strom::client {
+
+// Failures of a SourceWriter that need a particular reaction. Besides, kTableNotExist means that the table
+// was dropped or recreated, and after an error for which may_pass() holds, the caller replays.
+//
+// A bucket may have lost rows, or another writer interfered. Open a new writer at the checkpoint, and replay.
+inline constexpr ErrorCode kSourceMustReplay = ErrorCode::kOutOfOrderSequence;
+// A bucket has less than at the checkpoint, or has lost its positions. Only a resync helps.
+inline constexpr ErrorCode kSourceTargetLost = ErrorCode::kLogOffsetOutOfRange;
+// A resync has moved a bucket to a later era, so this writer is obsolete.
+inline constexpr ErrorCode kSourceFenced = ErrorCode::kInvalidProducerId;
+
+// Memory for rows that are not yet acknowledged, which the writers of one loop can share.
+class SourceMemory;
+std::shared_ptr<SourceMemory> make_source_memory(async::EventLoop& loop, size_t bytes);
+
+struct SourceWriterOptions {
+  // The result of the checkpoint() from which the caller replays. Omit it only at the first start and for a
+  // resync, and then store one before the first change, or a loss of positions can go unnoticed.
+  std::optional<TablePositions> checkpoint = std::nullopt;
+  std::shared_ptr<SourceMemory> memory = nullptr;  // null: 32 MiB of its own
+  // A batch is sent when its values have this size, or its first row has waited so long.
+  size_t batch_bytes = 512 << 10;
+  async::Duration linger = std::chrono::milliseconds(40);
+  // The writer fails with kRequestTimeOut when a bucket has accepted nothing for this long.
+  async::Duration delivery_timeout = std::chrono::minutes(2);
+};
+
+struct SourceWriterTotals {
+  uint64_t rows_written = 0;
+  uint64_t rows_skipped = 0;  // their buckets had them
+  uint64_t bytes_written = 0;
+};
+
+class SourceWriter {
+ public:
+  // Reads the stored positions and verifies them against the checkpoint: kSourceTargetLost, kTableNotExist.
+  // kInvalidTable for a topic, and for a table with partitions or an auto-increment column.
+  static async::Task<Result<std::unique_ptr<SourceWriter>>> open(Connection& connection,
+                                                                 model::TablePath path,
+                                                                 SourceWriterOptions options,
+                                                                 async::Deadline deadline);
+  // After close().
+  ~SourceWriter();
+
+  // The reference stays valid, and its content changes only in refresh_schema().
+  const model::TableInfo& table() const;
+  // What the buckets had when the writer was opened.
+  const TablePositions& initial_positions() const;
+  const SourceWriterTotals& totals() const;
+  // Once this is set, nothing more is sent and every call returns it.
+  const std::optional<Error>& failure() const;
+
+  // The calls that take rows never wait, so ask this before each row or small group of rows. Waiting also
+  // lets the loop send batches.
+  bool full() const;
+  async::Task<Status> wait_for_room(async::Deadline deadline);
+
+  // --- Changes. `at` is the position after the change. It must exceed the source's previous one (at first 0),
+  // may leave gaps, and must be in the era of the last advance(). A row has a value for each column of
+  // table(). An error without failure() means that nothing was taken, and the writer goes on. That is
+  // kCorruptRecord for a row that does not fit the table, even if its bucket is past `at`.
+
+  // Appends to a log table, or upserts. Without a bucket key, all rows of a source go to one bucket.
+  Status write(model::SourcePoint at, const format::RowValue& row);
+  // Upserts only `columns`, which are ascending positions and include the primary key. The others are null.
+  Status update(model::SourcePoint at, const format::RowValue& row, std::span<const int32_t> columns);
+  // Deletes. Only the primary key of `row` matters.
+  Status remove(model::SourcePoint at, const format::RowValue& row);
+  // Changes a key: deletes the key of `before` and upserts `after`, as one change.
+  Status replace(model::SourcePoint at, const format::RowValue& before, const format::RowValue& after);
+
+  // --- Copying and emptying a primary-key table. These rows leave their bucket at `at`, which is 0 or the
+  // position of the last advance(), and are skipped once it is past that. Until then they may be applied
+  // repeatedly and in any order, so emptying and copying each need a position of their own.
+  Status copy(model::SourcePoint at, const format::RowValue& row);
+  Status erase(model::SourcePoint at, const format::RowValue& row);
+
+  // Moves every bucket that is before `to` there, and flushes. It can be repeated. A resync, with
+  // P = era_start(a new era), is: advance(P), erase(P) each row, advance(P + 1), copy(P + 1) each row, and
+  // changes from P + 2 on.
+  async::Task<Status> advance(model::SourcePoint to, async::Deadline deadline);
+
+  // Loads the table's newest schema, which later rows must have, and waits until its ID is `at_least`.
+  async::Task<Status> refresh_schema(model::SchemaId at_least, async::Deadline deadline);
+
+  // Returns when the rows taken before are replicated and visible. Another task may write meanwhile.
+  async::Task<Status> flush(async::Deadline deadline);
+  // Flushes, has the in-sync replicas fsync, and verifies that no bucket has lost a row that this writer has
+  // written or skipped. Another task may write meanwhile.
+  async::Task<Result<TablePositions>> checkpoint(async::Deadline deadline);
+  // Gives up what is not acknowledged. It and all other calls must end before the writer goes away.
+  async::Task<void> close();
+
+ private:
+  struct State;
+  explicit SourceWriter(std::unique_ptr<State> state);
+
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace strom::client
