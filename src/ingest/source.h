@@ -6,6 +6,7 @@
 //   kHistoryLost   every table stops until its resync
 //   kTableBroken   from a call about one table: that table stops until its resync
 //   any other      the pipeline reports it, and starts again from its checkpoint with a new Source
+// kInvalidConfig and kAuthenticate also say that a user must act.
 // The driver appends the advice to resync. No message may contain the password.
 #pragma once
 
@@ -19,6 +20,7 @@
 #include "base/result.h"
 #include "format/row/value.h"
 #include "model/data_type.h"
+#include "model/pipeline.h"
 
 namespace strom::ingest {
 
@@ -105,22 +107,20 @@ struct CopyPage {
 
 struct SourceFindings {
   std::vector<std::string> problems;  // each with the exact statement or setting that is missing
-  std::vector<std::string> warnings;
+  std::vector<model::SourceWarning> warnings;
 };
 
 struct LogRetention {
   std::optional<int64_t> bytes;  // that the source keeps for this pipeline
-  bool unbounded = false;        // nothing keeps these from filling the source's disk
+  std::vector<model::SourceWarning> warnings;
 };
 
 // What a source is opened with: Result<std::unique_ptr<Source>> open_source(const SourceOptions&), which
-// connects and changes nothing. sources.cc lists these functions.
+// connects and changes nothing. jobs.cc lists these functions.
 struct SourceOptions {
-  std::string pipeline;
-  uint64_t instance = 0;  // differs between pipelines, also between those of the same name
-  std::string url;        // as the user gave it; it has no password
+  model::Pipeline pipeline;
+  model::SourceUrl url;
   std::string password = {};
-  std::string ca_file = {};
   std::function<bool(const SourceName&)> selects = nullptr;  // whether the pipeline includes a table
 };
 

@@ -1,0 +1,95 @@
+// Worker: what the driver of any pipeline works with. It sends heartbeats, stores checkpoints, relays sync
+// requests, and runs the driver again after an error. Lives on: the connection's loop, as the driver does.
+// Rationale: docs/decisions/0071-ingest-worker.md. Fluss has no counterpart.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "async/scope.h"
+#include "async/turns.h"
+#include "base/options.h"
+#include "client/source_writer.h"
+#include "model/pipeline.h"
+
+namespace strom::ingest {
+
+class Worker {
+ public:
+  // Runs a pipeline from checkpoint() on. When stopping(), it stores a last checkpoint and returns. An error
+  // goes into report().error, and the driver runs again after a pause; kInvalidConfig and kAuthenticate also
+  // set needs_user. The driver calls recovered() once it works.
+  using Driver = std::function<async::Task<Status>(Worker&)>;
+  // The owning pipeline, by target table.
+  using ForeignTables = std::map<std::string, std::string>;
+
+  Worker(client::Connection& connection, model::IngestJob job, Options options);
+
+  // Returns after request_stop(), or when the coordinator has replaced this worker.
+  async::Task<void> run(Driver driver);
+  void request_stop() { stop_.request_stop(); }
+  bool stopping() const { return stop_.stop_requested(); }
+
+  const model::Pipeline& pipeline() const { return job_.pipeline; }
+  const Options& options() const { return options_; }  // strom.ingest.* and strom.registry.*
+  client::Connection& connection() const { return connection_; }
+  async::EventLoop& loop() const { return connection_.loop(); }
+  int64_t wall_ms() const { return connection_.runtime().clock().wall_ms(); }
+  // For the SourceWriters of all tables.
+  const std::shared_ptr<client::SourceMemory>& memory() const { return memory_; }
+  // Returns the deadline of one request to the cluster.
+  async::Deadline deadline() const;
+  // Waits for this long, or until stopping().
+  async::Task<void> pause(async::Duration duration);
+
+  // Runs a function that may block on the source's own thread, and returns its value, which is not void.
+  // Heartbeats go on meanwhile, for ten minutes. One call at a time.
+  template <class F, class R = std::invoke_result_t<F>>
+  async::Task<R> blocking(F function) {
+    blocked_since_ = loop().now();
+    R result = co_await async::run_on(*thread_, loop(), std::move(function));
+    blocked_since_.reset();
+    co_return result;
+  }
+
+  // The next heartbeat sends what the driver writes here.
+  model::PipelineReport& report() { return report_; }
+  void recovered();
+  // Says that the source's changes up to this wall-clock time have arrived. From then on heartbeats compute
+  // report().lag, so that it grows while the driver waits or fails.
+  void arrived_up_to(int64_t wall_ms);
+
+  // The stored checkpoint.
+  const model::PipelineCheckpoint& checkpoint() const { return job_.checkpoint; }
+  // Stores a checkpoint under the next version, retrying until the outcome is known. If tables are returned,
+  // nothing was stored.
+  async::Task<Result<ForeignTables>> store(model::PipelineCheckpoint checkpoint);
+
+  // Returns the number of a sync that is not reached yet. See IngestHeartbeat::sync_reached for the
+  // condition.
+  std::optional<int64_t> pending_sync() const;
+  // Update report() first.
+  void reach_sync(int64_t number);
+
+ private:
+  async::Task<void> send_heartbeats();
+  async::Task<Result<model::IngestOrders>> heartbeat(std::optional<model::PipelineCheckpoint> checkpoint);
+
+  client::Connection& connection_;
+  model::IngestJob job_;
+  const Options options_;
+  const std::shared_ptr<client::SourceMemory> memory_;
+  const std::unique_ptr<async::Worker> thread_;
+  std::optional<async::Instant> blocked_since_;
+  model::PipelineReport report_;
+  std::optional<model::PipelineReport> sent_report_;
+  std::optional<int64_t> arrived_ms_;
+  int64_t sync_requested_ = 0;
+  int64_t sync_reached_ = 0;
+  async::StopSource stop_;
+  async::Turns heartbeats_;
+  async::WaitList news_;
+  async::TaskScope scope_;
+};
+
+}  // namespace strom::ingest
