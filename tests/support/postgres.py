@@ -1,0 +1,122 @@
+"""Debian's PostgreSQL as a process on a free loopback port, ready for logical replication.
+
+    with Postgres() as postgres:
+        shop = postgres.start().database("shop")
+        shop.execute("CREATE TABLE orders (id int PRIMARY KEY)")
+        cli.strom(server, "ingest", "create", "shop", *shop.arguments)
+"""
+
+import contextlib
+import os
+import pathlib
+import pwd
+import shutil
+import signal
+import subprocess
+import tempfile
+
+import psycopg
+
+from harness import poll
+from server import ROOT, free_port
+
+PROGRAMS = "usr/lib/postgresql/15/bin"
+USER, PASSWORD = "strom", "correct horse's battery"
+SETTINGS = {"listen_addresses": "127.0.0.1", "unix_socket_directories": "", "wal_level": "logical", "fsync": "off", "jit": "off",
+            "shared_buffers": "16MB", "dynamic_shared_memory_type": "mmap", "max_replication_slots": 64, "max_wal_senders": 64}
+
+
+class Database:
+    """A database that USER owns. USER may replicate, and is no superuser."""
+
+    def __init__(self, server, name):
+        self.server, self.name = server, name
+        self.url = f"postgres://{USER}@127.0.0.1:{server.port}/{name}"
+        self.arguments = ["--from", self.url, "--password-file", str(server.password_file)]
+
+    def connect(self, user=USER):
+        return psycopg.connect(host="127.0.0.1", port=self.server.port, dbname=self.name, user=user, password=PASSWORD, autocommit=True,
+                               prepare_threshold=None, gssencmode="disable", client_encoding="UTF8")
+
+    def execute(self, *statements, user=USER):
+        """Runs each statement in a transaction of its own, and returns the rows of the last."""
+        with self.connect(user) as connection:
+            cursor = [connection.execute(statement) for statement in statements][-1]
+            return cursor.fetchall() if cursor.description else []
+
+    def administer(self, *statements):
+        return self.execute(*statements, user="postgres")
+
+
+class Postgres:
+    """PostgreSQL refuses to run as root, so root runs it as `nobody`, in a directory that this user can reach."""
+
+    def __init__(self, **settings):
+        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="strom-postgres."))
+        self.data, self.log = self.directory / "data", self.directory / "log"
+        self.port = free_port()
+        self.settings = SETTINGS | settings
+        self.process = None
+        self.password_file = self.directory / "password"
+        self.password_file.write_text(PASSWORD + "\n")
+        self.password_file.chmod(0o600)
+        self.account = {}
+        if os.getuid() == 0:
+            nobody = pwd.getpwnam("nobody")
+            os.chown(self.directory, nobody.pw_uid, nobody.pw_gid)
+            self.account = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
+        self.programs = pathlib.Path("/", PROGRAMS)
+        if not (self.programs / "postgres").exists():
+            self.programs = self.unpack()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        if self.process is not None:
+            self.kill()
+        shutil.rmtree(self.directory)
+
+    def unpack(self):
+        package = subprocess.check_output([ROOT / "tools/fetch_debian_package", "postgresql-15"], text=True).strip()
+        unused = shutil.ignore_patterns("bitcode", "locale", "man", "doc")
+        return shutil.copytree(package, self.directory / "package", symlinks=True, ignore=unused) / PROGRAMS
+
+    def _launch(self, program, *arguments):
+        with self.log.open("ab") as log:
+            return subprocess.Popen([self.programs / program, "-D", self.data, *arguments], cwd=self.directory, env={"LC_ALL": "C.UTF-8"},
+                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, **self.account)
+
+    def start(self):
+        """Creates the data directory if there is none, and returns when the server accepts connections."""
+        new = not self.data.exists()
+        if new:
+            assert self._launch("initdb", "--no-sync", "--username=postgres", "--auth=trust").wait() == 0, self.log.read_text()
+            (self.data / "pg_hba.conf").write_text("host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+        self.process = self._launch("postgres", f"--port={self.port}", *(f"--{key}={value}" for key, value in self.settings.items()))
+        poll(self._answers, "PostgreSQL does not answer", limit_s=120, pause_s=0.05)
+        if new:
+            self.administer(f"CREATE ROLE {USER} LOGIN REPLICATION PASSWORD $${PASSWORD}$$")
+        return self
+
+    def _answers(self):
+        assert self.process.poll() is None, self.log.read_text()
+        with contextlib.suppress(psycopg.OperationalError):
+            return self.administer("SELECT 1")
+        return False
+
+    def stop(self, signal_number=signal.SIGINT):
+        self.process.send_signal(signal_number)
+        self.process.wait(120)
+
+    def kill(self):
+        """Ends all its processes without a checkpoint, so that the next start recovers from a crash."""
+        self.stop(signal.SIGQUIT)
+
+    def administer(self, *statements):
+        """Runs statements as the superuser."""
+        return Database(self, "postgres").administer(*statements)
+
+    def database(self, name, options=""):
+        self.administer(f'CREATE DATABASE "{name}" OWNER {USER} STRATEGY FILE_COPY {options}')
+        return Database(self, name)
