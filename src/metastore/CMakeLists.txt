@@ -1,1 +1,2 @@
-strom_module(metastore CONTROL DEPS base async model LIBS RocksDB::rocksdb ZooKeeper::client SIMULATOR simulated.cc)
+strom_module(metastore CONTROL DEPS base async tls process model auth UNITS etcd
+             LIBS RocksDB::rocksdb ZooKeeper::client SIMULATOR simulated.cc)

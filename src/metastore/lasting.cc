@@ -46,6 +46,7 @@ class LastingMetastore final : public Metastore {
   }
 
   bool connected() const override { return session_->connected(); }
+  StoreStatus status() const override { return session_->status(); }
 
   std::unique_ptr<Watch> watch(std::string path, std::function<void()> changed) override {
     auto lasting = keep_watch(watches_, path, std::move(changed));

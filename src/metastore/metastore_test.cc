@@ -7,6 +7,7 @@
 #include "async/runtime_testing.h"
 #include "async/sim_net.h"
 #include "metastore/embedded.h"
+#include "metastore/etcd/etcd_testing.h"
 #include "metastore/lasting.h"
 #include "metastore/simulated.h"
 #include "metastore/zookeeper_testing.h"
@@ -32,6 +33,12 @@ class MetastoreContract : public testing::TestWithParam<std::string> {
     auto work = [this]() -> Task<void> {
       if (service_) {
         store_ = service_->connect(test_->runtime().loop(0));
+        co_return;
+      }
+      if (GetParam() == "etcd") {
+        store_ =
+            (co_await open_etcd(test_->runtime(), test_->runtime().loop(0), EtcdProcess::shared().config()))
+                .value();
         co_return;
       }
       auto opened = GetParam() == "embedded"
@@ -89,7 +96,8 @@ class MetastoreContract : public testing::TestWithParam<std::string> {
   std::unique_ptr<Metastore> store_;
 };
 
-INSTANTIATE_TEST_SUITE_P(Stores, MetastoreContract, testing::Values("embedded", "simulated", "zookeeper"),
+INSTANTIATE_TEST_SUITE_P(Stores, MetastoreContract,
+                         testing::Values("embedded", "simulated", "zookeeper", "etcd"),
                          [](const auto& info) { return info.param; });
 
 // Nodes are created once, with their parents; set counts the version up and can demand one.

@@ -68,7 +68,7 @@ class Tree::Overlay {
         put(operation.path, {operation.data, 0}, operation.ephemeral);
         return CommitFailure::kNone;
       case Operation::Kind::kPut:
-        put(operation.path, {operation.data, found ? found->version + 1 : 0}, false);
+        put(operation.path, {operation.data, found ? next_version(*found) : 0}, false);
         return CommitFailure::kNone;
       case Operation::Kind::kDeleteTree:
         erase_tree(operation.path);
@@ -80,7 +80,7 @@ class Tree::Overlay {
     if (operation.version != kAnyVersion && operation.version != found->version)
       return CommitFailure::kBadVersion;
     if (operation.kind == Operation::Kind::kSet)
-      put(operation.path, {operation.data, found->version + 1}, false);
+      put(operation.path, {operation.data, next_version(*found)}, false);
     if (operation.kind == Operation::Kind::kDelete) {
       if (!children(operation.path).empty()) return CommitFailure::kNotEmpty;
       changed_[operation.path] = Change{operation.path, std::nullopt, false};
@@ -95,6 +95,11 @@ class Tree::Overlay {
   }
 
  private:
+  // A version wraps around, as in ZooKeeper.
+  static int32_t next_version(const Node& node) {
+    return static_cast<int32_t>(static_cast<uint32_t>(node.version) + 1);
+  }
+
   const Tree& tree_;
   std::map<std::string, Change> changed_;
 };

@@ -49,6 +49,7 @@ class ZooKeeperMetastore final : public Metastore {
   }
 
   bool connected() const override { return session_->is_connected(); }
+  StoreStatus status() const override { return {.kind = StoreKind::kZooKeeper}; }
 
   std::unique_ptr<Watch> watch(std::string path, std::function<void()> changed) override {
     session_->watch(path);

@@ -3,30 +3,13 @@
 #include <csignal>
 #include <filesystem>
 
-#include <arpa/inet.h>
-#include <fcntl.h>
 #include <gtest/gtest.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "metastore/server_testing.h"
+
 namespace strom::metastore {
-
-namespace {
-
-int free_port() {
-  const int socket = ::socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{
-      .sin_family = AF_INET, .sin_port = 0, .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_zero = {}};
-  socklen_t size = sizeof(address);
-  auto* generic = reinterpret_cast<sockaddr*>(&address);
-  const bool bound = ::bind(socket, generic, size) == 0 && ::getsockname(socket, generic, &size) == 0;
-  ::close(socket);
-  return bound ? ntohs(address.sin_port) : 0;
-}
-
-}  // namespace
 
 ZooKeeperProcess::ZooKeeperProcess() {
   std::string pattern = std::filesystem::temp_directory_path() / "strom-zookeeper-XXXXXX";
@@ -56,19 +39,7 @@ ZooKeeperConfig ZooKeeperProcess::config() const {
 void ZooKeeperProcess::start() {
   auto command = server_.prepare();
   ASSERT_TRUE(command.ok()) << command.error().message;
-  std::vector<char*> words;
-  for (std::string& word : *command) words.push_back(word.data());
-  words.push_back(nullptr);
-  const std::string log = server_.directory + "/log";
-  process_ = ::fork();
-  if (process_ != 0) return;
-  // Only what may be called after a fork of one thread among many.
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-  const int output = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0644);
-  ::dup2(output, STDOUT_FILENO);
-  ::dup2(output, STDERR_FILENO);
-  ::execvp(words[0], words.data());
-  ::_exit(127);
+  process_ = start_test_server(*command, server_.directory + "/log");
 }
 
 void ZooKeeperProcess::kill() {

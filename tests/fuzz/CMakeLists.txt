@@ -17,6 +17,7 @@ fuzz_sources(s3 s3_responses.cc src/s3/address.cc src/s3/config.cc src/s3/respon
 fuzz_sources(avro avro_files.cc src/lake/avro.cc src/lake/avro_codec.cc src/lake/avro_decoder.cc src/lake/avro_encoder.cc
              src/lake/avro_schema.cc src/lake/bounded_json.cc src/lake/column_map.cc src/lake/lake_field.cc)
 fuzz_sources(http_bodies http_bodies.cc src/http/api/json_body.cc src/http/api/table_bodies.cc src/text/condition.cc)
+fuzz_sources(etcd etcd_responses.cc src/metastore/etcd/layout.cc src/metastore/etcd/response_parser.cc src/metastore/etcd/responses.cc)
 fuzz_sources(groups group_inputs.cc)
 fuzz_sources(http http_requests.cc src/client/basic_credentials.cc src/http/api/cursor.cc src/http/message.cc
              src/http/origin.cc src/http/parser.cc src/http/api/upload_options.cc)

@@ -3,6 +3,7 @@
 #include "tests/fuzz/backups.h"
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/documents.h"
+#include "tests/fuzz/etcd_responses.h"
 #include "tests/fuzz/filters.h"
 #include "tests/fuzz/group_inputs.h"
 #include "tests/fuzz/http_bodies.h"
@@ -56,6 +57,7 @@ std::span<const Target> targets() {
       {"documents", documents, document_seeds},
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
+      {"etcd_responses", etcd_responses, etcd_response_seeds},
       {"backup_archives", backup_archives, backup_archive_seeds},
       {"group_requests", group_requests, group_request_seeds},
       {"group_rows", group_rows, group_row_seeds},

@@ -1,0 +1,29 @@
+// How a process uses etcd, and what it needs of it. Values only; any thread.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "async/event_loop.h"
+#include "base/options.h"
+#include "tls/settings.h"
+
+namespace strom::metastore {
+
+struct EtcdConfig {
+  std::string endpoints;  // [http[s]://]host:port of members, separated by commas
+  std::string root = "/strom";
+  async::Duration session_timeout = std::chrono::seconds(30);
+  // How long a call keeps trying the endpoints.
+  async::Duration connection_timeout = std::chrono::seconds(15);
+  tls::Settings tls = {};  // used if it names a CA
+  // A reader takes no lease, so it can open a full etcd. Its commits fail.
+  bool read_only = false;
+  bool monitors = false;  // keeps Metastore::status() current
+  // If set, the session compacts the revisions that are older than this.
+  std::optional<async::Duration> history = std::nullopt;
+
+  static EtcdConfig from(const Options& options);
+};
+
+}  // namespace strom::metastore
