@@ -18,7 +18,7 @@ namespace strom::client {
 class Connection;
 
 // The state of a bucket at `log_end`. All in-sync replicas have the log up to there.
-struct BucketPositions {
+struct BucketSources {
   model::Offset log_end{0};
   model::Offset source_end{0};  // after the last batch of any source
   // Positions that were written before this offset are lost, as after a recovery from the lake.
@@ -28,12 +28,12 @@ struct BucketPositions {
 
   // Returns 0 for a source without a batch.
   model::SourcePosition position(model::SourceId source) const;
-  friend bool operator==(const BucketPositions&, const BucketPositions&) = default;
+  friend bool operator==(const BucketSources&, const BucketSources&) = default;
 };
 
 struct TablePositions {
   model::TableId table;
-  std::vector<BucketPositions> buckets = {};  // by bucket ID
+  std::vector<BucketSources> buckets = {};  // by bucket ID
 
   // Returns the highest position of the source in any bucket.
   model::SourcePosition highest(model::SourceId source) const;

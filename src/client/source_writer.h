@@ -77,8 +77,8 @@ class SourceWriter {
   bool full() const;
   async::Task<Status> wait_for_room(async::Deadline deadline);
 
-  // --- Changes. `at` is the position after the change. It must exceed the source's previous one (at first 0),
-  // may leave gaps, and must be in the era of the last advance(). A row has a value for each column of
+  // --- Changes. `at` is the position after the change. It must exceed the source's previous one (at first
+  // 0), may leave gaps, and must be in the era of the last advance(). A row has a value for each column of
   // table(). An error without failure() means that nothing was taken, and the writer goes on. That is
   // kCorruptRecord for a row that does not fit the table, even if its bucket is past `at`.
 

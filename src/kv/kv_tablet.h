@@ -39,6 +39,7 @@ struct PutRequest {
   std::vector<int32_t> target_columns = {};  // positions in the batch's schema
   bool overwrite = false;
   KeyRouting routing = {};
+  std::optional<model::SourceCondition> source = std::nullopt;  // The caller checks the loss epoch.
 };
 
 struct PutResult {

@@ -123,6 +123,7 @@ struct KvTablet::Write {
   ChangeCopier changes;  // of the state
   int64_t added_rows;
   async::Turns::Turn turn;
+  std::optional<model::SourcePosition> follows = std::nullopt;
 };
 
 Result<KvTablet::Write> KvTablet::written(const PutMerge& merge, ChangelogBuilder changelog,
@@ -148,7 +149,8 @@ Task<Result<log::AppendResult>> KvTablet::append(Write write) {
     track_buffer(before);
     write.turn.end();
   };
-  co_return co_await log_.append_as_leader(std::move(batch), {.check_crc = false, .planned = planned});
+  co_return co_await log_.append_as_leader(
+      std::move(batch), {.check_crc = false, .planned = planned, .follows = write.follows});
 }
 
 Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
@@ -170,7 +172,9 @@ Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
   ChangelogBuilder changelog(table->rows(), batch.writer(), batch.sequence());
   changelog.reserve(records.size(), request.records.size());
   STROM_CO_TRY(for_good(merge.run(old, ids_, changelog)));
-  co_return written(merge, std::move(changelog), std::move(turn));
+  Result<Write> write = written(merge, std::move(changelog), std::move(turn));
+  if (write.ok() && request.source) write->follows = request.source->follows;
+  co_return write;
 }
 
 Task<Result<PutResult>> KvTablet::put(PutRequest request) {

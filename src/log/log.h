@@ -49,6 +49,8 @@ struct AppendOptions {
   std::move_only_function<void(model::Offset base, model::Offset next)> planned = nullptr;
   // The commit timestamp is at least this, even if the clock is behind it.
   model::Timestamp min_timestamp = model::kNoTimestamp;
+  // Required for the batch of a source, which must come alone. See SourceState::admit().
+  std::optional<model::SourcePosition> follows = std::nullopt;
 };
 
 struct AppendResult {
@@ -113,6 +115,8 @@ class Log {
   uint64_t size_bytes() const;
   std::vector<SegmentInfo> segments() const;
   size_t writer_count() const { return writers_.size(); }
+  // The source positions at next_offset().
+  const SourceState& sources() const { return writers_.sources(); }
   const LogCounters& counters() const { return counters_; }
   // Why the log can't be written any more, else what of it was found damaged; nothing while all is well. A
   // damaged segment is not served any more, the others are.

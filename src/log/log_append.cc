@@ -91,6 +91,10 @@ Result<Log::AppendPlan> Log::plan_append(ByteView records, AppendOrigin origin,
                           "a batch for bucket {} has {} bytes, the limit is {}; send smaller batches",
                           spec_.bucket, batch.size, format::kMaxLogBatchBytes);
       }
+      if (options.follows || model::SourcePoint::is_source(batch.writer)) {
+        STROM_TRY(writers_.sources().admit(batch, options.follows));
+        if (batch.size != records.size()) return corrupt("expected a single batch after a source position");
+      }
       batch.base_offset = plan.next;
       batch.commit_timestamp = plan.timestamp;
     } else if (batch.base_offset != plan.next) {

@@ -126,7 +126,9 @@ async::Task<Status> Log::sync_written(bool closing) {
     work.old_snapshot = std::exchange(inner_snapshot_, std::nullopt);
     const Offset newest = work.snapshots.back().offset;
     if (newest != active().base()) inner_snapshot_ = newest;
-    if (work.old_snapshot == newest) work.old_snapshot.reset();
+    // A segment may have started there since, and then needs it once the earlier ones are deleted.
+    if (work.old_snapshot == newest || (work.old_snapshot && segment_at(*work.old_snapshot) != nullptr))
+      work.old_snapshot.reset();
   }
 
   records_since_flush_ = 0;

@@ -86,6 +86,7 @@ class Loader {
         auto parsed = content.ok() ? parse_writer_snapshot(as_text(*content), offset) : content.error();
         if (parsed.ok()) {
           writers_ = *std::move(parsed);
+          if (offset < start) writers_.sources().restart_at(start);
           from = std::max(start, offset);
           found = true;
           continue;
@@ -96,6 +97,7 @@ class Loader {
         doomed_.push_back(path);
       }
     }
+    if (!found) writers_.sources().restart_at(start);
     STROM_TRY(replay_from(from));
     writers_.expire(request_.now - request_.config.writer_expiration.count());
     return {};
@@ -109,6 +111,8 @@ class Loader {
       if (end <= from) continue;
       SegmentView view = loaded_.segments[i].segment->view(end, true);
       view.bytes = loaded_.segments[i].segment->assigned_bytes();
+      if (view.base > from && !writers_.sources().empty())
+        missing_snapshots_.push_back(make_writer_snapshot(writers_, view.base));
       BatchPosition start{view.base, 0};
       if (from > view.base) start = STROM_TRY(locate(io, view, from));
       HeaderWalk walk(io, view, start);
@@ -132,6 +136,8 @@ class Loader {
       return create_segment(files_, *loaded_.segments.back().segment->paths());
     }
     for (LoadedSegment& piece : loaded_.segments) STROM_TRY(repair(piece));
+    for (const WriterSnapshot& snapshot : missing_snapshots_)
+      STROM_TRY(disk_.replace_file(snapshot_path(request_.path, snapshot.offset), as_bytes(snapshot.json)));
     return {};
   }
 
@@ -184,6 +190,8 @@ class Loader {
   std::vector<std::string> doomed_;
   LoadedSegments loaded_;
   WriterState writers_;
+  // A crash after a roll leaves a segment without one, and retention would then lose source positions.
+  std::vector<WriterSnapshot> missing_snapshots_;
 };
 
 }  // namespace

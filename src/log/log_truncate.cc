@@ -138,6 +138,11 @@ async::Task<Result<size_t>> Log::delete_segments_before(Offset bound,
   STROM_CO_TRY(co_await begin_maintenance());
   Maintenance maintenance(*this);
   STROM_CO_TRY(co_await wait_for_rolls());
+  // Only the snapshot at the new start will have the source positions of the deleted segments.
+  if (!sources().empty() && !due_snapshots_.empty()) {
+    STROM_CO_TRY(co_await sync_written(false));
+    if (!due_snapshots_.empty()) bound = std::min(bound, due_snapshots_.front().offset - 1);
+  }
   const std::vector<SegmentInfo> infos = segments();
   std::vector<std::string> doomed;
   size_t count = 0;

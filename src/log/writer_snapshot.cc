@@ -16,6 +16,8 @@ constexpr int kVersion = 1;
 constexpr std::string_view kLastOffset = "last_batch_base_offset";
 // Ours; upstream keeps the last batch only and does not look at other members.
 constexpr std::string_view kEarlier = "earlier_batches";
+// Ours: SourceState::known_from(), which is left out if it is 0.
+constexpr std::string_view kSourcesFrom = "sources_known_from";
 // Ours: of the text before the member, which is the last one.
 constexpr std::string_view kChecksum = R"(,"crc32c":)";
 
@@ -101,6 +103,10 @@ std::string entry_of(model::WriterId writer, std::vector<WrittenBatch> batches) 
 WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset offset) {
   std::map<model::WriterId, std::vector<WrittenBatch>> sorted;
   for (const auto& [writer, window] : writers.windows()) sorted.emplace(writer, window.batches());
+  for (const auto& [source, entry] : writers.sources().entries()) {
+    const model::SourcePoint end{source, entry.position};
+    sorted[end.writer()].push_back({end.sequence(), entry.last_offset, 0, entry.timestamp});
+  }
   std::string json = fmt::format(R"({{"version":{},"writer_id_entries":[)", kVersion);
   const char* separator = "";
   for (auto& [writer, batches] : sorted) {
@@ -108,6 +114,8 @@ WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset of
     separator = ",";
   }
   json += "]";
+  if (const model::Offset from = writers.sources().known_from(); from.value > 0)
+    json += fmt::format(R"(,"{}":{})", kSourcesFrom, from);
   json += fmt::format("{}{}}}", kChecksum, crc32c(as_bytes(json)));
   return {offset, std::move(json)};
 }
@@ -121,6 +129,8 @@ Result<WriterState> parse_writer_snapshot(std::string_view json, model::Offset o
   if (entries == document.end() || !entries->is_array())
     return malformed("expected an array 'writer_id_entries'");
   WriterState writers;
+  if (document.contains(kSourcesFrom))
+    writers.sources().restart_at(model::Offset(STROM_TRY(number(document, kSourcesFrom, 0, offset.value))));
   for (const Json& entry : *entries) STROM_TRY(restore(writers, entry, offset));
   return writers;
 }

@@ -51,6 +51,11 @@ void WriterState::replay(const format::LogBatchHeader& batch) {
 }
 
 void WriterState::restore(model::WriterId writer, const WrittenBatch& batch) {
+  if (model::SourcePoint::is_source(writer)) {
+    const auto end = model::SourcePoint::of(writer, batch.sequence);
+    if (end.valid()) sources_.set(end.source, {end.position, batch.last_offset, batch.timestamp});
+    return;
+  }
   windows_[writer].add(batch);
   note_epoch(writer);
 }
@@ -105,6 +110,10 @@ Status WriterStateUpdate::check_producer(model::Producer producer, model::BatchS
 
 Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId writer,
                                                            const WrittenBatch& batch) {
+  if (model::SourcePoint::is_source(writer)) {
+    source_batches_.emplace_back(writer, batch);
+    return std::optional<WrittenBatch>();
+  }
   if (writer != writer_) turn_to(writer);
   if (model::kSingleBatchWriters.contains(writer)) {
     if (origin_ == AppendOrigin::kLeader && !window_.empty()) {
@@ -150,6 +159,7 @@ Result<std::optional<WrittenBatch>> WriterStateUpdate::add(model::WriterId write
 }
 
 void WriterStateUpdate::commit() {
+  for (const auto& [writer, batch] : source_batches_) state_.restore(writer, batch);
   for (auto& [writer, window] : others_) {
     state_.windows_.insert_or_assign(writer, window);
     state_.note_epoch(writer);

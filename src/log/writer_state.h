@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "format/log_batch.h"
+#include "log/source_state.h"
 #include "model/topic.h"
 
 namespace strom::log {
@@ -57,13 +58,16 @@ class WriterState {
   size_t expire(model::Timestamp before);
 
   const Windows& windows() const { return windows_; }
-  size_t size() const { return windows_.size(); }
+  const SourceState& sources() const { return sources_; }
+  SourceState& sources() { return sources_; }
+  size_t size() const { return windows_.size() + sources_.entries().size(); }
 
  private:
   friend class WriterStateUpdate;
   void note_epoch(model::WriterId writer);
 
   Windows windows_;
+  SourceState sources_;
   std::unordered_map<int64_t, int16_t> epochs_;  // the newest of each Kafka producer in windows_
 };
 
@@ -82,7 +86,7 @@ class WriterStateUpdate {
 
   // Looks at the next batch. Returns the original when the leader has it already. kOutOfOrderSequence: a gap,
   // or a batch older than the window. For a Kafka producer also kInvalidProducerId (an old epoch) and
-  // kUnknownWriterId. All on a leader only.
+  // kUnknownWriterId. All on a leader only. The batch of a source is not checked: see SourceState::admit().
   Result<std::optional<WrittenBatch>> add(model::WriterId writer, const WrittenBatch& batch);
   void commit();
 
@@ -97,6 +101,7 @@ class WriterStateUpdate {
   model::WriterId writer_ = model::kNoWriter;  // of the last batch
   WriterWindow window_;                        // this writer's
   WriterState::Windows others_;
+  std::vector<std::pair<model::WriterId, WrittenBatch>> source_batches_;
 };
 
 }  // namespace strom::log

@@ -31,7 +31,7 @@ struct Retention {
   // No tier deletes from here on: the high watermark, or the oldest KV snapshot's offset if that is lower.
   model::Offset keep_from;
   bool tiered = false;  // whether this server uploads segments
-  // Of a lake table. Rows from here on do not expire.
+  // Rows from here on do not expire, because the lake or an ingest pipeline still needs them.
   model::Offset lake_end{INT64_MAX};
   // Rows before this offset expire whatever their age: the lake has had them for long enough, they exceed a
   // topic's size limit, or DeleteRecords has deleted them.

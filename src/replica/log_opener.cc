@@ -7,6 +7,7 @@
 #include "base/logging.h"
 #include "log/log_salvage.h"
 #include "replica/elect_command.h"
+#include "replica/source_positions.h"
 
 namespace strom::replica {
 
@@ -221,8 +222,14 @@ Task<Result<bool>> LogOpener::continue_at_snapshot(Offset least) {
       co_await states_.snapshots.restore(order_.path, order_.bucket, download, Offset(INT64_MAX), nullptr);
   const bool usable = mark.ok() && *mark && (*mark)->applied >= least;
   Status done = mark.ok() ? Status() : Status(mark.error());
-  if (usable) done = co_await replace_with_empty_log();
-  if (usable && done.ok()) done = co_await log_->truncate_fully_and_start_at((*mark)->applied);
+  Result<std::string> sources = std::string();
+  if (usable) {
+    sources = co_await async::run_on(states_.runtime.pool(), states_.loop,
+                                     [&] { return read_checkpoint_sources(disk, download); });
+    if (!sources.ok()) done = sources.error();
+  }
+  if (usable && done.ok()) done = co_await replace_with_empty_log();
+  if (usable && done.ok()) done = co_await log_->truncate_fully_and_start_at((*mark)->applied, *sources);
   auto adopt = [&]() -> Status {
     // On another disk, KV recovery downloads the snapshot again.
     if (usable && done.ok() && log_->directory().path() == root) {

@@ -120,6 +120,13 @@ Status Replica::check_in_sync(Acks acks) const {
                                                                 : "log.replica.min-in-sync-replicas-number");
 }
 
+Status Replica::check_source(const model::SourceCondition& source) const {
+  if (source.loss_epoch == state_.loss_epoch) return {};
+  return make_error(ErrorCode::kOutOfOrderSequence,
+                    "bucket {} is in loss epoch {}, but the batch expects {}; replay from the checkpoint",
+                    bucket(), state_.loss_epoch, source.loss_epoch);
+}
+
 size_t Replica::min_in_sync() const {
   const auto of_topic = static_cast<size_t>(table_->options.topic.min_in_sync);
   return std::max(config_.in_sync.min_in_sync, std::min(of_topic, replicas_.size()));
@@ -139,20 +146,22 @@ void Replica::wake() {
   watchers_.clear();
 }
 
-Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Instant deadline) {
-  return append_as(shared_from_this(), std::move(records), acks, deadline, std::nullopt);
+Task<Result<AppendAnswer>> Replica::append(Slice records, Acks acks, async::Instant deadline,
+                                           std::optional<model::SourceCondition> source) {
+  return append_as(shared_from_this(), std::move(records), acks, deadline, std::nullopt, source);
 }
 
 Task<Result<AppendAnswer>> Replica::append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
                                                     async::Instant deadline) {
   STROM_CHECK(table_->is_topic(), "table {} is not a topic", path_);
-  return append_as(shared_from_this(), std::move(stored), acks, deadline, max_record_time);
+  return append_as(shared_from_this(), std::move(stored), acks, deadline, max_record_time, std::nullopt);
 }
 
 // `self` keeps it until the end. Only Kafka batches have a `max_record_time`.
 Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/, Slice records, Acks acks,
                                               async::Instant deadline,
-                                              std::optional<model::Timestamp> max_record_time) {
+                                              std::optional<model::Timestamp> max_record_time,
+                                              std::optional<model::SourceCondition> source) {
   WriteTimer timer(loop_, writes_, table_traffic().writes, records.size());
   if (log_->outruns_disk(records.size())) co_await log_->wait_for_disk(records.size());
   STROM_CO_TRY(check_leads());
@@ -167,6 +176,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
   }
   STROM_CO_TRY(check_in_sync(acks));
   STROM_CO_TRY(check_not_sealed());
+  if (source) STROM_CO_TRY(check_source(*source));
   // Retention would delete these records. The next election skips the deleted offsets.
   if (log_->next_offset() < deleted_before_) {
     co_return make_error(
@@ -175,9 +185,10 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
         log_->next_offset(), deleted_before_);
   }
   const RunningWrite running(running_writes_);
-  auto append = log_->append_as_leader(
-      std::move(records),
-      {.check_crc = !max_record_time, .min_timestamp = max_record_time.value_or(model::kNoTimestamp)});
+  auto append = log_->append_as_leader(std::move(records),
+                                       {.check_crc = !max_record_time,
+                                        .min_timestamp = max_record_time.value_or(model::kNoTimestamp),
+                                        .follows = source ? std::optional(source->follows) : std::nullopt});
   auto appended = co_await std::move(append);
   if (!appended.ok()) co_return refusal(std::move(appended).error());
   note_append();

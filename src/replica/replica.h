@@ -20,6 +20,7 @@
 #include "remote/tiered_log.h"
 #include "replica/copy.h"
 #include "replica/followers.h"
+#include "replica/ingest_holds.h"
 #include "replica/lake_progress.h"
 #include "replica/leadership.h"
 #include "replica/metrics.h"
@@ -91,6 +92,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     std::shared_ptr<StandbyLimits> standby_limits = nullptr;
     remote::LogStore* remote_logs = nullptr;  // null: the log is only local
     std::shared_ptr<Traffic> table_traffic = std::make_shared<Traffic>();
+    const IngestHolds* ingest_holds = nullptr;  // of the shard; may be null
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,
@@ -148,7 +150,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // Appends as leader and waits as `acks` says. Errors: kNotLeaderOrFollower, kNotEnoughReplicas, those of
   // the log, kRequestTimeOut (the batch is in the log, but not known to be on all replicas).
-  async::Task<Result<AppendAnswer>> append(Slice records, Acks acks, async::Instant deadline);
+  // kOutOfOrderSequence if the bucket does not meet the condition of a source's batch.
+  async::Task<Result<AppendAnswer>> append(Slice records, Acks acks, async::Instant deadline,
+                                           std::optional<model::SourceCondition> source = std::nullopt);
   // The same for a topic, which takes only stored Kafka batches whose CRC is known to be right. They are
   // committed no earlier than `max_record_time`, so that a search by commit time passes no later record.
   async::Task<Result<AppendAnswer>> append_to_topic(Slice stored, model::Timestamp max_record_time, Acks acks,
@@ -252,11 +256,13 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Error not_caught_up() const;
   Status check_leads() const;
   Status check_in_sync(Acks acks) const;
+  Status check_source(const model::SourceCondition& source) const;
   void wake();
   async::Task<Status> stop_leading();
   async::Task<Result<AppendAnswer>> append_as(std::shared_ptr<Replica> self, Slice records, Acks acks,
                                               async::Instant deadline,
-                                              std::optional<model::Timestamp> max_record_time);
+                                              std::optional<model::Timestamp> max_record_time,
+                                              std::optional<model::SourceCondition> source);
   // replica_topic.cc
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
                                                   bool kafka_batches, rpc::Payload& records);

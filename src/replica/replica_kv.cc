@@ -136,6 +136,7 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   auto kv = STROM_CO_TRY(open_kv());
   STROM_CO_TRY(check_in_sync(acks));
   STROM_CO_TRY(check_not_sealed());
+  if (request.source) STROM_CO_TRY(check_source(*request.source));
   const RunningWrite running(running_writes_);
   request.routing = key_routing_of(*this);
   auto put = co_await kv->put(std::move(request));

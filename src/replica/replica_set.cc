@@ -176,7 +176,8 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
       .on_corrupt_state = std::bind_front(&ReplicaSet::fail_corrupt_state, this, order.bucket),
       .standby_limits = standby_limits_,
       .remote_logs = remote_logs_,
-      .table_traffic = traffic_.of(order.bucket.table)};
+      .table_traffic = traffic_.of(order.bucket.table),
+      .ingest_holds = &ingest_holds_};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   if (const auto updated = updated_tables_.find(order.bucket.table); updated != updated_tables_.end())

@@ -149,6 +149,9 @@ class ReplicaSet {
   // then.
   async::Task<void> close();
 
+  // Retention and compaction of topics stop at these offsets.
+  void set_ingest_holds(IngestHolds holds) { ingest_holds_ = std::move(holds); }
+
  private:
   // Orders of one bucket are carried out one after the other: a coordinator that got no answer sends an order
   // again while the first one may still be opening the log.
@@ -242,6 +245,7 @@ class ReplicaSet {
   bool closed_ = false;
   async::StopSource stop_;  // of states that are being opened
   std::shared_ptr<StandbyLimits> standby_limits_;
+  IngestHolds ingest_holds_;
   TrafficLedger traffic_;
   Fetcher fetcher_;
   async::TaskScope scope_;

@@ -27,8 +27,11 @@ remote::Retention Replica::retention(model::Timestamp now) const {
                                              static_cast<uint64_t>(options.topic.retention_bytes));
     retention.released = std::max(retention.released, excess);
   }
+  // A pipeline holds back a topic as the lake does, except for records that a user has deleted.
+  if (table_->is_topic() && config_.ingest_holds != nullptr)
+    retention.lake_end = std::max(config_.ingest_holds->needed_from(bucket()), deleted_before_);
   if (!options.lake_enabled) return retention;
-  retention.lake_end = std::min(lake_.end().value_or(Offset(0)), lake_cleared_);
+  retention.lake_end = std::min({retention.lake_end, lake_.end().value_or(Offset(0)), lake_cleared_});
   if (options.lake_release_log_after)
     retention.released = std::max(retention.released, lake_.released(now, *options.lake_release_log_after));
   return retention;

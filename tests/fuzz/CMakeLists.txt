@@ -67,7 +67,8 @@ fuzz_sources(log src/async/disk.cc src/async/sim.cc src/async/sim_disk.cc src/as
              src/async/timer_queue.cc src/async/wait_list.cc src/log/checkpoint.cc src/log/disk_properties.cc
              src/log/file_cache.cc src/log/incarnation.cc src/log/index_file.cc src/log/log_loader.cc src/log/log_reader.cc
              src/log/choosing_reader.cc src/log/segment.cc src/log/segment_io.cc src/log/segment_loader.cc
-             src/log/journal_record.cc src/log/segment_scan.cc src/log/writer_state.cc src/rpc/messages/produce_log.cc)
+             src/log/journal_record.cc src/log/segment_scan.cc src/log/writer_state.cc src/rpc/messages/produce_log.cc
+             src/log/source_state.cc src/client/source_positions.cc)
 
 target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/apps)
 target_link_libraries(strom_fuzz PRIVATE strom_auth strom_format strom_kafka strom_model strom_base_testing strom_rpc_proto

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "model/source_position.h"
 #include "model/table_bucket.h"
 #include "rpc/payload.h"
 
@@ -21,6 +22,7 @@ struct ProduceLogRequest {
     Payload records;  // one or more log batches, not looked at yet; one slice when it was decoded
     std::optional<std::string> original_partition_name;
     std::optional<int32_t> routing_bucket_count;
+    std::optional<model::SourceCondition> source = std::nullopt;  // Strom's own, for ingest
   };
 
   int32_t acks = 0;  // as it came: any number

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "model/source_position.h"
 #include "model/table_bucket.h"
 #include "rpc/payload.h"
 
@@ -25,6 +26,7 @@ struct PutKvRequest {
     Slice records;  // one KV batch, not looked at yet
     std::optional<std::string> original_partition_name;
     std::optional<int32_t> routing_bucket_count;
+    std::optional<model::SourceCondition> source = std::nullopt;  // Strom's own, for ingest
   };
 
   int32_t acks = 0;  // as it came: any number

@@ -215,6 +215,7 @@ Bucket read_records_bucket(Reader reader, const Slice& body) {
   Bucket bucket;
   std::optional<int32_t> id;
   std::optional<Slice> records;
+  model::LeaderEpoch loss_epoch(-1);
   while (reader.next()) {
     switch (reader.tag_and_type()) {
       case tag(1, kVarint):
@@ -232,12 +233,19 @@ Bucket read_records_bucket(Reader reader, const Slice& body) {
       case tag(5, kVarint):
         bucket.routing_bucket_count = reader.get_int32();
         break;
+      case tag(1000, kVarint):
+        bucket.source.emplace().follows.value = reader.get_int64();
+        break;
+      case tag(1001, kVarint):
+        loss_epoch.value = reader.get_int32();
+        break;
       default:
         reader.skip();
     }
   }
   bucket.bucket = model::BucketId(required(id, "bucket_id"));
   bucket.records = required(std::move(records), "records");
+  if (bucket.source) bucket.source->loss_epoch = loss_epoch;
   return bucket;
 }
 template <class Sink, class Bucket>
@@ -247,6 +255,9 @@ void put_records_bucket(Sink& sink, const Bucket& bucket) {
   put(sink, 3, bucket.records);
   put(sink, 4, bucket.original_partition_name);
   put(sink, 5, bucket.routing_bucket_count);
+  if (!bucket.source) return;
+  put(sink, 1000, bucket.source->follows);
+  put(sink, 1001, bucket.source->loss_epoch);
 }
 
 // What every answer about a bucket begins with: its ids, and the error if there is one.

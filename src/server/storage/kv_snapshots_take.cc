@@ -11,6 +11,7 @@
 #include "model/remote_paths.h"
 #include "remote/snapshot_directory.h"
 #include "remote/snapshot_upload.h"
+#include "replica/source_positions.h"
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/typed.h"
 #include "server/cluster/cluster_id.h"
@@ -70,7 +71,8 @@ Task<Result<Checkpoint>> make_checkpoint(TabletShard& shard, TableBucket bucket,
   const model::LeaderEpoch epoch = replica->leader_epoch();
   const auto state = STROM_CO_TRY(replica->kv());
   const uint64_t swept_rows = state->swept_rows();
-  const kv::StateMark mark = STROM_CO_TRY(co_await state->checkpoint(std::move(directory)));
+  const kv::StateMark mark =
+      STROM_CO_TRY(co_await replica::checkpoint_with_sources(replica, std::move(directory)));
   co_return Checkpoint{mark, epoch, state, swept_rows, state->table()->values()->is_tagged()};
 }
 

@@ -8,6 +8,7 @@
 #include "server/tablet/client_errors.h"
 #include "server/tablet/historical.h"
 #include "server/tablet/routing.h"
+#include "server/tablet/source_positions.h"
 #include "server/tablet/writes.h"
 
 namespace strom::server {
@@ -25,6 +26,7 @@ struct AppendPart {
   ClientKind client;
   RoutingCount routing;
   std::shared_ptr<const HistoricalTarget> historical;
+  std::optional<model::SourceCondition> source;
 };
 
 Error not_appended(Error error, TabletShard& shard, const AppendPart& part) {
@@ -48,7 +50,7 @@ Task<Result<replica::AppendAnswer>> append(TabletShard& shard, AppendPart part) 
   if (!accepted.ok()) return async::ready<Result<replica::AppendAnswer>>(std::move(accepted).error());
   if (part.historical != nullptr)
     return append_historical(*replica, std::move(part.historical), std::move(part.records), part.terms);
-  return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline);
+  return (*replica)->append(std::move(part.records), part.terms.acks, part.terms.deadline, part.source);
 }
 
 Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestContext context,
@@ -58,6 +60,7 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
   std::vector<AppendPart> parts;
   const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
+    if (bucket.source) STROM_CO_TRY(authorize_source_write(services, context));
     response.buckets.push_back({.partition = bucket.partition,
                                 .bucket = bucket.bucket,
                                 .original_partition_name = bucket.original_partition_name});
@@ -66,7 +69,8 @@ Task<Result<ProduceLogResponse>> produce_log(Services& services, rpc::RequestCon
                      terms,
                      client,
                      bucket.routing_bucket_count,
-                     historical_target(services, context, bucket.original_partition_name)});
+                     historical_target(services, context, bucket.original_partition_name),
+                     bucket.source});
   }
   auto answers = co_await on_owners(services, context, std::move(parts), append);
   for (size_t i = 0; i < answers.size(); ++i) {

@@ -11,6 +11,7 @@
 #include "server/tablet/client_errors.h"
 #include "server/tablet/historical.h"
 #include "server/tablet/keyed.h"
+#include "server/tablet/source_positions.h"
 #include "server/tablet/writes.h"
 
 namespace strom::server {
@@ -82,11 +83,12 @@ Task<Result<PutKvResponse>> put_kv(Services& services, rpc::RequestContext conte
   std::vector<PutPart> parts;
   const ClientKind client = client_kind(context, request.buckets);
   for (auto& bucket : request.buckets) {
+    if (bucket.source) STROM_CO_TRY(authorize_source_write(services, context));
     response.buckets.push_back({.partition = bucket.partition,
                                 .bucket = bucket.bucket,
                                 .original_partition_name = bucket.original_partition_name});
     parts.push_back({{request.table, bucket.partition, bucket.bucket},
-                     {std::move(bucket.records), request.target_columns, overwrite},
+                     {std::move(bucket.records), request.target_columns, overwrite, {}, bucket.source},
                      terms,
                      context.version,
                      client,

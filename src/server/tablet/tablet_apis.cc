@@ -1,4 +1,5 @@
 #include "server/handlers.h"
+#include "server/tablet/source_positions.h"
 
 namespace strom::server {
 
@@ -8,6 +9,7 @@ void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_list_offsets(dispatcher, services);
   serve_list_table_offsets(dispatcher, services);
   serve_put_kv(dispatcher, services);
+  serve_source_positions(dispatcher, services);
   serve_lookup(dispatcher, services);
   serve_prefix_lookup(dispatcher, services);
   serve_scan_kv(dispatcher, services);

@@ -1,0 +1,298 @@
+#include "client/source_writer.h"
+
+#include <algorithm>
+
+#include "client/admin.h"
+#include "client/kv_batch_encoder.h"
+#include "client/log_batch_encoder.h"
+#include "client/row_router.h"
+#include "client/source_sender.h"
+
+namespace strom::client {
+
+using async::Deadline;
+using async::Task;
+using format::ChangeType;
+using format::RowValue;
+using model::SourcePoint;
+
+namespace {
+
+constexpr size_t kDefaultSourceMemory = 32 << 20;
+// With the rest of its batch, such a row fits the default netty.server.max-request-size.
+constexpr size_t kMaxSourceRowBytes = 96 << 20;
+constexpr size_t kSourceScratchBytes = 16 << 10;
+
+// Routes and encodes the rows of one schema.
+struct SourceLayout {
+  model::TableInfo table;
+  RowRouter router;
+  std::shared_ptr<const KvRowFormat> kv;  // null for a log table
+
+  static Result<SourceLayout> make(model::TableInfo table) {
+    if (table.is_topic() || table.is_partitioned() || !table.schema.auto_increment_columns().empty()) {
+      return make_error(ErrorCode::kInvalidTable,
+                        "table {} {}, which ingest does not support; choose another target", table.path,
+                        table.is_topic()         ? "is a topic"
+                        : table.is_partitioned() ? "is partitioned"
+                                                 : "has an auto-increment column");
+    }
+    RowRouter router = STROM_TRY(RowRouter::make(table));
+    std::shared_ptr<const KvRowFormat> kv;
+    if (table.has_primary_key()) kv = STROM_TRY(KvRowFormat::make(table, {}));
+    return SourceLayout{std::move(table), std::move(router), std::move(kv)};
+  }
+
+  std::unique_ptr<BatchEncoder> encoder(SourcePoint end) const {
+    const BatchNumber number{end.writer(), end.sequence()};
+    if (kv != nullptr) return std::make_unique<KvBatchEncoder>(kv, number);
+    return std::make_unique<LogBatchEncoder>(table, number);
+  }
+
+  Buffer empty_batch(SourcePoint end) const {
+    if (kv != nullptr) return encoder(end)->finish();
+    return make_batch_header(table, {}, std::nullopt, 0, {end.writer(), end.sequence()});
+  }
+
+  Status check_columns(std::span<const int32_t> columns) const {
+    const auto is_listed = [&](const std::string& key) {
+      return std::ranges::binary_search(columns, static_cast<int32_t>(*table.schema.index_of(key)));
+    };
+    if (!columns.empty() && columns.front() >= 0 &&
+        std::cmp_less(columns.back(), table.schema.columns().size()) &&
+        std::ranges::adjacent_find(columns, std::greater_equal()) == columns.end() &&
+        std::ranges::all_of(table.schema.primary_key(), is_listed))
+      return {};
+    return make_error(
+        ErrorCode::kInvalidTargetColumn,
+        "invalid columns [{}] of table {}: expected ascending positions that include the primary key",
+        fmt::join(columns, ", "), table.path);
+  }
+};
+
+struct SourceRow {
+  SourcePoint at;
+  const RowValue& values;
+  ChangeType change = ChangeType::kUpdateAfter;
+  bool moves = true;
+  std::span<const int32_t> columns = {};
+};
+
+Status check_source_point(SourcePoint point) {
+  if (point.valid()) return {};
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "invalid source {} at position {}: expected an ID from 0 to {} and a position of at least 0",
+      point.source, point.position, model::kMaxSourceId);
+}
+
+}  // namespace
+
+struct SourceWriter::State {
+  using Lane = SourceSender::Lane;
+
+  State(Connection& to, SourceLayout first, TablePositions initial, SourceWriterOptions options)
+      : connection(to),
+        layout(std::move(first)),
+        sender(to, layout.table, std::move(initial), std::move(options)) {}
+
+  int32_t bucket_count() const { return static_cast<int32_t>(sender.initial().buckets.size()); }
+  Result<Lane*> route(const SourceRow& row);
+  Status check_values(const SourceRow& row);
+  Status add(Lane& lane, const SourceRow& row);
+  Status take(const SourceRow& row);
+
+  Connection& connection;
+  SourceLayout layout;
+  SourceSender sender;
+  std::unordered_map<model::SourceId, model::SourcePosition> last;  // of the sources that were written
+  std::unique_ptr<BatchEncoder> scratch;                            // for check_values()
+};
+
+// Checks everything about a row except its values.
+Result<SourceSender::Lane*> SourceWriter::State::route(const SourceRow& row) {
+  STROM_TRY(sender.status());
+  STROM_TRY(check_source_point(row.at));
+  if (layout.kv == nullptr && (row.change == ChangeType::kDelete || !row.moves || !row.columns.empty())) {
+    return make_error(ErrorCode::kNonPrimaryKeyTable,
+                      "table {} has no primary key, so it supports only appends", layout.table.path);
+  }
+  STROM_TRY(layout.router.check_width(row.values));
+  model::BucketId bucket(row.at.source.value % bucket_count());
+  if (layout.router.by_key() && bucket_count() > 1)
+    bucket = STROM_TRY(layout.router.bucket(row.values, bucket_count()));
+  Lane& lane = sender.lane(row.at.source, bucket);
+  const model::SourcePosition at = row.at.position;
+  const model::SourcePosition stored = lane.queue.stored();
+  const auto known = last.find(row.at.source);
+  const model::SourcePosition previous = known == last.end() ? model::SourcePosition(0) : known->second;
+  if (row.moves ? at <= previous : at < previous) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "source {} of table {} has a row at position {} after position {}; positions must ascend",
+        row.at.source, layout.table.path, at, previous);
+  }
+  STROM_TRY(sender.check_era(row.at, stored));
+  if (row.moves ? model::era_of(at) > model::era_of(stored) : at > stored) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "source {} has a row at position {}, but bucket {} of {} is at {}; advance it first",
+                      row.at.source, at, bucket, layout.table.path, stored);
+  }
+  return &lane;
+}
+
+Status SourceWriter::State::check_values(const SourceRow& row) {
+  if (scratch == nullptr) scratch = layout.encoder(row.at);
+  Status fits = scratch->add(row.values, row.change);
+  if (scratch->value_bytes() > kSourceScratchBytes) scratch.reset();
+  return fits;
+}
+
+Status SourceWriter::State::add(Lane& lane, const SourceRow& row) {
+  const model::SourcePosition at = row.at.position;
+  if (row.moves ? at <= lane.queue.stored() : at < lane.queue.stored()) {
+    // A replay must reject the same rows, because their dead letters may have been lost.
+    STROM_TRY(check_values(row));
+    ++sender.totals().rows_skipped;
+    return {};
+  }
+  if (!lane.queue.accepts(at, row.moves, row.columns, sender.options().batch_bytes)) {
+    lane.queue.open({.serial = sender.begin_batch(lane),
+                     .end = at,
+                     .moves = row.moves,
+                     .columns = {row.columns.begin(), row.columns.end()}},
+                    layout.encoder(row.at));
+  }
+  const size_t before = lane.queue.memory_bytes();
+  STROM_TRY(lane.queue.add(at, row.values, row.change));
+  if (lane.queue.memory_bytes() <= before + kMaxSourceRowBytes) return {};
+  return sender.fail(make_error(ErrorCode::kRecordTooLarge,
+                                "the row of source {} at position {} has {} bytes, the limit is {}",
+                                row.at.source, at, lane.queue.memory_bytes() - before, kMaxSourceRowBytes));
+}
+
+Status SourceWriter::State::take(const SourceRow& row) {
+  Lane& lane = *STROM_TRY(route(row));
+  Status added = add(lane, row);
+  if (added.ok()) last[row.at.source] = row.at.position;
+  sender.schedule(lane);
+  return added;
+}
+
+Task<Result<std::unique_ptr<SourceWriter>>> SourceWriter::open(Connection& connection, model::TablePath path,
+                                                               SourceWriterOptions options,
+                                                               Deadline deadline) {
+  model::TableInfo table = STROM_CO_TRY(co_await Admin(connection).table(path, deadline));
+  const model::TableId id = table.table_id;
+  SourceLayout layout = STROM_CO_TRY(SourceLayout::make(std::move(table)));
+  TablePositions stored = STROM_CO_TRY(
+      co_await read_source_positions(connection, path, id, PositionDurability::kReplicated, deadline));
+  if (options.checkpoint && !stored.verify(*options.checkpoint).ok()) {
+    // A leader that was replaced has old positions, so only its whole ISR can confirm a loss.
+    stored = STROM_CO_TRY(
+        co_await read_source_positions(connection, path, id, PositionDurability::kFsynced, deadline));
+    if (const Status kept = stored.verify(*options.checkpoint); !kept.ok())
+      co_return make_error(kept.code(), "failed to resume table {}: {}", path, kept.error().message);
+  }
+  options.checkpoint.reset();
+  if (options.memory == nullptr) options.memory = make_source_memory(connection.loop(), kDefaultSourceMemory);
+  co_return std::unique_ptr<SourceWriter>(new SourceWriter(
+      std::make_unique<State>(connection, std::move(layout), std::move(stored), std::move(options))));
+}
+
+SourceWriter::SourceWriter(std::unique_ptr<State> state) : state_(std::move(state)) {}
+SourceWriter::~SourceWriter() = default;
+
+const model::TableInfo& SourceWriter::table() const { return state_->layout.table; }
+const TablePositions& SourceWriter::initial_positions() const { return state_->sender.initial(); }
+const SourceWriterTotals& SourceWriter::totals() const { return state_->sender.totals(); }
+const std::optional<Error>& SourceWriter::failure() const { return state_->sender.failure(); }
+bool SourceWriter::full() const { return state_->sender.options().memory->full(); }
+Task<Status> SourceWriter::wait_for_room(Deadline deadline) { return state_->sender.wait_for_room(deadline); }
+Task<Status> SourceWriter::flush(Deadline deadline) { return state_->sender.flush(deadline); }
+Task<void> SourceWriter::close() { return state_->sender.close(); }
+
+Status SourceWriter::write(SourcePoint at, const RowValue& row) { return state_->take({at, row}); }
+
+Status SourceWriter::update(SourcePoint at, const RowValue& row, std::span<const int32_t> columns) {
+  STROM_TRY(state_->layout.check_columns(columns));
+  if (columns.size() == row.fields.size()) return write(at, row);
+  return state_->take({.at = at, .values = row, .columns = columns});
+}
+
+Status SourceWriter::remove(SourcePoint at, const RowValue& row) {
+  return state_->take({at, row, ChangeType::kDelete});
+}
+
+Status SourceWriter::replace(SourcePoint at, const RowValue& before, const RowValue& after) {
+  const SourceRow removed{at, before, ChangeType::kDelete};
+  const SourceRow added{at, after};
+  State::Lane& from = *STROM_TRY(state_->route(removed));
+  State::Lane& to = *STROM_TRY(state_->route(added));
+  STROM_TRY(state_->check_values(removed));
+  STROM_TRY(state_->check_values(added));
+  STROM_TRY(state_->add(from, removed));
+  STROM_TRY(state_->add(to, added));
+  state_->last[at.source] = at.position;
+  state_->sender.schedule(from);
+  state_->sender.schedule(to);
+  return {};
+}
+
+Status SourceWriter::copy(SourcePoint at, const RowValue& row) {
+  return state_->take({.at = at, .values = row, .moves = false});
+}
+
+Status SourceWriter::erase(SourcePoint at, const RowValue& row) {
+  return state_->take({.at = at, .values = row, .change = ChangeType::kDelete, .moves = false});
+}
+
+Task<Status> SourceWriter::advance(SourcePoint to, Deadline deadline) {
+  STROM_CO_TRY(check_source_point(to));
+  SourceSender& sender = state_->sender;
+  STROM_CO_TRY(sender.status());
+  model::SourcePosition& last = state_->last[to.source];
+  last = std::max(last, to.position);
+  for (int32_t bucket = 0; bucket < state_->bucket_count(); ++bucket) {
+    State::Lane& lane = sender.lane(to.source, model::BucketId(bucket));
+    STROM_CO_TRY(sender.check_era(to, lane.queue.stored()));
+    lane.queue.seal();
+    if ((lane.queue.empty() ? lane.queue.stored() : lane.queue.sealed().back().end) >= to.position) continue;
+    lane.queue.push({.serial = sender.begin_batch(lane),
+                     .end = to.position,
+                     .bytes = Slice::own(state_->layout.empty_batch(to))});
+  }
+  co_return co_await sender.flush(deadline);
+}
+
+Task<Status> SourceWriter::refresh_schema(model::SchemaId at_least, Deadline deadline) {
+  Connection& connection = state_->connection;
+  Backoff backoff(connection.options().retry);
+  while (true) {
+    STROM_CO_TRY(state_->sender.status());
+    auto found = co_await Admin(connection).table(table().path, deadline);
+    if (found.ok() && found->table_id != table().table_id)
+      found = Error{ErrorCode::kTableNotExist, "it was dropped and recreated"};
+    if (!found.ok()) co_return may_pass(found.code()) ? found.error() : state_->sender.fail(found.error());
+    if (found->schema_id >= std::max(at_least, table().schema_id)) {
+      state_->sender.seal_all();
+      state_->layout = STROM_CO_TRY(SourceLayout::make(*std::move(found)));
+      state_->scratch.reset();
+      co_return Status();
+    }
+    if (!co_await connection.pause(backoff.next(connection.random()), deadline)) {
+      co_return make_error(ErrorCode::kRequestTimeOut,
+                           "timed out waiting for schema {} of table {}, which has schema {}", at_least,
+                           table().path, found->schema_id);
+    }
+  }
+}
+
+Task<Result<TablePositions>> SourceWriter::checkpoint(Deadline deadline) {
+  TablePositions stored = STROM_CO_TRY(co_await state_->sender.checkpoint(deadline));
+  for (const auto& [source, position] : state_->last)
+    STROM_CO_TRY(state_->sender.check_era({source, position}, stored.highest(source)));
+  co_return stored;
+}
+
+}  // namespace strom::client
