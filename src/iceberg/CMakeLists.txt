@@ -1,2 +1,1 @@
-find_package(CURL REQUIRED)
-strom_module(iceberg CONTROL DEPS base model format fs lake columnar LIBS nlohmann_json::nlohmann_json CURL::libcurl)
+strom_module(iceberg CONTROL DEPS base model format fs lake columnar LIBS nlohmann_json::nlohmann_json)

@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "iceberg/http.h"
 #include "iceberg/layout.h"
+#include "lake/http.h"
 #include "lake/store.h"
 #include "model/properties.h"
 #include "model/table_path.h"
@@ -34,6 +34,6 @@ class Metastore {
 Result<std::unique_ptr<Metastore>> open_hadoop_metastore(const model::Properties& options,
                                                          lake::Store& store);
 Result<std::unique_ptr<Metastore>> open_rest_metastore(const model::Properties& options, lake::Store& store,
-                                                       HttpClient http);
+                                                       lake::HttpClient http);
 
 }  // namespace strom::iceberg

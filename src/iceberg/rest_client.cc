@@ -30,7 +30,7 @@ std::string printable_url(std::string url) {
 }
 
 // The message of a catalog's error, or the code of an OAuth2 error.
-std::string message_of(const HttpResponse& response) {
+std::string message_of(const lake::HttpResponse& response) {
   const auto body = parse_json(response.body);
   if (!body.ok()) return "";
   const auto message = guarded("error", [&] {
@@ -76,23 +76,13 @@ Status check_rest_options(const model::Properties& options) {
 
 }  // namespace
 
-std::string url_encode(std::string_view text) {
-  std::string encoded;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool plain = std::isalnum(byte) != 0 || std::string_view("-._~").contains(c);
-    encoded += plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
-  }
-  return encoded;
-}
-
 Result<std::unique_ptr<RestClient>> RestClient::open(const model::Properties& options, lake::Store& clock,
-                                                     HttpClient http) {
+                                                     lake::HttpClient http) {
   STROM_TRY(check_rest_options(options));
   return std::unique_ptr<RestClient>(new RestClient(options, clock, std::move(http)));
 }
 
-RestClient::RestClient(model::Properties options, lake::Store& clock, HttpClient http)
+RestClient::RestClient(model::Properties options, lake::Store& clock, lake::HttpClient http)
     : options_(std::move(options)),
       clock_(clock),
       http_(std::move(http)),
@@ -104,15 +94,16 @@ std::string RestClient::option(std::string_view key, std::string_view absent) co
   return value == nullptr ? std::string(absent) : *value;
 }
 
-Result<HttpResponse> RestClient::send(const std::string& resource, const std::optional<Json>& body) {
+Result<lake::HttpResponse> RestClient::send(const std::string& resource, const std::optional<Json>& body) {
   return send_authenticated(STROM_TRY(base_url()) + resource, body);
 }
 
 Result<std::string> RestClient::base_url() {
   if (const std::scoped_lock lock(mutex_); !base_url_.empty()) return base_url_;
   const std::string warehouse = option("warehouse");
-  const std::string query = warehouse.empty() ? "" : "?warehouse=" + url_encode(warehouse);
-  const HttpResponse response = STROM_TRY(send_authenticated(uri_ + "/v1/config" + query, std::nullopt));
+  const std::string query = warehouse.empty() ? "" : "?warehouse=" + lake::url_encode(warehouse);
+  const lake::HttpResponse response =
+      STROM_TRY(send_authenticated(uri_ + "/v1/config" + query, std::nullopt));
   if (response.status != 200) return failure("get its configuration", response);
   const auto config = parse_json(response.body);
   const std::string url = STROM_TRY(guarded("configuration of the Iceberg REST catalog", [&] {
@@ -138,15 +129,15 @@ Result<std::string> RestClient::token(bool renew) {
     return token_;
   }
   const size_t colon = credential.find(':');  // "ID:SECRET" or "SECRET"
-  std::string form = "grant_type=client_credentials&scope=" + url_encode(option("scope", "catalog"));
-  if (colon != std::string::npos) form += "&client_id=" + url_encode(credential.substr(0, colon));
-  form += "&client_secret=" + url_encode(credential.substr(colon + 1));
+  std::string form = "grant_type=client_credentials&scope=" + lake::url_encode(option("scope", "catalog"));
+  if (colon != std::string::npos) form += "&client_id=" + lake::url_encode(credential.substr(0, colon));
+  form += "&client_secret=" + lake::url_encode(credential.substr(colon + 1));
   for (const char* key : {"audience", "resource"}) {
-    if (options_.contains(key)) form += fmt::format("&{}={}", key, url_encode(option(key)));
+    if (options_.contains(key)) form += fmt::format("&{}={}", key, lake::url_encode(option(key)));
   }
-  HttpRequest request{option("oauth2-server-uri", uri_ + "/v1/oauth/tokens"),
-                      {"Content-Type: application/x-www-form-urlencoded"},
-                      form};
+  lake::HttpRequest request{option("oauth2-server-uri", uri_ + "/v1/oauth/tokens"),
+                            {"Content-Type: application/x-www-form-urlencoded"},
+                            form};
   const auto failed = [&](ErrorCode code, const std::string& reason) {
     return make_error(code, "failed to get an OAuth2 token from {}: {}", printable_url(request.url), reason);
   };
@@ -170,9 +161,10 @@ Result<std::string> RestClient::token(bool renew) {
   return token_ = issued->first;
 }
 
-Result<HttpResponse> RestClient::send_authenticated(const std::string& url, const std::optional<Json>& body) {
+Result<lake::HttpResponse> RestClient::send_authenticated(const std::string& url,
+                                                          const std::optional<Json>& body) {
   for (bool renew = false;; renew = true) {
-    HttpRequest request{url, {"Accept: application/json"}};
+    lake::HttpRequest request{url, {"Accept: application/json"}};
     if (body) {
       request.headers.emplace_back("Content-Type: application/json");
       request.body = dump_json(*body);
@@ -193,7 +185,7 @@ Result<HttpResponse> RestClient::send_authenticated(const std::string& url, cons
   }
 }
 
-Error RestClient::failure(std::string_view action, const HttpResponse& response) const {
+Error RestClient::failure(std::string_view action, const lake::HttpResponse& response) const {
   ErrorCode code = ErrorCode::kInvalidConfig;
   std::string_view remedy;
   if (response.status == 401 || response.status == 419) {
@@ -212,7 +204,7 @@ Error RestClient::failure(std::string_view action, const HttpResponse& response)
 std::string RestClient::redact(std::string text) const {
   const std::string credential = option("credential");
   const std::string client_secret = credential.substr(credential.find(':') + 1);
-  std::vector<std::string> secrets = {option("token"), client_secret, url_encode(client_secret)};
+  std::vector<std::string> secrets = {option("token"), client_secret, lake::url_encode(client_secret)};
   for (const auto& [key, value] : options_) {
     if (key.starts_with(kHeaderPrefix)) add_with_words(value, secrets);
   }

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "iceberg/http.h"
 #include "iceberg/json.h"
+#include "lake/http.h"
 #include "lake/store.h"
 #include "model/properties.h"
 
@@ -19,24 +19,25 @@ class RestClient {
  public:
   // kInvalidConfig names the key.
   static Result<std::unique_ptr<RestClient>> open(const model::Properties& options, lake::Store& clock,
-                                                  HttpClient http);
+                                                  lake::HttpClient http);
 
   // GET, or POST with a body. `resource` follows "/v1/PREFIX/". Any status is a response.
-  Result<HttpResponse> send(const std::string& resource, const std::optional<Json>& body = std::nullopt);
+  Result<lake::HttpResponse> send(const std::string& resource,
+                                  const std::optional<Json>& body = std::nullopt);
   // The error for an unexpected status, with the catalog's message. `action` is like "load table db.t".
-  Error failure(std::string_view action, const HttpResponse& response) const;
+  Error failure(std::string_view action, const lake::HttpResponse& response) const;
 
  private:
-  RestClient(model::Properties options, lake::Store& clock, HttpClient http);
+  RestClient(model::Properties options, lake::Store& clock, lake::HttpClient http);
   std::string option(std::string_view key, std::string_view absent = "") const;
   Result<std::string> base_url();
   Result<std::string> token(bool renew);
-  Result<HttpResponse> send_authenticated(const std::string& url, const std::optional<Json>& body);
+  Result<lake::HttpResponse> send_authenticated(const std::string& url, const std::optional<Json>& body);
   std::string redact(std::string text) const;
 
   const model::Properties options_;
   lake::Store& clock_;
-  const HttpClient http_;
+  const lake::HttpClient http_;
   std::string uri_;
 
   mutable std::mutex mutex_;  // guards the rest, and is not held during a request
@@ -44,7 +45,5 @@ class RestClient {
   std::string token_;
   int64_t renew_at_ms_ = INT64_MAX;
 };
-
-std::string url_encode(std::string_view text);
 
 }  // namespace strom::iceberg

@@ -6,14 +6,14 @@ namespace strom::iceberg {
 namespace {
 
 std::string tables_resource(const model::TablePath& path) {
-  return fmt::format("namespaces/{}/tables", url_encode(path.database));
+  return fmt::format("namespaces/{}/tables", lake::url_encode(path.database));
 }
 
 std::string table_resource(const model::TablePath& path) {
-  return tables_resource(path) + "/" + url_encode(path.table);
+  return tables_resource(path) + "/" + lake::url_encode(path.table);
 }
 
-Result<MetadataPtr> metadata_of_response(const model::TablePath& path, const HttpResponse& response) {
+Result<MetadataPtr> metadata_of_response(const model::TablePath& path, const lake::HttpResponse& response) {
   auto body = parse_json(response.body);
   auto metadata = body.ok() ? parse_metadata(std::move((*body)["metadata"])) : body.error();
   if (!metadata.ok()) {
@@ -28,7 +28,7 @@ class RestMetastore final : public Metastore {
   explicit RestMetastore(std::unique_ptr<RestClient> client) : client_(std::move(client)) {}
 
   Result<MetadataPtr> load(const model::TablePath& path, const MetadataPtr& /*known*/) override {
-    const HttpResponse response = STROM_TRY(client_->send(table_resource(path)));
+    const lake::HttpResponse response = STROM_TRY(client_->send(table_resource(path)));
     if (response.status == 404)
       return make_error(ErrorCode::kTableNotExist, "table {} not found in the Iceberg REST catalog", path);
     if (response.status != 200) return client_->failure(fmt::format("load table {}", path), response);
@@ -44,7 +44,7 @@ class RestMetastore final : public Metastore {
                     {"stage-create", false},
                     {"properties", table.properties}};
     request["properties"]["format-version"] = "2";
-    const HttpResponse response = STROM_TRY(client_->send(tables_resource(path), request));
+    const lake::HttpResponse response = STROM_TRY(client_->send(tables_resource(path), request));
     if (response.status == 409) return false;
     if (response.status != 200) return client_->failure(fmt::format("create table {}", path), response);
     return true;
@@ -54,7 +54,7 @@ class RestMetastore final : public Metastore {
                              const Updates& updates) override {
     Json request = commit_request(base, updates);
     request["identifier"] = {{"namespace", Json::array({path.database})}, {"name", path.table}};
-    const HttpResponse response = STROM_TRY(client_->send(table_resource(path), request));
+    const lake::HttpResponse response = STROM_TRY(client_->send(table_resource(path), request));
     if (response.status == 409) return MetadataPtr();
     if (response.status != 200) return client_->failure(fmt::format("commit to table {}", path), response);
     return metadata_of_response(path, response);
@@ -63,9 +63,9 @@ class RestMetastore final : public Metastore {
  private:
   // Looks first, since a principal that may create tables is often not allowed to create namespaces.
   Status create_namespace(const std::string& name) {
-    if (STROM_TRY(client_->send("namespaces/" + url_encode(name))).status != 404) return {};
+    if (STROM_TRY(client_->send("namespaces/" + lake::url_encode(name))).status != 404) return {};
     const Json request = {{"namespace", Json::array({name})}, {"properties", Json::object()}};
-    const HttpResponse response = STROM_TRY(client_->send("namespaces", request));
+    const lake::HttpResponse response = STROM_TRY(client_->send("namespaces", request));
     if (response.status == 200 || response.status == 409) return {};
     return client_->failure("create namespace " + name, response);
   }
@@ -76,7 +76,7 @@ class RestMetastore final : public Metastore {
 }  // namespace
 
 Result<std::unique_ptr<Metastore>> open_rest_metastore(const model::Properties& options, lake::Store& store,
-                                                       HttpClient http) {
+                                                       lake::HttpClient http) {
   auto client = STROM_TRY(RestClient::open(options, store, std::move(http)));
   return std::unique_ptr<Metastore>(std::make_unique<RestMetastore>(std::move(client)));
 }

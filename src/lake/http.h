@@ -1,6 +1,8 @@
-// A blocking HTTP client for the REST catalog. http.cc is the only user of libcurl. Any thread.
+// A blocking HTTP client for REST catalogs and schema registries. http.cc is the only user of libcurl. Any
+// thread.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -8,12 +10,14 @@
 
 #include "base/result.h"
 
-namespace strom::iceberg {
+namespace strom::lake {
 
 struct HttpRequest {
   std::string url;
   std::vector<std::string> headers;  // "Name: value"
   std::optional<std::string> body;   // with a body, the method is POST; else GET
+  std::string ca_path = {};          // a PEM file that replaces the system's CAs
+  std::chrono::seconds timeout{60};
 };
 
 struct HttpResponse {
@@ -24,7 +28,10 @@ struct HttpResponse {
 // kNetwork if there is no complete response; the message holds nothing of the request.
 using HttpClient = std::function<Result<HttpResponse>(const HttpRequest&)>;
 
-// Follows no redirects. Gives up after 60 s, or if the response exceeds 64 MiB.
+// Follows no redirects. Gives up if the response exceeds 64 MiB.
 HttpClient make_http_client();
 
-}  // namespace strom::iceberg
+// Percent-encodes a path segment or a query value.
+std::string url_encode(std::string_view text);
+
+}  // namespace strom::lake

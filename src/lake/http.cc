@@ -1,16 +1,15 @@
-#include "iceberg/http.h"
+#include "lake/http.h"
 
 #include <memory>
 #include <mutex>
 
 #include <curl/curl.h>
 
-namespace strom::iceberg {
+namespace strom::lake {
 namespace {
 
 constexpr size_t kMaxResponseBytes = size_t{64} << 20;
 constexpr long kConnectTimeoutSeconds = 10;
-constexpr long kRequestTimeoutSeconds = 60;
 
 using CurlHandle = std::unique_ptr<CURL, decltype(&curl_easy_cleanup)>;
 
@@ -45,7 +44,11 @@ Result<HttpResponse> perform(CURL* curl, const HttpRequest& request) {
   curl_easy_setopt(curl, CURLOPT_ACCEPT_ENCODING, "");
   curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
   curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, kConnectTimeoutSeconds);
-  curl_easy_setopt(curl, CURLOPT_TIMEOUT, kRequestTimeoutSeconds);
+  curl_easy_setopt(curl, CURLOPT_TIMEOUT, static_cast<long>(request.timeout.count()));
+  if (!request.ca_path.empty()) {
+    curl_easy_setopt(curl, CURLOPT_CAINFO, request.ca_path.c_str());
+    curl_easy_setopt(curl, CURLOPT_CAPATH, nullptr);
+  }
   curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, append_to_body);
   curl_easy_setopt(curl, CURLOPT_WRITEDATA, &response.body);
   if (request.body) {
@@ -65,6 +68,16 @@ Result<HttpResponse> perform(CURL* curl, const HttpRequest& request) {
 
 }  // namespace
 
+std::string url_encode(std::string_view text) {
+  std::string encoded;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    const bool plain = std::isalnum(byte) != 0 || std::string_view("-._~").contains(c);
+    encoded += plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
+  }
+  return encoded;
+}
+
 HttpClient make_http_client() {
   return [idle = std::make_shared<IdleHandle>()](const HttpRequest& request) -> Result<HttpResponse> {
     static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);
@@ -77,4 +90,4 @@ HttpClient make_http_client() {
   };
 }
 
-}  // namespace strom::iceberg
+}  // namespace strom::lake
