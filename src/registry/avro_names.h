@@ -1,0 +1,37 @@
+// Avro's rules for names and namespaces. Internal to this module. Pure; any thread.
+#pragma once
+
+#include "registry/avro_schema.h"
+#include "registry/schema_json.h"
+
+namespace strom::registry {
+
+inline std::optional<AvroKind> avro_primitive(std::string_view name) {
+  using enum AvroKind;
+  for (const AvroKind kind : {kNull, kBoolean, kInt, kLong, kFloat, kDouble, kBytes, kString}) {
+    if (avro_kind_name(kind) == name) return kind;
+  }
+  return std::nullopt;
+}
+
+// Returns the full name that `name` has in the namespace `space`.
+inline std::string avro_full_name(const std::string& name, const std::string& space) {
+  if (name.starts_with('.')) return name.substr(1);
+  return space.empty() || name.contains('.') ? name : space + "." + name;
+}
+
+// Returns the full name that the definition of a record, enum or fixed declares.
+inline std::string avro_declared_name(const Json& type, const std::string& space) {
+  return avro_full_name(text_member(type, "name"),
+                        member(type, "namespace").is_string() ? text_member(type, "namespace") : space);
+}
+
+inline std::string avro_namespace(const std::string& full_name) {
+  return full_name.contains('.') ? full_name.substr(0, full_name.rfind('.')) : std::string();
+}
+
+inline std::string_view avro_simple_name(std::string_view full_name) {
+  return full_name.substr(full_name.rfind('.') + 1);
+}
+
+}  // namespace strom::registry

@@ -1,0 +1,29 @@
+// Whether a consumer with one schema can read what a producer wrote with another. The rules are listed in
+// docs/schema-registry.md. Pure; any thread.
+#pragma once
+
+#include "registry/avro_schema.h"
+#include "registry/protobuf_schema.h"
+
+namespace strom::registry {
+
+class JsonSchema;
+
+template <class Schema>
+struct Reading {
+  const Schema& reader;
+  const Schema& writer;
+};
+
+// The first reason why the reader cannot read, or nothing if it can.
+using Conflict = std::optional<std::string>;
+
+// A comparison that takes more steps ends with kTooComplex.
+inline constexpr size_t kMaxComparisonSteps = 1'000'000;
+inline constexpr const char* kTooComplex = "the schemas are too complex to compare";
+
+Conflict find_conflict(Reading<AvroSchema> schemas);
+Conflict find_conflict(Reading<ProtobufSchema> schemas);
+Conflict find_conflict(Reading<JsonSchema> schemas);
+
+}  // namespace strom::registry

@@ -1,0 +1,15 @@
+// The work of `strom-lake check-schema`: validates a schema and compares it with earlier versions. Pure; any
+// thread. Format: docs/formats/schema-registry.md.
+#pragma once
+
+#include "registry/compatibility.h"
+
+namespace strom::registry {
+
+// Parses and compares two schemas. An invalid one, or one of another type, is a conflict.
+Conflict find_conflict(Reading<SchemaText> schemas);
+
+// The request and the response are JSON.
+std::string check_schema(std::string_view request);
+
+}  // namespace strom::registry
