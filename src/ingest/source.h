@@ -163,6 +163,7 @@ class Source {
   virtual Result<LogPosition> current_position() = 0;
   // Lets the source release its log before `position`. Called only while the stream runs.
   virtual Status confirm(LogPosition position) = 0;
+  // Follows each describe(), also before create() and resume().
   virtual Result<LogRetention> retention() { return LogRetention{}; }
   // Returns a position as the source's own tools print it.
   virtual std::string position_text(LogPosition position) const = 0;

@@ -9,6 +9,7 @@
 #include "async/scope.h"
 #include "async/turns.h"
 #include "base/options.h"
+#include "client/connection.h"
 #include "client/source_writer.h"
 #include "model/pipeline.h"
 

@@ -1,0 +1,178 @@
+#include "ingest/database/mirror.h"
+
+#include "base/display_text.h"
+#include "client/admin.h"
+
+namespace strom::ingest::database {
+
+namespace {
+
+Status check_usable_target(const model::TableInfo& target, const SourceTable& table) {
+  STROM_TRY(check_same_key(target.schema, table));
+  if (target.is_partitioned() || target.options.merge_engine ||
+      target.options.delete_behavior.value_or(model::DeleteBehavior::kAllow) != model::DeleteBehavior::kAllow)
+    return make_error(kTableBroken, "the target has partitions or a merge engine, or does not allow deletes");
+  return {};
+}
+
+}  // namespace
+
+model::SourcePoint Mirror::point(model::SourcePosition count) const {
+  return {model::SourceId(worker_.pipeline().first_source_id), count};
+}
+
+model::SourcePosition Mirror::initial_count() const {
+  return writer_->initial_positions().highest(point({}).source);
+}
+
+async::Task<Result<model::SourcePosition>> Mirror::create(TableState state, SourceTable table) {
+  const model::Schema wanted = STROM_CO_TRY(target_schema(table));
+  std::optional<model::TableInfo> target = STROM_CO_TRY(co_await find_target(worker_, state.target));
+  if (!target) target = STROM_CO_TRY(co_await create_target(worker_, state.target, wanted));
+  if (const Status usable = check_usable_target(*target, table); !usable.ok()) {
+    co_return make_error(ErrorCode::kInvalidTable,
+                         "{}; run `strom table drop {}`, then `strom ingest resume {}`",
+                         usable.error().message, target->path, worker_.pipeline().name);
+  }
+  target = STROM_CO_TRY(co_await clear_columns(*target, table, state.replace));
+  STROM_CO_TRY(co_await open(state));
+  STROM_CO_TRY(co_await writer_->refresh_schema(target->schema_id, worker_.deadline()));
+  model::ColumnChanges changes = STROM_CO_TRY(changes_to_hold(schema(), wanted.columns()));
+  STROM_CO_TRY(co_await alter(std::move(changes)));
+  // An earlier worker may have checkpointed an era in which it has not written yet.
+  const int64_t era = model::era_of(std::max(initial_count(), state.count)) + 1;
+  if (era > model::kMaxSourceEra) {
+    co_return make_error(ErrorCode::kInvalidTable,
+                         "the table has reached the limit of {} resyncs; create a new pipeline",
+                         model::kMaxSourceEra);
+  }
+  co_return model::era_start(era);
+}
+
+// Drops the columns that the source table cannot fill. Without `replace`, the target must have nothing to
+// lose.
+async::Task<Result<model::TableInfo>> Mirror::clear_columns(model::TableInfo target, const SourceTable& table,
+                                                            bool replace) {
+  model::ColumnChanges changes{.drop = obsolete_columns(target.schema, table)};
+  if (!replace) {
+    client::Admin admin(worker_.connection());
+    const auto counts =
+        STROM_CO_TRY(co_await admin.row_counts({target.path, std::nullopt}, worker_.deadline()));
+    const bool has_rows = std::ranges::any_of(counts, [](int64_t rows) { return rows > 0; });
+    if (has_rows || !changes.empty()) {
+      co_return make_error(ErrorCode::kTableAlreadyExist,
+                           "table {} already exists and has {}; to replace its content, run {}", target.path,
+                           has_rows ? "rows" : "other columns",
+                           resync_command(worker_.pipeline(), target.path.table));
+    }
+  }
+  co_return co_await alter_target(worker_, std::move(target), std::move(changes));
+}
+
+async::Task<Status> Mirror::open(TableState state) {
+  STROM_CHECK(!is_open(), "a mirror is opened once");
+  client::SourceWriterOptions options{.checkpoint = state.buckets, .memory = worker_.memory()};
+  writer_ = STROM_CO_TRY(co_await client::SourceWriter::open(worker_.connection(),
+                                                             {worker_.pipeline().database, state.target},
+                                                             std::move(options), worker_.deadline()));
+  if (state.phase < Phase::kCopying) co_return Status();
+  co_return co_await writer_->advance(point(model::era_start(model::era_of(state.count)) + 1),
+                                      worker_.deadline());
+}
+
+async::Task<void> Mirror::close() {
+  co_await eraser_.close();
+  if (writer_) co_await writer_->close();
+}
+
+async::Task<Status> Mirror::alter(model::ColumnChanges changes) {
+  if (changes.empty()) co_return Status();
+  STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
+  const model::TableInfo altered =
+      STROM_CO_TRY(co_await alter_target(worker_, writer_->table(), std::move(changes)));
+  mapper_.reset();
+  co_return co_await writer_->refresh_schema(altered.schema_id, worker_.deadline());
+}
+
+async::Task<Result<bool>> Mirror::empty_some(model::SourcePosition count) {
+  if (!std::exchange(fenced_, true))
+    STROM_CO_TRY(co_await writer_->advance(point(count), worker_.deadline()));
+  const bool empty = STROM_CO_TRY(co_await eraser_.erase_some(worker_, *writer_, point(count)));
+  if (empty) STROM_CO_TRY(co_await writer_->advance(point(count + 1), worker_.deadline()));
+  co_return empty;
+}
+
+async::Task<Status> Mirror::copy(model::SourcePosition count, const SourceTable& table,
+                                 std::vector<SourceRow> rows) {
+  const RowMapper mapper = STROM_CO_TRY(RowMapper::make(table, schema()));
+  for (SourceRow& row : rows) {
+    if (writer_->full()) STROM_CO_TRY(co_await writer_->wait_for_room(worker_.deadline()));
+    STROM_CO_TRY(convert(row, table, mapper, Needed::kAllColumns));
+    STROM_CO_TRY(name_row(writer_->copy(point(count), row.values), row.values));
+  }
+  co_return Status();
+}
+
+Status Mirror::adopt(std::shared_ptr<const SourceTable> definition) {
+  if (definition_) STROM_TRY(check_succession(*definition_, *definition));
+  mapper_ = STROM_TRY(RowMapper::make(*definition, schema()));
+  definition_ = std::move(definition);
+  return {};
+}
+
+Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
+  if (count <= applied_) return false;
+  SourceRow& row = event.row;
+  const bool deletes = event.kind == SourceEvent::Kind::kDelete;
+  const bool moves = !deletes && event.before && !mapper_->same_key(event.before->values, row.values);
+  STROM_TRY(convert(row, *definition_, *mapper_, deletes ? Needed::kKey : Needed::kAllColumns));
+  Status written;
+  if (deletes) {
+    written = writer_->remove(point(count), row.values);
+  } else if (moves) {
+    STROM_CHECK(row.unchanged.empty(), "a source completes a row whose key changes");
+    STROM_TRY(convert(*event.before, *definition_, *mapper_, Needed::kKey));
+    written = writer_->replace(point(count), event.before->values, row.values);
+  } else if (row.unchanged.empty()) {
+    written = writer_->write(point(count), row.values);
+  } else {
+    written = writer_->update(point(count), row.values, mapper_->changed_columns(row));
+  }
+  STROM_TRY(name_row(std::move(written), row.values));
+  applied_ = count;
+  return true;
+}
+
+Status Mirror::convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed) {
+  mapper.convert(row.values);
+  for (const InvalidValue& invalid : row.invalid) {
+    const model::Pipeline& pipeline = worker_.pipeline();
+    const bool in_key = mapper.is_key(invalid.column);
+    if (!in_key && needed == Needed::kKey) continue;
+    if (!in_key && pipeline.setting(model::pipeline_setting::kOnBadValue) == "null") {
+      ++nulled_values_;
+      continue;
+    }
+    const SourceColumn& column = table.columns[invalid.column];
+    return make_error(
+        ErrorCode::kCorruptRecord,
+        "column '{}' of the row with {} is '{}', which {} cannot hold; correct it in the source and run {}{}",
+        column.name, key_text(row.values, schema()), excerpt(invalid.text), column.type,
+        resync_command(pipeline, writer_->table().path.table),
+        in_key
+            ? ""
+            : fmt::format(", or store null with `strom ingest alter {} --on-bad-value null`", pipeline.name));
+  }
+  return {};
+}
+
+// A failure of the writer concerns an earlier row.
+Status Mirror::name_row(Status written, const format::RowValue& row) const {
+  if (written.ok() || writer_->failure()) return written;
+  return make_error(written.code(),
+                    "failed to write the row with {}: {}; correct it in the source and run {}",
+                    key_text(row, schema()), written.error().message,
+                    resync_command(worker_.pipeline(), writer_->table().path.table));
+}
+
+}  // namespace strom::ingest::database

@@ -1,0 +1,66 @@
+// Mirror: the target of one source table. It keeps the target's columns in step with the source's, and writes
+// rows under the positions that it is given. Errors are those of ingest/target.h. Lives on: the worker's
+// loop.
+#pragma once
+
+#include "ingest/database/columns.h"
+#include "ingest/database/state.h"
+#include "ingest/target.h"
+
+namespace strom::ingest::database {
+
+class Mirror {
+ public:
+  explicit Mirror(Worker& worker) : worker_(worker) {}
+
+  // Creates or adapts the target for a new copy, and opens it. Returns the start of an unused era.
+  async::Task<Result<model::SourcePosition>> create(TableState state, SourceTable table);
+  // Opens the target at a checkpoint.
+  async::Task<Status> open(TableState state);
+  bool is_open() const { return writer_ != nullptr; }
+  // Must run to its end before this goes away.
+  async::Task<void> close();
+
+  // The rest requires is_open().
+  client::SourceWriter& writer() const { return *writer_; }
+  const model::Schema& schema() const { return writer_->table().schema; }
+  // Returns the highest count that a bucket had when the target was opened.
+  model::SourcePosition initial_count() const;
+  int64_t nulled_values() const { return nulled_values_; }
+
+  async::Task<Status> alter(model::ColumnChanges changes);
+  // Returns true when the target is empty, and ready for a copy at `count` + 1.
+  async::Task<Result<bool>> empty_some(model::SourcePosition count);
+  async::Task<Status> copy(model::SourcePosition count, const SourceTable& table,
+                           std::vector<SourceRow> rows);
+
+  // Whether apply() takes the events of this definition. If not, adopt() it.
+  bool has_adopted(const SourceTable& definition) const {
+    return mapper_ && definition_.get() == &definition;
+  }
+  Status adopt(std::shared_ptr<const SourceTable> definition);
+  // Announces that the stream goes back, possibly to earlier definitions.
+  void rewind() { definition_.reset(); }
+  // Writes an upsert or delete. Returns false if this mirror has been given that count before.
+  Result<bool> apply(model::SourcePosition count, SourceEvent& event);
+
+ private:
+  enum class Needed : uint8_t { kKey, kAllColumns };
+
+  model::SourcePoint point(model::SourcePosition count) const;
+  async::Task<Result<model::TableInfo>> clear_columns(model::TableInfo target, const SourceTable& table,
+                                                      bool replace);
+  Status convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed);
+  Status name_row(Status written, const format::RowValue& row) const;
+
+  Worker& worker_;
+  std::unique_ptr<client::SourceWriter> writer_;
+  Eraser eraser_;
+  bool fenced_ = false;
+  std::shared_ptr<const SourceTable> definition_;
+  std::optional<RowMapper> mapper_;
+  model::SourcePosition applied_{0};
+  int64_t nulled_values_ = 0;
+};
+
+}  // namespace strom::ingest::database

@@ -1,0 +1,47 @@
+// What a database pipeline keeps in PipelineCheckpoint::state. Values only; any thread. Format:
+// docs/decisions/0071-ingest-worker.md.
+#pragma once
+
+#include "client/source_positions.h"
+#include "ingest/source.h"
+
+namespace strom::ingest::database {
+
+// The numbers are stored.
+enum class Phase : uint8_t { kNew, kEmptying, kCopying, kCopied };
+
+struct TableState {
+  SourceName name;
+  std::string target;
+  int64_t resync = 0;    // the last Pipeline::resync_revision() that was acted on
+  bool replace = false;  // a user has agreed that the target loses its rows and columns
+  Phase phase = Phase::kNew;
+  std::string broken = {};  // why only a resync can continue the table
+
+  // The rest is set when the table leaves kNew.
+  std::string id = {};
+  std::string marker = {};
+  // The target has the table's changes before `position`, the last of which had the number `count`.
+  LogPosition position = 0;
+  model::SourcePosition count{0};
+  std::vector<std::string> last_key = {};
+  int64_t copied_rows = 0;
+  LogPosition consistent_at = 0;  // the end of the source's log when the copy ended
+  std::optional<client::TablePositions> buckets = {};
+
+  // Whether the source must keep its log from `position` on.
+  bool needs_log() const { return phase != Phase::kNew && broken.empty(); }
+  friend bool operator==(const TableState&, const TableState&) = default;
+};
+
+struct State {
+  std::string source;  // Source::state(), or empty without a history
+  std::vector<TableState> tables;
+
+  std::string to_json() const;
+  // The empty text is the state of a new pipeline. Fails with kInvalidConfig.
+  static Result<State> parse_json(std::string_view text);
+  friend bool operator==(const State&, const State&) = default;
+};
+
+}  // namespace strom::ingest::database

@@ -1,0 +1,56 @@
+#include "ingest/jobs.h"
+
+#include "ingest/database/check.h"
+#include "ingest/database/driver.h"
+#include "ingest/names.h"
+#include "ingest/postgres/source.h"
+#include "ingest/secrets.h"
+
+namespace strom::ingest {
+
+namespace {
+
+// Blocks. The password is read for each connection, so its file can be replaced while the pipeline runs.
+Result<std::unique_ptr<Source>> open_database(const Worker& worker) {
+  const model::Pipeline& pipeline = worker.pipeline();
+  SourceOptions options;
+  options.pipeline = pipeline;
+  options.url = STROM_TRY(model::SourceUrl::parse(pipeline.from));
+  options.password = STROM_TRY(read_source_password(pipeline, worker.options()));
+  options.selects = [&pipeline](const SourceName& name) { return selects_table(pipeline, name); };
+  if (options.url.kind == model::PipelineSource::kPostgres) return postgres::open_source(options);
+  return make_error(ErrorCode::kInvalidConfig, "the source of pipeline {} is not supported", pipeline.name);
+}
+
+}  // namespace
+
+async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
+  return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
+    const auto source = STROM_TRY(open_database(worker));
+    return database::check_source(*source, worker.pipeline(), worker.checkpoint().tables);
+  });
+}
+
+async::Task<Result<model::IngestJobResult>> drop_pipeline(Worker& worker) {
+  return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
+    if (worker.pipeline().reads_topics()) return model::IngestJobResult{};
+    const auto source = STROM_TRY(open_database(worker));
+    STROM_TRY(source->clean_up());
+    return model::IngestJobResult{};
+  });
+}
+
+async::Task<Status> run_pipeline(Worker& worker) {
+  auto opened = co_await worker.blocking([&worker] { return open_database(worker); });
+  if (!opened.ok()) co_return opened.error();
+  database::Driver driver(worker, **opened);
+  Status ended = co_await driver.run();
+  // Closing a connection may block.
+  (void)co_await worker.blocking([&opened] {
+    opened->reset();
+    return Status();
+  });
+  co_return ended;
+}
+
+}  // namespace strom::ingest

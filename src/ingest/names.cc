@@ -1,0 +1,67 @@
+#include "ingest/names.h"
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "model/table_path.h"
+
+namespace strom::ingest {
+
+namespace {
+
+bool matches_wildcards(std::string_view pattern, std::string_view text) {
+  size_t star = pattern.find('*');
+  if (star == std::string_view::npos) return pattern == text;
+  if (!text.starts_with(pattern.substr(0, star))) return false;
+  text.remove_prefix(star);
+  while (true) {
+    pattern.remove_prefix(star + 1);
+    star = pattern.find('*');
+    if (star == std::string_view::npos) return text.ends_with(pattern);
+    const size_t found = text.find(pattern.substr(0, star));
+    if (found == std::string_view::npos) return false;
+    text.remove_prefix(found + star);
+  }
+}
+
+bool is_letter_or_digit(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+}  // namespace
+
+bool matches_pattern(std::string_view pattern, const SourceName& name) {
+  return matches_wildcards(pattern, pattern.contains('.') ? name.to_string() : name.table);
+}
+
+bool selects_table(const model::Pipeline& pipeline, const SourceName& name) {
+  const auto matches = [&](const std::string& pattern) { return matches_pattern(pattern, name); };
+  return (pipeline.include.empty() || std::ranges::any_of(pipeline.include, matches)) &&
+         std::ranges::none_of(pipeline.exclude, matches);
+}
+
+std::string target_name(std::string_view wanted, const std::vector<model::PipelineTable>& taken) {
+  constexpr size_t kRoomForSuffixes = 16;
+  std::string stem(wanted.substr(0, model::kMaxNameLength - kRoomForSuffixes));
+  const bool recognizable = stem.size() == wanted.size() && std::ranges::any_of(stem, is_letter_or_digit);
+  std::ranges::replace_if(stem, [](char c) { return !is_letter_or_digit(c) && c != '-'; }, '_');
+  while (stem.starts_with(model::kReservedNamePrefix)) stem.erase(0, 1);
+  if (stem.empty() || stem == "_") stem = "table";
+  const auto is_free = [&](const std::string& name) {
+    return std::ranges::find(taken, name, &model::PipelineTable::table) == taken.end();
+  };
+  if (recognizable && is_free(stem)) return stem;
+  for (uint32_t hash = crc32c(as_bytes(wanted));; ++hash) {
+    if (std::string name = fmt::format("{}_{:08x}", stem, hash); is_free(name)) return name;
+  }
+}
+
+std::string target_name(const SourceName& name, const model::SourceUrl& url,
+                        const std::vector<model::PipelineTable>& known) {
+  const auto found = std::ranges::find(known, name.to_string(), &model::PipelineTable::source);
+  if (found != known.end()) return found->table;
+  const bool plain = name.schema == (url.kind == model::PipelineSource::kPostgres ? "public" : url.database);
+  return target_name(plain ? name.table : name.to_string(), known);
+}
+
+}  // namespace strom::ingest

@@ -1,0 +1,267 @@
+#include "ingest/postgres/catalog.h"
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+
+namespace strom::ingest::postgres {
+
+namespace {
+
+constexpr int kMaxTypeDepth = 32;
+
+// All parts see one snapshot. The tables come first, and the labels before the columns.
+constexpr std::string_view kCatalogQuery = R"(
+    SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
+
+    SELECT 'table' AS part, c.oid AS id, n.nspname, c.relname, c.oid::regclass AS sql_name,
+           quote_ident(n.nspname) AS sql_schema, quote_ident(current_user) AS sql_user,
+           c.relowner::regrole AS sql_owner, c.relkind = 'p' AS partitioned, i.indnkeyatts, i.indimmediate,
+           has_schema_privilege(n.oid, 'USAGE') AS may_use, has_table_privilege(c.oid, 'SELECT') AS may_read,
+           pg_has_role(c.relowner, 'USAGE') AS owns, row_security_active(c.oid) AS row_security,
+           coalesce(CASE WHEN p.puballtables THEN p.oid END, r.oid, {schema_membership}) AS membership,
+           coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NOT NULL AS filtered, p.pubviaroot
+    FROM pg_class c
+    JOIN pg_namespace n ON n.oid = c.relnamespace
+    LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
+    LEFT JOIN pg_publication p ON p.pubname = {publication}
+    LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = c.oid
+    WHERE c.oid IN ({ids});
+
+    SELECT 'label' AS part, enumtypid, enumlabel FROM pg_enum ORDER BY oid;
+
+    SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod, a.atthasmissing,
+           a.attgenerated <> '' AS generated, a.xmin = c.xmin OR a.xmin = x.xmin AS altered_with_table,
+           a.atthasdef OR a.atthasmissing OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
+           k AS key_index, format_type(a.atttypid, a.atttypmod) AS sql_type,
+           o.opcnamespace::regnamespace AS operator_schema
+    FROM pg_attribute a
+    JOIN pg_class c ON c.oid = a.attrelid
+    JOIN pg_type t ON t.oid = a.atttypid
+    LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
+    LEFT JOIN pg_class x ON x.oid = i.indexrelid
+    LEFT JOIN generate_series(0, i.indnkeyatts - 1) k ON i.indkey[k] = a.attnum
+    LEFT JOIN pg_opclass o ON o.oid = i.indclass[k]
+    WHERE a.attrelid IN ({ids}) AND a.attnum > 0 AND NOT a.attisdropped
+    ORDER BY a.attnum;
+
+    WITH RECURSIVE tree(id, member) AS (
+        SELECT oid, oid FROM pg_class WHERE oid IN ({ids})
+        UNION ALL
+        SELECT id, c.oid FROM tree JOIN pg_inherits h ON h.inhparent = member
+        JOIN pg_class c ON c.oid = h.inhrelid AND c.relispartition)
+    SELECT 'storage' AS part, id, member, member::regclass AS sql_name, c.relkind = 'r' AS has_rows,
+           c.relfilenode, c.relpersistence = 'p' AS logged, greatest(c.reltuples, 0)::bigint AS estimate,
+           c.relreplident IN ('d', 'f') OR i.indisreplident AS logs_key
+    FROM tree JOIN pg_class c ON c.oid = member
+    LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary)";
+
+// Returns what follows "table NAME ", or an empty string.
+std::string table_problem(const Record& table, const Publication& publication) {
+  const std::string name = table.text("sql_name");
+  const std::string user = table.text("sql_user");
+  const std::string exclude =
+      fmt::format("or leave it out with --exclude '{}.{}'", table.text("nspname"), table.text("relname"));
+  if (table.text("indnkeyatts").empty())
+    return fmt::format("has no primary key; run `ALTER TABLE {} ADD PRIMARY KEY (...);`, {}", name, exclude);
+  if (!table.flag("indimmediate"))
+    return "has a deferrable primary key, which two rows can share for a time; recreate the key as NOT "
+           "DEFERRABLE, " +
+           exclude;
+  const bool published = !table.text("membership").empty();
+  if (publication.own && !published && !table.flag("owns")) {
+    return fmt::format(
+        "can be published only by its owner {}; run `ALTER TABLE {} OWNER TO {};`, or have the owner create "
+        "a publication and add ?publication=NAME to --from",
+        table.text("sql_owner"), name, user);
+  }
+  std::vector<std::string> statements;
+  if (!table.flag("may_use"))
+    statements.push_back(fmt::format("GRANT USAGE ON SCHEMA {} TO {};", table.text("sql_schema"), user));
+  if (!table.flag("may_read")) statements.push_back(fmt::format("GRANT SELECT ON {} TO {};", name, user));
+  if (table.flag("row_security")) statements.push_back(fmt::format("ALTER ROLE {} BYPASSRLS;", user));
+  const std::string alter = "ALTER PUBLICATION " + quote_name(publication.name);
+  if (table.flag("filtered")) statements.push_back(fmt::format("{} DROP TABLE {};", alter, name));
+  if (table.flag("filtered") || (!publication.own && !published))
+    statements.push_back(fmt::format("{} ADD TABLE ONLY {};", alter, name));
+  if (table.flag("partitioned") && table.text("pubviaroot") == "f")
+    statements.push_back(alter + " SET (publish_via_partition_root = true);");
+  return statements.empty()
+             ? ""
+             : fmt::format("is not readable and published in full; run `{}`", fmt::join(statements, " "));
+}
+
+void note_problem(Relation& relation, const std::string& problem) {
+  if (relation.table.problem.empty() && !problem.empty())
+    relation.table.problem = fmt::format("table {} {}", relation.sql_name, problem);
+}
+
+Relation make_relation(const Record& table, const Publication& publication) {
+  Relation relation;
+  relation.table.name = {table.text("nspname"), table.text("relname")};
+  relation.table.id = table.text("id");
+  relation.sql_name = table.text("sql_name");
+  relation.key.resize(table.number<uint8_t>("indnkeyatts"));
+  relation.table.key.resize(relation.key.size());
+  relation.published = !table.text("membership").empty();
+  relation.footprint.membership = relation.published ? table.text("membership") : "none";
+  relation.footprint.partitioned = table.flag("partitioned");
+  note_problem(relation, table_problem(table, publication));
+  return relation;
+}
+
+void add_storage(Relation& relation, const Record& storage) {
+  const std::string name = storage.text("sql_name");
+  if (!storage.flag("logged"))
+    note_problem(relation, fmt::format("is unlogged; run `ALTER TABLE {} SET LOGGED;`", name));
+  if (!storage.flag("logs_key"))
+    note_problem(
+        relation,
+        fmt::format("does not log its primary key; run `ALTER TABLE {} REPLICA IDENTITY DEFAULT;`", name));
+  if (!storage.flag("has_rows")) return;
+  relation.table.estimated_rows += storage.number<int64_t>("estimate");
+  relation.footprint.files[storage.number<uint32_t>("member")] = storage.number<uint32_t>("relfilenode");
+}
+
+}  // namespace
+
+Publication Publication::of(const SourceOptions& options) {
+  const std::string* named = options.url.parameters.find("publication");
+  return {named != nullptr ? *named : options.pipeline.slot_name(), named == nullptr};
+}
+
+Result<std::vector<SourceTable>> Catalog::read_all() {
+  const std::vector<Record> names = STROM_TRY(session_.query(R"(
+      SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+      WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't'
+        AND n.nspname NOT IN ('pg_catalog', 'information_schema'))"));
+  std::vector<std::string> ids;
+  for (const Record& name : names) {
+    if (options_.selects({name.text("nspname"), name.text("relname")})) ids.push_back(name.text("oid"));
+  }
+  relations_.clear();
+  if (!ids.empty()) STROM_TRY(load(ids));
+  std::vector<SourceTable> tables;
+  for (const auto& [id, relation] : relations_) {
+    if (options_.selects(relation.table.name)) tables.push_back(relation.table);
+  }
+  std::ranges::sort(tables, {}, &SourceTable::name);
+  return tables;
+}
+
+Result<const Relation*> Catalog::read(const std::string& id) {
+  relations_.erase(id);
+  STROM_TRY(load({id}));
+  return find(id);
+}
+
+Result<const Relation*> Catalog::find(const std::string& id) const {
+  const auto found = relations_.find(id);
+  if (found == relations_.end()) return make_error(kTableBroken, "the source table was dropped or renamed");
+  return &found->second;
+}
+
+Status Catalog::load(const std::vector<std::string>& ids) {
+  const Publication publication = Publication::of(options_);
+  const std::string_view schema_membership =
+      session_.major_version() < 15
+          ? "NULL"
+          : "(SELECT s.oid FROM pg_publication_namespace s WHERE s.pnpubid = p.oid AND s.pnnspid = n.oid)";
+  const std::vector<Record> records = STROM_TRY(session_.query(
+      fmt::format(fmt::runtime(kCatalogQuery), fmt::arg("ids", fmt::to_string(fmt::join(ids, ","))),
+                  fmt::arg("publication", quote_text(publication.name)),
+                  fmt::arg("schema_membership", schema_membership))));
+  LabelHashes labels;
+  std::map<std::string, Relation> loaded;
+  for (const Record& record : records) {
+    const std::string part = record.text("part");
+    if (part == "table") loaded[record.text("id")] = make_relation(record, publication);
+    if (part == "column") STROM_TRY(add_column(loaded[record.text("id")], record, labels));
+    if (part == "storage") add_storage(loaded[record.text("id")], record);
+    if (part == "label") {
+      std::vector<uint32_t>& hashes = labels[record.number<uint32_t>("enumtypid")];
+      hashes.push_back(crc32c(as_bytes(record.text("enumlabel") + '\0'), hashes.empty() ? 0 : hashes.back()));
+    }
+  }
+  for (auto& [id, relation] : loaded) {
+    relation.table.marker = relation.footprint.to_text();
+    if (std::ranges::count(relation.key, "", &Relation::KeyColumn::name) > 0) {
+      note_problem(relation,
+                   "has a generated column in its primary key, which PostgreSQL does not stream; leave it "
+                   "out with --exclude");
+      relation.table.key.clear();
+    }
+    relations_[id] = std::move(relation);
+  }
+  return {};
+}
+
+Status Catalog::add_column(Relation& relation, const Record& column, const LabelHashes& labels) {
+  const std::string name = column.text("attname");
+  if (column.flag("generated")) {
+    relation.generated_columns.push_back(name);
+    return {};
+  }
+  const ResolvedType type =
+      STROM_TRY(resolve({column.number<uint32_t>("atttypid"), column.number<int32_t>("atttypmod")}));
+  if (const auto index = column.number<size_t>("key_index");
+      !column.text("key_index").empty() && index < relation.key.size()) {
+    relation.table.key[index] = relation.table.columns.size();
+    relation.key[index] = {quote_name(name), column.text("sql_type"), column.text("operator_schema")};
+  }
+  relation.table.columns.push_back({name, type.mapped, column.flag("has_default")});
+  const auto hashes = labels.find(type.scalar.oid);
+  relation.footprint.columns[column.number<int32_t>("attnum")] = {
+      .type = type.scalar,
+      .has_missing_value = column.flag("atthasmissing"),
+      .label_hashes = hashes == labels.end() ? std::vector<uint32_t>() : hashes->second,
+      .name_hash = static_cast<uint16_t>(crc32c(as_bytes(name))),
+      .name = name,
+      .altered_with_table = column.flag("altered_with_table")};
+  return {};
+}
+
+Result<model::DataType> Catalog::map_type(TypeId type) { return STROM_TRY(resolve(type)).mapped; }
+
+Result<Catalog::ResolvedType> Catalog::resolve(TypeId type, int depth) {
+  if (const auto known = types_.find(type); known != types_.end()) return known->second;
+  const std::vector<Record> found = STROM_TRY(session_.query(
+      fmt::format("SELECT typtype = 'd' AS is_domain, typbasetype, typtypmod, typelem, typoutput = "
+                  "'array_out'::regproc AND typdelim = ',' AS is_array FROM pg_type WHERE oid = {}",
+                  type.oid)));
+  ResolvedType resolved{type, scalar_type(type)};
+  if (found.empty() || depth == kMaxTypeDepth) return resolved;
+  const Record& entry = found.front();
+  if (entry.flag("is_domain")) {
+    resolved = STROM_TRY(
+        resolve({entry.number<uint32_t>("typbasetype"), entry.number<int32_t>("typtypmod")}, depth + 1));
+  } else if (entry.flag("is_array")) {
+    const ResolvedType element =
+        STROM_TRY(resolve({entry.number<uint32_t>("typelem"), type.modifier}, depth + 1));
+    if (!element.mapped.is_nested()) resolved = {element.scalar, model::DataType::array(element.mapped)};
+  }
+  return types_[type] = resolved;
+}
+
+Status Catalog::verify(const std::string& id, const std::string& earlier_marker) {
+  const Relation* relation = STROM_TRY(find(id));
+  const Footprint earlier = STROM_TRY(Footprint::parse(earlier_marker));
+  STROM_TRY(relation->footprint.check_follows(earlier));
+  for (const auto& [partition, file] : relation->footprint.files) {
+    if (earlier.files.contains(partition)) continue;
+    const Record added = STROM_TRY(session_.query_one(fmt::format(
+        "SELECT {0}::regclass AS sql_name, has_table_privilege({0}, 'SELECT') AS may_read", partition)));
+    // The stream lacks the rows that are as old as the newest link between the partition and the table.
+    const std::vector<Record> older = STROM_TRY(session_.query(
+        fmt::format(R"(
+        SELECT FROM {0} WHERE tableoid = {1} AND age(xmin) >= (
+            SELECT min(age(h.xmin)) FROM pg_inherits h JOIN pg_partition_ancestors({1}) a ON a = h.inhrelid)
+        LIMIT 1)",
+                    added.flag("may_read") ? added.text("sql_name") : relation->sql_name, partition)));
+    if (!older.empty())
+      return make_error(kTableBroken, "partition {} was attached with rows", added.text("sql_name"));
+  }
+  return {};
+}
+
+}  // namespace strom::ingest::postgres

@@ -1,0 +1,36 @@
+// Footprint: what the catalog shows of changes that alter a table's rows without appearing in the stream,
+// such as a rewrite, a dropped partition or a renamed enum value. It is stored as SourceTable::marker. Pure.
+#pragma once
+
+#include <map>
+
+#include "ingest/postgres/values.h"
+
+namespace strom::ingest::postgres {
+
+struct Footprint {
+  struct Column {
+    TypeId type;
+    bool has_missing_value = false;  // pg_attribute.atthasmissing
+    // Of an enum: a hash of each prefix of its labels, in the order of their creation. Only the last is
+    // stored.
+    std::vector<uint32_t> label_hashes = {};
+    uint16_t name_hash = 0;
+    // These are not stored.
+    std::string name = {};
+    bool altered_with_table = false;  // by the transaction that last altered the table or rebuilt its key
+  };
+
+  std::string membership;              // one word, which changes if the table leaves the publication
+  std::map<int32_t, Column> columns;   // by attribute number
+  std::map<uint32_t, uint32_t> files;  // the file node of the table, or of each partition, by OID
+  bool partitioned = false;            // not stored
+
+  std::string to_text() const;
+  // These fail with kTableBroken.
+  static Result<Footprint> parse(const std::string& text);
+  // Checks that the rows are as they were. It does not judge new partitions.
+  Status check_follows(const Footprint& earlier) const;
+};
+
+}  // namespace strom::ingest::postgres

@@ -1,0 +1,45 @@
+// Slot: a pipeline's replication slot and publication, and what the server needs for them. Blocking; one
+// thread at a time.
+#pragma once
+
+#include "ingest/postgres/catalog.h"
+#include "ingest/postgres/history.h"
+
+namespace strom::ingest::postgres {
+
+class Slot {
+ public:
+  Slot(Session& session, const SourceOptions& options)
+      : session_(session),
+        options_(options),
+        name_(options.pipeline.slot_name()),
+        publication_(Publication::of(options)) {}
+
+  // Returns the missing settings and privileges.
+  Result<std::vector<std::string>> check();
+  Result<LogRetention> retention();
+  Result<History::Identity> identify();
+
+  // Replaces both, and publishes the tables that have no problem. It waits for running transactions.
+  Status create(const Catalog& catalog);
+  Status drop();
+  // Returns false if the table's lock was not free.
+  Result<bool> publish(const Relation& relation);
+  Status unpublish_unselected();
+
+  // kHistoryLost if the slot is missing or invalidated.
+  Result<LogPosition> confirmed();
+  // Takes the slot from an earlier worker, and streams from `from` or from confirmed(), whichever is later.
+  Result<Session> start_stream(LogPosition from);
+
+ private:
+  Status check_publication(const Record& server, std::vector<std::string>& problems);
+  Status release();
+
+  Session& session_;
+  const SourceOptions& options_;
+  const std::string name_;
+  const Publication publication_;
+};
+
+}  // namespace strom::ingest::postgres

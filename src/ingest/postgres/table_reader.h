@@ -1,0 +1,34 @@
+// TableReader: reads rows of tables with short queries. Blocking; one thread at a time.
+#pragma once
+
+#include "ingest/postgres/catalog.h"
+
+namespace strom::ingest::postgres {
+
+class TableReader {
+ public:
+  explicit TableReader(Session& session) : session_(session) {}
+
+  // Implements Source::copy_page().
+  Result<CopyPage> read_page(const Relation& relation, const SourceTable& table,
+                             const std::vector<std::string>& after, size_t max_bytes);
+
+  // Fills in the unchanged columns of an update of transaction `xid`, whose row has these cells. It reads the
+  // present values, or nulls if the key is gone; a later change then corrects the row. kTableBroken if the
+  // table no longer has these columns.
+  Status complete_row(const Relation& relation, uint32_t xid, std::span<const Cell> cells,
+                      SourceEvent& event);
+
+ private:
+  using RowReader = std::function<void(std::span<const Cell> cells, size_t text_bytes)>;
+  Status select(const Relation& relation, const SourceTable& table, const std::string& clauses,
+                Millis lock_timeout, const RowReader& read);
+  Status await_visible(uint32_t xid);
+
+  Session& session_;
+  std::string paged_table_;
+  size_t page_rows_ = 0;
+  std::optional<uint32_t> visible_xid_;
+};
+
+}  // namespace strom::ingest::postgres

@@ -1,0 +1,136 @@
+#include "ingest/worker.h"
+
+#include "base/display_text.h"
+#include "base/logging.h"
+#include "client/ingest.h"
+
+namespace strom::ingest {
+
+namespace {
+
+constexpr Millis kHeartbeatInterval{200};
+constexpr std::chrono::minutes kRequestTimeout{2};
+constexpr std::chrono::minutes kLongestBlockingCall{10};
+// An idle driver confirms more often than this that nothing is missing.
+constexpr Millis kLagResolution{250};
+
+}  // namespace
+
+Worker::Worker(client::Connection& connection, model::IngestJob job, Options options)
+    : connection_(connection),
+      job_(std::move(job)),
+      options_(std::move(options)),
+      memory_(
+          client::make_source_memory(loop(), static_cast<size_t>(options_.get(option::kIngestMemory).bytes))),
+      thread_(connection.runtime().make_writer("ingest-source")),
+      heartbeats_(loop()),
+      news_(loop()),
+      scope_(loop()) {
+  for (const model::PipelineTable& table : job_.checkpoint.tables)
+    report_.tables.push_back({.source = table.source, .table = table.table});
+}
+
+async::Task<void> Worker::run(Driver driver) {
+  scope_.spawn(send_heartbeats());
+  async::Backoff backoff({.first = Millis(100), .longest = Millis(5000)});
+  while (!stopping()) {
+    const Status ended = co_await driver(*this);
+    if (!ended.ok() && !stopping()) {
+      if (report_.error.empty()) backoff.reset();
+      if (report_.error != ended.error().message) {
+        log_warn("ingest", "pipeline failed, retrying pipeline={} reason={}", pipeline().name,
+                 printable(ended.error().message));
+      }
+      report_.error = ended.error().message;
+      report_.needs_user =
+          ended.code() == ErrorCode::kInvalidConfig || ended.code() == ErrorCode::kAuthenticate;
+    }
+    co_await pause(backoff.next(connection_.random()));
+  }
+  co_await scope_.stop();
+}
+
+async::Deadline Worker::deadline() const { return async::Deadline::after(loop(), kRequestTimeout); }
+
+async::Task<void> Worker::pause(async::Duration duration) {
+  co_await async::sleep_for(loop(), duration, &stop_);
+}
+
+void Worker::recovered() {
+  if (report_.error.empty()) return;
+  log_info("ingest", "pipeline recovered pipeline={}", pipeline().name);
+  report_.error.clear();
+  report_.needs_user = false;
+}
+
+void Worker::arrived_up_to(int64_t wall_ms) {
+  arrived_ms_ = std::max(arrived_ms_.value_or(0), std::min(wall_ms, this->wall_ms()));
+}
+
+std::optional<int64_t> Worker::pending_sync() const {
+  return sync_requested_ > sync_reached_ ? std::optional(sync_requested_) : std::nullopt;
+}
+
+void Worker::reach_sync(int64_t number) {
+  sync_reached_ = std::max(sync_reached_, number);
+  news_.notify_all();
+}
+
+async::Task<Result<Worker::ForeignTables>> Worker::store(model::PipelineCheckpoint checkpoint) {
+  checkpoint.version = job_.checkpoint.version + 1;
+  while (true) {
+    Result<model::IngestOrders> orders = co_await heartbeat(checkpoint);
+    if (orders.ok()) {
+      if (orders->foreign_tables.empty()) job_.checkpoint = std::move(checkpoint);
+      co_return std::move(orders->foreign_tables);
+    }
+    if (orders.code() == ErrorCode::kRecordTooLarge)
+      co_return Error{ErrorCode::kInvalidConfig, orders.error().message};
+    // Only a new worker learns which checkpoint is stored.
+    if (!client::may_pass(orders.code())) request_stop();
+    if (stopping()) {
+      log_warn("ingest", "checkpoint failed, exiting pipeline={} reason={}", pipeline().name,
+               orders.error().message);
+      co_return orders.error();
+    }
+    co_await pause(kHeartbeatInterval);
+  }
+}
+
+async::Task<void> Worker::send_heartbeats() {
+  while (!scope_.stopping()) {
+    // The coordinator replaces a worker whose heartbeats fail or end.
+    if (!blocked_since_ || loop().now() - *blocked_since_ < kLongestBlockingCall)
+      (void)co_await heartbeat(std::nullopt);
+    (void)co_await news_.wait(scope_.deadline_after(kHeartbeatInterval));
+  }
+}
+
+async::Task<Result<model::IngestOrders>> Worker::heartbeat(
+    std::optional<model::PipelineCheckpoint> checkpoint) {
+  const auto turn = co_await heartbeats_.next();
+  if (arrived_ms_) {
+    const Millis lag(wall_ms() - *arrived_ms_);
+    report_.lag = lag < kLagResolution ? Millis(0) : lag;
+  }
+  model::IngestHeartbeat request{.pipeline = pipeline().name,
+                                 .worker = job_.worker,
+                                 .checkpoint = std::move(checkpoint),
+                                 .sync_reached = sync_reached_};
+  if (sent_report_ != report_) request.report = sent_report_ = report_;
+  Result<model::IngestOrders> orders = co_await client::ingest_heartbeat(
+      connection_, std::move(request), scope_.deadline_after(kRequestTimeout));
+  if (!orders.ok()) {
+    sent_report_.reset();
+    co_return orders;
+  }
+  if (orders->replaced) {
+    request_stop();
+    co_return make_error(ErrorCode::kInvalidUpdateVersion, "the coordinator has replaced worker {}",
+                         job_.worker);
+  }
+  sync_requested_ = orders->sync_requested;
+  co_return orders;
+}
+
+}  // namespace strom::ingest
