@@ -5,6 +5,7 @@
 #include "ingest/names.h"
 #include "ingest/postgres/source.h"
 #include "ingest/secrets.h"
+#include "ingest/topic/driver.h"
 
 namespace strom::ingest {
 
@@ -25,6 +26,7 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker) {
 }  // namespace
 
 async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
+  if (worker.pipeline().reads_topics()) return topic::check_topics(worker);
   return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
     const auto source = STROM_TRY(open_database(worker));
     return database::check_source(*source, worker.pipeline(), worker.checkpoint().tables);
@@ -41,6 +43,7 @@ async::Task<Result<model::IngestJobResult>> drop_pipeline(Worker& worker) {
 }
 
 async::Task<Status> run_pipeline(Worker& worker) {
+  if (worker.pipeline().reads_topics()) co_return co_await topic::run_topics(worker);
   auto opened = co_await worker.blocking([&worker] { return open_database(worker); });
   if (!opened.ok()) co_return opened.error();
   database::Driver driver(worker, **opened);

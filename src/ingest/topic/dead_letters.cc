@@ -1,0 +1,86 @@
+#include "ingest/topic/dead_letters.h"
+
+#include "base/display_text.h"
+#include "client/admin.h"
+#include "client/log_scanner.h"
+
+namespace strom::ingest::topic {
+
+using async::Task;
+using model::DataType;
+
+namespace {
+
+const model::Schema& letter_schema() {
+  static const model::Schema kSchema = *model::SchemaBuilder()
+                                            .column("_kafka_partition", DataType::integer().not_null())
+                                            .column("_kafka_offset", DataType::big_int().not_null())
+                                            .column("_kafka_timestamp", DataType::timestamp_ltz(3))
+                                            .column("error", DataType::string())
+                                            .column("key", DataType::bytes())
+                                            .column("value", DataType::bytes())
+                                            .column("era", DataType::big_int().not_null())
+                                            .build();
+  return kSchema;
+}
+
+Task<Result<PartitionOffsets>> scan_letters(Worker& worker, client::LogScanner& scanner,
+                                            const TopicState& state) {
+  PartitionOffsets found;
+  while (!scanner.finished()) {
+    if (worker.stopping()) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
+    const auto batches = STROM_CO_TRY(co_await scanner.poll(worker.deadline()));
+    for (const client::LogRows& batch : batches) {
+      const auto rows = STROM_CO_TRY(batch.decode());
+      for (const format::RowValue& row : rows) {
+        const auto partition = row.fields[0].get<int32_t>();
+        const auto offset = row.fields[1].get<int64_t>();
+        if (static_cast<size_t>(partition) >= state.partitions.size()) continue;
+        const PartitionState& own = state.partitions[partition];
+        if (offset >= own.next && row.fields[2].get<int64_t>() == own.era) found.emplace(partition, offset);
+      }
+    }
+  }
+  co_return found;
+}
+
+}  // namespace
+
+// The pipeline's table options are left out, since they may need its columns or a primary key.
+Task<Status> create_letter_table(Worker& worker, std::string table) {
+  client::Admin admin(worker.connection());
+  const std::string& database = worker.pipeline().database;
+  STROM_CO_TRY(co_await admin.create_database(database, {}, client::IfExists::kIgnore, worker.deadline()));
+  const model::TableDescriptor descriptor{.schema = letter_schema(),
+                                          .distribution = model::Distribution{.bucket_count = 1}};
+  co_return co_await admin.create_table({database, std::move(table)}, descriptor, client::IfExists::kIgnore,
+                                        worker.deadline());
+}
+
+Status check_letter_table(const model::TableInfo& table) {
+  if (table.schema == letter_schema() && table.bucket_count == 1) return {};
+  return make_error(kTableStops, "{} is needed for dead letters, but has other columns or buckets; drop it",
+                    table.path);
+}
+
+format::RowValue letter_row(const Message& message, int64_t era, const Error& error) {
+  // The error of an oversized record has its size, and the topic has its bytes.
+  const auto bytes = [&](const std::optional<Buffer>& part) {
+    return part && message.bytes() <= kMaxRecordBytes ? format::Value(*part) : format::Value();
+  };
+  return {{message.partition, message.offset, message.timestamp(), excerpt(error.message, 1000),
+           bytes(message.key), bytes(message.value), era}};
+}
+
+Task<Result<PartitionOffsets>> read_letters(Worker& worker, TopicState state) {
+  const client::ScanOptions options{.columns = {"_kafka_partition", "_kafka_offset", "era"}};
+  const auto scanner = co_await client::LogScanner::open(
+      worker.connection(), {worker.pipeline().database, state.letter_table}, options, worker.deadline());
+  if (!scanner.ok()) co_return retried(scanner.error());
+  Result<PartitionOffsets> found = co_await scan_letters(worker, **scanner, state);
+  co_await (*scanner)->close();
+  if (!found.ok()) co_return retried(found.error());
+  co_return found;
+}
+
+}  // namespace strom::ingest::topic

@@ -1,0 +1,19 @@
+// The log table that holds a topic's bad records. Lives on: the worker's loop.
+#pragma once
+
+#include <set>
+
+#include "ingest/topic/topic_source.h"
+
+namespace strom::ingest::topic {
+
+using PartitionOffsets = std::set<std::pair<int32_t, int64_t>>;
+
+async::Task<Status> create_letter_table(Worker& worker, std::string table);
+// Fails with kTableStops if this is some other table of that name.
+Status check_letter_table(const model::TableInfo& table);
+format::RowValue letter_row(const Message& message, int64_t era, const Error& error);
+// Returns the dead letters of each partition's era from its next offset on.
+async::Task<Result<PartitionOffsets>> read_letters(Worker& worker, TopicState state);
+
+}  // namespace strom::ingest::topic

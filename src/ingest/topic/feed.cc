@@ -1,0 +1,223 @@
+#include "ingest/topic/feed.h"
+
+#include "base/crc32c.h"
+#include "base/display_text.h"
+#include "base/logging.h"
+#include "ingest/target.h"
+
+namespace strom::ingest::topic {
+
+using async::Task;
+using model::IngestTableState;
+
+Feed::Feed(FeedContext& context, const std::string& topic)
+    : context_(context),
+      worker_(context.worker),
+      progress_{.report = {topic, context.checkpoints.states().at(topic).table},
+                .arrived_ms = worker_.wall_ms()},
+      mapper_(context.mapping) {}
+
+Task<void> Feed::run() {
+  constexpr Millis kFirstPause{100};
+  constexpr Millis kLongestPause{3000};
+  const std::string& topic = progress_.report.source;
+  for (Millis pause = kFirstPause; !context_.stopping;) {
+    reader_ = context_.source.reader(topic);
+    sink_ = std::make_unique<Sink>(worker_, context_.checkpoints, topic, context_.mapping.mode);
+    const Status status = co_await follow();
+    co_await reader_->close();
+    co_await sink_->close();
+    if (status.ok() || worker_.stopping()) co_return;
+    if (status.code() == kBadRecord || stops_table(status.code())) co_return stop(status.error());
+    pause = progress_.retrying.empty() ? kFirstPause : std::min(2 * pause, kLongestPause);
+    const std::string reason = excerpt(status.error().message, 1000);
+    if (reason != progress_.retrying)
+      log_warn("ingest", "topic failed, retrying topic={} reason={}", topic, reason);
+    progress_.retrying = reason;
+    co_await worker_.pause(pause);
+  }
+}
+
+void Feed::stop(const Error& error) {
+  const std::string& pipeline = worker_.pipeline().name;
+  model::IngestTableReport& report = progress_.report;
+  std::string remedy = fmt::format("then run `strom ingest resume {}`", pipeline);
+  if (error.code == kBadRecord && !context_.keeps_dead_letters) {
+    remedy = fmt::format("to set such records aside, run `strom ingest alter {} --on-bad-record dead-letter`",
+                         pipeline);
+  } else if (error.code == kHistoryLost || error.code == ErrorCode::kTableNotExist) {
+    remedy =
+        fmt::format("{} {}", resync_command(worker_.pipeline(), report.table),
+                    context_.mapping.mode == Mode::kAppend ? "continues, and may leave a gap"
+                                                           : "rebuilds the table from what the topic has");
+  }
+  report.state = IngestTableState::kStopped;
+  report.error = fmt::format("{}; {}", excerpt(error.message, 1000), remedy);
+  progress_.retrying.clear();
+  log_warn("ingest", "table stopped pipeline={} table={} reason={}", pipeline, report.table, report.error);
+}
+
+Task<Status> Feed::follow() {
+  goals_.clear();
+  next_refresh_ = {};
+  mapper_ = Mapper(context_.mapping);
+  STROM_CO_TRY(co_await sink_->open(*reader_));
+  STROM_CO_TRY(co_await reader_->start(sink_->state().partitions));
+  while (!context_.stopping && !worker_.stopping()) {
+    if (context_.sync > refreshed_sync_ || worker_.loop().now() >= next_refresh_)
+      STROM_CO_TRY(co_await refresh());
+    const int64_t synced = pass_goals();
+    if (synced > progress_.synced || worker_.loop().now() >= next_checkpoint_)
+      STROM_CO_TRY(co_await checkpoint());
+    progress_.synced = synced;
+    Fetched fetched = STROM_CO_TRY(co_await reader_->poll());
+    const bool idle = fetched.messages.empty();
+    if (const Status taken = co_await take(std::move(fetched)); !taken.ok()) {
+      // The table stops or waits exactly at the record that failed.
+      STROM_CO_TRY(co_await checkpoint());
+      co_return taken;
+    }
+    if (idle && goals_.empty()) progress_.arrived_ms = worker_.wall_ms();
+    if (!idle) progress_.retrying.clear();
+  }
+  co_return co_await sink_->checkpoint();
+}
+
+Task<Status> Feed::refresh() {
+  constexpr size_t kMaxGoals = 64;
+  Goal goal{.time_ms = worker_.wall_ms(), .sync = context_.sync};
+  TopicState& state = sink_->state();
+  const size_t known = state.partitions.size();
+  TopicStatus status = STROM_CO_TRY(co_await reader_->describe(state.partitions));
+  if (const Status followed = follow_topic(status, context_.mapping.mode, state); !followed.ok()) {
+    STROM_CO_TRY(co_await sink_->checkpoint());
+    co_return followed;
+  }
+  if (state.partitions.size() > known) {
+    co_await reader_->close();
+    STROM_CO_TRY(co_await reader_->start(state.partitions));
+  }
+  refreshed_sync_ = goal.sync;
+  next_refresh_ = worker_.loop().now() + kRefreshInterval;
+  goal.partitions = std::move(status.partitions);
+  if (goals_.size() == kMaxGoals) goals_.pop_back();
+  goals_.push_back(std::move(goal));
+  co_return Status();
+}
+
+// The refresh makes the stored marks cover the stored offsets.
+Task<Status> Feed::checkpoint() {
+  STROM_CO_TRY(co_await sink_->reload());
+  STROM_CO_TRY(co_await refresh());
+  STROM_CO_TRY(co_await sink_->checkpoint());
+  next_checkpoint_ = worker_.loop().now() + worker_.options().get(option::kIngestCheckpointInterval);
+  co_return Status();
+}
+
+// Updates the progress, and returns the last sync whose records have all been added.
+int64_t Feed::pass_goals() {
+  const auto missing = [&](const Goal& goal) {
+    int64_t records = 0;
+    for (size_t i = 0; i < goal.partitions.size(); ++i)
+      records += std::max<int64_t>(goal.partitions[i].end - sink_->state().partitions[i].next, 0);
+    return records;
+  };
+  int64_t synced = progress_.synced;
+  bool caught_up = goals_.empty() || progress_.report.state == IngestTableState::kStreaming;
+  for (; !goals_.empty() && missing(goals_.front()) == 0; goals_.pop_front()) {
+    synced = std::max(synced, goals_.front().sync);
+    progress_.arrived_ms = std::max(progress_.arrived_ms, goals_.front().time_ms);
+    progress_.retrying.clear();
+    caught_up = true;
+  }
+  progress_.lag_records = goals_.empty() ? 0 : missing(goals_.back());
+  if (sink_->columns().size() > 0)
+    progress_.report.state = caught_up ? IngestTableState::kStreaming : IngestTableState::kCatchingUp;
+  return synced;
+}
+
+Task<Status> Feed::take(Fetched fetched) {
+  reloaded_ = false;
+  for (std::span<const Message> rest = fetched.messages; !rest.empty(); rest = rest.subspan(1)) {
+    if (sink_->full()) STROM_CO_TRY(co_await sink_->drain());
+    if (add_if_ready(rest[0])) continue;
+    if (const Status added = co_await add_first(rest); !added.ok())
+      co_return make_error(added.code(), "partition {}, offset {}: {}", rest[0].partition, rest[0].offset,
+                           added.error().message);
+  }
+  STROM_CO_TRY(co_await sink_->drain());
+  for (const auto& [partition, offset] : fetched.reached) {
+    int64_t& next = sink_->state().partitions[partition].next;
+    next = std::max(next, offset);
+  }
+  co_return Status();
+}
+
+// Adds a record unless it is bad, or needs a schema or a column first.
+bool Feed::add_if_ready(const Message& message) {
+  if (sink_->has_letter(message)) {
+    sink_->add(message, {});
+    return true;
+  }
+  if (mapper_.keys().missing_schema(message.key) || mapper_.values().missing_schema(message.value))
+    return false;
+  Result<Change> change = mapper_.map(message, sink_->columns());
+  if (!change.ok() || change->kind == Change::Kind::kEvolve) return false;
+  ++progress_.report.changes;
+  progress_.report.nulled_values += change->nulled_values;
+  sink_->add(message, *std::move(change));
+  return true;
+}
+
+Task<Status> Feed::add_first(std::span<const Message> messages) {
+  constexpr int kMaxAttempts = 10;
+  const Message& message = messages[0];
+  for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+    if (const auto id = mapper_.keys().missing_schema(message.key))
+      STROM_CO_TRY(co_await load_schema(mapper_.keys(), *id));
+    if (const auto id = mapper_.values().missing_schema(message.value))
+      STROM_CO_TRY(co_await load_schema(mapper_.values(), *id));
+    Result<Change> change = mapper_.map(message, sink_->columns());
+    if (change.ok() && change->kind == Change::Kind::kEvolve) {
+      mapper_.refine(*change, messages.subspan(1), sink_->columns());
+      STROM_CO_TRY(co_await sink_->evolve(*std::move(change)));
+    } else if (!change.ok() && !std::exchange(reloaded_, true)) {
+      // A stale column or a replaced registry must not make a record bad.
+      mapper_ = Mapper(context_.mapping);
+      STROM_CO_TRY(co_await sink_->reload());
+    } else if (!change.ok()) {
+      if (change.code() != kBadRecord || !context_.keeps_dead_letters) co_return change.error();
+      STROM_CO_TRY(co_await sink_->add_letter(message, change.error()));
+      ++progress_.report.dead_letters;
+      co_return Status();
+    }
+    if (add_if_ready(message)) co_return Status();
+  }
+  co_return make_error(ErrorCode::kNetwork, "the table's columns keep changing");
+}
+
+Task<Status> Feed::load_schema(PartDecoder& decoder, int32_t id) {
+  constexpr size_t kMaxChecksums = 16;
+  const auto found = co_await context_.calls.run([this, id] { return context_.schemas.find(id); });
+  if (!found.ok())
+    co_return make_error(ErrorCode::kNetwork, "failed to get schema {}: {}", id, found.error().message);
+  if (!*found) {
+    co_return make_error(
+        ErrorCode::kNetwork,
+        "schema {} was not found in the registry; check strom.registry.url, or import a schema with this ID",
+        id);
+  }
+  std::string text = (*found)->text;
+  std::erase_if(text, [](unsigned char c) { return c <= ' '; });
+  const uint32_t checksum = crc32c(as_bytes(text));
+  std::map<int32_t, uint32_t>& checksums = sink_->state().schemas;
+  if (checksums.emplace(id, checksum).first->second != checksum)
+    co_return make_error(
+        kHistoryLost,
+        "the registry now has another schema with ID {}, so restore the registry and resume if you can", id);
+  if (checksums.size() > kMaxChecksums) checksums.erase(checksums.begin());
+  decoder.add_schema(id, **found);
+  co_return Status();
+}
+
+}  // namespace strom::ingest::topic

@@ -1,0 +1,75 @@
+// Feed: the task that moves one topic into its table. After an error that may pass it starts again from the
+// topic's checkpoint, and after any other it stops. Lives on: the worker's loop.
+#pragma once
+
+#include <deque>
+
+#include "ingest/topic/sink.h"
+#include "registry/schema_source.h"
+
+namespace strom::ingest::topic {
+
+// How often topics, partitions and log ends are read, besides for checkpoints and syncs.
+inline constexpr std::chrono::seconds kRefreshInterval{5};
+
+// What the feeds of a pipeline share.
+struct FeedContext {
+  Worker& worker;
+  BlockingCalls& calls;
+  TopicSource& source;
+  registry::SchemaSource& schemas;
+  Checkpoints& checkpoints;
+  MapperOptions mapping;
+  bool keeps_dead_letters = false;
+  int64_t sync = 0;  // the number of the last requested sync
+  bool stopping = false;
+};
+
+struct FeedProgress {
+  model::IngestTableReport report;
+  std::string retrying = {};  // the error after which it has not advanced yet
+  int64_t arrived_ms = 0;     // It has every record that the topic had at this time.
+  int64_t lag_records = 0;
+  int64_t synced = 0;  // the last FeedContext::sync that it has reached and put into a checkpoint
+};
+
+class Feed {
+ public:
+  Feed(FeedContext& context, const std::string& topic);
+
+  const FeedProgress& progress() const { return progress_; }
+  // Returns when the table has stopped, or the context is stopping.
+  async::Task<void> run();
+
+ private:
+  // The ends of the partitions at some time.
+  struct Goal {
+    std::vector<PartitionStatus> partitions;
+    int64_t time_ms = 0;
+    int64_t sync = 0;
+  };
+
+  async::Task<Status> follow();
+  async::Task<Status> refresh();
+  async::Task<Status> checkpoint();
+  int64_t pass_goals();
+  async::Task<Status> take(Fetched fetched);
+  bool add_if_ready(const Message& message);
+  async::Task<Status> add_first(std::span<const Message> messages);
+  async::Task<Status> load_schema(PartDecoder& decoder, int32_t id);
+  void stop(const Error& error);
+
+  FeedContext& context_;
+  Worker& worker_;
+  FeedProgress progress_;
+  Mapper mapper_;
+  std::unique_ptr<TopicReader> reader_;
+  std::unique_ptr<Sink> sink_;
+  std::deque<Goal> goals_;  // not yet reached, oldest first
+  int64_t refreshed_sync_ = 0;
+  async::Instant next_refresh_{};
+  async::Instant next_checkpoint_{};
+  bool reloaded_ = false;  // The columns and schemas were read after the records in hand.
+};
+
+}  // namespace strom::ingest::topic

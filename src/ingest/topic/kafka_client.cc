@@ -1,0 +1,99 @@
+#include "ingest/topic/kafka_client.h"
+
+#include <array>
+#include <span>
+
+#include <librdkafka/rdkafka.h>
+
+#include "base/display_text.h"
+#include "base/logging.h"
+
+namespace strom::ingest::topic {
+
+namespace {
+
+constexpr int kKafkaTimeoutMs = 10'000;
+
+}  // namespace
+
+Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& properties) {
+  auto client = std::make_unique<KafkaClient>();
+  std::array<char, 512> reason{};
+  KafkaHandle<rd_kafka_conf_t> config(rd_kafka_conf_new(), rd_kafka_conf_destroy);
+  for (const auto& [key, value] : properties) {
+    if (rd_kafka_conf_set(config.get(), key.c_str(), value.c_str(), reason.data(), reason.size()) !=
+        RD_KAFKA_CONF_OK)
+      return make_error(ErrorCode::kInvalidConfig, "invalid Kafka property {}: {}", key,
+                        printable(reason.data()));
+  }
+  rd_kafka_conf_set_opaque(config.get(), client.get());
+  rd_kafka_conf_set_log_cb(config.get(), [](const rd_kafka_t*, int, const char*, const char* line) {
+    log_debug("ingest", "Kafka client message={}", printable(line));
+  });
+  // This runs inside rd_kafka_poll(). A refused login or certificate says more than what follows it.
+  rd_kafka_conf_set_error_cb(config.get(), [](rd_kafka_t*, int code, const char* text, void* opaque) {
+    std::optional<Error>& last = static_cast<KafkaClient*>(opaque)->connection_error_;
+    const bool refused = code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__SSL;
+    if (refused ||
+        (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && (!last || last->code == ErrorCode::kNetwork)))
+      last = Error{refused ? ErrorCode::kAuthenticate : ErrorCode::kNetwork, excerpt(text, 500)};
+  });
+  rd_kafka_conf_t* given = config.release();
+  client->handle_ = {rd_kafka_new(RD_KAFKA_CONSUMER, given, reason.data(), reason.size()), rd_kafka_destroy};
+  if (client->handle_ != nullptr) return client;
+  config.reset(given);
+  return make_error(ErrorCode::kInvalidConfig, "invalid Kafka settings: {}", printable(reason.data()));
+}
+
+Error KafkaClient::failure(int code) {
+  rd_kafka_poll(handle(), 0);
+  const char* text = rd_kafka_err2str(static_cast<rd_kafka_resp_err_t>(code));
+  if (!connection_error_) return make_error(ErrorCode::kNetwork, "a request to Kafka failed: {}", text);
+  return make_error(connection_error_->code,
+                    "failed to reach Kafka: {}; check --from, the credentials and security.protocol",
+                    connection_error_->message);
+}
+
+Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only) {
+  const rd_kafka_metadata_t* response = nullptr;
+  if (const int code = rd_kafka_metadata(handle(), only == nullptr, only, &response, kKafkaTimeoutMs))
+    return failure(code);
+  const KafkaHandle<const rd_kafka_metadata_t> owner(response, rd_kafka_metadata_destroy);
+  rd_kafka_poll(handle(), 0);
+  connection_error_.reset();
+  std::map<std::string, size_t> counts;
+  for (const rd_kafka_metadata_topic_t& topic : std::span(response->topics, response->topic_cnt)) {
+    if (only != nullptr && topic.err != RD_KAFKA_RESP_ERR_NO_ERROR) return failure(topic.err);
+    counts[topic.topic] = topic.partition_cnt;
+  }
+  return counts;
+}
+
+Result<std::string> KafkaClient::cluster_id() {
+  char* text = rd_kafka_clusterid(handle(), kKafkaTimeoutMs);
+  if (text == nullptr) return make_error(ErrorCode::kNetwork, "Kafka reports no cluster ID");
+  std::string id = excerpt(text, 100);
+  rd_kafka_mem_free(handle(), text);
+  return id;
+}
+
+Result<std::vector<int64_t>> KafkaClient::offsets(const std::string& topic,
+                                                  const std::vector<int64_t>& times) {
+  const KafkaHandle<rd_kafka_topic_partition_list_t> list(
+      rd_kafka_topic_partition_list_new(static_cast<int>(times.size())),
+      rd_kafka_topic_partition_list_destroy);
+  for (const int64_t time : times)
+    rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), list->cnt)->offset = time;
+  if (const int code = rd_kafka_offsets_for_times(handle(), list.get(), kKafkaTimeoutMs))
+    return failure(code);
+  std::vector<int64_t> found(times.size());
+  for (const rd_kafka_topic_partition_t& partition : std::span(list->elems, list->cnt)) {
+    if (partition.err != RD_KAFKA_RESP_ERR_NO_ERROR) return failure(partition.err);
+    if (partition.offset < 0 && times[partition.partition] < 0)
+      return failure(RD_KAFKA_RESP_ERR_OFFSET_NOT_AVAILABLE);
+    found[partition.partition] = partition.offset;
+  }
+  return found;
+}
+
+}  // namespace strom::ingest::topic

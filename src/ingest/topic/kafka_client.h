@@ -1,0 +1,46 @@
+// KafkaClient: a librdkafka consumer that joins no group, and the requests that a pipeline makes with it. The
+// requests block for up to 10 s, one at a time. Any thread.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "base/result.h"
+#include "ingest/topic/kafka_properties.h"
+
+struct rd_kafka_s;
+struct rd_kafka_topic_s;
+
+namespace strom::ingest::topic {
+
+template <class T>
+using KafkaHandle = std::unique_ptr<T, void (*)(T*)>;
+
+class KafkaClient {
+ public:
+  static constexpr int64_t kLatest = -1;
+  static constexpr int64_t kEarliest = -2;
+
+  // Fails with kInvalidConfig.
+  static Result<std::unique_ptr<KafkaClient>> open(const KafkaProperties& properties);
+
+  rd_kafka_s* handle() const { return handle_.get(); }
+
+  // Returns the partition count of this topic, or of all if it is null.
+  Result<std::map<std::string, size_t>> topics(rd_kafka_topic_s* only);
+  // Returns the ID in the last response to topics().
+  Result<std::string> cluster_id();
+  // Returns each partition's first offset with its time or a later one, or -1. A time may be one of the
+  // constants.
+  Result<std::vector<int64_t>> offsets(const std::string& topic, const std::vector<int64_t>& times);
+
+ private:
+  Error failure(int code);
+
+  // What librdkafka last said about a connection, which explains a timeout.
+  std::optional<Error> connection_error_;
+  KafkaHandle<rd_kafka_s> handle_{nullptr, nullptr};
+};
+
+}  // namespace strom::ingest::topic

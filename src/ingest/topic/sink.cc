@@ -1,0 +1,146 @@
+#include "ingest/topic/sink.h"
+
+#include "ingest/target.h"
+
+namespace strom::ingest::topic {
+
+using async::Task;
+
+namespace {
+
+// Users drop the dead letters to clear them. The next attempt creates the table again.
+Error letter_error(const Error& error) {
+  return make_error(error.code == ErrorCode::kTableNotExist ? ErrorCode::kNetwork : error.code,
+                    "dead letters: {}", error.message);
+}
+
+Status write_change(client::SourceWriter& writer, model::SourcePoint at, const Change& change) {
+  if (change.kind == Change::Kind::kDelete) return writer.remove(at, change.row);
+  if (change.kind == Change::Kind::kUpdate) return writer.update(at, change.row, change.columns);
+  return writer.write(at, change.row);
+}
+
+}  // namespace
+
+Sink::Sink(Worker& worker, Checkpoints& checkpoints, std::string topic, Mode mode)
+    : worker_(worker),
+      checkpoints_(checkpoints),
+      topic_(std::move(topic)),
+      mode_(mode),
+      state_(checkpoints.states().at(topic_)) {}
+
+model::SourcePoint Sink::point(size_t partition, int64_t offset) const {
+  return point_before(worker_.pipeline().first_source_id, partition, state_.partitions[partition].era,
+                      offset);
+}
+
+void Sink::add(const Message& message, Change change) {
+  STROM_CHECK(change.kind != Change::Kind::kEvolve, "a record of {} was added before its columns", topic_);
+  pending_bytes_ += sizeof(Pending) + change.bytes + change.row.fields.size() * sizeof(format::Value);
+  pending_.push_back({message.partition, message.offset, std::move(change)});
+}
+
+Task<Status> Sink::add_letter(const Message& message, Error error) {
+  if (message.offset <
+      std::max(stored(rows_, message.partition).end, stored(letters_, message.partition).end)) {
+    co_return make_error(kTableStops,
+                         "the record was valid before a restart, but now fails with: {}; undo the change of "
+                         "the table or pipeline",
+                         error.message);
+  }
+  if (letters_ == nullptr) {
+    STROM_CO_TRY(co_await create_letter_table(worker_, state_.letter_table));
+    STROM_CO_TRY(co_await open_letters());
+    if (letters_ == nullptr)
+      co_return make_error(ErrorCode::kNetwork, "the new table {} was not found", state_.letter_table);
+    STROM_CO_TRY(co_await fence(letters_, 0));
+  }
+  Status written = co_await letters_->wait_for_room(worker_.deadline());
+  const int64_t era = state_.partitions[message.partition].era;
+  if (written.ok())
+    written = letters_->write(point(message.partition, message.offset + 1), letter_row(message, era, error));
+  if (!written.ok()) co_return letter_error(written.error());
+  letters_unsynced_ = true;
+  add(message, {});
+  co_return Status();
+}
+
+Task<Status> Sink::sync_letters() {
+  if (letters_ == nullptr || !letters_unsynced_) co_return Status();
+  const auto positions = co_await letters_->checkpoint(worker_.deadline());
+  if (!positions.ok()) co_return letter_error(positions.error());
+  state_.letter_positions = positions->to_text();
+  letters_unsynced_ = false;
+  co_return Status();
+}
+
+Task<Status> Sink::drain() {
+  if (failure_) co_return *failure_;
+  Status status = co_await sync_letters();
+  for (const Pending& one : pending_) {
+    if (status.ok() && one.change.kind != Change::Kind::kNone) {
+      if (rows_->full()) status = co_await rows_->wait_for_room(worker_.deadline());
+      if (status.ok()) status = write_change(*rows_, point(one.partition, one.offset + 1), one.change);
+    }
+    if (!status.ok()) break;
+    state_.partitions[one.partition].next = one.offset + 1;
+  }
+  pending_.clear();
+  pending_bytes_ = 0;
+  if (status.ok() && rows_ != nullptr && rows_->failure()) status = *rows_->failure();
+  if (!status.ok()) failure_ = status.error();
+  co_return status;
+}
+
+Task<Result<bool>> Sink::reload() {
+  if (rows_ == nullptr) {
+    STROM_CO_TRY(co_await open_rows());
+    if (rows_ == nullptr) co_return false;
+    STROM_CO_TRY(co_await fence(rows_, 0));
+    STROM_CO_TRY(co_await store());
+    co_return true;
+  }
+  STROM_CO_TRY(co_await drain());
+  const model::SchemaId before = rows_->table().schema_id;
+  STROM_CO_TRY(co_await rows_->refresh_schema(before, worker_.deadline()));
+  columns_ = Columns(rows_->table().schema);
+  co_return rows_->table().schema_id != before;
+}
+
+Task<Status> Sink::evolve(Change change) {
+  if (STROM_CO_TRY(co_await reload())) co_return Status();
+  if (rows_ != nullptr) {
+    const auto altered =
+        STROM_CO_TRY(co_await alter_target(worker_, rows_->table(), std::move(change.evolution)));
+    STROM_CO_TRY(co_await rows_->refresh_schema(altered.schema_id, worker_.deadline()));
+    columns_ = Columns(rows_->table().schema);
+    co_return Status();
+  }
+  model::Schema::Parts parts{.primary_key = std::move(change.key)};
+  for (model::AddColumn& added : change.evolution.add) parts.columns.push_back(std::move(added.column));
+  model::Schema schema = STROM_CO_TRY(model::Schema::make(std::move(parts)));
+  STROM_CO_TRY(co_await create_target(worker_, state_.table, std::move(schema)));
+  STROM_CO_TRY(co_await reload());
+  co_return Status();
+}
+
+Task<Status> Sink::checkpoint() {
+  letters_unsynced_ = true;  // This also verifies that they are still there.
+  STROM_CO_TRY(co_await drain());
+  if (rows_ != nullptr)
+    state_.row_positions = STROM_CO_TRY(co_await rows_->checkpoint(worker_.deadline())).to_text();
+  checkpoints_.put(topic_, state_);
+  co_return Status();
+}
+
+Task<Status> Sink::store() {
+  STROM_CO_TRY(co_await checkpoint());
+  co_return co_await checkpoints_.store();
+}
+
+Task<void> Sink::close() {
+  if (rows_ != nullptr) co_await rows_->close();
+  if (letters_ != nullptr) co_await letters_->close();
+}
+
+}  // namespace strom::ingest::topic

@@ -1,0 +1,87 @@
+// Sink: writes each record of a topic to its table or to its dead letters, exactly once.
+//
+// A dead letter is fsynced before any later row is sent. So whatever precedes a stored position of either
+// table is a bad record if and only if the dead letters have it, and a replay need not judge it again.
+// Lives on: the worker's loop. Rationale: docs/decisions/0073-typed-topics.md.
+#pragma once
+
+#include "ingest/topic/checkpoints.h"
+#include "ingest/topic/dead_letters.h"
+#include "ingest/topic/positions.h"
+
+namespace strom::ingest::topic {
+
+// Fails with kTableStops if an existing table does not suit the mode.
+Status check_target(const model::TableInfo& table, Mode mode);
+
+class Sink {
+ public:
+  // Continues from the topic's last checkpoint.
+  Sink(Worker& worker, Checkpoints& checkpoints, std::string topic, Mode mode);
+
+  // Each `next` covers what was given to the writers.
+  TopicState& state() { return state_; }
+  const Columns& columns() const { return columns_; }
+
+  // Opens the tables that exist, carries out a requested resync, and skips what the table has.
+  async::Task<Status> open(TopicReader& reader);
+  async::Task<void> close();
+
+  // Whether an earlier run made this record a dead letter.
+  bool has_letter(const Message& message) const {
+    return letters_ahead_.contains({message.partition, message.offset});
+  }
+  // Each record needs one of these two calls, in order.
+  void add(const Message& message, Change change);
+  async::Task<Status> add_letter(const Message& message, Error error);
+  bool full() const { return pending_bytes_ >= 2 * kFetchBytes; }
+  // Gives the added records to the writer.
+  async::Task<Status> drain();
+
+  // Adopts columns that somebody else has changed, or a table that was created meanwhile. Returns whether
+  // columns() has changed.
+  async::Task<Result<bool>> reload();
+  // Creates or alters the table.
+  async::Task<Status> evolve(Change change);
+  // Makes all added records durable, and puts the state into the next checkpoint.
+  async::Task<Status> checkpoint();
+
+ private:
+  using Writer = std::unique_ptr<client::SourceWriter>;
+  struct Pending {
+    int32_t partition;
+    int64_t offset;
+    Change change;
+  };
+
+  model::SourcePoint point(size_t partition, int64_t offset) const;
+  StoredRange stored(const Writer& writer, size_t partition) const {
+    return stored_range(writer.get(), point(partition, 0));
+  }
+  async::Task<Status> sync_letters();
+  async::Task<Status> store();
+
+  // In sink_open.cc.
+  async::Task<Status> open_rows();
+  async::Task<Status> open_letters();
+  async::Task<Status> open_writer(Writer& writer, model::TablePath path, std::string positions);
+  async::Task<Status> fence(const Writer& writer, int64_t offset);
+  Status plan_resync(const TopicStatus& status, const std::string& earlier_positions);
+  async::Task<Status> erase_rows();
+
+  Worker& worker_;
+  Checkpoints& checkpoints_;
+  std::string topic_;
+  Mode mode_;
+  TopicState state_;
+  Writer rows_;  // Each is null until its table exists.
+  Writer letters_;
+  Columns columns_;
+  PartitionOffsets letters_ahead_;
+  bool letters_unsynced_ = true;  // An earlier worker may have died before its fsync.
+  std::vector<Pending> pending_;
+  size_t pending_bytes_ = 0;
+  std::optional<Error> failure_;  // A record was not written, so no later one may be.
+};
+
+}  // namespace strom::ingest::topic

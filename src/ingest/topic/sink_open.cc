@@ -1,0 +1,169 @@
+// How a Sink finds its place again after a restart or a resync.
+#include "base/logging.h"
+#include "ingest/target.h"
+#include "ingest/topic/sink.h"
+
+namespace strom::ingest::topic {
+
+using async::Task;
+using client::TablePositions;
+
+namespace {
+
+// Another pipeline's positions do not say which of its rows this one would write again.
+Status check_own_sources(const client::SourceWriter& writer, int32_t first_source) {
+  for (const client::BucketSources& bucket : writer.initial_positions().buckets) {
+    for (const auto& [source, position] : bucket.positions) {
+      if (source.value >= first_source && source.value < first_source + model::kSourceIdsPerPipeline)
+        continue;
+      return make_error(kTableStops,
+                        "{} has the rows of an earlier pipeline, which would be appended again; drop it",
+                        writer.table().path);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Task<Status> Sink::open(TopicReader& reader) {
+  const model::Pipeline& pipeline = worker_.pipeline();
+  const int64_t resync =
+      std::max(pipeline.resync_revision(state_.table), pipeline.resync_revision(state_.letter_table));
+  const bool resyncs = resync > state_.resync;
+  const std::string earlier_positions = state_.row_positions;
+  if (resyncs) state_.row_positions = state_.letter_positions = "";
+  STROM_CO_TRY(co_await open_rows());
+  STROM_CO_TRY(co_await open_letters());
+  // This follows the writers, or a worker that still runs could put the tables ahead of it.
+  TopicStatus status = STROM_CO_TRY(co_await reader.describe(state_.partitions));
+  if (resyncs) {
+    STROM_CO_TRY(plan_resync(status, earlier_positions));
+    state_.resync = resync;
+    for (PartitionStatus& partition : status.partitions) partition.diverged.reset();
+  }
+  for (size_t i = 0; i < state_.partitions.size(); ++i)
+    state_.partitions[i].next = std::max(state_.partitions[i].next, stored(rows_, i).complete);
+  STROM_CO_TRY(follow_topic(status, mode_, state_));
+  bool has_letters_ahead = false;
+  for (size_t i = 0; i < state_.partitions.size(); ++i) {
+    const StoredRange rows = stored(rows_, i);
+    const StoredRange letters = stored(letters_, i);
+    if (std::max(rows.era, letters.era) > state_.partitions[i].era ||
+        std::max(rows.end, letters.end) > status.partitions[i].end)
+      co_return make_error(kHistoryLost, "the table is ahead of partition {} or of the pipeline's checkpoint",
+                           i);
+    has_letters_ahead = has_letters_ahead || letters.end > state_.partitions[i].next;
+  }
+  // A resync's eras are stored before they are used, so that a restart finishes it.
+  STROM_CO_TRY(co_await store());
+  if (state_.erasing) STROM_CO_TRY(co_await erase_rows());
+  STROM_CO_TRY(co_await fence(rows_, 0));
+  STROM_CO_TRY(co_await fence(letters_, 0));
+  if (has_letters_ahead) letters_ahead_ = STROM_CO_TRY(co_await read_letters(worker_, state_));
+  co_return Status();
+}
+
+Task<Status> Sink::open_writer(Writer& writer, model::TablePath path, std::string positions) {
+  client::SourceWriterOptions options{.memory = worker_.memory()};
+  if (!positions.empty()) options.checkpoint = STROM_CO_TRY(TablePositions::parse(positions));
+  Writer opened = STROM_CO_TRY(co_await client::SourceWriter::open(worker_.connection(), std::move(path),
+                                                                   std::move(options), worker_.deadline()));
+  const Status own = opened->table().has_primary_key()
+                         ? Status()
+                         : check_own_sources(*opened, worker_.pipeline().first_source_id);
+  if (own.ok()) {
+    writer = std::move(opened);
+  } else {
+    co_await opened->close();
+  }
+  co_return own;
+}
+
+Task<Status> Sink::open_rows() {
+  const auto table = STROM_CO_TRY(co_await find_target(worker_, state_.table));
+  if (!table)
+    co_return state_.row_positions.empty() ? Status() : make_error(kHistoryLost, "the table was dropped");
+  STROM_CO_TRY(check_target(*table, mode_));
+  STROM_CO_TRY(co_await open_writer(rows_, table->path, state_.row_positions));
+  columns_ = Columns(rows_->table().schema);
+  co_return Status();
+}
+
+Task<Status> Sink::open_letters() {
+  const auto table = STROM_CO_TRY(co_await find_target(worker_, state_.letter_table));
+  const auto earlier = TablePositions::parse(state_.letter_positions);
+  if (!table || (earlier.ok() && earlier->table != table->table_id)) state_.letter_positions.clear();
+  if (!table) co_return Status();
+  STROM_CO_TRY(check_letter_table(*table));
+  co_return co_await open_writer(letters_, table->path, state_.letter_positions);
+}
+
+Task<Status> Sink::fence(const Writer& writer, int64_t offset) {
+  for (size_t i = 0; writer != nullptr && i < state_.partitions.size(); ++i) {
+    if (state_.partitions[i].era > 0)
+      STROM_CO_TRY(co_await writer->advance(point(i, offset), worker_.deadline()));
+  }
+  co_return Status();
+}
+
+Status Sink::plan_resync(const TopicStatus& status, const std::string& earlier_positions) {
+  const auto earlier = TablePositions::parse(earlier_positions);
+  const ErrorCode change = rows_ == nullptr ? ErrorCode::kTableNotExist
+                           : earlier.ok()   ? rows_->initial_positions().verify(*earlier).code()
+                                            : ErrorCode::kNone;
+  const bool same_topic = state_.identity.empty() || (state_.identity == status.identity &&
+                                                      status.partitions.size() >= state_.partitions.size());
+  const bool continues = mode_ == Mode::kAppend && same_topic && change != ErrorCode::kTableNotExist;
+  const bool lost_rows = continues && change != ErrorCode::kNone;
+  state_.partitions.resize(status.partitions.size());
+  for (size_t i = 0; i < state_.partitions.size(); ++i) {
+    PartitionState& partition = state_.partitions[i];
+    const PartitionStatus& now = status.partitions[i];
+    const StoredRange rows = stored(rows_, i);
+    const StoredRange letters = stored(letters_, i);
+    const auto lacks_positions = [](const client::BucketSources& bucket) {
+      return bucket.known_from.value > 0;
+    };
+    if (continues &&
+        (rows.era > partition.era ||
+         (lost_rows && std::ranges::any_of(rows_->initial_positions().buckets, lacks_positions))))
+      return make_error(kTableStops,
+                        "it is not known which records the table has; drop it to read the topic again");
+    if (lost_rows) partition.next = partition.first;
+    partition = continues ? continue_partition(partition, now, rows, letters)
+                          : PartitionState{now.start, std::max({partition.era, rows.era, letters.era}) + 1,
+                                           now.start, now.mark};
+    if (partition.era > model::kMaxSourceEra)
+      return make_error(kTableStops, "the table had too many resyncs; recreate the pipeline");
+    log_info("ingest", "resyncing partition topic={} partition={} offset={}", topic_, i, partition.next);
+  }
+  // A table that the user made for a new topic is not emptied by a resync from before.
+  state_.erasing =
+      mode_ != Mode::kAppend && rows_ != nullptr && (!state_.identity.empty() || stored(rows_, 0).end > 0);
+  state_.identity = status.identity;
+  state_.schemas.clear();
+  return {};
+}
+
+Task<Status> Sink::erase_rows() {
+  STROM_CO_TRY(co_await fence(rows_, -1));
+  Eraser eraser;
+  Result<bool> empty = false;
+  while (empty.ok() && !*empty && !worker_.stopping())
+    empty = co_await eraser.erase_some(worker_, *rows_, point(0, -1));
+  co_await eraser.close();
+  if (!STROM_CO_TRY(empty)) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
+  state_.erasing = false;
+  co_return co_await store();
+}
+
+Status check_target(const model::TableInfo& table, Mode mode) {
+  if (table.has_primary_key() == (mode != Mode::kAppend) && !table.is_partitioned()) return {};
+  return make_error(kTableStops,
+                    "{} already exists, but this --mode needs a {} table without partitions; drop it or use "
+                    "another database",
+                    table.path, mode == Mode::kAppend ? "log" : "primary-key");
+}
+
+}  // namespace strom::ingest::topic

@@ -1,0 +1,65 @@
+#include "ingest/topic/state.h"
+
+#include <nlohmann/json.hpp>
+
+#include "model/json.h"
+
+namespace strom::ingest::topic {
+
+namespace {
+
+constexpr int kStateVersion = 1;
+
+// Throws if a member is missing or has another type.
+TopicState state_from(const model::Json& json) {
+  TopicState state;
+  json.at("table").get_to(state.table);
+  json.at("letter_table").get_to(state.letter_table);
+  json.at("identity").get_to(state.identity);
+  json.at("own_table").get_to(state.own_table);
+  json.at("resync").get_to(state.resync);
+  json.at("erasing").get_to(state.erasing);
+  json.at("rows").get_to(state.row_positions);
+  json.at("letters").get_to(state.letter_positions);
+  json.at("schemas").get_to(state.schemas);
+  for (const model::Json& partition : json.at("partitions")) {
+    const auto numbers = partition.get<std::array<int64_t, 5>>();
+    state.partitions.push_back({numbers[0], numbers[1], numbers[2], {numbers[3], numbers[4]}});
+  }
+  return state;
+}
+
+}  // namespace
+
+std::string states_to_json(const TopicStates& states) {
+  model::Json topics = model::Json::object();
+  for (const auto& [topic, state] : states) {
+    model::Json partitions = model::Json::array();
+    for (const PartitionState& one : state.partitions)
+      partitions.push_back({one.next, one.era, one.first, one.mark.time_ms, one.mark.value});
+    topics[topic] = {{"table", state.table},        {"letter_table", state.letter_table},
+                     {"identity", state.identity},  {"own_table", state.own_table},
+                     {"resync", state.resync},      {"erasing", state.erasing},
+                     {"rows", state.row_positions}, {"letters", state.letter_positions},
+                     {"schemas", state.schemas},    {"partitions", std::move(partitions)}};
+  }
+  return model::dump_json({{"version", kStateVersion}, {"topics", std::move(topics)}});
+}
+
+Result<TopicStates> parse_states(std::string_view text) {
+  TopicStates states;
+  if (text.empty()) return states;
+  const model::Json json = STROM_TRY(model::parse_json_object(text, ErrorCode::kInvalidConfig));
+  try {
+    if (json.at("version") != kStateVersion)
+      return make_error(ErrorCode::kInvalidConfig,
+                        "the checkpoint is of a newer release; upgrade this server");
+    for (const auto& topic : json.at("topics").items())
+      states.emplace(topic.key(), state_from(topic.value()));
+  } catch (const model::Json::exception& failure) {
+    return make_error(ErrorCode::kInvalidConfig, "invalid checkpoint of topics: {}", failure.what());
+  }
+  return states;
+}
+
+}  // namespace strom::ingest::topic

@@ -1,0 +1,51 @@
+// What a pipeline's checkpoint says about each topic. Values only; any thread. Format:
+// docs/formats/topic-checkpoints.md.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+
+namespace strom::ingest::topic {
+
+// Identifies a partition's history. For one of the cluster's own topics, `value` is the loss epoch. For
+// Kafka, it is an offset before which no record has `time_ms` or a later time.
+struct HistoryMark {
+  int64_t time_ms = -1;
+  int64_t value = 0;
+  friend bool operator==(const HistoryMark&, const HistoryMark&) = default;
+};
+
+struct PartitionState {
+  int64_t next = 0;   // Each earlier record is a row or a dead letter.
+  int64_t era = 0;    // of its source positions; it grows whenever offsets are read anew
+  int64_t first = 0;  // the offset at which the era began
+  HistoryMark mark = {};
+  friend bool operator==(const PartitionState&, const PartitionState&) = default;
+};
+
+struct TopicState {
+  std::string table;
+  std::string letter_table = {};
+  std::string identity = {};  // see TopicStatus; empty until the topic is first read
+  int64_t own_table = -1;     // the table ID of one of the cluster's own topics
+  int64_t resync = 0;         // the last Pipeline::resync_revision() that was started
+  bool erasing = false;       // That resync has not yet emptied the table.
+  std::vector<PartitionState> partitions = {};
+  // The text of each table's client::TablePositions; empty before its first write.
+  std::string row_positions = {};
+  std::string letter_positions = {};
+  std::map<int32_t, uint32_t> schemas = {};  // checksums by ID, which reveal a replaced registry
+  friend bool operator==(const TopicState&, const TopicState&) = default;
+};
+
+using TopicStates = std::map<std::string, TopicState>;
+
+std::string states_to_json(const TopicStates& states);
+// The empty text has no topics. Fails with kInvalidConfig.
+Result<TopicStates> parse_states(std::string_view text);
+
+}  // namespace strom::ingest::topic

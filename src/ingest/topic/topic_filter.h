@@ -1,0 +1,25 @@
+// TopicFilter: which topics a pipeline selects. Pure; any thread.
+#pragma once
+
+#include <memory>
+
+#include <regex.h>
+
+#include "model/pipeline.h"
+
+namespace strom::ingest::topic {
+
+class TopicFilter {
+ public:
+  // Patterns are POSIX extended regular expressions, with `\d` for a digit. Fails with kInvalidConfig.
+  static Result<TopicFilter> make(const model::Pipeline& pipeline);
+
+  // A pattern must match the whole name. Internal topics, which start with `__`, are never selected.
+  bool selects(const std::string& topic) const;
+
+ private:
+  std::vector<std::shared_ptr<regex_t>> include_;
+  std::vector<std::shared_ptr<regex_t>> exclude_;
+};
+
+}  // namespace strom::ingest::topic

@@ -1,0 +1,79 @@
+// TopicSource: the cluster whose topics a pipeline reads, which is this one or an Apache Kafka. Its errors
+// are retried, except for kHistoryLost. Lives on: the worker's loop.
+#pragma once
+
+#include "ingest/source.h"
+#include "ingest/topic/mapper.h"
+#include "ingest/topic/state.h"
+#include "ingest/worker.h"
+
+namespace strom::ingest::topic {
+
+inline constexpr size_t kFetchBytes = 2 << 20;  // per topic
+inline constexpr Millis kPollWait{100};
+
+// Hides a code that would stop a table.
+inline Error retried(const Error& error) { return {ErrorCode::kNetwork, error.message}; }
+
+// Lets the tasks of all topics share the worker's thread for blocking calls.
+class BlockingCalls {
+ public:
+  explicit BlockingCalls(Worker& worker) : worker_(worker), turns_(worker.loop()) {}
+
+  template <class F, class R = std::invoke_result_t<F>>
+  async::Task<R> run(F function) {
+    const auto turn = co_await turns_.next();
+    if (worker_.stopping()) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
+    co_return co_await worker_.blocking(std::move(function));
+  }
+
+ private:
+  Worker& worker_;
+  async::Turns turns_;
+};
+
+struct PartitionStatus {
+  int64_t start = 0;
+  int64_t end = 0;  // of the committed records
+  HistoryMark mark = {};
+  // Set if the partition no longer matches its earlier mark. The records from this offset on are new.
+  std::optional<int64_t> diverged = std::nullopt;
+};
+
+struct TopicStatus {
+  std::string identity;  // such as "table ID 7"; it differs for a topic that is known to be another one
+  int64_t own_table = -1;
+  std::vector<PartitionStatus> partitions = {};
+};
+
+struct Fetched {
+  std::vector<Message> messages;  // Those of one partition are in order.
+  // By partition, an offset before which all records were returned. Compaction and transactions leave gaps.
+  std::map<int32_t, int64_t> reached;
+};
+
+class TopicReader {
+ public:
+  virtual ~TopicReader() = default;
+  // `known` may lack the last partitions, or all.
+  virtual async::Task<Result<TopicStatus>> describe(std::vector<PartitionState> known) = 0;
+  // Starts at each `next`, after describe(). A started reader must be closed first.
+  virtual async::Task<Status> start(std::vector<PartitionState> partitions) = 0;
+  // Waits up to kPollWait. It fails rather than skip a committed record.
+  virtual async::Task<Result<Fetched>> poll() = 0;
+  virtual async::Task<void> close() = 0;
+};
+
+class TopicSource {
+ public:
+  virtual ~TopicSource() = default;
+  virtual async::Task<Result<std::vector<std::string>>> list() = 0;
+  // The source must outlive the reader.
+  virtual std::unique_ptr<TopicReader> reader(const std::string& topic) = 0;
+};
+
+// These fail with kInvalidConfig.
+Result<std::unique_ptr<TopicSource>> open_own_topics(Worker& worker);
+Result<std::unique_ptr<TopicSource>> open_kafka_topics(Worker& worker, BlockingCalls& calls);
+
+}  // namespace strom::ingest::topic
