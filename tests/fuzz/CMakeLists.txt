@@ -38,6 +38,7 @@ fuzz_sources(input input_files.cc apps/cli/load/csv_header.cc apps/cli/load/csv_
 fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fields.cc src/paimon/manifest.cc
              src/paimon/partition_path.cc src/paimon/snapshot.cc src/paimon/table_options.cc src/paimon/table_schema.cc
              src/paimon/types.cc)
+fuzz_sources(pipelines pipelines.cc)
 fuzz_sources(proxy proxy_inputs.cc src/proxy/addresses.cc src/proxy/relay.cc apps/cli/login/profiles.cc)
 fuzz_sources(query query_requests.cc src/query/flight/messages.cc src/query/sandbox_protocol.cc)
 fuzz_sources(shell shell_inputs.cc apps/strom-lake/shell/completion.cc apps/strom-lake/shell/history_file.cc

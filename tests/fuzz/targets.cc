@@ -16,6 +16,7 @@
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/paimon_files.h"
+#include "tests/fuzz/pipelines.h"
 #include "tests/fuzz/proxy_inputs.h"
 #include "tests/fuzz/puts.h"
 #include "tests/fuzz/query_requests.h"
@@ -58,6 +59,7 @@ std::span<const Target> targets() {
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
       {"etcd_responses", etcd_responses, etcd_response_seeds},
+      {"pipeline_documents", pipeline_documents, pipeline_document_seeds},
       {"backup_archives", backup_archives, backup_archive_seeds},
       {"group_requests", group_requests, group_request_seeds},
       {"group_rows", group_rows, group_row_seeds},

@@ -1,0 +1,87 @@
+#include "client/ingest.h"
+
+#include "client/call.h"
+#include "rpc/proto/ingest.pb.h"
+
+namespace strom::client {
+
+namespace {
+
+async::Task<Result<std::vector<model::PipelineStatus>>> ask_for_pipelines(Connection& connection,
+                                                                          proto::ListPipelinesRequest request,
+                                                                          async::Deadline deadline) {
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kListPipelines>(
+      connection, std::move(request), Repeat::kAlways, deadline));
+  std::vector<model::PipelineStatus> pipelines;
+  for (const std::string& json : response.status_json())
+    pipelines.push_back(STROM_CO_TRY(model::PipelineStatus::parse_json(json)));
+  co_return pipelines;
+}
+
+}  // namespace
+
+async::Task<Result<model::IngestJobResult>> alter_pipeline(Connection& connection,
+                                                           model::PipelineChange change,
+                                                           async::Deadline deadline) {
+  using enum model::PipelineAction;
+  // A password in the definition must not even reach the network.
+  if (change.action == kCreate || change.action == kAlter) STROM_CO_TRY(change.pipeline.validate());
+  proto::AlterPipelineRequest request;
+  request.set_action(static_cast<int32_t>(change.action));
+  request.set_pipeline_json(change.pipeline.to_json());
+  for (const std::string& table : change.tables) request.add_tables(table);
+  request.set_force(change.force);
+  request.set_dry_run(change.dry_run);
+  const Repeat repeat =
+      change.action == kPause || change.action == kResume ? Repeat::kAlways : Repeat::kUnlessSent;
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kAlterPipeline>(
+      connection, std::move(request), repeat, deadline));
+  co_return model::IngestJobResult::parse_json(response.result_json());
+}
+
+async::Task<Result<std::vector<model::PipelineStatus>>> list_pipelines(Connection& connection,
+                                                                       async::Deadline deadline) {
+  return ask_for_pipelines(connection, {}, deadline);
+}
+
+async::Task<Result<model::PipelineStatus>> pipeline_status(Connection& connection, std::string name,
+                                                           async::Deadline deadline) {
+  proto::ListPipelinesRequest request;
+  request.set_name(std::move(name));
+  auto found = STROM_CO_TRY(co_await ask_for_pipelines(connection, std::move(request), deadline));
+  if (found.size() == 1) co_return std::move(found.front());
+  co_return make_error(ErrorCode::kUnknownServerError, "expected one pipeline in the response, found {}",
+                       found.size());
+}
+
+async::Task<Result<model::PipelineSync>> sync_pipeline(Connection& connection, std::string name,
+                                                       model::PipelineSync sync, async::Deadline deadline) {
+  proto::SyncPipelineRequest request;
+  request.set_name(std::move(name));
+  request.set_pipeline_id(std::move(sync.pipeline_id));
+  request.set_coordinator_epoch(sync.epoch.value);
+  request.set_number(sync.number);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kSyncPipeline>(
+      connection, std::move(request), Repeat::kAlways, deadline));
+  co_return model::PipelineSync{response.pipeline_id(), model::CoordinatorEpoch(response.coordinator_epoch()),
+                                response.number(), response.reached()};
+}
+
+async::Task<Result<model::IngestOrders>> ingest_heartbeat(Connection& connection,
+                                                          model::IngestHeartbeat heartbeat,
+                                                          async::Deadline deadline) {
+  proto::IngestHeartbeatRequest request;
+  request.set_pipeline(std::move(heartbeat.pipeline));
+  request.set_worker(std::move(heartbeat.worker));
+  if (heartbeat.report) request.set_report_json(heartbeat.report->to_json());
+  if (heartbeat.checkpoint) request.set_checkpoint_json(heartbeat.checkpoint->to_json());
+  request.set_sync_reached(heartbeat.sync_reached);
+  const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kIngestHeartbeat>(
+      connection, std::move(request), Repeat::kAlways, deadline));
+  model::IngestOrders orders{.replaced = response.replaced(), .sync_requested = response.sync_requested()};
+  for (const proto::PbForeignTable& foreign : response.foreign_tables())
+    orders.foreign_tables[foreign.table()] = foreign.pipeline();
+  co_return orders;
+}
+
+}  // namespace strom::client

@@ -1,0 +1,140 @@
+// The rules for what a user gives in a Pipeline.
+#include <algorithm>
+#include <array>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "base/options_dynamic.h"
+#include "base/options_value.h"
+#include "model/pipeline.h"
+#include "model/table_path.h"
+
+namespace strom::model {
+
+namespace {
+
+constexpr size_t kMaxPipelineNameBytes = 100;
+constexpr size_t kMaxPatternBytes = 1000;
+constexpr size_t kSlotNameBytes = 32;  // of the pipeline's name
+
+struct SettingRule {
+  std::string_view key;
+  std::string_view choices = {};  // empty for any text
+  bool only_topics = false;
+  bool is_file = false;
+};
+constexpr auto kSettingRules = std::to_array<SettingRule>({
+    {.key = pipeline_setting::kPasswordFile, .is_file = true},
+    {.key = pipeline_setting::kCaFile, .is_file = true},
+    {.key = pipeline_setting::kCertificateFile, .is_file = true},
+    {.key = pipeline_setting::kKeyFile, .is_file = true},
+    {pipeline_setting::kOnBadValue, "stop, null"},
+    {pipeline_setting::kFormat, "json, connect-json, registry", true},
+    {pipeline_setting::kKeyFormat, "string, bytes, int, long, json, connect-json, registry", true},
+    {pipeline_setting::kMode, "append, upsert, debezium", true},
+    {pipeline_setting::kOnBadRecord, "dead-letter, stop", true},
+    {.key = pipeline_setting::kUnchangedPlaceholder, .only_topics = true},
+});
+
+Status check_kafka_property(const Pipeline& pipeline, std::string_view key, std::string_view value) {
+  const std::string lower = to_lower(fmt::format("{}={}", key, value));
+  for (const std::string_view word :
+       {"password", "secret=", "pem=", "jaas", "oauthbearer.config", "user.info"}) {
+    if (!lower.contains(word)) continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--kafka-property must not contain a password or a key, because properties are stored "
+                      "and shown; use --password-file or --source-key-file");
+  }
+  if (pipeline.source() == PipelineSource::kKafka) return {};
+  return make_error(ErrorCode::kInvalidConfig, "--kafka-property requires --from kafka://HOST:PORT");
+}
+
+Status check_pipeline_setting(const Pipeline& pipeline, std::string_view key, std::string_view value) {
+  if (key.starts_with(pipeline_setting::kKafkaPrefix)) return check_kafka_property(pipeline, key, value);
+  const auto* rule = std::ranges::find(kSettingRules, key, &SettingRule::key);
+  if (rule == kSettingRules.end())
+    return make_error(ErrorCode::kInvalidConfig, "unknown pipeline setting '{}'", excerpt(key));
+  if (rule->only_topics && !pipeline.reads_topics())
+    return make_error(ErrorCode::kInvalidConfig, "--{} applies only to topics, but the source is a database",
+                      key);
+  if (rule->is_file && pipeline.from.empty()) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--{} is for the source in --from; to log in to Strom, use --login-password-file and "
+                      "the --tls flags",
+                      key);
+  }
+  if (rule->is_file && (!value.starts_with('/') || value.contains('\0')))
+    return make_error(ErrorCode::kInvalidConfig, "--{}: expected an absolute path on the server", key);
+  if (rule->choices.empty() || contains(split(rule->choices, ','), value)) return {};
+  const bool needs_registry = rule->choices.contains("registry") && (value == "avro" || value == "protobuf");
+  return make_error(ErrorCode::kInvalidConfig, "invalid --{} '{}'; valid values: {}{}", key, excerpt(value),
+                    rule->choices, needs_registry ? ". Use registry for Avro and Protobuf" : "");
+}
+
+Status check_patterns(const std::vector<std::string>& patterns) {
+  for (const std::string& pattern : patterns) {
+    if (!pattern.empty() && pattern.size() <= kMaxPatternBytes && is_utf8(pattern)) continue;
+    return make_error(ErrorCode::kInvalidConfig, "invalid pattern '{}': expected 1 to {} bytes of UTF-8",
+                      excerpt(pattern), kMaxPatternBytes);
+  }
+  return {};
+}
+
+}  // namespace
+
+PipelineSource Pipeline::source() const { return SourceUrl::parse(from).value().kind; }
+
+bool Pipeline::reads_topics() const { return from.empty() || source() == PipelineSource::kKafka; }
+
+std::string Pipeline::setting(std::string_view key, std::string_view absent) const {
+  const std::string* value = settings.find(key);
+  return value != nullptr ? *value : std::string(absent);
+}
+
+int64_t Pipeline::resync_revision(const std::string& table) const {
+  const auto found = resync_tables.find(table);
+  return found == resync_tables.end() ? resync_all : std::max(resync_all, found->second);
+}
+
+std::string Pipeline::slot_name() const {
+  std::string shortened = to_lower(name.substr(0, kSlotNameBytes));
+  std::ranges::replace(shortened, '-', '_');
+  return fmt::format("strom_{}_{}", shortened, id);
+}
+
+Status Pipeline::validate() const {
+  if (invalid_new_name_reason(name) || name.size() > kMaxPipelineNameBytes) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "invalid pipeline name: expected 1 to {} letters, digits, '_' or '-', not starting with '__'",
+        kMaxPipelineNameBytes);
+  }
+  if (invalid_new_name_reason(database)) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "invalid --database: expected 1 to {} letters, digits, '_' or '-', not starting with '__'",
+        kMaxNameLength);
+  }
+  STROM_TRY(SourceUrl::parse(from));
+  if (reads_topics() && include.empty())
+    return make_error(ErrorCode::kInvalidConfig, "expected --topics, or a database in --from");
+  STROM_TRY(check_patterns(include));
+  STROM_TRY(check_patterns(exclude));
+  for (const auto& [key, value] : settings) STROM_TRY(check_pipeline_setting(*this, key, value));
+  for (const auto& [key, value] : table_properties) {
+    if (!is_secret_property(key, value)) continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--set {} holds a secret, which a pipeline does not store; put it in the server's "
+                      "configuration",
+                      excerpt(key));
+  }
+  if (buckets && *buckets < 1)
+    return make_error(ErrorCode::kInvalidConfig, "--buckets: expected at least 1, found {}", *buckets);
+  if (const size_t bytes = to_json().size(); bytes > kMaxPipelineBytes) {
+    return make_error(ErrorCode::kInvalidConfig, "pipeline {} has {} bytes, the limit is {}; split it", name,
+                      bytes, kMaxPipelineBytes);
+  }
+  return {};
+}
+
+}  // namespace strom::model

@@ -1,0 +1,280 @@
+// The JSON forms of model/pipeline.h and model/pipeline_status.h. Each type lists its members once, for both
+// directions.
+#include <charconv>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "model/json.h"
+#include "model/pipeline_status.h"
+
+namespace strom::model {
+
+namespace {
+
+constexpr int64_t kPipelineFormat = 1;
+
+template <class T, class Wanted>
+concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
+
+void members(Is<Pipeline> auto& value, auto visit) {
+  visit("name", value.name);
+  visit("from", value.from);
+  visit("database", value.database);
+  visit("include", value.include);
+  visit("exclude", value.exclude);
+  visit("settings", value.settings);
+  visit("table_properties", value.table_properties);
+  visit("buckets", value.buckets);
+  visit("id", value.id);
+  visit("first_source_id", value.first_source_id);
+  visit("created", value.created);
+  visit("revision", value.revision);
+  visit("paused", value.paused);
+  visit("pause_reason", value.pause_reason);
+  visit("restored", value.restored);
+  visit("resync_all", value.resync_all);
+  visit("resync_tables", value.resync_tables);
+}
+
+void members(Is<PipelineTable> auto& value, auto visit) {
+  visit("source", value.source);
+  visit("table", value.table);
+}
+
+void members(Is<PipelineCheckpoint> auto& value, auto visit) {
+  visit("version", value.version);
+  visit("time", value.time);
+  visit("tables", value.tables);
+  visit("topic_offsets", value.topic_offsets);
+  visit("state", value.state);
+}
+
+void members(Is<IngestTableReport> auto& value, auto visit) {
+  visit("source", value.source);
+  visit("table", value.table);
+  visit("state", value.state);
+  visit("copied_rows", value.copied_rows);
+  visit("estimated_rows", value.estimated_rows);
+  visit("changes", value.changes);
+  visit("dead_letters", value.dead_letters);
+  visit("nulled_values", value.nulled_values);
+  visit("error", value.error);
+}
+
+void members(Is<SourceWarning> auto& value, auto visit) {
+  visit("code", value.code);
+  visit("message", value.message);
+  visit("remedy", value.remedy);
+  visit("urgent", value.urgent);
+}
+
+void members(Is<PipelineReport> auto& value, auto visit) {
+  visit("tables", value.tables);
+  visit("lag_ms", value.lag);
+  visit("lag_records", value.lag_records);
+  visit("retained_bytes", value.retained_bytes);
+  visit("position", value.position);
+  visit("error", value.error);
+  visit("needs_user", value.needs_user);
+  visit("warnings", value.warnings);
+}
+
+void members(Is<IngestJob> auto& value, auto visit) {
+  visit("pipeline", value.pipeline);
+  visit("checkpoint", value.checkpoint);
+  visit("server", value.server);
+  visit("worker", value.worker);
+  visit("options", value.options);
+}
+
+void members(Is<IngestJobResult> auto& value, auto visit) {
+  visit("error", value.error);
+  visit("tables", value.tables);
+  visit("warnings", value.warnings);
+}
+
+void members(Is<PipelineStatus> auto& value, auto visit) {
+  visit("pipeline", value.pipeline);
+  visit("report", value.report);
+  visit("reported", value.reported);
+  visit("lagging", value.lagging);
+  visit("checkpointed", value.checkpointed);
+  visit("worker_failures", value.worker_failures);
+}
+
+// The overloads of write() and read() are members so that they can call each other in any order. read()
+// returns false if the JSON has another type. A member that is absent or null keeps its default.
+struct PipelineCodec {
+  static Json write(const std::string& value) { return value; }
+  static Json write(bool value) { return value; }
+  static Json write(int32_t value) { return value; }
+  static Json write(int64_t value) { return value; }
+  static Json write(Millis value) { return value.count(); }
+  static Json write(IngestTableState value) { return to_string(value); }
+  static Json write(const Properties& value) { return json_of(value); }
+  template <class Tag>
+  static Json write(const StrongCounter<Tag, int64_t>& number) {
+    return number.value;
+  }
+  template <class T>
+  static Json write(const std::optional<T>& value) {
+    return value ? write(*value) : Json();
+  }
+  template <class T>
+  static Json write(const std::vector<T>& values) {
+    Json json = Json::array();
+    for (const T& value : values) json.push_back(write(value));
+    return json;
+  }
+  template <class Key, class T>
+  static Json write(const std::map<Key, T>& values) {
+    Json json = Json::object();
+    for (const auto& [key, value] : values) json[fmt::format("{}", key)] = write(value);
+    return json;
+  }
+  template <class T>
+  static Json write(const T& value) {
+    Json json = Json::object();
+    members(value, [&](const char* name, const auto& member) { json[name] = write(member); });
+    return json;
+  }
+
+  static bool read_key(const std::string& text, std::string& key) {
+    key = text;
+    return true;
+  }
+  static bool read_key(const std::string& text, TableId& key) {
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), key.value);
+    return error == std::errc() && end == text.data() + text.size();
+  }
+  static bool read(const Json& json, std::string& value) {
+    if (json.is_string()) value = json.get<std::string>();
+    return json.is_string();
+  }
+  static bool read(const Json& json, bool& value) {
+    if (json.is_boolean()) value = json.get<bool>();
+    return json.is_boolean();
+  }
+  static bool read(const Json& json, int64_t& value) {
+    if (!json.is_number_integer()) return false;
+    value = json.get<int64_t>();
+    return value >= 0 || !json.is_number_unsigned();
+  }
+  static bool read(const Json& json, int32_t& value) {
+    int64_t wide = 0;
+    if (!read(json, wide) || !std::in_range<int32_t>(wide)) return false;
+    value = static_cast<int32_t>(wide);
+    return true;
+  }
+  static bool read(const Json& json, Millis& value) {
+    int64_t count = 0;
+    if (!read(json, count)) return false;
+    value = Millis(count);
+    return true;
+  }
+  static bool read(const Json& json, IngestTableState& value) {
+    for (uint8_t state = 0; state <= std::to_underlying(IngestTableState::kStopped); ++state) {
+      value = static_cast<IngestTableState>(state);
+      if (json == write(value)) return true;
+    }
+    return false;
+  }
+  bool read(const Json& json, Properties& value) {
+    std::map<std::string, std::string> entries;
+    if (!read(json, entries)) return false;
+    for (const auto& [key, text] : entries) value.set(key, text);
+    return true;
+  }
+  template <class Tag>
+  bool read(const Json& json, StrongCounter<Tag, int64_t>& number) {
+    return read(json, number.value);
+  }
+  template <class T>
+  bool read(const Json& json, std::optional<T>& value) {
+    return read(json, value.emplace());
+  }
+  template <class T>
+  bool read(const Json& json, std::vector<T>& values) {
+    if (!json.is_array()) return false;
+    for (const Json& element : json) {
+      if (!read(element, values.emplace_back())) return false;
+    }
+    return true;
+  }
+  template <class Key, class T>
+  bool read(const Json& json, std::map<Key, T>& values) {
+    if (!json.is_object()) return false;
+    for (const auto& [text, element] : json.items()) {
+      Key key;
+      if (!read_key(text, key) || !read(element, values[key])) return false;
+    }
+    return true;
+  }
+  template <class T>
+  bool read(const Json& json, T& value) {
+    members(value, [&](const char* name, auto& member) {
+      const auto found = json.find(name);
+      if (found == json.end() || found->is_null()) return;
+      if (!read(*found, member) && invalid_member.empty()) invalid_member = name;
+    });
+    return json.is_object() && invalid_member.empty();
+  }
+
+  std::string_view invalid_member;
+};
+
+template <class T>
+std::string write_document(const T& value) {
+  Json json = PipelineCodec::write(value);
+  json["format"] = kPipelineFormat;
+  return dump_json(json);
+}
+
+// The errors quote nothing, because a job holds the server's login.
+template <class T>
+Result<T> read_document(std::string_view text, std::string_view what) {
+  const auto json = parse_json_object(text, ErrorCode::kInvalidConfig);
+  if (!json.ok()) return make_error(ErrorCode::kInvalidConfig, "invalid {}: expected a JSON object", what);
+  if (const auto format = json->find("format"); format != json->end() && *format != kPipelineFormat)
+    return make_error(ErrorCode::kInvalidConfig, "the {} has an unknown format; upgrade Strom", what);
+  T value;
+  PipelineCodec codec;
+  if (codec.read(*json, value)) return value;
+  return make_error(ErrorCode::kInvalidConfig, "invalid {}: '{}' has the wrong type", what,
+                    codec.invalid_member);
+}
+
+}  // namespace
+
+std::string Pipeline::to_json() const { return write_document(*this); }
+Result<Pipeline> Pipeline::parse_json(std::string_view text) {
+  return read_document<Pipeline>(text, "pipeline");
+}
+
+std::string PipelineCheckpoint::to_json() const { return write_document(*this); }
+Result<PipelineCheckpoint> PipelineCheckpoint::parse_json(std::string_view text) {
+  return read_document<PipelineCheckpoint>(text, "pipeline checkpoint");
+}
+
+std::string PipelineReport::to_json() const { return write_document(*this); }
+Result<PipelineReport> PipelineReport::parse_json(std::string_view text) {
+  return read_document<PipelineReport>(text, "pipeline report");
+}
+
+std::string PipelineStatus::to_json() const { return write_document(*this); }
+Result<PipelineStatus> PipelineStatus::parse_json(std::string_view text) {
+  return read_document<PipelineStatus>(text, "pipeline status");
+}
+
+std::string IngestJob::to_json() const { return write_document(*this); }
+Result<IngestJob> IngestJob::parse_json(std::string_view text) {
+  return read_document<IngestJob>(text, "ingest job");
+}
+
+std::string IngestJobResult::to_json() const { return write_document(*this); }
+Result<IngestJobResult> IngestJobResult::parse_json(std::string_view text) {
+  return read_document<IngestJobResult>(text, "result of an ingest job");
+}
+
+}  // namespace strom::model

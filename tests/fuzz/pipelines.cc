@@ -1,0 +1,51 @@
+#include "tests/fuzz/pipelines.h"
+
+#include "model/pipeline_status.h"
+
+namespace strom::fuzz {
+
+namespace {
+
+template <class Document>
+Result<Document> read_pipeline_document(std::string_view text) {
+  auto read = Document::parse_json(text);
+  if (read.ok())
+    STROM_CHECK(Document::parse_json(read->to_json()).value() == *read,
+                "a document changes when it is written");
+  return read;
+}
+
+}  // namespace
+
+void pipeline_documents(ByteView input) {
+  const std::string_view text = as_text(input);
+  if (const auto url = model::SourceUrl::parse(text); url.ok())
+    STROM_CHECK(!url->user.contains(':') && !url->parameters.contains("password"), "a URL has a password");
+  (void)read_pipeline_document<model::IngestJobResult>(text);
+  if (const auto job = read_pipeline_document<model::IngestJob>(text); job.ok())
+    (void)job->pipeline.validate();
+  if (const auto status = read_pipeline_document<model::PipelineStatus>(text); status.ok()) {
+    (void)status->state();
+    (void)status->issues();
+  }
+}
+
+std::vector<Buffer> pipeline_document_seeds() {
+  const model::Pipeline pipeline{.name = "shop",
+                                 .from = "kafka://u@a:1,[::1]",
+                                 .database = "shop",
+                                 .include = {"t.*"},
+                                 .settings = {{"mode", "upsert"}, {"kafka.client.id", "c"}},
+                                 .resync_tables = {{"t", 2}}};
+  const model::PipelineCheckpoint checkpoint{.tables = {{"s", "t"}},
+                                             .topic_offsets = {{model::TableId(1), {model::Offset(2)}}}};
+  const model::PipelineReport report{.tables = {{"s", "t", model::IngestTableState::kStopped}},
+                                     .lag = Millis(1),
+                                     .warnings = {{"code", "message"}}};
+  return {seed({}, "postgres://u%40x@h:5432/d?sslmode=require&a=b"), seed({}, pipeline.from),
+          seed({}, model::IngestJob{pipeline, checkpoint}.to_json()),
+          seed({}, model::PipelineStatus{pipeline, report}.to_json()),
+          seed({}, model::IngestJobResult{"error", checkpoint.tables, report.warnings}.to_json())};
+}
+
+}  // namespace strom::fuzz
