@@ -34,8 +34,10 @@ class AccessControl;
 }  // namespace strom::auth
 
 namespace strom::coordinator {
+class IngestPort;
 class Lake;
 class LakePort;
+class Pipelines;
 }  // namespace strom::coordinator
 
 namespace strom::s3 {
@@ -69,6 +71,7 @@ struct Home {
   std::shared_ptr<coordinator::Salvage> salvage = nullptr;
   std::shared_ptr<coordinator::Lake> lake = nullptr;
   std::shared_ptr<backup::Backup> backup = nullptr;
+  std::shared_ptr<coordinator::Pipelines> pipelines = nullptr;
   DynamicOptions* options = nullptr;                                 // set before requests come
   AccessStore* access = nullptr;                                     // likewise
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()
@@ -114,7 +117,8 @@ struct ServerFacts {
   // With strom.backup.dir: that directory, and `remote` as what it then is.
   std::string backup_dir = {};
   backup::DeferredDeletions* deletions = nullptr;
-  bool writes_descriptors = false;  // see Backends
+  bool writes_descriptors = false;            // see Backends
+  coordinator::IngestPort* ingest = nullptr;  // home shard; may be null
 };
 
 class Services {

@@ -4,6 +4,7 @@
 #include "base/logging.h"
 #include "base/uuid.h"
 #include "coordinator/crash_detector.h"
+#include "coordinator/ingest/pipelines.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/leader_monitor.h"
 #include "coordinator/plan.h"
@@ -101,7 +102,9 @@ struct CoordinatorRole::Term {
             [this, own](model::ServerId server) -> rpc::Channel& {
               return own != nullptr ? *own : peers.tablet_server(server);
             },
-            metrics) {}
+            metrics),
+        pipelines({home.runtime(), home.loop(), coordinator, home.facts().ingest,
+                   own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); }}) {}
 
   std::vector<model::Endpoint> endpoints_of(model::ServerId server) const {
     const auto found = coordinator.state().servers.find(server);
@@ -110,7 +113,9 @@ struct CoordinatorRole::Term {
   }
 
   Task<void> stop() {
+    pipelines.request_stop();
     co_await lake.stop();
+    co_await pipelines.stop();
     co_await backup.stop();
     co_await salvage.stop();
     co_await leaders.stop();
@@ -129,6 +134,7 @@ struct CoordinatorRole::Term {
   coordinator::CrashDetector crashes;
   coordinator::Lake lake;
   server::backup::Backup backup;
+  coordinator::Pipelines pipelines;
 };
 
 CoordinatorRole::CoordinatorRole(const Services& home, Home& place, const Options& options,
@@ -230,6 +236,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.salvage = {term, &term->salvage};
   place_.lake = {term, &term->lake};
   place_.backup = {term, &term->backup};
+  place_.pipelines = {term, &term->pipelines};
   term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   const Status began = co_await term->coordinator.start();
@@ -242,6 +249,7 @@ Task<Status> CoordinatorRole::lead() {
     if (home_.facts().lake != nullptr) home_.facts().lake->set_login(own_login(home_.facts()));
     term->lake.start();
     term->backup.start();
+    term->pipelines.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -256,6 +264,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.salvage = nullptr;
   place_.lake = nullptr;
   place_.backup = nullptr;
+  place_.pipelines = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

@@ -21,6 +21,7 @@
 #include "server/cluster/readiness.h"
 #include "server/groups/lifecycle.h"
 #include "server/handlers.h"
+#include "server/ingest/pipeline_apis.h"
 #include "server/kafka/lifecycle.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
@@ -120,6 +121,7 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.lake = backends.lake;
+  facts_.ingest = backends.ingest;
   facts_.identity = &identity_;
   facts_.writes_descriptors = backends.writes_descriptors;
   access_ = STROM_CO_TRY(ServerAccess::open(runtime_, options_, roles_.both(), metric_scope()));
@@ -274,6 +276,7 @@ void Server::make_shards() {
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
     serve_identity(shard.dispatcher, *shard.services, roles_.coordinator);
     if (roles_.coordinator) backup::serve_operator_apis(shard.dispatcher, *shard.services);
+    if (roles_.coordinator) serve_pipeline_apis(shard.dispatcher, *shard.services);
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
     hosts.push_back(shard.host.get());
     host_scopes.push_back(&shard.scope);

@@ -49,6 +49,7 @@ struct Backends {
   OpenRemote open_remote = fs::open_file_system;
   coordinator::LakePort* lake = nullptr;  // outlives the server; without it, tables cannot enable the lake
   bool writes_descriptors = false;        // the coordinator keeps table descriptors in the remote directory
+  coordinator::IngestPort* ingest = nullptr;  // outlives the server; without it, no pipeline runs
 };
 
 class Server {

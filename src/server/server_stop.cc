@@ -2,6 +2,7 @@
 // data, last what it is held in.
 #include "async/join.h"
 #include "base/logging.h"
+#include "coordinator/ingest/pipelines.h"
 #include "coordinator/lake/lake.h"
 #include "server/cluster/readiness.h"
 #include "server/groups/lifecycle.h"
@@ -86,6 +87,7 @@ Task<void> Server::on_each_shard(Task<void> (*stop)(Shard&)) {
 Task<Status> Server::stop() {
   // The built-in tiering worker is a client, and requests may wait for the lake catalog.
   if (home_ != nullptr && home_->lake != nullptr) home_->lake->request_stop();
+  if (home_ != nullptr && home_->pipelines != nullptr) home_->pipelines->request_stop();
   if (facts_.lake != nullptr) facts_.lake->stop_lookups();
   // Alone, nobody could take over.
   if (tablet_ != nullptr && !roles_.both()) co_await tablet_->hand_over();

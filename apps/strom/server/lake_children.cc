@@ -160,4 +160,25 @@ Task<std::string> LakeChildren::run_worker(std::string server, model::Properties
   co_return outcome.ok() ? describe_exit("tier", *outcome) : outcome.error().message;
 }
 
+Task<model::IngestJobResult> LakeChildren::run_ingest_job(std::string subcommand, model::IngestJob job,
+                                                          async::Deadline deadline) {
+  rpc::put_login(login_, job.options);
+  const auto timeout = std::chrono::ceil<std::chrono::seconds>(deadline.at - runtime_.loop(0).now());
+  const auto outcome = co_await run(
+      {.command = {subcommand}, .input = job.to_json() + "\n", .timeout = timeout}, deadline.stop);
+  if (!outcome.ok()) co_return model::IngestJobResult{outcome.error().message};
+  auto result = model::IngestJobResult::parse_json(outcome->output.substr(0, outcome->output.find('\n')));
+  if (result.ok()) co_return *std::move(result);
+  if (!outcome->timed_out) co_return model::IngestJobResult{describe_exit(subcommand, *outcome)};
+  co_return model::IngestJobResult{fmt::format(
+      "the source timed out after {} s; check that the Strom server can reach it", timeout.count())};
+}
+
+Task<std::string> LakeChildren::run_ingest_worker(model::IngestJob job, async::StopSource& stop) {
+  rpc::put_login(login_, job.options);
+  const auto outcome = co_await run(
+      {.command = {"ingest-worker"}, .input = job.to_json() + "\n", .keep_input_open = true}, &stop);
+  co_return outcome.ok() ? describe_exit("ingest-worker", *outcome) : outcome.error().message;
+}
+
 }  // namespace strom::app

@@ -1,10 +1,11 @@
-// LakeChildren: the coordinator's LakePort, as `strom-lake` child processes. Each child has a thread that
-// waits for it; without one there is no thread. Options, secrets included, travel only over the child's
-// standard input. Lives on: the coordinator's loop. The messages are described in
+// LakeChildren: the coordinator's LakePort and IngestPort, as `strom-lake` child processes. Each child has a
+// thread that waits for it; without one there is no thread. Options, secrets included, travel only over the
+// child's standard input. Lives on: the coordinator's loop. The messages are described in
 // docs/formats/lake-children.md.
 #pragma once
 
 #include "async/runtime.h"
+#include "coordinator/ingest/port.h"
 #include "coordinator/lake/ports.h"
 #include "process/run.h"
 #include "strom/server/lake_bucket_reads.h"
@@ -12,7 +13,7 @@
 
 namespace strom::app {
 
-class LakeChildren final : public coordinator::LakePort {
+class LakeChildren final : public coordinator::LakePort, public coordinator::IngestPort {
  public:
   // `executable` is strom.lake.executable; empty selects the default.
   LakeChildren(async::Runtime& runtime, std::string executable, size_t lookup_processes)
@@ -42,6 +43,10 @@ class LakeChildren final : public coordinator::LakePort {
     lookups_.stop();
     reads_.stop();
   }
+
+  async::Task<model::IngestJobResult> run_ingest_job(std::string subcommand, model::IngestJob job,
+                                                     async::Deadline deadline) override;
+  async::Task<std::string> run_ingest_worker(model::IngestJob job, async::StopSource& stop) override;
 
  private:
   // Returns the output of a child that reports no error.

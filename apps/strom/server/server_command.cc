@@ -214,7 +214,8 @@ int run_server(const Arguments& arguments) {
   const server::Backends backends{.open_metastore = metastore_of(arguments, *options),
                                   .make_stores = make_stores,
                                   .lake = &lake,
-                                  .writes_descriptors = true};
+                                  .writes_descriptors = true,
+                                  .ingest = &lake};
   auto server = async::run_blocking(
       home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
   if (!server.ok()) return fail(arguments, server.error());

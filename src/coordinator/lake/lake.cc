@@ -48,10 +48,16 @@ Lake::Lake(async::Runtime& runtime, async::EventLoop& loop, Surroundings around)
       verifier_(around.coordinator, registry_, schedule_, around.port, scope_),
       catalog_(loop) {
   if (port_ == nullptr) return;
-  supervisor_.emplace(loop, *port_, std::move(around.server),
-                      [this](const std::string& worker, const std::string& reason) {
-                        schedule_.release(worker, reason, now());
-                      });
+  supervisor_.emplace(
+      loop, "tiering",
+      [this, server = std::move(around.server)](const std::string& name, model::Properties options,
+                                                async::StopSource& stop) {
+        options.set("strom.lake.worker-name", name);
+        return port_->run_worker(server, std::move(options), stop);
+      },
+      [this](const std::string& worker, const std::string& reason) {
+        schedule_.release(worker, reason, now());
+      });
 }
 
 void Lake::start() {

@@ -8,6 +8,7 @@
 
 #include "async/turns.h"
 #include "coordinator/lake/config.h"
+#include "coordinator/lake/ports.h"
 #include "coordinator/lake/registry.h"
 #include "coordinator/lake/schedule.h"
 #include "coordinator/lake/supervisor.h"

@@ -17,8 +17,16 @@ void WorkerSupervisor::want(std::optional<model::Properties> options) {
   if (options == wanted_) return;
   wanted_ = std::move(options);
   error_.clear();
+  replacing_ = false;
   if (running_ != nullptr) running_->request_stop();
   changed_.notify_all();
+}
+
+void WorkerSupervisor::replace(std::string reason) {
+  if (running_ == nullptr || running_->stop_requested()) return;
+  replacing_ = true;
+  error_ = std::move(reason);
+  running_->request_stop();
 }
 
 void WorkerSupervisor::request_stop() {
@@ -32,7 +40,7 @@ Task<void> WorkerSupervisor::stop() {
 }
 
 void WorkerSupervisor::heard_from(const std::string& worker) {
-  if (running_ != nullptr && worker == name_) error_.clear();
+  if (running_ != nullptr && worker == name_ && !replacing_) error_.clear();
 }
 
 Task<void> WorkerSupervisor::run(std::string name_prefix) {
@@ -43,23 +51,24 @@ Task<void> WorkerSupervisor::run(std::string name_prefix) {
       continue;
     }
     name_ = fmt::format("{}-{}", name_prefix, ++starts);
-    model::Properties options = *wanted_;
-    options.set("strom.lake.worker-name", name_);
-    log_info("coordinator", "starting the tiering worker name={}", name_);
+    log_info("coordinator", "starting the {} worker name={}", kind_, name_);
     const async::Instant began = scope_.loop().now();
     async::StopSource stop;
     running_ = &stop;
-    const std::string reason = co_await port_.run_worker(server_, std::move(options), stop);
+    std::string reason = co_await launch_(name_, *wanted_, stop);
     running_ = nullptr;
-    if (stop.stop_requested()) {
-      log_info("coordinator", "stopped the tiering worker name={}", name_);
-      on_exit_(name_, "the tiering worker was restarted with new options");
+    if (std::exchange(replacing_, false)) {
+      reason = error_;
+    } else if (stop.stop_requested()) {
+      log_info("coordinator", "stopped the {} worker name={}", kind_, name_);
+      on_exit_(name_, fmt::format("the {} worker was restarted with new options", kind_));
       continue;
     }
     error_ = reason;
+    ++failures_;
     on_exit_(name_, reason);
     if (scope_.loop().now() - began > kLongestRestartDelay) delay = kFirstRestartDelay;
-    log_warn("coordinator", "tiering worker exited, restarting name={} delay_ms={} reason={}", name_,
+    log_warn("coordinator", "{} worker exited, restarting name={} delay_ms={} reason={}", kind_, name_,
              std::chrono::duration_cast<Millis>(delay).count(), reason);
     co_await changed_.wait(scope_.deadline_after(delay));
     delay = std::min(2 * delay, kLongestRestartDelay);

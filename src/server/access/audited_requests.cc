@@ -57,7 +57,7 @@ void add_audit_subject(auth::AuditFields& fields, const Slice& body) {
 
 }  // namespace
 
-// The handlers of ACL and user changes, whose operation is ALL, write their own events.
+// The handlers of ACL, user and pipeline changes, whose operation is ALL, write their own events.
 bool is_audited(const rpc::ApiRow& row) {
   using enum rpc::Operation;
   const auto [operation, resource] = row.permission;

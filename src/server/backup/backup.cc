@@ -75,6 +75,10 @@ bool Backup::on_commit(const std::vector<metastore::Operation>& writes) {
   return urgent;
 }
 
+void Backup::checkpoint_soon() {
+  if (checkpoints_) checkpoints_->on_commit({}, true);
+}
+
 Task<void> Backup::await_descriptors() {
   if (descriptors_) co_await descriptors_->until_written();
 }

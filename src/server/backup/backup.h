@@ -36,6 +36,8 @@ class Backup {
   // These two are the coordinator's Config::on_commit and Config::await_copies.
   bool on_commit(const std::vector<metastore::Operation>& writes);
   async::Task<void> await_descriptors();
+  // Brings the next checkpoint forward, after a change that was no event of the coordinator.
+  void checkpoint_soon();
 
   // Requests a round, or waits briefly for the one that the request names. Fails if that round has failed.
   async::Task<Result<proto::BackupNowResponse>> now(proto::BackupNowRequest request);

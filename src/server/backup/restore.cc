@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
+#include "coordinator/ingest/store.h"
 #include "metastore/tree.h"
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
@@ -223,9 +224,30 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
   return {};
 }
 
+// The original cluster may still run, and a second reader of its slot would take changes away from it.
+Status pause_pipelines(Nodes& nodes, Findings& findings) {
+  for (const auto& [path, data] : subtree(nodes, std::string(model::kPipelinesNode))) {
+    if (data.empty()) continue;
+    auto pipeline = STROM_TRY(model::Pipeline::parse_json(data));
+    pipeline.paused = pipeline.restored = true;
+    pipeline.pause_reason = "the cluster was restored, and the original may still read the source";
+    ++pipeline.revision;
+    nodes[path] = pipeline.to_json();
+    findings.warnings.push_back(fmt::format(
+        "pipeline {0} is restored paused; once the original cluster is gone, run `strom ingest resume {0}`",
+        pipeline.name));
+  }
+  // Tables may hold the source IDs of pipelines that were created after the checkpoint.
+  if (const int64_t created = STROM_TRY(counter_of(nodes, coordinator::kPipelineCounterNode)); created > 0)
+    set_counter(nodes, coordinator::kPipelineCounterNode,
+                created + static_cast<int64_t>(model::kMaxPipelines));
+  return {};
+}
+
 Status Planner::finish_nodes() {
   Nodes& nodes = plan_.nodes;
   STROM_TRY(restore_features(nodes, plan_.cluster));
+  STROM_TRY(pause_pipelines(nodes, findings_));
   // The inventory describes logs that have since grown, or are gone.
   for (const std::string_view stale :
        {node_paths::kCoordinatorIds, node_paths::kCoordinatorElection, node_paths::kActiveCoordinator,

@@ -1,6 +1,7 @@
 #include "server/coordinator/submit.h"
 
 #include "coordinator/feature_gate.h"
+#include "coordinator/ingest/pipelines.h"
 #include "coordinator/lake/historical.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/rescale.h"
@@ -35,6 +36,12 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
   if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
       create != nullptr && create->descriptor.properties.contains(model::kKafkaTopicKey)) {
     STROM_CO_TRY(co_await enable_topics(*coordinator, *create));
+  }
+  if (const auto* alter = std::get_if<coordinator::AlterTable>(&event);
+      alter != nullptr && alter->rescale && home.pipelines != nullptr) {
+    const auto pipelines = home.pipelines;
+    STROM_CO_TRY(co_await pipelines->until_loaded());
+    STROM_CO_TRY(pipelines->check_can_add_partitions(alter->path));
   }
   if (std::holds_alternative<coordinator::CreateTable>(event) ||
       std::holds_alternative<coordinator::AlterTable>(event)) {

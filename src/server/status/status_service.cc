@@ -2,6 +2,7 @@
 
 #include "async/join.h"
 #include "auth/access_control.h"
+#include "coordinator/ingest/pipelines.h"
 #include "server/access/server_tls.h"
 #include "server/backup/backup.h"
 #include "server/convert/names.h"
@@ -179,6 +180,11 @@ Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
   const auto lake = co_await ask_server<ApiKey::kLakeStatus>(services_.facts().server, {});
   if (lake.ok()) add_lake_issues(*lake, response);
   if (home_.backup != nullptr) home_.backup->report(response);
+  if (home_.pipelines != nullptr) {
+    for (const model::PipelineIssue& issue : home_.pipelines->issues()) {
+      if (issue.urgent) add_issue(response, Severity::kYellow, issue.code, issue.message);
+    }
+  }
   co_return response;
 }
 

@@ -1,0 +1,187 @@
+// The changes that users make to pipelines. One runs at a time per pipeline. Children run without a turn of
+// writes_, so that an unreachable source delays no other pipeline's checkpoint.
+#include "base/logging.h"
+#include "coordinator/feature_gate.h"
+#include "coordinator/ingest/pipelines.h"
+#include "coordinator/ingest/rules.h"
+
+namespace strom::coordinator {
+
+using async::Task;
+using model::IngestJobResult;
+using model::Pipeline;
+
+namespace {
+
+// Together with the exit of a worker, this stays below the request timeout of clients.
+constexpr async::Duration kIngestJobTimeout = std::chrono::seconds(20);
+
+// A table that was stopped before its first checkpoint is only in the report.
+std::vector<model::PipelineTable> known_tables(const PipelineRunner& runner) {
+  std::vector<model::PipelineTable> tables;
+  const model::PipelineReport report = runner.status().report;
+  tables.reserve(report.tables.size());
+  for (const model::IngestTableReport& table : report.tables) tables.push_back({table.source, table.table});
+  std::ranges::copy(runner.checkpoint().tables, std::back_inserter(tables));
+  return tables;
+}
+
+}  // namespace
+
+Task<Result<IngestJobResult>> Pipelines::change(model::PipelineChange change) {
+  if (context_.port == nullptr)
+    co_return make_error(ErrorCode::kInvalidConfig, "this server cannot run pipelines");
+  const std::string name = change.pipeline.name;
+  if (changing_.size() >= model::kMaxPipelines || !changing_.insert(name).second)
+    co_return make_error(ErrorCode::kInvalidConfig, "another change of the pipeline is in progress; retry");
+  auto result = co_await apply(std::move(change));
+  changing_.erase(name);
+  co_return result;
+}
+
+Task<Result<IngestJobResult>> Pipelines::apply(model::PipelineChange change) {
+  using enum model::PipelineAction;
+  if (change.action == kCreate) co_return co_await create(std::move(change));
+  const Runner runner = STROM_CO_TRY(find(change.pipeline.name));
+  if (change.action == kAlter) co_return co_await alter(*runner, std::move(change));
+  if (change.action == kDrop) co_return co_await drop(*runner, change.force);
+  Pipeline next = runner->pipeline();
+  IngestJobResult result;
+  if (change.action == kPause) {
+    next.paused = true;
+  } else if (change.action == kResume) {
+    next.paused = next.restored = false;
+    next.pause_reason.clear();
+  } else {
+    next = STROM_CO_TRY(with_resync(std::move(next), known_tables(*runner), change.tables));
+    if (next.paused) {
+      result.warnings.push_back({"paused", "the pipeline is paused, so the resync has not begun",
+                                 fmt::format("Run `strom ingest resume {}`.", next.name)});
+    }
+  }
+  STROM_CO_TRY(co_await revise(*runner, std::move(next)));
+  co_return result;
+}
+
+// Stores the next revision, and returns when the worker of the last one has exited.
+Task<Status> Pipelines::revise(PipelineRunner& runner, Pipeline next) {
+  ++next.revision;
+  auto turn = co_await writes_.next();
+  STROM_CO_TRY(co_await store_.put(next));
+  log_info("coordinator", "changed a pipeline name={} revision={} paused={}", next.name, next.revision,
+           next.paused);
+  runner.set_pipeline(std::move(next));
+  turn.end();
+  context_.on_change();
+  co_await runner.until_old_worker_exits();
+  co_return Status();
+}
+
+Task<Result<IngestJobResult>> Pipelines::run_job(std::string subcommand, StoredPipeline stored) {
+  STROM_CO_TRY(check_running());
+  IngestJobResult result = co_await context_.port->run_ingest_job(
+      std::move(subcommand), context_.job(std::move(stored)), scope_.deadline_after(kIngestJobTimeout));
+  STROM_CO_TRY(check_running());
+  co_return result;
+}
+
+Status Pipelines::check_tables_are_free(const Pipeline& pipeline,
+                                        const std::vector<model::PipelineTable>& tables) const {
+  const Owners owners = other_owners(pipeline, tables);
+  if (owners.empty()) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "table {}.{} belongs to pipeline {}; choose another --database, or leave the table out "
+                    "with --exclude",
+                    pipeline.database, owners.begin()->first, owners.begin()->second);
+}
+
+Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored) {
+  IngestJobResult found = STROM_CO_TRY(co_await run_job("ingest-check", stored));
+  STROM_CO_TRY(check_tables_are_free(stored.pipeline, found.tables));
+  if (!found.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(found.error)};
+  co_return found;
+}
+
+Task<Result<IngestJobResult>> Pipelines::create(model::PipelineChange change) {
+  StoredPipeline stored{with_definition({}, change.pipeline), {}};
+  Pipeline& pipeline = stored.pipeline;
+  STROM_CO_TRY(check_definition(context_.coordinator, pipeline));
+  if (runners_.contains(pipeline.name)) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "pipeline {0} already exists; change it with `strom ingest alter {0}`",
+                         pipeline.name);
+  }
+  pipeline.id = fmt::format("{:016x}", context_.runtime.random());
+  pipeline.first_source_id = store_.next_source_ids();
+  pipeline.created = context_.now();
+  pipeline.revision = 1;
+  IngestJobResult found = STROM_CO_TRY(co_await check_source(stored));
+  if (change.dry_run) co_return found;
+  STROM_CO_TRY(co_await require_feature(context_.coordinator, model::feature::kIngest));
+  const auto turn = co_await writes_.next();
+  if (runners_.size() >= model::kMaxPipelines) {
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "the cluster has {} pipelines, which is the limit; drop one", runners_.size());
+  }
+  STROM_CO_TRY(check_tables_are_free(pipeline, found.tables));
+  stored.checkpoint = {.time = pipeline.created, .tables = found.tables};
+  STROM_CO_TRY(co_await store_.create(stored));
+  log_info("coordinator", "created a pipeline name={} id={} tables={}", pipeline.name, pipeline.id,
+           found.tables.size());
+  add(std::move(stored));
+  context_.on_change();
+  co_return found;
+}
+
+Task<Result<IngestJobResult>> Pipelines::alter(PipelineRunner& runner, model::PipelineChange change) {
+  const Pipeline current = runner.pipeline();
+  STROM_CO_TRY(check_alteration(current, change.pipeline));
+  Pipeline next = with_definition(current, change.pipeline);
+  STROM_CO_TRY(check_definition(context_.coordinator, next));
+  IngestJobResult found;
+  if (change.dry_run || changes_source(current, next))
+    found = STROM_CO_TRY(co_await check_source({next, runner.checkpoint()}));
+  if (change.dry_run) co_return found;
+  if (current.source() == model::PipelineSource::kPostgres && current.from != next.from) {
+    found.warnings.push_back(source_remains(current));
+    found.warnings.back().message.insert(0, "if the new URL names another server or database, ");
+  }
+  STROM_CO_TRY(co_await revise(runner, std::move(next)));
+  co_return found;
+}
+
+// The pause is stored first, so that no worker creates the slot again if this coordinator fails midway.
+Task<Result<IngestJobResult>> Pipelines::drop(PipelineRunner& runner, bool force) {
+  Pipeline pipeline = runner.pipeline();
+  pipeline.paused = true;
+  pipeline.pause_reason = "its drop has not finished";
+  STROM_CO_TRY(co_await revise(runner, pipeline));
+  IngestJobResult result;
+  if (pipeline.source() == model::PipelineSource::kPostgres) {  // the other sources keep nothing
+    model::SourceWarning remains = source_remains(pipeline);
+    if (pipeline.restored) {
+      remains.message += "; they were kept because this cluster was restored, and the original may use them";
+      result.warnings.push_back(remains);
+    } else {
+      result = STROM_CO_TRY(co_await run_job("ingest-drop", {pipeline, runner.checkpoint()}));
+    }
+    if (!result.error.empty() && !force) {
+      co_return make_error(
+          ErrorCode::kInvalidConfig,
+          "failed to clean up the source: {}\nPipeline {} is paused, and {}. Repeat the drop "
+          "once the cause is corrected, or add --force to leave them there",
+          result.error, pipeline.name, remains.message);
+    }
+    if (!std::exchange(result.error, {}).empty()) result.warnings.push_back(remains);
+  }
+  auto turn = co_await writes_.next();
+  STROM_CO_TRY(co_await store_.remove(pipeline.name));
+  runners_.erase(pipeline.name);
+  turn.end();
+  log_info("coordinator", "dropped a pipeline name={} id={}", pipeline.name, pipeline.id);
+  context_.on_change();
+  co_await runner.stop();
+  co_return result;
+}
+
+}  // namespace strom::coordinator

@@ -1,0 +1,160 @@
+#include "coordinator/ingest/pipelines.h"
+
+#include "base/logging.h"
+
+namespace strom::coordinator {
+
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kLoadRetryPause = std::chrono::seconds(2);
+
+}  // namespace
+
+Pipelines::Pipelines(IngestContext context)
+    : context_(std::move(context)),
+      store_(context_.coordinator),
+      writes_(context_.loop),
+      load_ended_(context_.loop),
+      scope_(context_.loop) {}
+
+void Pipelines::request_stop() {
+  scope_.request_stop();
+  for (const auto& [name, runner] : runners_) runner->request_stop();
+}
+
+Task<void> Pipelines::stop() {
+  request_stop();
+  co_await scope_.stop();
+  const auto runners = runners_;  // a drop may erase one meanwhile
+  for (const auto& [name, runner] : runners) co_await runner->stop();
+}
+
+Status Pipelines::check_running() const {
+  if (scope_.stopping())
+    return make_error(ErrorCode::kNotCoordinatorLeader, "the coordinator is shutting down; retry");
+  return context_.coordinator.check_leads();
+}
+
+Task<void> Pipelines::load() {
+  while (!scope_.stopping()) {
+    auto stored = co_await store_.load();
+    if (scope_.stopping()) break;
+    load_ended_.notify_all();
+    if (stored.ok()) {
+      for (StoredPipeline& pipeline : *stored) add(std::move(pipeline));
+      loaded_ = Status();
+      break;
+    }
+    if (!loaded_)
+      log_warn("coordinator", "failed to read the pipelines, retrying reason={}", stored.error().message);
+    loaded_ = make_error(stored.code(), "failed to read the pipelines: {}", stored.error().message);
+    co_await async::sleep_for(context_.loop, kLoadRetryPause, &scope_.stop_source());
+  }
+}
+
+Task<Status> Pipelines::until_loaded() {
+  while (!loaded_ && !scope_.stopping()) co_await load_ended_.wait(scope_.until_stopped());
+  STROM_CO_TRY(check_running());
+  co_return *loaded_;
+}
+
+void Pipelines::add(StoredPipeline stored) {
+  if (scope_.stopping()) return;
+  Runner& runner = runners_[stored.pipeline.name];
+  if (runner == nullptr) runner = std::make_shared<PipelineRunner>(context_, writes_, std::move(stored));
+}
+
+Result<Pipelines::Runner> Pipelines::find(const std::string& name) const {
+  if (const auto found = runners_.find(name); found != runners_.end()) return found->second;
+  // What is not a name may be a URL with a password.
+  return make_error(ErrorCode::kInvalidConfig, "pipeline {}not found; see `strom ingest list`",
+                    model::invalid_name_reason(name) ? "" : name + " ");
+}
+
+Result<std::vector<model::PipelineStatus>> Pipelines::list(const std::optional<std::string>& name) const {
+  if (name) return std::vector{STROM_TRY(find(*name))->status()};
+  std::vector<model::PipelineStatus> all;
+  all.reserve(runners_.size());
+  for (const auto& entry : runners_) all.push_back(entry.second->status());
+  return all;
+}
+
+std::vector<model::PipelineIssue> Pipelines::issues() const {
+  std::vector<model::PipelineIssue> all;
+  if (loaded_ && !loaded_->ok()) all.push_back({"ingest_failing", loaded_->error().message, ""});
+  for (const auto& [name, runner] : runners_)
+    std::ranges::move(runner->status().issues(), std::back_inserter(all));
+  return all;
+}
+
+Task<Result<model::PipelineSync>> Pipelines::sync(std::string name, model::PipelineSync wait) {
+  const Runner runner = STROM_CO_TRY(find(name));
+  co_return co_await runner->sync(std::move(wait));
+}
+
+Status Pipelines::check_can_add_partitions(const TablePath& topic) const {
+  const TableState* table = context_.coordinator.state().find_table(topic);
+  if (table == nullptr) return {};
+  for (const auto& [name, runner] : runners_) {
+    if (!runner->checkpoint().topic_offsets.contains(table->id()) ||
+        runner->pipeline().setting(model::pipeline_setting::kMode, "append") == "append")
+      continue;
+    return make_error(
+        ErrorCode::kInvalidAlterTable,
+        "topic table {} feeds a primary-key table through pipeline {}, and more partitions could "
+        "reorder the updates of a key; use a new topic, or drop the pipeline",
+        topic, name);
+  }
+  return {};
+}
+
+Pipelines::Owners Pipelines::other_owners(const model::Pipeline& pipeline,
+                                          const std::vector<model::PipelineTable>& tables) const {
+  std::set<std::string_view> wanted;
+  for (const model::PipelineTable& table : tables) wanted.insert(table.table);
+  Owners owners;
+  for (const auto& [name, runner] : runners_) {
+    if (name == pipeline.name || runner->pipeline().database != pipeline.database) continue;
+    for (const model::PipelineTable& owned : runner->checkpoint().tables) {
+      if (wanted.contains(owned.table)) owners[owned.table] = name;
+    }
+  }
+  return owners;
+}
+
+// Stores nothing if it returns owners. The caller holds a turn of writes_.
+Task<Result<Pipelines::Owners>> Pipelines::store_checkpoint(PipelineRunner& runner,
+                                                            model::PipelineCheckpoint checkpoint) {
+  const model::PipelineCheckpoint& stored = runner.checkpoint();
+  checkpoint.time = stored.time;
+  if (checkpoint == stored) co_return Owners();
+  if (checkpoint.version != stored.version + 1) {
+    co_return make_error(ErrorCode::kInvalidUpdateVersion,
+                         "the checkpoint of pipeline {} has version {}, expected {}", runner.pipeline().name,
+                         checkpoint.version, stored.version + 1);
+  }
+  if (Owners owners = other_owners(runner.pipeline(), checkpoint.tables); !owners.empty()) co_return owners;
+  checkpoint.time = context_.now();
+  STROM_CO_TRY(co_await store_.put(runner.pipeline().name, checkpoint));
+  runner.set_checkpoint(std::move(checkpoint));
+  co_return Owners();
+}
+
+Task<Result<model::IngestOrders>> Pipelines::heartbeat(model::IngestHeartbeat heartbeat) {
+  std::optional<async::Turns::Turn> turn;
+  if (heartbeat.checkpoint) turn.emplace(co_await writes_.next());
+  const auto found = find(heartbeat.pipeline);
+  if (!found.ok() || !(*found)->has_worker(heartbeat.worker)) co_return model::IngestOrders{.replaced = true};
+  PipelineRunner& runner = **found;
+  model::IngestOrders orders;
+  if (heartbeat.checkpoint)
+    orders.foreign_tables = STROM_CO_TRY(co_await store_checkpoint(runner, *std::move(heartbeat.checkpoint)));
+  if (runner.has_worker(heartbeat.worker))
+    runner.take_heartbeat(std::move(heartbeat.report), heartbeat.sync_reached);
+  orders.sync_requested = runner.sync_requested();
+  co_return orders;
+}
+
+}  // namespace strom::coordinator

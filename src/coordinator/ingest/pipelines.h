@@ -1,0 +1,64 @@
+// Pipelines: the ingest pipelines of the cluster during one coordinator's term. It serves the requests of
+// client/ingest.h, and gives each table to at most one pipeline. Lives on: the coordinator's loop. Format:
+// docs/formats/pipelines.md. Fluss has no counterpart.
+#pragma once
+
+#include <set>
+
+#include "coordinator/ingest/runner.h"
+
+namespace strom::coordinator {
+
+class Pipelines {
+ public:
+  explicit Pipelines(IngestContext context);
+  // To be called once the coordinator leads. Reads the pipelines, and starts their workers.
+  void start() { scope_.spawn(load()); }
+  void request_stop();
+  async::Task<void> stop();
+
+  // Returns the issues of all pipelines, or why they cannot be read.
+  std::vector<model::PipelineIssue> issues() const;
+
+  // Must succeed before the calls below.
+  async::Task<Status> until_loaded();
+  async::Task<Result<model::IngestJobResult>> change(model::PipelineChange change);
+  Result<std::vector<model::PipelineStatus>> list(const std::optional<std::string>& name) const;
+  async::Task<Result<model::PipelineSync>> sync(std::string name, model::PipelineSync wait);
+  async::Task<Result<model::IngestOrders>> heartbeat(model::IngestHeartbeat heartbeat);
+  // Fails if the topic feeds a primary-key table, whose updates more partitions could reorder.
+  Status check_can_add_partitions(const TablePath& topic) const;
+
+ private:
+  using Runner = std::shared_ptr<PipelineRunner>;
+  using Owners = std::map<std::string, std::string>;  // pipeline names by table
+
+  async::Task<void> load();
+  void add(StoredPipeline stored);
+  Result<Runner> find(const std::string& name) const;
+  Owners other_owners(const model::Pipeline& pipeline, const std::vector<model::PipelineTable>& tables) const;
+  async::Task<Result<Owners>> store_checkpoint(PipelineRunner& runner, model::PipelineCheckpoint checkpoint);
+
+  // pipeline_changes.cc
+  async::Task<Result<model::IngestJobResult>> apply(model::PipelineChange change);
+  async::Task<Result<model::IngestJobResult>> create(model::PipelineChange change);
+  async::Task<Result<model::IngestJobResult>> alter(PipelineRunner& runner, model::PipelineChange change);
+  async::Task<Result<model::IngestJobResult>> drop(PipelineRunner& runner, bool force);
+  async::Task<Status> revise(PipelineRunner& runner, model::Pipeline next);
+  async::Task<Result<model::IngestJobResult>> run_job(std::string subcommand, StoredPipeline stored);
+  async::Task<Result<model::IngestJobResult>> check_source(StoredPipeline stored);
+  Status check_tables_are_free(const model::Pipeline& pipeline,
+                               const std::vector<model::PipelineTable>& tables) const;
+  Status check_running() const;
+
+  const IngestContext context_;
+  PipelineStore store_;
+  async::Turns writes_;  // held from the checks of a write until runners_ shows it
+  std::map<std::string, Runner> runners_;
+  std::set<std::string> changing_;  // the names for which change() runs
+  std::optional<Status> loaded_;    // the outcome of the last attempt
+  async::WaitList load_ended_;
+  async::TaskScope scope_;
+};
+
+}  // namespace strom::coordinator

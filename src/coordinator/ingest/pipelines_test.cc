@@ -1,0 +1,180 @@
+// Pipelines on the simulator. The tests play the workers by sending their heartbeats.
+#include "coordinator/ingest/pipelines.h"
+
+#include <random>
+
+#include "coordinator/coordinator_testing.h"
+#include "model/node_paths.h"
+
+namespace strom::coordinator {
+namespace {
+
+using namespace std::chrono_literals;
+using model::PipelineAction;
+
+struct FakeIngestPort final : IngestPort {
+  explicit FakeIngestPort(async::EventLoop& on) : loop(on) {}
+
+  async::Task<model::IngestJobResult> run_ingest_job(std::string, model::IngestJob,
+                                                     async::Deadline deadline) override {
+    co_await async::sleep_for(loop, 200ms, deadline.stop);
+    co_return result;
+  }
+  async::Task<std::string> run_ingest_worker(model::IngestJob job, async::StopSource& stop) override {
+    EXPECT_TRUE(workers.emplace(job.pipeline.name, job).second) << "a pipeline has two workers";
+    co_await async::sleep_until(loop, async::Deadline::until_stopped(stop));
+    co_await async::sleep_for(loop, 20ms);
+    workers.erase(job.pipeline.name);
+    co_return "stopped";
+  }
+
+  async::EventLoop& loop;
+  model::IngestJobResult result;
+  std::map<std::string, model::IngestJob> workers;
+};
+
+class PipelinesTest : public CoordinatorTest {
+ public:
+  ~PipelinesTest() override { resign(); }
+
+ protected:
+  PipelinesTest() {
+    lead();
+    server_up(0);
+  }
+
+  void lead() {
+    instance_ = start();
+    pipelines_.emplace(IngestContext{*runtime_, loop(), *instance_.coordinator, &port_, "c:1",
+                                     metrics_.scope("test"), [] {}});
+    pipelines_->start();
+    run(pipelines_->until_loaded()).value();
+    settle();
+  }
+  void resign() {
+    std::optional<bool> ended;
+    scope_.spawn(keep_end(pipelines_->stop(), &ended));
+    STROM_CHECK(world_.run_until([&] { return ended.has_value(); }, 1min), "stop() does not end");
+    EXPECT_TRUE(port_.workers.empty());
+    pipelines_.reset();
+    stop(instance_);
+  }
+  async::Task<Result<model::IngestJobResult>> request(PipelineAction action, const std::string& name) {
+    return pipelines_->change({action, {.name = name, .from = "postgres://u@h/d", .database = "db"}});
+  }
+  bool change(PipelineAction action, const std::string& name) {
+    const bool done = run(request(action, name)).ok();
+    settle();
+    return done;
+  }
+  Result<model::IngestOrders> store(const std::string& name, model::PipelineCheckpoint checkpoint) {
+    return run(pipelines_->heartbeat({name, port_.workers.at(name).worker, {}, std::move(checkpoint)}));
+  }
+  void report(model::PipelineReport report, int64_t sync_reached) {
+    run(pipelines_->heartbeat({"a", port_.workers.at("a").worker, std::move(report), {}, sync_reached}))
+        .value();
+  }
+
+  FakeIngestPort port_{loop()};
+  MetricRegistry metrics_;
+  Instance instance_;
+  std::optional<Pipelines> pipelines_;
+};
+
+TEST_F(PipelinesTest, ACheckpointMustFollowTheStoredOneAndFitTheStore) {
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  const model::PipelineCheckpoint first{.version = 1, .topic_offsets = {{TableId(3), {model::Offset(9)}}}};
+  EXPECT_TRUE(store("a", first).ok());
+  EXPECT_TRUE(store("a", first).ok());
+  EXPECT_EQ(store("a", {.version = 1}).code(), ErrorCode::kInvalidUpdateVersion);
+  EXPECT_EQ(store("a", {.version = 3}).code(), ErrorCode::kInvalidUpdateVersion);
+  EXPECT_EQ(store("a", {.version = 2, .state = std::string(model::kMaxPipelineCheckpointBytes, 'x')}).code(),
+            ErrorCode::kRecordTooLarge);
+}
+
+TEST_F(PipelinesTest, AReplacedCoordinatorStoresNothingAndResigns) {
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  change_at_once(
+      metastore::Operation::set(std::string(model::node_paths::kCoordinatorEpoch), to_buffer("1")));
+  EXPECT_EQ(store("a", {.version = 1}).code(), ErrorCode::kNotCoordinatorLeader);
+  EXPECT_FALSE(instance_.coordinator->leads());
+  resign();
+  lead();
+  EXPECT_EQ(port_.workers.at("a").checkpoint.version, 0);
+}
+
+TEST_F(PipelinesTest, ASilentWorkerIsReplacedAndFenced) {
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  const std::string silent = port_.workers.at("a").worker;
+  world_.run_for(35s);
+  EXPECT_NE(port_.workers.at("a").worker, silent);
+  EXPECT_TRUE(pipelines_->issues().at(0).message.contains("no heartbeat"));
+  EXPECT_TRUE(run(pipelines_->heartbeat({"a", silent, {}, model::PipelineCheckpoint{1}}))->replaced);
+  report({.lag = 0ms}, 0);
+  EXPECT_TRUE(pipelines_->issues().empty());
+  report({.lag = 6min}, 0);
+  EXPECT_EQ(pipelines_->issues().at(0).code, "ingest_lagging");
+}
+
+TEST_F(PipelinesTest, OfTwoConcurrentCreationsOnlyOneGetsATable) {
+  port_.result.tables = {{"public.t", "t"}};
+  std::optional<Result<model::IngestJobResult>> first;
+  scope_.spawn(keep(request(PipelineAction::kCreate, "a"), &first));
+  const bool second = change(PipelineAction::kCreate, "b");
+  EXPECT_NE(first.value().ok(), second);
+}
+
+TEST_F(PipelinesTest, ASyncIsNotReachedByTheNumberOfAnotherCoordinator) {
+  ASSERT_TRUE(change(PipelineAction::kCreate, "a"));
+  model::PipelineSync wait = run(pipelines_->sync("a", {})).value();
+  resign();
+  lead();
+  report({}, run(pipelines_->sync("a", {}))->number);
+  wait = run(pipelines_->sync("a", wait)).value();
+  EXPECT_FALSE(wait.reached);
+  report({}, wait.number);
+  EXPECT_TRUE(run(pipelines_->sync("a", wait))->reached);
+}
+
+TEST_F(PipelinesTest, RandomChangesAndFailoversMatchAModel) {
+  struct Expected {
+    bool paused = false;
+    model::PipelineCheckpoint checkpoint;
+  };
+  std::map<std::string, Expected> model;
+  std::mt19937 random(1);
+  for (int step = 0; step < 500; ++step) {
+    SCOPED_TRACE(step);
+    const std::string name = fmt::format("p{}", random() % 3);
+    const bool exists = model.contains(name);
+    const auto choice = random() % 10;
+    if (choice < 2) {
+      ASSERT_EQ(change(PipelineAction::kCreate, name), !exists);
+      model.try_emplace(name);
+    } else if (choice < 4) {
+      ASSERT_EQ(change(choice == 2 ? PipelineAction::kPause : PipelineAction::kResume, name), exists);
+      if (exists) model[name].paused = choice == 2;
+    } else if (choice == 4) {
+      ASSERT_EQ(change(PipelineAction::kDrop, name), exists);
+      model.erase(name);
+    } else if (choice == 5) {
+      resign();
+      lead();
+      for (const auto& [running, job] : port_.workers)
+        ASSERT_EQ(job.checkpoint.version, model.at(running).checkpoint.version);
+    } else if (exists && !model[name].paused) {
+      const model::PipelineCheckpoint next{.version = model[name].checkpoint.version + 1,
+                                           .tables = {{"s", fmt::format("t{}", random() % 3)}}};
+      const bool taken = std::ranges::any_of(model, [&](const auto& other) {
+        return other.first != name && other.second.checkpoint.tables == next.tables;
+      });
+      ASSERT_EQ(store(name, next).value().foreign_tables.empty(), !taken);
+      if (!taken) model[name].checkpoint = next;
+    }
+    ASSERT_EQ(pipelines_->list(std::nullopt)->size(), model.size());
+    for (const auto& [known, expected] : model) ASSERT_EQ(port_.workers.contains(known), !expected.paused);
+  }
+}
+
+}  // namespace
+}  // namespace strom::coordinator

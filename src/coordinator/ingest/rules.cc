@@ -1,0 +1,131 @@
+#include "coordinator/ingest/rules.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+
+#include "base/display_text.h"
+#include "model/table_options.h"
+
+namespace strom::coordinator {
+
+using model::Pipeline;
+namespace setting = model::pipeline_setting;
+
+namespace {
+
+// Covers our own settings, and the keys by which libpq, libmariadb and librdkafka take files.
+bool names_a_file(std::string_view key) {
+  constexpr std::array kEndings = {"file", "location", "keytab", "cert", "key", "crl", "dir", "path", "ca"};
+  return std::ranges::any_of(kEndings, [key](const char* ending) { return key.ends_with(ending); });
+}
+
+// Symbolic links below the directory are the operator's, so they are not resolved.
+Status check_files(const model::Properties& settings, const std::string& directory) {
+  if (directory.empty()) return {};
+  const std::string prefix = std::filesystem::path(directory + "/").lexically_normal();
+  for (const auto& [key, value] : settings) {
+    if (!names_a_file(key) || (value.starts_with(prefix) && !value.contains("/../"))) continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} must be below {} (strom.ingest.secrets.dir); move the file", excerpt(key),
+                      directory);
+  }
+  return {};
+}
+
+// Plans the creation of a stand-in table. Options that name columns can only be checked on the real ones.
+Status check_table_options(const Coordinator& coordinator, const Pipeline& pipeline) {
+  model::SchemaBuilder schema;
+  schema.column("id", model::DataType::big_int()).column("value", model::DataType::string());
+  if (!pipeline.reads_topics() || pipeline.setting(setting::kMode, "append") != "append")
+    schema.primary_key({"id"});
+  model::TableDescriptor table{.schema = schema.build().value(),
+                               .distribution = model::Distribution{pipeline.buckets}};
+  for (const auto& [key, value] : pipeline.table_properties) {
+    if (key.contains("column")) return {};
+    (model::is_table_property(key) ? table.properties : table.custom_properties).set(key, value);
+  }
+  const Status planned = coordinator.check(
+      CreateTable{{pipeline.database, "TABLE"}, STROM_TRY(model::normalize(std::move(table))), true});
+  if (planned.ok() || planned.code() == ErrorCode::kDatabaseNotExist) return {};
+  return make_error(planned.code(), "pipeline {} could not create its tables: {}", pipeline.name,
+                    planned.error().message);
+}
+
+}  // namespace
+
+Pipeline with_definition(Pipeline stored, const Pipeline& given) {
+  stored.name = given.name;
+  stored.from = given.from;
+  stored.database = given.database;
+  stored.include = given.include;
+  stored.exclude = given.exclude;
+  stored.settings = given.settings;
+  stored.table_properties = given.table_properties;
+  stored.buckets = given.buckets;
+  return stored;
+}
+
+Status check_definition(const Coordinator& coordinator, const Pipeline& pipeline) {
+  STROM_TRY(pipeline.validate());
+  const std::string& secrets = coordinator.settings().options.get(option::kIngestSecretsDir);
+  STROM_TRY(check_files(pipeline.settings, secrets));
+  STROM_TRY(check_files(STROM_TRY(model::SourceUrl::parse(pipeline.from)).parameters, secrets));
+  return check_table_options(coordinator, pipeline);
+}
+
+Status check_alteration(const Pipeline& current, const Pipeline& wanted) {
+  if (wanted.id != current.id || wanted.revision != current.revision)
+    return make_error(ErrorCode::kInvalidConfig, "pipeline {} was changed concurrently; retry", current.name);
+  const auto fixed = [&](std::string_view what) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "the {} of pipeline {} cannot change; create another pipeline", what, current.name);
+  };
+  if (STROM_TRY(model::SourceUrl::parse(wanted.from)).kind != current.source())
+    return fixed("kind of source");
+  if (wanted.database != current.database) return fixed("target database");
+  if (wanted.setting(setting::kMode, "append") != current.setting(setting::kMode, "append"))
+    return fixed("mode");
+  return {};
+}
+
+bool changes_source(Pipeline current, Pipeline wanted) {
+  for (Pipeline* pipeline : {&current, &wanted}) {
+    pipeline->settings.erase(setting::kOnBadValue);
+    pipeline->settings.erase(setting::kOnBadRecord);
+  }
+  return current != wanted;
+}
+
+Result<Pipeline> with_resync(Pipeline pipeline, const std::vector<model::PipelineTable>& known,
+                             const std::vector<std::string>& names) {
+  std::erase_if(pipeline.resync_tables, [&](const auto& entry) {
+    return names.empty() ||
+           std::ranges::find(known, entry.first, &model::PipelineTable::table) == known.end();
+  });
+  if (names.empty()) pipeline.resync_all = pipeline.revision + 1;
+  for (const std::string& name : names) {
+    auto found = std::ranges::find_if(known, [&](const model::PipelineTable& table) {
+      return name == table.table || name == pipeline.database + "." + table.table;
+    });
+    if (found == known.end()) found = std::ranges::find(known, name, &model::PipelineTable::source);
+    if (found == known.end()) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "pipeline {0} has no table '{1}'; see `strom ingest status {0}`", pipeline.name,
+                        excerpt(name));
+    }
+    pipeline.resync_tables[found->table] = pipeline.revision + 1;
+  }
+  return pipeline;
+}
+
+model::SourceWarning source_remains(const Pipeline& pipeline) {
+  return {
+      "slot_remains",
+      fmt::format("the replication slot and the publication {} may remain in {}, where the slot retains WAL",
+                  pipeline.slot_name(), pipeline.from),
+      fmt::format("To remove them, run there: SELECT pg_drop_replication_slot('{0}'); DROP PUBLICATION {0};",
+                  pipeline.slot_name())};
+}
+
+}  // namespace strom::coordinator

@@ -1,0 +1,173 @@
+#include "coordinator/ingest/runner.h"
+
+#include "base/quantity.h"
+
+namespace strom::coordinator {
+
+using async::Task;
+
+namespace {
+
+constexpr async::Duration kRunnerTick = std::chrono::milliseconds(500);
+constexpr async::Duration kSyncPoll = std::chrono::seconds(1);
+
+}  // namespace
+
+model::IngestJob IngestContext::job(StoredPipeline stored) const {
+  model::IngestJob made{std::move(stored.pipeline), std::move(stored.checkpoint), server};
+  for (const auto& [key, setting] : options().settings()) {
+    if (key.starts_with("strom.ingest.") || key.starts_with("strom.registry.") ||
+        key == "strom.logging.level" || key == "kafka.database")
+      made.options.set(key, setting.value);
+  }
+  return made;
+}
+
+PipelineRunner::PipelineRunner(const IngestContext& context, async::Turns& writes, StoredPipeline stored)
+    : context_(context),
+      writes_(writes),
+      stored_(std::move(stored)),
+      metrics_(context.metrics.child("ingest", {{"pipeline", pipeline().name}})),
+      arrived_(std::max(checkpoint().time, pipeline().created)),
+      changed_(context.loop),
+      supervisor_(
+          context.loop, "ingest",
+          [this](const std::string& name, const model::Properties&, async::StopSource& stop) {
+            return run_worker(name, stop);
+          },
+          [this](const std::string&, const std::string&) { changed_.notify_all(); }),
+      scope_(context.loop) {
+  for (const model::PipelineTable& table : checkpoint().tables)
+    report_.tables.push_back({table.source, table.table});
+  supervisor_.start(
+      fmt::format("{}-{:.8}-{}", pipeline().name, pipeline().id, context.coordinator.state().epoch));
+  supervise();
+  scope_.spawn(watch());
+}
+
+void PipelineRunner::request_stop() {
+  scope_.request_stop();
+  supervisor_.request_stop();
+}
+
+Task<void> PipelineRunner::stop() {
+  request_stop();
+  co_await supervisor_.stop();
+  co_await scope_.stop();
+  metrics_.reset();
+}
+
+void PipelineRunner::supervise() {
+  if (pipeline().paused || context_.port == nullptr) return supervisor_.want(std::nullopt);
+  supervisor_.want(model::Properties{{"revision", std::to_string(pipeline().revision)}});
+}
+
+void PipelineRunner::set_pipeline(model::Pipeline pipeline) {
+  STROM_CHECK(pipeline.revision > stored_.pipeline.revision, "the revision of {} must grow", pipeline.name);
+  stored_.pipeline = std::move(pipeline);
+  reported_ = false;
+  sync_reached_ = 0;
+  // The next worker retries whatever has failed.
+  report_.error.clear();
+  report_.needs_user = false;
+  for (model::IngestTableReport& table : report_.tables) {
+    if (table.state == model::IngestTableState::kStopped && stored_.pipeline.paused) continue;
+    table.state = model::IngestTableState::kWaiting;
+    table.error.clear();
+  }
+  supervise();
+  changed_.notify_all();
+}
+
+Task<void> PipelineRunner::until_old_worker_exits() {
+  while (!worker_.empty() && worker_revision_ < pipeline().revision && !scope_.stopping())
+    co_await changed_.wait(scope_.until_stopped());
+}
+
+Task<std::string> PipelineRunner::run_worker(std::string name, async::StopSource& stop) {
+  // The last worker's checkpoint may still be on its way to the store, and this one must start from it.
+  (co_await writes_.next()).end();
+  if (stop.stop_requested()) co_return "";
+  model::IngestJob job = context_.job(stored_);
+  job.worker = worker_ = std::move(name);
+  worker_revision_ = pipeline().revision;
+  heard_ = context_.loop.now();
+  std::string reason = co_await context_.port->run_ingest_worker(std::move(job), stop);
+  worker_.clear();
+  reported_ = false;
+  co_return reason;
+}
+
+Task<void> PipelineRunner::watch() {
+  const Millis timeout = context_.options().get(option::kIngestWorkerTimeout);
+  while (!scope_.stopping()) {
+    if (!worker_.empty() && context_.loop.now() - heard_ > timeout) {
+      supervisor_.replace(fmt::format("the worker sent no heartbeat for {} (strom.ingest.worker-timeout)",
+                                      format_duration(timeout)));
+    }
+    metrics_->take(status());
+    co_await async::sleep_for(context_.loop, kRunnerTick, &scope_.stop_source());
+  }
+}
+
+void PipelineRunner::take_heartbeat(std::optional<model::PipelineReport> report, int64_t sync_reached) {
+  heard_ = context_.loop.now();
+  if (worker_revision_ != pipeline().revision) return;
+  if (report) {
+    report_ = *std::move(report);
+    reported_ = true;
+    supervisor_.heard_from(worker_);
+  }
+  if (!reported_) return;
+  if (report_.lag && report_.error.empty())
+    arrived_ = context_.now() - std::max<int64_t>(report_.lag->count(), 0);
+  sync_reached_ = std::max(sync_reached_, std::min(sync_reached, sync_requested_));
+  changed_.notify_all();
+}
+
+model::PipelineStatus PipelineRunner::status() const {
+  model::PipelineStatus status{.pipeline = pipeline(),
+                               .report = report_,
+                               .reported = reported_,
+                               .worker_failures = supervisor_.failures()};
+  model::PipelineReport& report = status.report;
+  if (checkpoint().version > 0) status.checkpointed = checkpoint().time;
+  if (report.error.empty()) report.error = supervisor_.error();
+  if (!reported_ || !report.error.empty())
+    report.lag = Millis(std::max<int64_t>(context_.now() - arrived_, 0));
+  status.lagging = report.lag > context_.options().get(option::kIngestMaxLag) &&
+                   status.state() != model::PipelineState::kCopying;
+  return status;
+}
+
+// A stopped table fails the wait only at its end, so that the other tables have arrived by then.
+Status PipelineRunner::check_can_sync(bool reached) const {
+  // The client asks again, and learns whether the pipeline was dropped or has another coordinator.
+  if (scope_.stopping())
+    return make_error(ErrorCode::kNotCoordinatorLeader, "the pipeline is stopping; retry");
+  for (const model::PipelineIssue& issue : status().issues()) {
+    if (issue.code == "ingest_paused")
+      return make_error(ErrorCode::kInvalidConfig, "{}. {}", issue.message, issue.remedy);
+    if ((issue.code == "ingest_failing" && report_.needs_user) ||
+        (issue.code == "ingest_table_stopped" && reached))
+      return Error{ErrorCode::kInvalidConfig, issue.message};
+  }
+  return {};
+}
+
+Task<Result<model::PipelineSync>> PipelineRunner::sync(model::PipelineSync wait) {
+  if (!wait.pipeline_id.empty() && wait.pipeline_id != pipeline().id)
+    co_return make_error(ErrorCode::kInvalidConfig, "pipeline {} was dropped during the sync",
+                         pipeline().name);
+  const CoordinatorEpoch epoch = context_.coordinator.state().epoch;
+  if (wait.pipeline_id.empty() || wait.epoch != epoch) wait = {pipeline().id, epoch, ++sync_requested_};
+  const async::Deadline deadline = scope_.deadline_after(kSyncPoll);
+  while (true) {
+    wait.reached = sync_reached_ >= wait.number;
+    STROM_CO_TRY(check_can_sync(wait.reached));
+    if (wait.reached || deadline.passed(context_.loop)) co_return wait;
+    co_await changed_.wait(deadline);
+  }
+}
+
+}  // namespace strom::coordinator

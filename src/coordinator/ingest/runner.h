@@ -1,0 +1,79 @@
+// PipelineRunner: one pipeline during a coordinator's term. It keeps a worker of the current revision
+// running, and remembers what the worker reports. Pipelines does the storing. Lives on: the coordinator's
+// loop.
+#pragma once
+
+#include "async/turns.h"
+#include "coordinator/ingest/metrics.h"
+#include "coordinator/ingest/port.h"
+#include "coordinator/ingest/store.h"
+#include "coordinator/lake/supervisor.h"
+
+namespace strom::coordinator {
+
+// What the pipelines of one term share. The referenced objects outlive them.
+struct IngestContext {
+  async::Runtime& runtime;
+  async::EventLoop& loop;
+  Coordinator& coordinator;
+  IngestPort* port;    // without it, pipelines neither run nor change
+  std::string server;  // where a child process reaches this server
+  MetricScope metrics;
+  std::function<void()> on_change;  // called after a definition was stored or removed
+
+  const Options& options() const { return coordinator.settings().options; }
+  Timestamp now() const { return Timestamp(runtime.clock().wall_ms()); }
+  model::IngestJob job(StoredPipeline stored) const;
+};
+
+class PipelineRunner {
+ public:
+  // Starts at once; stop() must end before it is destroyed. Writers of the store hold a turn of `writes`.
+  PipelineRunner(const IngestContext& context, async::Turns& writes, StoredPipeline stored);
+  void request_stop();
+  async::Task<void> stop();
+
+  const model::Pipeline& pipeline() const { return stored_.pipeline; }
+  const model::PipelineCheckpoint& checkpoint() const { return stored_.checkpoint; }
+  model::PipelineStatus status() const;
+
+  // Both take what has been stored. A new revision replaces the worker.
+  void set_pipeline(model::Pipeline pipeline);
+  void set_checkpoint(model::PipelineCheckpoint checkpoint) { stored_.checkpoint = std::move(checkpoint); }
+  // Returns when no worker of an earlier revision runs.
+  async::Task<void> until_old_worker_exits();
+
+  // Returns whether this worker still runs. It may store checkpoints even while it is being stopped.
+  bool has_worker(const std::string& name) const { return !worker_.empty() && name == worker_; }
+  // Requires has_worker().
+  void take_heartbeat(std::optional<model::PipelineReport> report, int64_t sync_reached);
+  int64_t sync_requested() const { return sync_requested_; }
+  // See client::sync_pipeline().
+  async::Task<Result<model::PipelineSync>> sync(model::PipelineSync wait);
+
+ private:
+  void supervise();
+  async::Task<std::string> run_worker(std::string name, async::StopSource& stop);
+  async::Task<void> watch();
+  Status check_can_sync(bool reached) const;
+
+  const IngestContext& context_;
+  async::Turns& writes_;
+  StoredPipeline stored_;
+  std::optional<PipelineMetrics> metrics_;  // until it stops
+
+  std::string worker_;  // empty between workers
+  int64_t worker_revision_ = 0;
+  async::Instant heard_;
+  model::PipelineReport report_;
+  bool reported_ = false;  // report_ is that of a running worker of the current revision
+  Timestamp arrived_;      // source changes before this time are known to have arrived
+  int64_t sync_requested_ = 0;
+  int64_t sync_reached_ = 0;
+
+  async::WaitList changed_;
+  WorkerSupervisor supervisor_;
+  async::TaskScope scope_;
+};
+
+}  // namespace strom::coordinator

@@ -1,0 +1,148 @@
+#include "server/ingest/pipeline_apis.h"
+
+#include "auth/access_control.h"
+#include "coordinator/ingest/pipelines.h"
+#include "rpc/proto/ingest.pb.h"
+#include "rpc/typed.h"
+#include "server/coordinator/submit.h"
+
+namespace strom::server {
+
+using async::Task;
+
+namespace {
+
+Task<Result<std::shared_ptr<coordinator::Pipelines>>> loaded_pipelines(Home& home) {
+  auto pipelines = home.pipelines;
+  if (pipelines == nullptr) co_return no_coordinator();
+  STROM_CO_TRY(co_await pipelines->until_loaded());
+  co_return pipelines;
+}
+
+template <class Document>
+Result<Document> parse_pipeline_document(const std::string& json) {
+  STROM_TRY(check_descriptor_bytes(ErrorCode::kRecordTooLarge, json.size()));
+  return Document::parse_json(json);
+}
+
+Task<Result<model::IngestJobResult>> change_pipeline(Home& home, model::PipelineChange change) {
+  const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
+  co_return co_await pipelines->change(std::move(change));
+}
+
+Task<Result<proto::AlterPipelineResponse>> alter_pipeline(Services& services, auth::Session session,
+                                                          proto::AlterPipelineRequest request) {
+  constexpr std::array kActions = {"create", "alter", "pause", "resume", "resync", "drop"};
+  const auto action = static_cast<size_t>(request.action());
+  if (action >= kActions.size())
+    co_return make_error(ErrorCode::kInvalidConfig, "unknown pipeline action {}", request.action());
+  STROM_CO_TRY(check_change_count(request.tables_size()));
+  const auto pipeline = STROM_CO_TRY(parse_pipeline_document<model::Pipeline>(request.pipeline_json()));
+  const model::PipelineChange change{.action = static_cast<model::PipelineAction>(action),
+                                     .pipeline = pipeline,
+                                     .tables = {request.tables().begin(), request.tables().end()},
+                                     .force = request.force(),
+                                     .dry_run = request.dry_run()};
+  const auto result = co_await services.home([change](Home& home) { return change_pipeline(home, change); });
+  if (const auth::AccessControl* access = services.facts().access) {
+    access->audit("admin request", session,
+                  {{"request", std::string(rpc::api_name(rpc::ApiKey::kAlterPipeline))},
+                   {"action", change.dry_run ? "check" : kActions[action]},
+                   {"pipeline", model::invalid_name_reason(pipeline.name) ? "" : pipeline.name},
+                   {"from", model::SourceUrl::parse(pipeline.from).ok() ? pipeline.from : ""},
+                   {"result", std::string(result.ok() ? "OK" : error_name(result.code()))}});
+  }
+  if (!result.ok()) co_return result.error();
+  proto::AlterPipelineResponse response;
+  response.set_result_json(result->to_json());
+  co_return response;
+}
+
+Task<Result<std::vector<model::PipelineStatus>>> read_pipelines(Home& home, std::optional<std::string> name) {
+  const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
+  co_return pipelines->list(name);
+}
+
+// The error of a stopped table may quote a row.
+void hide_table_errors(const auth::AccessControl* access, const auth::Session& session,
+                       model::PipelineStatus& status) {
+  if (access == nullptr || access->is_unrestricted(session)) return;
+  for (model::IngestTableReport& table : status.report.tables) {
+    if (!table.error.empty() &&
+        !access->allows(session, auth::Operation::kRead,
+                        auth::Resource::table({status.pipeline.database, table.table})))
+      table.error = "details need READ on the table";
+  }
+}
+
+Task<Result<proto::ListPipelinesResponse>> list_pipelines(Services& services, auth::Session session,
+                                                          std::optional<std::string> name) {
+  auto found =
+      STROM_CO_TRY(co_await services.home([name](Home& home) { return read_pipelines(home, name); }));
+  proto::ListPipelinesResponse response;
+  for (model::PipelineStatus& status : found) {
+    hide_table_errors(services.facts().access, session, status);
+    response.add_status_json(status.to_json());
+  }
+  co_return response;
+}
+
+Task<Result<proto::SyncPipelineResponse>> sync_pipeline(Home& home, proto::SyncPipelineRequest request) {
+  const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
+  model::PipelineSync wait{request.pipeline_id(), model::CoordinatorEpoch(request.coordinator_epoch()),
+                           request.number()};
+  wait = STROM_CO_TRY(co_await pipelines->sync(request.name(), wait));
+  proto::SyncPipelineResponse response;
+  response.set_reached(wait.reached);
+  response.set_pipeline_id(wait.pipeline_id);
+  response.set_coordinator_epoch(wait.epoch.value);
+  response.set_number(wait.number);
+  co_return response;
+}
+
+Task<Result<proto::IngestHeartbeatResponse>> take_ingest_heartbeat(Home& home,
+                                                                   proto::IngestHeartbeatRequest request) {
+  const auto pipelines = STROM_CO_TRY(co_await loaded_pipelines(home));
+  model::IngestHeartbeat heartbeat{
+      .pipeline = request.pipeline(), .worker = request.worker(), .sync_reached = request.sync_reached()};
+  if (request.has_report_json())
+    heartbeat.report = STROM_CO_TRY(parse_pipeline_document<model::PipelineReport>(request.report_json()));
+  if (request.has_checkpoint_json())
+    heartbeat.checkpoint =
+        STROM_CO_TRY(parse_pipeline_document<model::PipelineCheckpoint>(request.checkpoint_json()));
+  const model::IngestOrders orders = STROM_CO_TRY(co_await pipelines->heartbeat(std::move(heartbeat)));
+  proto::IngestHeartbeatResponse response;
+  response.set_replaced(orders.replaced);
+  response.set_sync_requested(orders.sync_requested);
+  for (const auto& [table, owner] : orders.foreign_tables) {
+    proto::PbForeignTable& foreign = *response.add_foreign_tables();
+    foreign.set_table(table);
+    foreign.set_pipeline(owner);
+  }
+  co_return response;
+}
+
+}  // namespace
+
+void serve_pipeline_apis(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kAlterPipeline>(
+      dispatcher, [&services](const rpc::RequestContext& context, proto::AlterPipelineRequest request) {
+        return alter_pipeline(services, context.connection->session, std::move(request));
+      });
+  rpc::serve<rpc::ApiKey::kListPipelines>(
+      dispatcher,
+      [&services](const rpc::RequestContext& context, const proto::ListPipelinesRequest& request) {
+        return list_pipelines(services, context.connection->session,
+                              request.has_name() ? std::optional(request.name()) : std::nullopt);
+      });
+  rpc::serve<rpc::ApiKey::kSyncPipeline>(
+      dispatcher, [&services](const rpc::RequestContext&, const proto::SyncPipelineRequest& request) {
+        return services.home([request](Home& home) { return sync_pipeline(home, request); });
+      });
+  rpc::serve<rpc::ApiKey::kIngestHeartbeat>(
+      dispatcher, [&services](const rpc::RequestContext&, const proto::IngestHeartbeatRequest& request) {
+        return services.home([request](Home& home) { return take_ingest_heartbeat(home, request); });
+      });
+}
+
+}  // namespace strom::server
