@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
+#include "base/options_dynamic.h"
 #include "text/nearest_name.h"
 
 namespace strom::app {
@@ -39,6 +40,7 @@ std::string describe_unknown_word(const CLI::App& command, const std::string& wo
     return fmt::format("unknown option '{}'{}", excerpt(option),
                        nearest ? fmt::format("; did you mean '{}'?", *nearest) : std::string());
   }
+  if (word.contains("://") && is_secret_setting("", word)) return "unexpected URL with a password";
   const std::vector<std::string> names = visible_subcommand_names(command);
   if (names.empty()) return fmt::format("unexpected argument '{}'", excerpt(word));
   if (const auto nearest = text::nearest_name(word, names))

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "cli/crash_report.h"
+#include "cli/ingest/ingest_command.h"
 #include "cli/lake_process.h"
 #include "cli/stop_signals.h"
 #include "cli/upload/upload_command.h"
@@ -42,6 +43,7 @@ int main(int argc, char** argv) {
       {"group", add_group_command(app)},
       {"acl", add_acl_command(app)},
       {"lake", add_lake_command(app)},
+      {"ingest", add_ingest_command(app)},
       {"append", add_append_command(app)},
       {"upsert", add_upsert_command(app)},
       {"delete", add_delete_command(app)},

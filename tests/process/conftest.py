@@ -8,6 +8,7 @@ import pytest
 
 from cluster import Cluster
 from harness import poll
+from ingest_fixtures import ingest_server  # noqa: F401 (registers the fixture)
 from kafka_fixtures import broker, kafka_cluster, kafka_process, listener, make_listener, oracle, topic  # noqa: F401 (fixtures)
 from lake_site import other_engines  # noqa: F401 (registers the fixture)
 from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixtures)

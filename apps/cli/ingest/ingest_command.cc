@@ -1,0 +1,160 @@
+#include "cli/ingest/ingest_command.h"
+
+#include "base/display_text.h"
+#include "base/quantity.h"
+#include "cli/ingest/pipeline_flags.h"
+#include "cli/ingest/pipeline_output.h"
+#include "cli/ingest/pipeline_sync.h"
+#include "client/ingest.h"
+
+namespace strom::app {
+
+using async::Deadline;
+using model::PipelineAction;
+
+namespace {
+
+struct IngestArguments {
+  ServerArguments server;
+  Output output = Output::kTable;
+  std::string name;
+  PipelineFlags flags;
+  std::vector<std::string> tables;
+  std::string max_wait;
+  bool dry_run = false;
+  bool force = false;
+  bool if_exists = false;
+  bool if_not_exists = false;
+};
+
+Result<std::vector<model::PipelineStatus>> all_pipelines(Session& session) {
+  return session.run([&](Deadline until) { return client::list_pipelines(session.connection(), until); });
+}
+
+Result<model::PipelineStatus> named_pipeline(const IngestArguments& arguments, Session& session) {
+  return session.run(
+      [&](Deadline until) { return client::pipeline_status(session.connection(), arguments.name, until); });
+}
+
+Result<bool> has_nothing_to_do(const IngestArguments& arguments, Session& session) {
+  if (!arguments.if_exists && !arguments.if_not_exists) return false;
+  const auto named = [&](const model::PipelineStatus& status) {
+    return status.pipeline.name == arguments.name;
+  };
+  const auto pipelines = STROM_TRY(all_pipelines(session));
+  return std::ranges::any_of(pipelines, named) == arguments.if_not_exists;
+}
+
+Status change_pipeline(PipelineAction action, const IngestArguments& arguments) {
+  model::PipelineChange change{.action = action,
+                               .pipeline = {.name = arguments.name, .database = arguments.name},
+                               .tables = arguments.tables,
+                               .force = arguments.force,
+                               .dry_run = arguments.dry_run};
+  if (action == PipelineAction::kCreate)
+    change.pipeline = STROM_TRY(apply_pipeline_flags(arguments.flags, change.pipeline));
+  const auto session = STROM_TRY(Session::open(arguments.server));
+  if (STROM_TRY(has_nothing_to_do(arguments, *session)))
+    return arguments.output == Output::kJson ? print_change(change, {}, arguments.output) : Status();
+  if (action == PipelineAction::kAlter) {
+    const model::PipelineStatus current = STROM_TRY(named_pipeline(arguments, *session));
+    change.pipeline = STROM_TRY(apply_pipeline_flags(arguments.flags, current.pipeline));
+  }
+  const auto result = STROM_TRY(session->run(
+      [&](Deadline until) { return client::alter_pipeline(session->connection(), change, until); }));
+  return print_change(change, result, arguments.output);
+}
+
+// run_command() shortens long errors, but a source check lists statements that the user must run.
+int run_change(const CLI::App& command, PipelineAction action, const IngestArguments& arguments) {
+  std::string further_lines;
+  const int exit_status = run_command(command, [&]() -> Status {
+    Status changed = change_pipeline(action, arguments);
+    const size_t end = changed.ok() ? std::string::npos : changed.error().message.find('\n');
+    if (end == std::string::npos) return changed;
+    further_lines = changed.error().message.substr(end + 1);
+    return Error{changed.code(), changed.error().message.substr(0, end)};
+  });
+  if (!further_lines.empty()) fmt::print(stderr, "{}\n", printable(further_lines, "\n"));
+  return exit_status;
+}
+
+Status show_pipelines(const IngestArguments& arguments, Session& session) {
+  return print_pipelines(STROM_TRY(all_pipelines(session)), arguments.output);
+}
+
+Status show_pipeline(const IngestArguments& arguments, Session& session) {
+  if (arguments.name.empty()) return show_pipelines(arguments, session);
+  return print_pipeline(STROM_TRY(named_pipeline(arguments, session)), arguments.output);
+}
+
+Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
+  SyncLimits limits{STROM_TRY(parse_timeout(arguments.server)), std::nullopt};
+  if (!arguments.max_wait.empty()) {
+    const auto total = parse_duration(arguments.max_wait);
+    if (!total.ok()) return make_error(total.code(), "--max-wait: {}", total.error().message);
+    limits.total = *total;
+  }
+  const model::PipelineStatus status = STROM_TRY(await_pipeline(session, arguments.name, limits));
+  if (arguments.output == Output::kJson) return print_pipeline(status, arguments.output);
+  const size_t tables = status.report.tables.size();
+  fmt::print("pipeline {} is in sync: {} table{} in database {}\n", arguments.name, tables,
+             tables == 1 ? "" : "s", status.pipeline.database);
+  if (const int64_t bad = status.total(&model::IngestTableReport::dead_letters); bad > 0)
+    fmt::print(stderr, "warning: records in dead-letter tables: {}; see `strom ingest status {}`\n", bad,
+               arguments.name);
+  return {};
+}
+
+}  // namespace
+
+Command add_ingest_command(CLI::App& app) {
+  auto arguments = std::make_shared<IngestArguments>();
+  CLI::App* ingest = app.add_subcommand("ingest", "Mirror a database or Kafka topics into tables.");
+  ingest->require_subcommand(1);
+  std::vector<std::pair<CLI::App*, Command>> commands;
+  const auto add = [&](const std::string& name, const char* description) {
+    CLI::App* command = ingest->add_subcommand(name, description);
+    if (name != "list")
+      command->add_option("NAME", arguments->name, "Name of the pipeline.")->required(name != "status");
+    add_output_option(*command, arguments->output);
+    add_server_options(*command, arguments->server);
+    return command;
+  };
+  const auto add_change = [&](PipelineAction action, const char* name, const char* description) {
+    CLI::App* command = add(name, description);
+    commands.emplace_back(command, [=] { return run_change(*command, action, *arguments); });
+    return command;
+  };
+  CLI::App* create =
+      add_change(PipelineAction::kCreate, "create", "Check a source, and start a pipeline from it.");
+  commands.push_back(
+      with_session(add("list", "List the pipelines with their state and lag."), arguments, show_pipelines));
+  commands.push_back(with_session(add("status", "Show a pipeline's tables, progress and errors."), arguments,
+                                  show_pipeline));
+  CLI::App* sync = add("sync", "Wait until the source's present state has arrived.");
+  sync->add_option("--max-wait", arguments->max_wait,
+                   "Time after which the command fails, such as 10min. Default: no limit.");
+  commands.push_back(with_session(sync, arguments, wait_for_pipeline));
+  CLI::App* alter =
+      add_change(PipelineAction::kAlter, "alter", "Change a pipeline's source, tables or settings.");
+  for (CLI::App* command : {create, alter}) {
+    add_pipeline_flags(*command, arguments->flags, arguments->server.login);
+    command->add_flag("--dry-run", arguments->dry_run,
+                      "Check the source and list its tables, without changing anything.");
+  }
+  create->add_flag("--if-not-exists", arguments->if_not_exists, "Succeed if a pipeline has this name.");
+  add_change(PipelineAction::kPause, "pause",
+             "Stop a pipeline's worker. The source must keep its log meanwhile.");
+  add_change(PipelineAction::kResume, "resume", "Continue a paused pipeline, and retry its stopped tables.");
+  add_change(PipelineAction::kResync, "resync",
+             "Empty a pipeline's tables, and fill them from the source again.")
+      ->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");
+  CLI::App* drop = add_change(PipelineAction::kDrop, "drop",
+                              "Remove a pipeline and its replication slot. Its tables remain.");
+  drop->add_flag("--force", arguments->force, "Drop the pipeline even if its slot cannot be removed.");
+  drop->add_flag("--if-exists", arguments->if_exists, "Succeed if the pipeline does not exist.");
+  return choose(std::move(commands));
+}
+
+}  // namespace strom::app

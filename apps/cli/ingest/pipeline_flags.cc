@@ -1,0 +1,159 @@
+#include "cli/ingest/pipeline_flags.h"
+
+#include <filesystem>
+
+#include "base/contains.h"
+#include "base/options_value.h"
+
+namespace strom::app {
+
+namespace setting = model::pipeline_setting;
+
+namespace {
+
+struct SettingFlag {
+  std::string_view key;
+  const char* type;
+  const char* help;
+};
+constexpr auto kSourceFlags = std::to_array<SettingFlag>({
+    {setting::kPasswordFile, "FILE", "File on the server with the source's password on its first line."},
+    {setting::kCaFile, "FILE", "PEM file on the server with the CA of the source's TLS certificate."},
+    {setting::kCertificateFile, "FILE", "PEM file on the server with a client certificate for the source."},
+    {setting::kKeyFile, "FILE", "PEM file on the server with the private key of --source-cert-file."},
+    {setting::kOnBadValue, "ACTION",
+     "Handling of a value that its column cannot hold: stop the table (default), or store null."},
+});
+constexpr auto kTopicFlags = std::to_array<SettingFlag>({
+    {setting::kFormat, "FORMAT",
+     "Format of record values: json (default), connect-json, or registry for Avro, Protobuf and JSON "
+     "Schema."},
+    {setting::kKeyFormat, "FORMAT",
+     "Format of record keys: string, bytes, int, long, json, connect-json or registry."},
+    {setting::kMode, "MODE", "How records become rows: append (default), upsert or debezium."},
+    {setting::kOnBadRecord, "ACTION",
+     "Handling of a record that cannot be decoded: dead-letter (default for append) or stop."},
+    {setting::kUnchangedPlaceholder, "TEXT",
+     "Debezium's unavailable.value.placeholder, if it is not the default."},
+});
+constexpr const char* kTopicGroup = "Topics";
+
+CLI::Option* add_setting_flag(CLI::App& command, const SettingFlag& flag, PipelineFlags& flags) {
+  const auto take = [&flags, key = flag.key](const std::string& value) { flags.settings.set(key, value); };
+  return command.add_option_function<std::string>(fmt::format("--{}", flag.key), take, flag.help)
+      ->type_name(flag.type);
+}
+
+// One value per flag also keeps CLI11 from reading a pattern such as `[ab]` as a list.
+CLI::Option* add_repeated_flag(CLI::App& command, const char* name, std::vector<std::string>& values,
+                               const char* help) {
+  return command.add_option(name, values, help)->allow_extra_args(false);
+}
+
+// A comma separates table patterns, but may be part of a topic's regular expression.
+void add_patterns(const std::vector<std::string>& given, bool topics, std::vector<std::string>& patterns) {
+  for (const std::string& text : given) {
+    for (const std::string_view pattern : topics ? std::vector<std::string_view>{text} : split(text, ',')) {
+      if (!contains(patterns, std::string(pattern))) patterns.emplace_back(pattern);
+    }
+  }
+}
+
+Status apply_selection(const PipelineFlags& flags, model::Pipeline& pipeline) {
+  const bool topics = pipeline.reads_topics();
+  if (topics && !flags.tables.empty())
+    return make_error(ErrorCode::kInvalidConfig,
+                      "--tables requires a database in --from; for topics, use --topics");
+  if (!topics && !flags.topics.empty())
+    return make_error(ErrorCode::kInvalidConfig, "--topics does not apply to a database; use --tables");
+  const std::vector<std::string>& include = topics ? flags.topics : flags.tables;
+  if (!include.empty()) pipeline.include.clear();
+  add_patterns(include, topics, pipeline.include);
+  if (flags.clear_excludes) pipeline.exclude.clear();
+  add_patterns(flags.exclude, topics, pipeline.exclude);
+  return {};
+}
+
+void set_or_remove(model::Properties& settings, std::string_view key, std::string_view value) {
+  if (value.empty())
+    settings.erase(key);
+  else
+    settings.set(key, value);
+}
+
+// The error does not quote the text, which may be a secret.
+Result<model::Properties> parse_properties(std::string_view flag, const std::vector<std::string>& texts) {
+  model::Properties properties;
+  for (const std::string& text : texts) {
+    const size_t equals = text.find('=');
+    if (equals == 0 || equals == std::string::npos)
+      return make_error(ErrorCode::kInvalidConfig, "{}: expected key=value", flag);
+    properties.set(text.substr(0, equals), text.substr(equals + 1));
+  }
+  return properties;
+}
+
+}  // namespace
+
+void add_pipeline_flags(CLI::App& command, PipelineFlags& flags, LoginArguments& login) {
+  const bool creates = command.get_name() == "create";
+  CLI::Option* login_flag = command.get_option("--password-file");
+  command.add_option("--login-password-file", login.password_file, login_flag->get_description())
+      ->group(login_flag->get_group());
+  command.remove_option(login_flag);
+  command
+      .add_option("--from", flags.from,
+                  "Source, without a password: postgres://USER@HOST/DATABASE, mysql://USER@HOST/DATABASE or "
+                  "kafka://HOST:PORT. A pipeline without one reads Strom's own topics.")
+      ->type_name("URL");
+  add_repeated_flag(command, "--tables", flags.tables,
+                    creates
+                        ? "Comma-separated source tables, such as 'public.*'. Default: all tables."
+                        : "Comma-separated source tables, such as 'public.*', in place of the current ones.");
+  add_repeated_flag(command, "--exclude", flags.exclude,
+                    "Pattern of further tables or topics to leave out; may be repeated.");
+  if (creates) {
+    command.add_option("--database", flags.database,
+                       "Database of the target tables. Default: the pipeline's name.");
+  } else {
+    command.add_flag("--clear-excludes", flags.clear_excludes, "Remove all earlier --exclude patterns.");
+    add_repeated_flag(command, "--unset", flags.unset, "Key of an earlier --set to remove; may be repeated.");
+  }
+  command.add_option("--buckets", flags.buckets, "Number of buckets of each new target table.");
+  add_repeated_flag(command, "--set", flags.set,
+                    "Option of each new target table, as key=value; may be repeated.");
+  for (const SettingFlag& flag : kSourceFlags) add_setting_flag(command, flag, flags);
+  add_repeated_flag(command, "--topics", flags.topics,
+                    "Regular expression that matches whole topic names; may be repeated.")
+      ->group(kTopicGroup);
+  for (const SettingFlag& flag : kTopicFlags) {
+    if (creates || flag.key != setting::kMode) add_setting_flag(command, flag, flags)->group(kTopicGroup);
+  }
+  add_repeated_flag(command, "--kafka-property", flags.kafka_properties,
+                    "librdkafka property for a kafka:// source, as key=value; may be repeated.")
+      ->group(kTopicGroup);
+}
+
+Result<model::Pipeline> apply_pipeline_flags(const PipelineFlags& flags, model::Pipeline pipeline) {
+  if (flags.from) pipeline.from = *flags.from;
+  if (flags.database) pipeline.database = *flags.database;
+  if (flags.buckets) pipeline.buckets = flags.buckets;
+  STROM_TRY(model::SourceUrl::parse(pipeline.from));
+  STROM_TRY(apply_selection(flags, pipeline));
+  for (const auto& [key, value] : flags.settings) {
+    // A relative path works where the command runs on the server's machine.
+    std::error_code failed;
+    const std::string path = std::filesystem::absolute(value, failed).lexically_normal();
+    set_or_remove(pipeline.settings, key, key.ends_with("-file") && !value.empty() && !failed ? path : value);
+  }
+  const model::Properties kafka = STROM_TRY(parse_properties("--kafka-property", flags.kafka_properties));
+  for (const auto& [key, value] : kafka)
+    set_or_remove(pipeline.settings, std::string(setting::kKafkaPrefix) + key, value);
+  for (const std::string& key : flags.unset) pipeline.table_properties.erase(key);
+  const model::Properties options = STROM_TRY(parse_properties("--set", flags.set));
+  for (const auto& [key, value] : options) pipeline.table_properties.set(key, value);
+  STROM_TRY(pipeline.validate());
+  return pipeline;
+}
+
+}  // namespace strom::app

@@ -1,0 +1,160 @@
+#include "cli/ingest/pipeline_output.h"
+
+#include <fmt/ranges.h>
+
+#include "base/display_text.h"
+#include "cli/output/report.h"
+
+namespace strom::app {
+
+using model::IngestTableReport;
+using model::PipelineStatus;
+
+namespace {
+
+Json text_or_null(const std::string& text) { return text.empty() ? Json() : Json(text); }
+Json count_or_null(std::optional<int64_t> count) { return count ? Json(*count) : Json(); }
+Json lag_ms(const PipelineStatus& status) {
+  return status.report.lag ? Json(status.report.lag->count()) : Json();
+}
+
+Json warnings_json(const std::vector<model::SourceWarning>& warnings) {
+  Json list = Json::array();
+  for (const model::SourceWarning& warning : warnings)
+    list.push_back({{"code", warning.code}, {"message", warning.message}, {"remedy", warning.remedy}});
+  return list;
+}
+
+void print_warnings(std::FILE* out, const std::vector<model::SourceWarning>& warnings) {
+  for (const model::SourceWarning& warning : warnings) {
+    fmt::print(out, "warning: {}\n", printable(warning.message, "\n"));
+    if (!warning.remedy.empty()) fmt::print(out, "  {}\n", printable(warning.remedy, "\n"));
+  }
+}
+
+Json pipeline_facts(const PipelineStatus& status) {
+  const model::Pipeline& pipeline = status.pipeline;
+  return {{"name", pipeline.name},
+          {"state", to_string(status.state())},
+          {"from", text_or_null(pipeline.from)},
+          {"database", pipeline.database},
+          {"include", pipeline.include},
+          {"exclude", pipeline.exclude},
+          {"settings", json_of(pipeline.settings)},
+          {"table_options", json_of(pipeline.table_properties)},
+          {"buckets", count_or_null(pipeline.buckets)},
+          {"slot", text_or_null(pipeline.from.starts_with("postgres") ? pipeline.slot_name() : "")},
+          {"position", text_or_null(status.report.position)},
+          {"lag_ms", lag_ms(status)},
+          {"lag_records", count_or_null(status.report.lag_records)},
+          {"retained_bytes", count_or_null(status.report.retained_bytes)},
+          {"checkpoint", json_of(status.checkpointed.value_or(model::kNoTimestamp))},
+          {"worker_failures", status.worker_failures}};
+}
+
+Json pipeline_document(const PipelineStatus& status) {
+  Json document = pipeline_facts(status);
+  document["id"] = status.pipeline.id;
+  document["created"] = json_of(status.pipeline.created);
+  document["error"] = text_or_null(status.first_error());
+  document["warnings"] = warnings_json(status.report.warnings);
+  Json& tables = document["tables"] = Json::array();
+  for (const IngestTableReport& table : status.report.tables) {
+    tables.push_back({{"source", table.source},
+                      {"table", table.table},
+                      {"state", to_string(table.state)},
+                      {"copied_rows", table.copied_rows},
+                      {"estimated_rows", count_or_null(table.estimated_rows)},
+                      {"changes", table.changes},
+                      {"dead_letters", table.dead_letters},
+                      {"nulled_values", table.nulled_values},
+                      {"error", text_or_null(table.error)}});
+  }
+  return document;
+}
+
+// Lists and maps read like the flags that set them.
+std::string fact_text(const Json& value) {
+  if (!value.is_structured()) return value.is_string() ? value.get<std::string>() : value.dump();
+  std::vector<std::string> parts;
+  for (const auto& [key, part] : value.items())
+    parts.push_back((value.is_object() ? key + "=" : "") + part.get<std::string>());
+  return fmt::format("{}", fmt::join(parts, ", "));
+}
+
+// The source's estimate may be too low, so a running copy never shows 100 %.
+std::string table_state_text(const IngestTableReport& table) {
+  if (table.state != model::IngestTableState::kCopying || table.estimated_rows.value_or(0) <= 0)
+    return std::string(to_string(table.state));
+  const double percent =
+      100 * static_cast<double>(table.copied_rows) / static_cast<double>(*table.estimated_rows);
+  return fmt::format("copying {:.0f} %", std::min(percent, 99.0));
+}
+
+}  // namespace
+
+Status print_pipelines(const std::vector<PipelineStatus>& pipelines, Output output) {
+  Report report(output, stdout);
+  report.begin_list("pipelines", {"name", "state", "from", "database", "tables", "stopped_tables", "lag_ms"});
+  for (const PipelineStatus& status : pipelines) {
+    report.entry({Json(status.pipeline.name), Json(to_string(status.state())),
+                  text_or_null(status.pipeline.from), Json(status.pipeline.database),
+                  Json(status.report.tables.size()),
+                  Json(status.tables_in(model::IngestTableState::kStopped)), lag_ms(status)});
+  }
+  report.end_list();
+  report.finish();
+  return {};
+}
+
+Status print_pipeline(const PipelineStatus& status, Output output) {
+  if (output == Output::kJson) return print_json(pipeline_document(status));
+  Report report(output, stdout);
+  const Json facts = pipeline_facts(status);
+  for (const auto& [name, value] : facts.items()) {
+    if (!value.empty()) report.fact(name, printable(fact_text(value)));
+  }
+  report.begin_list("tables",
+                    {"source", "table", "state", "copied_rows", "changes", "dead_letters", "nulled_values"});
+  for (const IngestTableReport& table : status.report.tables) {
+    report.entry({Json(table.source), Json(table.table), Json(table_state_text(table)),
+                  Json(table.copied_rows), Json(table.changes), Json(table.dead_letters),
+                  Json(table.nulled_values)});
+  }
+  report.end_list();
+  report.finish();
+  if (!status.pipeline.pause_reason.empty())
+    fmt::print("\npaused because {}\n", printable(status.pipeline.pause_reason));
+  if (!status.report.error.empty()) fmt::print("\nerror: {}\n", printable(status.report.error, "\n"));
+  for (const IngestTableReport& table : status.report.tables) {
+    if (!table.error.empty())
+      fmt::print("\nerror in {}: {}\n", printable(table.table), printable(table.error, "\n"));
+  }
+  if (!status.report.warnings.empty()) fmt::print("\n");
+  print_warnings(stdout, status.report.warnings);
+  return {};
+}
+
+Status print_change(const model::PipelineChange& change, const model::IngestJobResult& result,
+                    Output output) {
+  const model::Pipeline& pipeline = change.pipeline;
+  if (output == Output::kJson) {
+    Json tables = Json::array();
+    for (const model::PipelineTable& table : result.tables)
+      tables.push_back({{"source", table.source}, {"table", table.table}});
+    return print_json(
+        {{"name", pipeline.name}, {"tables", tables}, {"warnings", warnings_json(result.warnings)}});
+  }
+  print_warnings(stderr, result.warnings);
+  for (const model::PipelineTable& table : result.tables)
+    fmt::print("{} -> {}.{}\n", printable(table.source), pipeline.database, printable(table.table));
+  if (change.dry_run)
+    fmt::print("the source is ready; nothing was changed\n");
+  else if (change.action == model::PipelineAction::kCreate)
+    fmt::print("created pipeline {0}; `strom ingest sync {0}` waits for its rows\n", pipeline.name);
+  else if (change.action == model::PipelineAction::kDrop)
+    fmt::print("dropped pipeline {}; its tables remain\n", pipeline.name);
+  return {};
+}
+
+}  // namespace strom::app

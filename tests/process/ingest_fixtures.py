@@ -1,0 +1,85 @@
+"""Runs `strom ingest` against a Server or a Cluster."""
+
+import contextlib
+import json
+import pathlib
+
+import pytest
+
+from cli import failure, scan, strom
+from harness import poll
+from server import Server
+
+INGEST_OPTIONS = {"strom.ingest.checkpoint-interval": "200ms"}
+LIMIT_S = 90
+
+
+@pytest.fixture(scope="module")
+def ingest_server(tmp_path_factory):
+    """A standalone server that a module's tests share, so each needs a pipeline name of its own."""
+    with Server(tmp_path_factory.mktemp("ingest")).with_options(INGEST_OPTIONS) as server:
+        yield server.start()
+
+
+def worker_pids(server_pid):
+    """Returns the ingest workers that are children of a standalone server or a coordinator."""
+    found = []
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            parent = int((process / "stat").read_bytes().rpartition(b")")[2].split()[1])
+            if parent == server_pid and b"ingest-worker" in (process / "cmdline").read_bytes():
+                found.append(int(process.name))
+    return found
+
+
+class Pipeline:
+    """One pipeline, whose tables are in the database of its name. A `with` block drops it at the end."""
+
+    def __init__(self, target, name):
+        self.target, self.name = target, name
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.run("drop", "--force", "--if-exists")
+
+    def run(self, command, *arguments):
+        """Returns the JSON output of `strom ingest COMMAND NAME ARGUMENT...`, which must succeed."""
+        return json.loads(strom(self.target, "ingest", command, self.name, *arguments, "--output", "json"))
+
+    def failure(self, command, *arguments):
+        """Returns the error of a command that must fail."""
+        return failure(self.target, "ingest", command, self.name, *arguments)
+
+    def create(self, *arguments):
+        self.run("create", *arguments)
+        return self
+
+    def sync(self):
+        """Returns the status once the source's present state has arrived."""
+        return self.run("sync", "--max-wait", f"{LIMIT_S}s")
+
+    def status(self):
+        return self.run("status")
+
+    def tables(self):
+        """Returns the status of each table by its target name."""
+        return {table["table"]: table for table in self.status()["tables"]}
+
+    def wait_for(self, condition):
+        """Returns the first status that meets the condition."""
+        last = {}
+
+        def is_met():
+            last.update(self.status())
+            return condition(last)
+
+        try:
+            poll(is_met, f"pipeline {self.name} did not reach the expected status", LIMIT_S, 0.05)
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {last}") from None
+        return last
+
+    def rows(self, table, key="id"):
+        return sorted(scan(self.target, f"{self.name}.{table}"), key=lambda row: row[key])
