@@ -30,6 +30,7 @@ Prometheus reporter. [Monitoring](operations/monitoring.md) suggests alerts.
   Only a bucket's leader exports its series. `partition` is empty for a table without partitions.
 - `server_id` is the server's ID, and `directory` is a data directory. `request` is one of {requests}.
 - The `kafka_*` metrics and the `request` values that start with `kafka` exist only with a Kafka listener.
+- The `ingest_*` metrics exist for each [pipeline](ingest.md#monitoring), on the active coordinator.
 - The `tls_*` metrics exist only with a [certificate](tls.md). `certificate` is `server`, or `client` for the one that the
   server presents to other servers.
 - A standalone server exports all of them. `strom coordinator` exports those of the coordinator and the process, and
@@ -51,15 +52,15 @@ def tls_options(directory: str) -> list[str]:
     pem = f"{directory}/server.pem"
     request = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=metrics", "-keyout", pem, "-out", pem]
     subprocess.run(request, capture_output=True, check=True)
-    options = ["security.ssl.enabled.listeners=FLUSS", f"security.ssl.certificate.path={pem}", "strom.http.tls=false"]
+    options = ["security.ssl.enabled.listeners=KAFKA", f"security.ssl.certificate.path={pem}", "strom.http.tls=false"]
     return [word for option in options for word in ("-D", option)]
 
 
 def scrape(binary: str) -> str:
     """Starts a server on an empty directory and returns its /metrics page."""
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        http = f"127.0.0.1:{probe.getsockname()[1]}"
-    listeners = "bind.listeners=FLUSS://127.0.0.1:0,KAFKA://127.0.0.1:0"
+    with socket.create_server(("127.0.0.1", 0)) as first, socket.create_server(("127.0.0.1", 0)) as second:
+        http, fluss = (f"127.0.0.1:{probe.getsockname()[1]}" for probe in (first, second))
+    listeners = f"bind.listeners=FLUSS://{fluss},KAFKA://127.0.0.1:0"
     command = [binary, "server", "-D", listeners, "-D", "kafka.enabled=true", "-D", f"strom.http.listen={http}"]
     with (
         tempfile.TemporaryDirectory() as data,
@@ -70,6 +71,8 @@ def scrape(binary: str) -> str:
             for line in server.stderr or ():
                 log += line
                 if READY_LINE in line:
+                    create = [binary, "ingest", "create", "sample", "--topics", ".*", "--server", fluss]
+                    subprocess.run(create, stdout=subprocess.DEVNULL, check=True)  # only a pipeline has the ingest metrics
                     with urllib.request.urlopen(f"http://{http}/metrics", timeout=30) as response:
                         return str(response.read(), "utf-8")
             sys.exit(f"{binary} exited during startup:\n{log}")

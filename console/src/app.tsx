@@ -15,6 +15,7 @@ import { type Theme, useTheme } from "./lib/theme";
 import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
 import { GroupsPage } from "./pages/groups";
+import { IngestPage } from "./pages/ingest";
 import { LoginRequiredPage } from "./pages/login_required";
 import { HEALTH, OverviewPage } from "./pages/overview";
 import { RebalancePage } from "./pages/rebalance";
@@ -30,6 +31,7 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
   ["", "Overview", "overview"],
   ["tables", "Tables", "table"],
   ["sql", "SQL", "sql"],
+  ["ingest", "Ingest", "ingest"],
   ["groups", "Groups", "groups"],
   ["clients", "Clients", "clients"],
   ["security", "Security", "lock"],
@@ -181,6 +183,7 @@ function Console() {
     if (section === "sql") return <SqlPage query={query} session={session.data} theme={theme} />;
     if (section === "clients") return <ClientsPage query={query} />;
     if (section === "security") return <SecurityPage query={query} session={session.data} />;
+    if (section === "ingest") return <IngestPage query={query} />;
     if (section === "groups") return <GroupsPage query={query} />;
     if (section === "rebalance") return <RebalancePage query={query} />;
     return section === "config" ? <ConfigPage query={query} cluster={cluster.data} /> : <NotFoundPage />;

@@ -190,3 +190,37 @@ groups:
         annotations:
           summary: "Consumer group {{ $labels.group }} has offsets outside the log of {{ $labels.database }}.{{ $labels.table }}."
           manual: docs/consumer-groups.md#lag
+
+  - name: strom-ingest
+    rules:
+      - alert: StromIngestFailing
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_failing) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} does not advance."
+          manual: docs/ingest.md#monitoring
+
+      - alert: StromIngestTableStopped
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_stoppedTables) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} has stopped a table."
+          manual: docs/ingest.md#monitoring
+
+      - alert: StromIngestLagging
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_lagging) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} is more than strom.ingest.max-lag behind its source."
+          manual: docs/ingest.md#monitoring
+
+      - alert: StromIngestRetainsLog
+        expr: max by (job, pipeline) (fluss_coordinator_ingest_retainedBytes) > 10e9
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Pipeline {{ $labels.pipeline }} makes its source retain more than 10 GB of log."
+          manual: docs/ingest.md#monitoring

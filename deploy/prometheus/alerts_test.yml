@@ -348,3 +348,63 @@ tests:
             exp_annotations:
               summary: "Consumer group billing has offsets outside the log of shop.orders."
               manual: docs/consumer-groups.md#lag
+
+  - name: StromIngestFailing
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_failing{job="strom", instance="a:9249", pipeline="shop"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromIngestFailing, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromIngestFailing
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: shop, severity: warning }
+            exp_annotations:
+              summary: "Pipeline shop does not advance."
+              manual: docs/ingest.md#monitoring
+
+  - name: StromIngestTableStopped
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_stoppedTables{job="strom", instance="a:9249", pipeline="shop"}'
+        values: 0x29 2x59
+    alert_rule_test:
+      - { alertname: StromIngestTableStopped, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromIngestTableStopped
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: shop, severity: warning }
+            exp_annotations:
+              summary: "Pipeline shop has stopped a table."
+              manual: docs/ingest.md#monitoring
+
+  - name: StromIngestLagging
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_lagging{job="strom", instance="a:9249", pipeline="shop"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromIngestLagging, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromIngestLagging
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: shop, severity: warning }
+            exp_annotations:
+              summary: "Pipeline shop is more than strom.ingest.max-lag behind its source."
+              manual: docs/ingest.md#monitoring
+
+  - name: StromIngestRetainsLog
+    interval: 1m
+    input_series:
+      - series: 'fluss_coordinator_ingest_retainedBytes{job="strom", instance="a:9249", pipeline="shop"}'
+        values: 1000x29 20000000000x59
+    alert_rule_test:
+      - { alertname: StromIngestRetainsLog, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromIngestRetainsLog
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, pipeline: shop, severity: warning }
+            exp_annotations:
+              summary: "Pipeline shop makes its source retain more than 10 GB of log."
+              manual: docs/ingest.md#monitoring

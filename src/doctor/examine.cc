@@ -4,6 +4,7 @@
 
 #include "async/join.h"
 #include "client/admin.h"
+#include "client/ingest.h"
 
 namespace strom::doctor {
 
@@ -34,6 +35,7 @@ class Examination {
     co_await probe_addresses();
     if (const Status read = co_await read_tables(); !read.ok())
       note_skipped("the state of the tables", read.error());
+    if (evidence_.cluster.coordinator) co_await read_pipelines();
     Findings findings = diagnose(evidence_, limits);
     findings.insert(std::ranges::find(findings, Level::kNote, &Finding::level), skipped_.begin(),
                     skipped_.end());
@@ -59,6 +61,14 @@ class Examination {
       server.status = *std::move(status);
     else
       note_skipped("the configuration of " + member_name(server), status.error());
+  }
+
+  Task<void> read_pipelines() {
+    auto pipelines = co_await client::list_pipelines(connection_, within(kProbeTimeout));
+    if (pipelines.ok())
+      evidence_.pipelines = *std::move(pipelines);
+    else if (pipelines.code() != ErrorCode::kUnsupportedVersion)
+      note_skipped("the state of the pipelines", pipelines.error());
   }
 
   Task<void> probe_addresses() {

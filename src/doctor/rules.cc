@@ -55,6 +55,7 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   check_tiering_lag(evidence, limits, found);
   check_misrouted_keys(evidence, found);
   check_clients(evidence, found);
+  check_pipelines(evidence, found);
   Findings sorted;
   for (const Level level : {Level::kError, Level::kWarning, Level::kNote}) {
     for (const Finding& finding : found) {

@@ -8,6 +8,7 @@
 
 #include "client/lake.h"
 #include "client/status.h"
+#include "model/pipeline_status.h"
 #include "model/table_options.h"
 
 namespace strom::doctor {
@@ -22,6 +23,7 @@ struct Evidence {
   std::optional<client::LakeStatus> lake;
   // Why a server's advertised address does not lead to it from this machine.
   std::map<model::ServerId, std::string> probe_errors;
+  std::vector<model::PipelineStatus> pipelines = {};
 };
 
 struct Thresholds {
@@ -64,6 +66,7 @@ void check_skew(const Evidence& evidence, Findings& findings);
 void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findings& findings);
 void check_misrouted_keys(const Evidence& evidence, Findings& findings);
 void check_clients(const Evidence& evidence, Findings& findings);
+void check_pipelines(const Evidence& evidence, Findings& findings);
 
 // All rules; errors come first.
 Findings diagnose(const Evidence& evidence, const Thresholds& limits);

@@ -284,4 +284,19 @@ void check_clients(const Evidence& evidence, Findings& findings) {
       [](const TableStatus& table) { return table.log_format != "ARROW"; }, findings);
 }
 
+void check_pipelines(const Evidence& evidence, Findings& findings) {
+  for (const model::PipelineStatus& pipeline : evidence.pipelines) {
+    for (const model::PipelineIssue& issue : pipeline.issues()) {
+      const bool fails = issue.code == "ingest_failing" || issue.code == "ingest_table_stopped";
+      findings.push_back({fails ? Level::kError : Level::kWarning, "ingest", issue.message, issue.remedy});
+    }
+    if (const int64_t bad = pipeline.total(&model::IngestTableReport::dead_letters); bad > 0) {
+      findings.push_back(
+          {Level::kNote, "ingest",
+           fmt::format("pipeline {} has written dead letters: {}", pipeline.pipeline.name, bad),
+           fmt::format("Read their errors in the tables {}.*_dlq.", pipeline.pipeline.database)});
+    }
+  }
+}
+
 }  // namespace strom::doctor

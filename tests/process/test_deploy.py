@@ -181,6 +181,7 @@ def test_every_dashboard_query_and_alert_metric_has_data(make_cluster):
     lake = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.freshness=1s"]
     strom(cluster, "table", "create", "events", "--column", "k BIGINT", "--set", "table.replication.factor=3", *lake)
     strom(cluster, "table", "create", "keyed", "--column", "k BIGINT", "--primary-key", "k")
+    strom(cluster, "ingest", "create", "typed", "--topics", ".*")
     pending = {*dashboard_queries(), *re.findall(r"\b(?:fluss|process)_\w+", ALERTS)}
     pending.remove("fluss_tabletserver_tls_certificateExpiryTime")  # only with TLS, whose tests read it
 

@@ -3,6 +3,7 @@ const PATHS = {
   overview: "M1.5 8h3l2-5 3 10 2-5h3",
   table: "M2 3h12v10H2zM2 6.5h12M6.5 6.5V13",
   sql: "M3 4.5 6.5 8 3 11.5M8.5 12H13",
+  ingest: "M8 2v8M5 7l3 3 3-3M2.5 10v3.5h11V10",
   groups: "M2 4h12M2 8h12M2 12h12M10.5 2.5v3M6 6.5v3M12 10.5v3",
   rebalance: "M2.5 5h11M11 2.5 13.5 5 11 7.5M13.5 11h-11M5 8.5 2.5 11 5 13.5",
   config: "M2 4.5h7m3 0h2M2 11.5h2m3 0h7M9 3h3v3H9zM4 10h3v3H4z",

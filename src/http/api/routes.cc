@@ -45,6 +45,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "/api/v1/traffic", kDescribeCluster, get_traffic},
     {"GET", "/api/v1/config", kDescribeCluster, get_config},
     {"GET", "/api/v1/rebalance", kDescribeCluster, get_rebalance},
+    {"GET", "/api/v1/pipelines", kDescribeCluster, list_pipelines},
     {"GET", "/api/v1/groups", kLogin, list_groups},
     {"GET", "/api/v1/group", kLogin, get_group},
     {"GET", "/api/v1/databases", kLogin, list_databases},

@@ -17,6 +17,8 @@ ApiTask get_session(ApiCall& call);
 ApiTask get_cluster(ApiCall& call);
 ApiTask get_traffic(ApiCall& call);
 ApiTask get_config(ApiCall& call);
+// pipelines.cc
+ApiTask list_pipelines(ApiCall& call);
 // groups.cc
 ApiTask list_groups(ApiCall& call);
 ApiTask get_group(ApiCall& call);

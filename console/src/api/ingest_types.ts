@@ -1,0 +1,31 @@
+// The documents of /api/v1/pipelines, as docs/openapi.json specifies them.
+import type { Int64, TablePath } from "./types";
+
+export interface PipelineTable extends TablePath {
+  source: string;
+  state: "waiting" | "copying" | "catching_up" | "streaming" | "stopped";
+  copied_rows: Int64;
+  estimated_rows: Int64 | null;
+  changes: Int64;
+  dead_letters: Int64;
+  nulled_values: Int64;
+  error: string | null;
+}
+
+export interface Pipeline {
+  name: string;
+  state: "starting" | "copying" | "streaming" | "retrying" | "stopped" | "paused";
+  from: string | null;
+  database: string;
+  lag_ms: number | null;
+  lag_records: Int64 | null;
+  retained_bytes: number | null;
+  position: string | null;
+  checkpoint: number | null;
+  issues: { code: string; message: string; remedy: string }[];
+  tables: PipelineTable[];
+}
+
+export interface Pipelines {
+  pipelines: Pipeline[];
+}

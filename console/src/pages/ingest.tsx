@@ -1,0 +1,159 @@
+// The list of ingest pipelines, and one pipeline's tables, progress and errors.
+import { apiUrl } from "../api/client";
+import type { Pipeline, Pipelines, PipelineTable } from "../api/ingest_types";
+import { useApi } from "../api/use_api";
+import { bytes, count, duration, latency, plural, sentenceCase, tableName, timestamp } from "../lib/format";
+import { href, tableHref } from "../lib/router";
+import { Badge, Card, Empty, Meter, Notice, PageHeader, Stat, type Tone } from "../ui/basics";
+import { Grid, type GridColumn } from "../ui/grid";
+import { Loaded } from "../ui/loaded";
+
+type State = Pipeline["state"] | PipelineTable["state"];
+
+const TONES: Record<State, Tone> = {
+  starting: "info",
+  waiting: "neutral",
+  copying: "info",
+  catching_up: "info",
+  streaming: "good",
+  retrying: "warn",
+  stopped: "bad",
+  paused: "neutral",
+};
+const ISSUE_TITLES: Record<string, string> = {
+  ingest_failing: "The pipeline does not advance",
+  ingest_lagging: "The pipeline is behind",
+  ingest_paused: "The pipeline is paused",
+};
+
+const stateBadge = ({ state }: { state: State }) => <Badge tone={TONES[state]}>{sentenceCase(state)}</Badge>;
+const sourceName = ({ from }: Pipeline) => from ?? "Topics of this cluster";
+const lag = ({ lag_ms }: Pipeline) => ((lag_ms ?? 0) < 60_000 ? latency(lag_ms) : duration(lag_ms));
+
+const PIPELINE_COLUMNS: GridColumn<Pipeline>[] = [
+  {
+    title: "Pipeline",
+    cell: ({ name }) => (
+      <a class="name" href={href(["ingest"], { name })}>
+        {name}
+      </a>
+    ),
+  },
+  { title: "State", cell: stateBadge },
+  { title: "Source", class: "wide", cell: sourceName },
+  { title: "Database", cell: ({ database }) => database },
+  { title: "Tables", class: "number", cell: ({ tables }) => count(tables.length) },
+  { title: "Lag", hint: "Age of the oldest change that has not arrived", class: "number", cell: lag },
+];
+
+function copiedRows({ state, copied_rows, estimated_rows }: PipelineTable) {
+  if (state !== "copying" || !Number(estimated_rows)) return count(copied_rows);
+  return (
+    <span>
+      {`${count(copied_rows)} of about ${count(estimated_rows)} `}
+      <Meter value={Number(copied_rows)} max={Number(estimated_rows)} />
+    </span>
+  );
+}
+
+function TableGrid({ tables }: { tables: PipelineTable[] }) {
+  const ifAny = (title: string, field: "dead_letters" | "nulled_values"): GridColumn<PipelineTable> | false =>
+    tables.some((table) => table[field] !== "0") && { title, class: "number", cell: (table) => count(table[field]) };
+  return (
+    <Grid
+      stacks
+      label="Ingested tables"
+      rows={tables}
+      columns={[
+        { title: "Source", cell: ({ source }) => source },
+        { title: "Table", class: "wide", cell: (table) => <a href={tableHref(table)}>{tableName(table)}</a> },
+        { title: "State", cell: stateBadge },
+        { title: "Copied rows", class: "number", cell: copiedRows },
+        { title: "Changes", class: "number", cell: ({ changes }) => count(changes) },
+        ifAny("Dead letters", "dead_letters"),
+        ifAny("Nulled values", "nulled_values"),
+      ]}
+    />
+  );
+}
+
+function PipelineDetails({ pipeline }: { pipeline: Pipeline }) {
+  const stopped = pipeline.tables.filter(({ error }) => error);
+  const issues = pipeline.issues.filter(({ code }) => code !== "ingest_table_stopped");
+  const checkpoint = pipeline.checkpoint === null ? "No checkpoint yet" : `Checkpoint ${timestamp(pipeline.checkpoint)}`;
+  return (
+    <>
+      {stopped.map((table) => (
+        <Notice key={table.source} tone="bad" title={`${tableName(table)} is stopped`}>
+          <p class="text">{table.error}</p>
+        </Notice>
+      ))}
+      {issues.map(({ code, message, remedy }) => (
+        <Notice key={message} tone={code === "ingest_failing" ? "bad" : "warn"} title={ISSUE_TITLES[code] ?? "Check the source"}>
+          <p class="text">{message}</p>
+          <p class="text muted">{remedy}</p>
+        </Notice>
+      ))}
+      <dl class="stats">
+        <Stat label="Lag" value={lag(pipeline)} detail={checkpoint} />
+        <Stat label="Tables" value={count(pipeline.tables.length)} detail={`In the database ${pipeline.database}`} />
+        {pipeline.lag_records !== null && <Stat label="Unread" value={plural(pipeline.lag_records, "record")} />}
+        {pipeline.retained_bytes !== null && <Stat label="Retained by the source" value={bytes(pipeline.retained_bytes)} />}
+        {pipeline.position && <Stat label="Source position" value={pipeline.position} />}
+      </dl>
+      <Card title="Tables">
+        {pipeline.tables.length === 0 ? <Empty title="Nothing matches yet" /> : <TableGrid tables={pipeline.tables} />}
+      </Card>
+    </>
+  );
+}
+
+function PipelinePage({ name }: { name: string }) {
+  const found = useApi<Pipelines>(apiUrl(["pipelines"], { name }), 2000);
+  const pipeline = found.data?.pipelines[0];
+  return (
+    <>
+      <PageHeader title={name} subtitle={pipeline && sourceName(pipeline)}>
+        {pipeline && stateBadge(pipeline)}
+      </PageHeader>
+      <Loaded resource={found}>
+        {() =>
+          pipeline ? (
+            <PipelineDetails pipeline={pipeline} />
+          ) : (
+            <Card>
+              <Empty title="No pipeline has this name">It may have been dropped.</Empty>
+            </Card>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
+
+function PipelineList() {
+  const all = useApi<Pipelines>(apiUrl(["pipelines"]), 2000);
+  return (
+    <>
+      <PageHeader title="Ingest" />
+      <Loaded resource={all}>
+        {({ pipelines }) => (
+          <Card>
+            {pipelines.length === 0 ? (
+              <Empty title="No pipelines" command="strom ingest create shop --from postgres://strom@db/shop --password-file FILE">
+                A pipeline mirrors PostgreSQL, MySQL or Kafka topics into tables:
+              </Empty>
+            ) : (
+              <Grid stacks label="Pipelines" rows={pipelines} rowKey={({ name }) => name} columns={PIPELINE_COLUMNS} />
+            )}
+          </Card>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+export function IngestPage({ query }: { query: URLSearchParams }) {
+  const name = query.get("name");
+  return name ? <PipelinePage key={name} name={name} /> : <PipelineList />;
+}

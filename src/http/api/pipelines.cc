@@ -1,0 +1,65 @@
+// GET /api/v1/pipelines
+#include <nlohmann/json.hpp>
+
+#include "client/ingest.h"
+#include "http/api/json.h"
+#include "http/api/routes.h"
+
+namespace strom::http {
+
+namespace {
+
+Json pipeline_count_json(std::optional<int64_t> count) {
+  return count ? Json(std::to_string(*count)) : Json();
+}
+
+Json pipeline_table_json(const std::string& database, const model::IngestTableReport& table) {
+  return {{"source", table.source},
+          {"database", database},
+          {"table", table.table},
+          {"state", to_string(table.state)},
+          {"copied_rows", pipeline_count_json(table.copied_rows)},
+          {"estimated_rows", pipeline_count_json(table.estimated_rows)},
+          {"changes", pipeline_count_json(table.changes)},
+          {"dead_letters", pipeline_count_json(table.dead_letters)},
+          {"nulled_values", pipeline_count_json(table.nulled_values)},
+          {"error", json_if(!table.error.empty(), table.error)}};
+}
+
+Json pipeline_json(const model::PipelineStatus& status) {
+  const model::Pipeline& pipeline = status.pipeline;
+  const model::PipelineReport& report = status.report;
+  Json tables = Json::array();
+  for (const model::IngestTableReport& table : report.tables)
+    tables.push_back(pipeline_table_json(pipeline.database, table));
+  Json issues = Json::array();
+  for (const model::PipelineIssue& issue : status.issues())
+    issues.push_back({{"code", issue.code}, {"message", issue.message}, {"remedy", issue.remedy}});
+  return {{"name", pipeline.name},
+          {"state", to_string(status.state())},
+          {"from", json_if(!pipeline.from.empty(), pipeline.from)},
+          {"database", pipeline.database},
+          {"lag_ms", report.lag ? Json(report.lag->count()) : Json()},
+          {"lag_records", pipeline_count_json(report.lag_records)},
+          {"retained_bytes", or_null(report.retained_bytes)},
+          {"position", json_if(!report.position.empty(), report.position)},
+          {"checkpoint", status.checkpointed ? Json(status.checkpointed->value) : Json()},
+          {"issues", std::move(issues)},
+          {"tables", std::move(tables)}};
+}
+
+}  // namespace
+
+ApiTask list_pipelines(ApiCall& call) {
+  const std::optional<std::string> name = call.text("name");
+  client::Connection& connection = *STROM_CO_TRY(co_await call.session.connection(call.deadline));
+  const auto pipelines = STROM_CO_TRY(co_await client::list_pipelines(connection, call.deadline));
+  Json body;
+  Json& list = body["pipelines"] = Json::array();
+  for (const model::PipelineStatus& status : pipelines) {
+    if (!name || *name == status.pipeline.name) list.push_back(pipeline_json(status));
+  }
+  co_return body;
+}
+
+}  // namespace strom::http
