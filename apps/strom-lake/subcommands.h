@@ -9,6 +9,9 @@ namespace strom::app {
 Command add_bucket_rows_command(CLI::App& app);
 Command add_catalog_command(CLI::App& app);
 Command add_flight_command(CLI::App& app);
+Command add_ingest_check_command(CLI::App& app);
+Command add_ingest_drop_command(CLI::App& app);
+Command add_ingest_worker_command(CLI::App& app);
 Command add_inspect_command(CLI::App& app);
 Command add_lake_lookup_command(CLI::App& app);
 // Adds `snapshots` to the group `lake`.
