@@ -2,6 +2,7 @@
 
 #include "ingest/database/check.h"
 #include "ingest/database/driver.h"
+#include "ingest/mysql/source.h"
 #include "ingest/names.h"
 #include "ingest/postgres/source.h"
 #include "ingest/secrets.h"
@@ -20,6 +21,7 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker) {
   options.password = STROM_TRY(read_source_password(pipeline, worker.options()));
   options.selects = [&pipeline](const SourceName& name) { return selects_table(pipeline, name); };
   if (options.url.kind == model::PipelineSource::kPostgres) return postgres::open_source(options);
+  if (options.url.kind == model::PipelineSource::kMySql) return mysql::open_source(options);
   return make_error(ErrorCode::kInvalidConfig, "the source of pipeline {} is not supported", pipeline.name);
 }
 

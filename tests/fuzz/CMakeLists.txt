@@ -35,6 +35,10 @@ fuzz_sources(input input_files.cc apps/cli/load/csv_header.cc apps/cli/load/csv_
              apps/cli/load/column_parser.cc apps/cli/load/row_check.cc src/client/block_router.cc src/client/row_router.cc
              src/text/plain_cell.cc src/text/byte_stream.cc src/text/cell_text.cc src/text/csv_reader.cc src/text/json_parse.cc src/text/json_value.cc
              src/text/number_cell.cc src/text/storable.cc src/text/time_cell.cc src/text/time_text.cc src/text/value_text.cc)
+set(mysql_decoders binary_json binlog_decoder charset column compression event packed_values row_builder row_image sql_tokens
+                   statement table_map type_shape)
+list(TRANSFORM mysql_decoders REPLACE ".+" "src/ingest/mysql/\\0.cc")
+fuzz_sources(mysql mysql_binlogs.cc ${mysql_decoders})
 fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fields.cc src/paimon/manifest.cc
              src/paimon/partition_path.cc src/paimon/snapshot.cc src/paimon/table_options.cc src/paimon/table_schema.cc
              src/paimon/types.cc)

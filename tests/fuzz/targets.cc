@@ -15,6 +15,7 @@
 #include "tests/fuzz/logins.h"
 #include "tests/fuzz/logs.h"
 #include "tests/fuzz/messages.h"
+#include "tests/fuzz/mysql_binlogs.h"
 #include "tests/fuzz/paimon_files.h"
 #include "tests/fuzz/pipelines.h"
 #include "tests/fuzz/proxy_inputs.h"
@@ -67,6 +68,8 @@ std::span<const Target> targets() {
       {"http_requests", http_requests, http_request_seeds},
       {"iceberg_metadata", iceberg_metadata, iceberg_metadata_seeds},
       {"input_files", input_files, input_file_seeds},
+      {"mysql_binlogs", mysql_binlogs, mysql_binlog_seeds},
+      {"mysql_values", mysql_values, mysql_value_seeds},
       {"paimon_files", paimon_files, paimon_file_seeds},
       {"profile_files", profile_files, profile_file_seeds},
       {"proxy_streams", proxy_streams, proxy_stream_seeds},

@@ -1,0 +1,108 @@
+// Binlog events and a catalog for unit tests and fuzz seeds. Process tests cover what real servers write.
+#pragma once
+
+#include <zstd.h>
+
+#include "base/endian.h"
+#include "ingest/mysql/binlog_decoder.h"
+
+namespace strom::ingest::mysql {
+
+// Selects the database `d`. Collation 63 is binary, 54 is UTF-16, and all others are UTF-8.
+class FakeCatalog final : public Catalog {
+ public:
+  Result<Charset*> charset(uint64_t collation) override {
+    if (collation == 63) return &binary_;
+    return collation == 54 ? &utf16_ : &utf8_;
+  }
+  Result<SourceName> normalize(SourceName name) override { return name; }
+  bool selects(const SourceName& name) const override { return name.schema == "d"; }
+  std::vector<SourceName> known_tables(const std::string& database) const override {
+    return {{database, "t"}};
+  }
+  Result<std::vector<CatalogColumn>> columns(const SourceName& /*name*/) override {
+    return std::vector<CatalogColumn>{{{"v", ColumnKind::kInet6}, "inet6"}};
+  }
+
+ private:
+  Charset binary_{"binary"}, utf16_{"utf16"}, utf8_{"utf8mb4"};
+};
+
+struct TestEvent {
+  EventType type;
+  Buffer body = {};
+
+  Buffer framed(uint32_t end_offset, bool with_checksum = true) const {
+    Buffer event(EventHeader::kBytes);
+    append(event, body);
+    const size_t checked = event.size();
+    if (with_checksum) event.resize(checked + 4);
+    event[4] = static_cast<uint8_t>(type);
+    store_le<uint32_t>(&event[9], event.size());
+    store_le(&event[13], end_offset);
+    if (with_checksum) store_le(&event[checked], event_checksum(ByteView(event).first(checked)));
+    return event;
+  }
+};
+
+// The column `v` of the table d.t (id TINYINT PRIMARY KEY, v) with one value. The first three are
+// hexadecimal.
+struct TestColumn {
+  std::string type;      // with the length of its parameters, and those
+  std::string metadata;  // its optional fields
+  std::string value;
+  std::string expected = {};  // the debug_text(), or the text of an invalid value
+};
+
+inline std::vector<TestColumn> test_columns() {
+  return {
+      {"0900", "010100", "000080", "-8388608"},
+      {"0800", "010140", "ffffffffffffffff", "18446744073709551615"},
+      {"f6020402", "", "73dd", "-12.34"},
+      {"10020101", "", "0101", "257"},
+      {"0a00", "", "000000", "0000-00-00"},
+      {"130102", "", "7fffffff", "-00:00:00.01"},
+      {"110102", "", "0000000000", "0000-00-00 00:00:00.00"},
+      {"fe02fe03", "02013f", "0161", "x'610000'"},
+      {"0f022000", "030136", "04d83dde42", "\"🙂\""},
+      {"fc0101", "02012d", "01ff", "_utf8mb4 X'ff'"},
+      {"fe02f701", "0a012d06050201610162", "02", "\"b\""},
+      {"fe02f801", "0a012d05050201610162", "03", "\"a,b\""},
+      {"f50101", "", "080201000700050700", "\"[7]\""},
+      {"8c0101", "02012d", "0589014b0400", "\"a\""},
+      {"fe02fe10", "02013f", "022001", "\"2001::\""},
+  };
+}
+
+inline TestEvent format_event() { return {EventType::kFormatDescription, {1}}; }
+
+inline TestEvent query_event(std::string_view sql) {
+  return {EventType::kQuery, from_hex("000000000000000001000000006400" + to_hex(as_bytes(sql)))};
+}
+
+inline TestEvent table_map_event(const TestColumn& column) {
+  return {EventType::kTableMap,
+          from_hex(fmt::format("07000000000000000164000174000201{}0204050269640176080100{}", column.type,
+                               column.metadata))};
+}
+
+inline TestEvent insert_event(const TestColumn& column) {
+  return {EventType::kWriteRowsV1, from_hex("070000000000000002030001" + column.value)};
+}
+
+inline std::vector<TestEvent> transaction_events(const TestColumn& column, size_t rows = 1) {
+  std::vector<TestEvent> events{query_event("BEGIN"), table_map_event(column)};
+  events.insert(events.end(), rows, insert_event(column));
+  events.push_back({EventType::kXid});
+  return events;
+}
+
+inline TestEvent payload_event(const std::vector<TestEvent>& events) {
+  Buffer plain;
+  for (const TestEvent& event : events) append(plain, event.framed(0, false));
+  Buffer body(1 + ZSTD_compressBound(plain.size()));
+  body.resize(1 + ZSTD_compress(&body[1], body.size() - 1, plain.data(), plain.size(), 1));
+  return {EventType::kTransactionPayload, body};
+}
+
+}  // namespace strom::ingest::mysql

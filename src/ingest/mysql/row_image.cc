@@ -1,0 +1,162 @@
+#include "ingest/mysql/row_image.h"
+
+#include "base/endian.h"
+#include "ingest/mysql/binary_json.h"
+#include "ingest/mysql/compression.h"
+#include "ingest/mysql/row_builder.h"
+
+namespace strom::ingest::mysql {
+namespace {
+
+constexpr int kYearBase = 1900;
+// A fraction of a second has 0 to 3 bytes, and counts units of so many microseconds.
+constexpr uint32_t kMicrosPerUnit[] = {0, 10'000, 100, 1};
+
+bool has_bit(ByteView bits, size_t index) { return (bits[index / 8] >> index % 8 & 1) != 0; }
+
+void add_logged_temporal(RowBuilder& row, const LogColumn& column, ByteView bytes) {
+  if (column.kind == ColumnKind::kDate) {
+    const auto bits = static_cast<uint32_t>(ByteReader(bytes).little_endian(bytes.size()));
+    return row.add_temporal(column, {.year = bits >> 9, .month = bits >> 5 & 15, .day = bits & 31});
+  }
+  uint64_t bits = ByteReader(bytes).big_endian(bytes.size());
+  bool negative = false;
+  if (column.kind != ColumnKind::kTimestamp) {
+    // The number, with its fraction, is stored relative to the middle of its range.
+    const uint64_t zero = uint64_t{1} << (8 * bytes.size() - 1);
+    negative = bits < zero;
+    bits = negative ? zero - bits : bits - zero;
+  }
+  const int fraction_bytes = (column.scale + 1) / 2;
+  const uint64_t whole = bits >> (8 * fraction_bytes);
+  const uint32_t micros =
+      static_cast<uint32_t>(bits - (whole << (8 * fraction_bytes))) * kMicrosPerUnit[fraction_bytes];
+  if (column.kind == ColumnKind::kTimestamp) {
+    return bits == 0 ? row.add_temporal(column, {}) : row.add_instant(static_cast<int64_t>(whole), micros);
+  }
+  const uint64_t packed = whole << 24 | micros;
+  if (column.kind == ColumnKind::kDateTime)
+    return row.add_temporal(column, CivilTime::unpack_datetime(packed));
+  row.add_temporal(column, CivilTime::unpack_time(static_cast<int64_t>(negative ? -packed : packed)));
+}
+
+void add_logged_bytes(RowBuilder& row, const LogColumn& column, ByteView bytes) {
+  Buffer value(bytes.begin(), bytes.end());
+  if (value.size() < column.padded_bytes) value.resize(column.padded_bytes);
+  if (column.kind == ColumnKind::kBytes) return row.add(std::move(value));
+  if (column.kind == ColumnKind::kInet6) return row.add_inet6(value);
+  if (column.kind == ColumnKind::kInet4)
+    return row.add(fmt::format("{}.{}.{}.{}", value[0], value[1], value[2], value[3]));
+  std::string uuid = to_hex(value);
+  for (const size_t dash : {8, 13, 18, 23}) uuid.insert(dash, 1, '-');
+  row.add(std::move(uuid));
+}
+
+Status add_logged_set(RowBuilder& row, const LogColumn& column, uint64_t members) {
+  std::string text;
+  for (size_t i = 0; members != 0; ++i, members >>= 1) {
+    if ((members & 1) == 0) continue;
+    if (i >= column.labels.size()) return corrupt("SET value");
+    const auto label = STROM_TRY(column.charset->to_utf8(column.labels[i]));
+    if (!label) return row.add_text(column, column.labels[i]);  // This records the value as invalid.
+    text.append(text.empty() ? "" : ",").append(*label);
+  }
+  row.add(std::move(text));
+  return {};
+}
+
+Status add_logged(RowBuilder& row, const LogColumn& column, const model::DataType& type, ByteView bytes) {
+  using enum ColumnKind;
+  ByteReader reader(bytes);
+  switch (column.kind) {
+    case kInteger:
+      row.add_integer(type, column.is_unsigned ? static_cast<int64_t>(reader.little_endian(bytes.size()))
+                                               : reader.signed_little_endian(bytes.size()));
+      break;
+    case kYear:
+      row.add_integer(type, bytes[0] == 0 ? 0 : kYearBase + bytes[0]);
+      break;
+    case kBit:
+      row.add_integer(type, static_cast<int64_t>(reader.big_endian(bytes.size())));
+      break;
+    case kFloat:
+      row.add_real(column, load_le<float>(bytes.data()));
+      break;
+    case kDouble:
+      row.add_real(column, load_le<double>(bytes.data()));
+      break;
+    case kDecimal:
+      row.add_decimal(type, STROM_TRY(unpack_decimal(bytes, column.size, column.scale)));
+      break;
+    case kDate:
+    case kTime:
+    case kTimeText:
+    case kDateTime:
+    case kTimestamp:
+      add_logged_temporal(row, column, bytes);
+      break;
+    case kText:
+      return row.add_text(column, as_text(bytes));
+    case kEnum: {
+      const uint64_t number = reader.little_endian(bytes.size());
+      if (number > column.labels.size()) return corrupt("ENUM value");
+      return row.add_text(column, number == 0 ? std::string_view() : column.labels[number - 1]);
+    }
+    case kSet:
+      return add_logged_set(row, column, reader.little_endian(bytes.size()));
+    case kJson:
+      row.add(STROM_TRY(binary_json_text(bytes)));
+      break;
+    case kBytes:
+    case kUuid:
+    case kInet4:
+    case kInet6:
+      if (column.padded_bytes > 0 && bytes.size() > column.padded_bytes) return corrupt("BINARY value");
+      add_logged_bytes(row, column, bytes);
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<SourceRow> read_row_image(ByteReader& reader, const TableMap& map, ByteView present, ImagePart part) {
+  size_t present_count = 0;
+  for (size_t i = 0; i < map.columns.size(); ++i) present_count += has_bit(present, i) ? 1 : 0;
+  const ByteView nulls = reader.take((present_count + 7) / 8);
+  if (reader.failed()) return corrupt("row image");
+
+  RowBuilder row(map.table->columns.size());
+  auto target = map.table->columns.begin();
+  size_t null_index = 0;
+  for (size_t i = 0; i < map.columns.size(); ++i) {
+    const LogColumn& column = map.columns[i];
+    const bool logged = has_bit(present, i);
+    const bool has_value = logged && !has_bit(nulls, null_index);
+    if (logged) ++null_index;
+    ByteView bytes;
+    if (has_value)
+      bytes = reader.take(column.prefix_bytes > 0 ? reader.little_endian(column.prefix_bytes)
+                                                  : column.fixed_bytes);
+    if (reader.failed()) return corrupt("row image");
+    if (column.hidden) continue;
+
+    const model::DataType& type = (target++)->type;
+    const bool needed = part == ImagePart::kWholeRow || column.in_key;
+    if (needed && !logged) {
+      return make_error(kTableBroken,
+                        "a change was logged without column {}; set binlog_row_image=FULL in every session",
+                        column.name);
+    }
+    if (!needed || !has_value) {
+      row.add(nullptr);
+    } else if (column.field == FieldType::kCompressedBlob || column.field == FieldType::kCompressedVarchar) {
+      const Buffer inflated = STROM_TRY(inflate_block(bytes));
+      STROM_TRY(add_logged(row, column, type, inflated));
+    } else {
+      STROM_TRY(add_logged(row, column, type, bytes));
+    }
+  }
+  return std::move(row).finish();
+}
+
+}  // namespace strom::ingest::mysql

@@ -1,0 +1,275 @@
+#include "ingest/mysql/server_catalog.h"
+
+#include <fmt/ranges.h>
+
+#include "base/contains.h"
+#include "ingest/mysql/row_builder.h"
+#include "ingest/mysql/type_shape.h"
+
+namespace strom::ingest::mysql {
+namespace {
+
+constexpr int kMaxCatalogReadings = 10;
+constexpr std::string_view kSystemDatabases[] = {"mysql", "sys", "information_schema", "performance_schema"};
+constexpr std::string_view kLoggedEngines[] = {"INNODB", "MYISAM", "ARIA", "ROCKSDB"};
+
+struct NamedType {
+  std::string_view name;
+  ColumnKind kind;
+  int size = 0;
+};
+
+// Any other type is text if it has a character set, and bytes if not.
+constexpr NamedType kNamedTypes[] = {
+    {"tinyint", ColumnKind::kInteger, 1},
+    {"smallint", ColumnKind::kInteger, 2},
+    {"mediumint", ColumnKind::kInteger, 3},
+    {"int", ColumnKind::kInteger, 4},
+    {"bigint", ColumnKind::kInteger, 8},
+    {"year", ColumnKind::kYear},
+    {"bit", ColumnKind::kBit},
+    {"float", ColumnKind::kFloat},
+    {"double", ColumnKind::kDouble},
+    {"decimal", ColumnKind::kDecimal},
+    {"date", ColumnKind::kDate},
+    {"time", ColumnKind::kTime},
+    {"datetime", ColumnKind::kDateTime},
+    {"timestamp", ColumnKind::kTimestamp},
+    {"enum", ColumnKind::kEnum},
+    {"set", ColumnKind::kSet},
+    {"json", ColumnKind::kJson},
+    {"uuid", ColumnKind::kUuid},
+    {"inet4", ColumnKind::kInet4},
+    {"inet6", ColumnKind::kInet6},
+};
+
+enum ColumnCell : uint8_t {
+  kNameCell = 2,
+  kTypeNameCell,
+  kDeclaredCell,
+  kPrecisionCell,
+  kScaleCell,
+  kLengthCell,
+  kCharsetCell,
+  kCollationCell,
+  kNullableCell,
+  kNoDefaultCell,
+  kDefaultCell,
+  kExtraCell,
+  kColumnCells,
+};
+constexpr std::string_view kColumnFields =
+    "COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, NUMERIC_PRECISION, COALESCE(NUMERIC_SCALE, DATETIME_PRECISION), "
+    "CHARACTER_MAXIMUM_LENGTH, COALESCE(CHARACTER_SET_NAME, 'binary'), COLLATION_NAME, IS_NULLABLE, "
+    "COLUMN_DEFAULT IS NULL, COLUMN_DEFAULT, EXTRA";
+
+std::string definition_problem(const CatalogTable& table) {
+  const std::string alter = "ALTER TABLE " + quote_table(table.name);
+  if (table.type != "BASE TABLE") return fmt::format("the table type {} is not supported", table.type);
+  if (!contains(kLoggedEngines, upper_case(table.engine))) {
+    return fmt::format("the storage engine '{}' can change rows without logging them; run {} ENGINE=InnoDB;",
+                       table.engine, alter);
+  }
+  if (table.key.empty()) return fmt::format("it has no primary key; run {} ADD PRIMARY KEY (...);", alter);
+  for (const CatalogColumn& column : table.columns) {
+    if (column.declared_type.ends_with("mariadb-5.3 */"))
+      return fmt::format("column {} has an obsolete format; run {} FORCE;", column.name, alter);
+    if (column.declared_type == "year(2)")
+      return fmt::format("YEAR(2) is not supported; run {} MODIFY {} YEAR;", alter, quote_name(column.name));
+  }
+  return {};
+}
+
+}  // namespace
+
+SourceTable CatalogTable::to_source() const {
+  SourceTable table{.name = name,
+                    .id = quote_table(name),
+                    .estimated_rows = estimated_rows,
+                    .problem = definition_problem(*this),
+                    .marker = shape_marker(columns)};
+  for (const CatalogColumn& column : columns)
+    table.columns.push_back({column.name, target_type(column), column.has_default});
+  for (const KeyPart& part : key) table.key.push_back(part.column);
+  return table;
+}
+
+Status ServerCatalog::load() {
+  ignores_case_ = STROM_TRY(connection_.query_one("SELECT @@lower_case_table_names", 1))[0] != "0";
+  database_ = STROM_TRY(normalize({.schema = settings_.options.url.database})).schema;
+  // Since MariaDB 10.10, a collation can have an ID for each of several character sets.
+  const bool shared_collations = connection_.is_mariadb() && connection_.version() >= 10'10'00;
+  const auto rows = STROM_TRY(connection_.query(
+      fmt::format("SELECT ID, CHARACTER_SET_NAME, MAXLEN FROM information_schema.{} JOIN "
+                  "information_schema.CHARACTER_SETS USING (CHARACTER_SET_NAME)",
+                  shared_collations ? "COLLATION_CHARACTER_SET_APPLICABILITY" : "COLLATIONS"),
+      3));
+  for (const auto& row : rows) {
+    const auto load_page = [this, name = row[1]](std::string_view prefix) { return read_page(name, prefix); };
+    const auto entry =
+        charsets_.try_emplace(row[1], row[1], parse_number<size_t>(row[2]).value_or(1), load_page).first;
+    collations_[parse_number<uint64_t>(row[0]).value_or(0)] = &entry->second;
+  }
+  return {};
+}
+
+Result<Charset::Page> ServerCatalog::read_page(const std::string& charset, std::string_view prefix) {
+  Charset::Page page;
+  const auto sequence = [&](size_t last) { return std::string(prefix) + static_cast<char>(last); };
+  std::vector<std::string> expressions;
+  for (size_t last = 0; last < page.size(); ++last) {
+    const std::string unicode = fmt::format("CONVERT(CONVERT({} USING {}) USING utf8mb4)",
+                                            string_literal(sequence(last), "binary"), charset);
+    expressions.push_back(fmt::format("{0}, CONVERT({0} USING {1})", unicode, charset));
+  }
+  const auto cells = STROM_TRY(
+      connection_.query_one(fmt::format("SELECT {}", fmt::join(expressions, ", ")), 2 * page.size()));
+  for (size_t last = 0; last < page.size(); ++last) {
+    // The server returns NULL or a replacement character for what it cannot convert.
+    const std::string& utf8 = cells[2 * last];
+    const bool reversible = cells[2 * last + 1] == sequence(last);
+    if (reversible || (!utf8.contains('?') && utf8 != "\uFFFD")) page[last] = {utf8, reversible};
+  }
+  return page;
+}
+
+Result<CatalogColumn> ServerCatalog::parse_column(std::span<const std::string> cells) {
+  const auto charset = charsets_.find(cells[kCharsetCell]);
+  if (charset == charsets_.end())
+    return make_error(ErrorCode::kInvalidConfig, "the source does not list its character set {}",
+                      cells[kCharsetCell]);
+  CatalogColumn column;
+  column.name = cells[kNameCell];
+  column.charset = &charset->second;
+  column.kind = column.charset->is_binary() ? ColumnKind::kBytes : ColumnKind::kText;
+  column.size = parse_number<int>(cells[kPrecisionCell]).value_or(0);
+  column.scale = parse_number<uint8_t>(cells[kScaleCell]).value_or(0);
+  const auto* named = std::ranges::find(kNamedTypes, cells[kTypeNameCell], &NamedType::name);
+  if (named != std::end(kNamedTypes)) {
+    column.kind = named->kind == ColumnKind::kTime ? settings_.dialect.time_kind(column.scale) : named->kind;
+    if (named->size > 0) column.size = named->size;
+  }
+  column.declared_type = cells[kDeclaredCell];
+  column.is_unsigned = column.declared_type.contains(" unsigned");
+  column.collation = cells[kCollationCell];
+  column.max_characters = parse_number<uint64_t>(cells[kLengthCell]).value_or(0);
+  column.nullable = cells[kNullableCell] == "YES";
+  // MariaDB shows a default as SQL, and MySQL as a value.
+  const bool defaults_to_null =
+      cells[kNoDefaultCell] == "1" || (settings_.dialect.mariadb && cells[kDefaultCell] == "NULL");
+  column.has_default = !column.nullable || !defaults_to_null || cells[kExtraCell].contains("GENERATED");
+  column.auto_increment = cells[kExtraCell].contains("auto_increment");
+  return column;
+}
+
+Result<std::vector<CatalogTable>> ServerCatalog::read_tables(const std::string& condition) {
+  const auto select = [&](std::string_view fields, size_t cells, std::string_view view,
+                          std::string_view rest) {
+    return connection_.query(
+        fmt::format(
+            "SELECT {0}(TABLE_SCHEMA), {0}(TABLE_NAME), {1} FROM information_schema.{2} WHERE {3} {4}",
+            ignores_case_ ? "LOWER" : "", fields, view, condition, rest),
+        cells);
+  };
+  const auto table_rows = STROM_TRY(select("TABLE_TYPE, ENGINE, TABLE_ROWS", 5, "TABLES",
+                                           "AND TABLE_TYPE NOT IN ('VIEW', 'SEQUENCE', 'TEMPORARY')"));
+  const auto column_rows =
+      STROM_TRY(select(kColumnFields, kColumnCells, "COLUMNS", "ORDER BY ORDINAL_POSITION"));
+  const auto key_rows = STROM_TRY(
+      select("COLUMN_NAME, COLLATION", 4, "STATISTICS", "AND INDEX_NAME = 'PRIMARY' ORDER BY SEQ_IN_INDEX"));
+
+  std::map<SourceName, CatalogTable> by_name;
+  for (const auto& row : table_rows) {
+    const SourceName name{row[0], row[1]};
+    if (selects(name)) by_name[name] = {name, row[2], row[3], parse_number<int64_t>(row[4]).value_or(0)};
+  }
+  for (const auto& row : column_rows) {
+    const auto table = by_name.find({row[0], row[1]});
+    if (table != by_name.end()) table->second.columns.push_back(STROM_TRY(parse_column(row)));
+  }
+  for (const auto& row : key_rows) {
+    const auto table = by_name.find({row[0], row[1]});
+    if (table == by_name.end()) continue;
+    auto& columns = table->second.columns;
+    const auto column = std::ranges::find(columns, row[2], &CatalogColumn::name);
+    if (column == columns.end()) continue;
+    column->in_key = true;
+    table->second.key.push_back({static_cast<size_t>(column - columns.begin()), row[3] == "D"});
+  }
+  std::vector<CatalogTable> tables;
+  tables.reserve(by_name.size());
+  for (auto& [name, table] : by_name) {
+    known_.insert(name);
+    tables.push_back(std::move(table));
+  }
+  return tables;
+}
+
+Result<std::vector<CatalogTable>> ServerCatalog::selected_tables() {
+  const std::string condition =
+      database_.empty() ? fmt::format("TABLE_SCHEMA NOT IN ('{}')", fmt::join(kSystemDatabases, "', '"))
+                        : "TABLE_SCHEMA = " + string_literal(database_);
+  // A reading is no snapshot, and can miss a table that is being rebuilt. So a change must be seen twice.
+  for (int reading = 0; reading < kMaxCatalogReadings; ++reading) {
+    auto tables = STROM_TRY(read_tables(condition));
+    std::string outline = "tables";
+    for (const CatalogTable& table : tables)
+      outline += fmt::format(" {} {} {}", quote_table(table.name), table.engine, table.key.size());
+    if (std::exchange(last_outline_, outline) == outline) return tables;
+  }
+  return make_error(ErrorCode::kRequestTimeOut,
+                    "the source's tables changed during each of {} attempts to list them",
+                    kMaxCatalogReadings);
+}
+
+Result<CatalogTable> ServerCatalog::table(const SourceName& name) {
+  auto tables = STROM_TRY(read_tables(fmt::format("TABLE_SCHEMA = {} AND TABLE_NAME = {}",
+                                                  string_literal(name.schema), string_literal(name.table))));
+  const auto found = std::ranges::find(tables, name, &CatalogTable::name);
+  if (found == tables.end()) return make_error(kTableBroken, "source table {} not found", name.to_string());
+  return std::move(*found);
+}
+
+Result<std::vector<CatalogColumn>> ServerCatalog::columns(const SourceName& name) {
+  // DDL is in the binlog before the catalog shows it. Opening the table waits for its end.
+  const Status opened = connection_.execute(fmt::format("SELECT 1 FROM {} LIMIT 0", quote_table(name)));
+  if (opened.code() == ErrorCode::kNetwork) return opened.error();
+  auto found = table(name);
+  if (found.code() == kTableBroken) return std::vector<CatalogColumn>();
+  return STROM_TRY(std::move(found)).columns;
+}
+
+Result<Charset*> ServerCatalog::charset(uint64_t collation) {
+  const auto found = collations_.find(collation);
+  if (found == collations_.end())
+    return make_error(kTableBroken, "the binlog names collation {}, which the source does not list",
+                      collation);
+  return found->second;
+}
+
+Result<SourceName> ServerCatalog::normalize(SourceName name) {
+  if (!ignores_case_ || known_.contains(name)) return name;
+  for (std::string* part : {&name.schema, &name.table}) {
+    if (std::ranges::none_of(*part, [](unsigned char c) { return c >= 0x80 || (c >= 'A' && c <= 'Z'); }))
+      continue;
+    const std::string sql =
+        fmt::format("SELECT LOWER(CONVERT({} USING utf8mb3))", string_literal(*part, "binary"));
+    *part = STROM_TRY(connection_.query_one(sql, 1))[0];
+  }
+  return name;
+}
+
+bool ServerCatalog::selects(const SourceName& name) const {
+  const bool in_scope =
+      database_.empty() ? !contains(kSystemDatabases, name.schema) : name.schema == database_;
+  return in_scope && (!settings_.options.selects || settings_.options.selects(name));
+}
+
+std::vector<SourceName> ServerCatalog::known_tables(const std::string& database) const {
+  std::vector<SourceName> names;
+  std::ranges::copy_if(known_, std::back_inserter(names),
+                       [&](const SourceName& name) { return name.schema == database; });
+  return names;
+}
+
+}  // namespace strom::ingest::mysql

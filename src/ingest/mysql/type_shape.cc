@@ -1,0 +1,138 @@
+#include "ingest/mysql/type_shape.h"
+
+#include <sstream>
+
+#include "ingest/mysql/compression.h"
+#include "ingest/mysql/row_builder.h"
+
+namespace strom::ingest::mysql {
+namespace {
+
+constexpr uint32_t kUnrounded = 99;
+constexpr uint32_t kFloatMantissaBits = 24;
+
+constexpr std::pair<std::string_view, TypeFamily> kTypeFamilies[] = {
+    {"TINYINT|SMALLINT|MEDIUMINT|INT|INTEGER|BIGINT|INT4|INT8|SERIAL|BOOL|BOOLEAN", TypeFamily::kExact},
+    {"DECIMAL|DEC|NUMERIC|FIXED", TypeFamily::kExact},
+    {"FLOAT", TypeFamily::kFloat},
+    {"DOUBLE PRECISION|DOUBLE|REAL", TypeFamily::kDouble},
+    {"VARCHAR|NVARCHAR|CHARACTER VARYING|CHAR VARYING|TINYTEXT|TEXT|MEDIUMTEXT|LONGTEXT", TypeFamily::kText},
+    {"CHAR|NCHAR|CHARACTER", TypeFamily::kChar},
+    {"BINARY", TypeFamily::kBinary},
+    {"VARBINARY|TINYBLOB|BLOB|MEDIUMBLOB|LONGBLOB", TypeFamily::kBlob},
+    {"ENUM", TypeFamily::kEnum},
+    {"SET", TypeFamily::kSet},
+    {"TIME", TypeFamily::kTime},
+    {"DATETIME", TypeFamily::kDateTime},
+    {"TIMESTAMP", TypeFamily::kTimestamp},
+};
+
+uint32_t text_hash(std::string_view text) { return event_checksum(as_bytes(text)); }
+
+TypeShape shape_with_arguments(TypeFamily family, SqlCursor arguments) {
+  using enum TypeFamily;
+  const auto first = arguments.accept("(") ? parse_number<uint32_t>(arguments.next()) : std::nullopt;
+  const auto second = arguments.accept(",") ? parse_number<uint32_t>(arguments.next()) : std::nullopt;
+  switch (family) {
+    case kExact:
+      return {family, second.value_or(0)};
+    case kFloat:
+    case kDouble:
+      return {!second && first > kFloatMantissaBits ? kDouble : family, second.value_or(kUnrounded)};
+    case kBinary:
+      return {family, first.value_or(1)};
+    case kTime:
+    case kDateTime:
+    case kTimestamp:
+      return {family, first.value_or(0)};
+    default:
+      return {family};
+  }
+}
+
+// What a marker stores about one column.
+struct MarkedColumn {
+  TypeShape shape;        // for ENUM and SET, `detail` is a hash of the labels
+  uint64_t capacity = 0;  // must not shrink
+};
+
+MarkedColumn mark_column(const CatalogColumn& column) {
+  const TypeShape shape = shape_of(column);
+  if (shape.family == TypeFamily::kEnum || shape.family == TypeFamily::kSet) {
+    const std::string labels = column.declared_type.substr(0, column.declared_type.rfind(')'));
+    return {{shape.family, text_hash(labels)}, labels.size()};
+  }
+  // NOT NULL replaces the nulls of a TIMESTAMP with the current time.
+  if (shape.family == TypeFamily::kTimestamp) return {{shape.family}, column.nullable ? 1U : 0U};
+  return {shape, column.max_characters};
+}
+
+bool keeps_values(const MarkedColumn& before, const CatalogColumn& column) {
+  using enum TypeFamily;
+  const MarkedColumn now = mark_column(column);
+  const TypeFamily family = before.shape.family;
+  const bool has_labels = family == kEnum || family == kSet;
+  if (now.shape.family == kText && (has_labels || family == kChar)) return true;
+  if (has_labels) return text_hash(column.declared_type.substr(0, before.capacity)) == before.shape.detail;
+  if ((family == kFloat || family == kDouble) && now.shape == TypeShape{kDouble, kUnrounded}) return true;
+  return now.shape == before.shape && now.capacity >= before.capacity;
+}
+
+}  // namespace
+
+TypeShape shape_of(SqlCursor type, const Dialect& dialect) {
+  if (type.contains("CHARACTER SET BINARY|CHARSET BINARY")) return {TypeFamily::kBlob};
+  if (dialect.mariadb && type.at("JSON")) return {TypeFamily::kText};
+  for (const auto& [names, family] : kTypeFamilies) {
+    if (type.accept(names)) return shape_with_arguments(family, type);
+  }
+  return {TypeFamily::kOther, text_hash(upper_case(type.next()))};
+}
+
+TypeShape shape_of(const CatalogColumn& column) {
+  const auto tokens = tokenize(column.declared_type);
+  return shape_of(SqlCursor(tokens), {});
+}
+
+// A marker has the hash of the AUTO_INCREMENT column's name, and then four fields per column.
+std::string shape_marker(const std::vector<CatalogColumn>& columns) {
+  using enum model::TypeRoot;
+  const auto counter = std::ranges::find_if(columns, &CatalogColumn::auto_increment);
+  std::string marker = fmt::format("{:x}", counter == columns.end() ? 0 : text_hash(counter->name));
+  for (const CatalogColumn& column : columns) {
+    const model::TypeRoot root = target_type(column).root;
+    if (root != kString && root != kBytes && root != kFloat && root != kDouble && root != kTimestampLtz)
+      continue;
+    const auto [shape, capacity] = mark_column(column);
+    marker += fmt::format(" {:x} {}{:x} {:x}", text_hash(column.name), static_cast<char>(shape.family),
+                          shape.detail, capacity);
+  }
+  return marker;
+}
+
+Status verify_shapes(const std::vector<CatalogColumn>& columns, const std::string& earlier_marker) {
+  std::istringstream fields(earlier_marker);
+  uint32_t counter = 0;
+  fields >> std::hex >> counter;
+  std::map<uint32_t, MarkedColumn> earlier;
+  uint32_t name = 0;
+  char family = 0;
+  for (MarkedColumn marked; fields >> name >> family >> marked.shape.detail >> marked.capacity;) {
+    marked.shape.family = TypeFamily{family};
+    earlier[name] = marked;
+  }
+  for (const CatalogColumn& column : columns) {
+    if (column.auto_increment && text_hash(column.name) != counter) {
+      return make_error(kTableBroken, "column {} became AUTO_INCREMENT, which may have changed its values",
+                        column.name);
+    }
+    const auto before = earlier.find(text_hash(column.name));
+    if (before != earlier.end() && !keeps_values(before->second, column)) {
+      return make_error(kTableBroken, "column {} became {}, which may have changed its values", column.name,
+                        column.declared_type);
+    }
+  }
+  return {};
+}
+
+}  // namespace strom::ingest::mysql
