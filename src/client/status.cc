@@ -66,6 +66,16 @@ ClusterMember from_status_message(const proto::PbClusterServer& message) {
   return member;
 }
 
+MetadataStoreStatus from_status_message(const proto::PbMetadataStore& message) {
+  MetadataStoreStatus store{.kind = message.kind(), .connected = message.connected()};
+  store.alarms.assign(message.alarms().begin(), message.alarms().end());
+  for (const proto::PbMetadataMember& one : message.members()) {
+    store.members.push_back({one.name(), one.address(), one.leader(), one.learner(), one.error(),
+                             one.version(), one.size_bytes(), one.quota_bytes()});
+  }
+  return store;
+}
+
 BucketCounts from_status_message(const proto::PbBucketCounts& message) {
   return {message.buckets(), message.active_leaders(), message.replicas(), message.in_sync_replicas()};
 }
@@ -135,6 +145,7 @@ Task<Result<ClusterOverview>> StatusClient::cluster(Deadline deadline) {
     overview.tablet_servers.push_back(from_status_message(server));
   if (response.has_coordinator()) overview.coordinator = from_status_message(response.coordinator());
   if (response.has_counts()) overview.counts = from_status_message(response.counts());
+  if (response.has_metadata_store()) overview.metadata_store = from_status_message(response.metadata_store());
   co_return overview;
 }
 

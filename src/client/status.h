@@ -91,6 +91,25 @@ struct BucketCounts {
   int32_t in_sync_replicas = 0;
 };
 
+struct MetadataMember {
+  std::string name;
+  std::string address;
+  bool leader = false;
+  bool learner = false;
+  std::string error = {};    // empty while it is healthy
+  std::string version = {};  // empty if it does not respond
+  int64_t size_bytes = 0;
+  int64_t quota_bytes = 0;  // 0 if unknown
+};
+
+// Only etcd has members and alarms.
+struct MetadataStoreStatus {
+  std::string kind;  // "embedded", "etcd", "zookeeper"
+  bool connected = false;
+  std::vector<MetadataMember> members = {};
+  std::vector<std::string> alarms = {};
+};
+
 struct ClusterOverview {
   std::string health;  // "green", "yellow", "red"
   std::vector<HealthIssue> issues;
@@ -99,6 +118,7 @@ struct ClusterOverview {
   std::optional<ClusterMember> coordinator;
   std::optional<BucketCounts> counts;
   bool standalone = false;
+  std::optional<MetadataStoreStatus> metadata_store = std::nullopt;  // unset from older servers
 };
 
 // Of the leader replicas of a table, or of one bucket.

@@ -44,6 +44,7 @@ Findings diagnose(const Evidence& evidence, const Thresholds& limits) {
   check_disk_space(evidence, found);
   check_file_descriptors(evidence, found);
   check_remote_storage(evidence, found);
+  check_metadata_store(evidence, found);
   check_backup(evidence, found);
   check_addresses(evidence, found);
   check_open_listeners(evidence, found);

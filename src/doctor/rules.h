@@ -57,6 +57,9 @@ void check_authorizer(const Evidence& evidence, Findings& findings);
 void check_certificates(const Evidence& evidence, Findings& findings);
 bool is_wildcard_host(std::string_view host);
 
+// store_rules.cc
+void check_metadata_store(const Evidence& evidence, Findings& findings);
+
 // table_rules.cc
 void check_replication(const Evidence& evidence, Findings& findings);
 void check_bucket_counts(const Evidence& evidence, const Thresholds& limits, Findings& findings);

@@ -38,6 +38,24 @@ TEST(DoctorRules, CertificatesThatExpire) {
   EXPECT_EQ(summary(evidence), "error certificate;warning certificate;");
 }
 
+TEST(DoctorRules, EtcdVersionMembersAndTls) {
+  Evidence evidence = sound_cluster();
+  auto& members = evidence.cluster.metadata_store.emplace().members;
+  members.resize(3);
+  for (const char* version : {"", "3", "3.x", "3.5.0", "3.10.1", "4.0.0"}) {
+    members[0].version = version;
+    EXPECT_EQ(summary(evidence), "") << version;
+  }
+  members[2].version = "3.4.23";
+  EXPECT_EQ(summary(evidence), "warning metadata-store;");
+  members.resize(1);
+  EXPECT_EQ(summary(evidence), "note metadata-store;");
+  auto& config = evidence.cluster.tablet_servers[0].status->config;
+  config["security.protocol.map"].value = "FLUSS:SASL";
+  config["authorizer.enabled"].value = "true";
+  EXPECT_EQ(summary(evidence), "warning metadata-store;note metadata-store;");
+}
+
 // The findings that no test on loopback can provoke, and their order.
 TEST(DoctorRules, SettingsOfOtherMachines) {
   Evidence evidence = sound_cluster();

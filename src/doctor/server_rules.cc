@@ -22,7 +22,7 @@ struct IssueRemedy {
 };
 // Full disks and remote storage have rules of their own.
 constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
-    {"no_coordinator", "Start a coordinator, and check that it reaches ZooKeeper."},
+    {"no_coordinator", "Start a coordinator, and check that it reaches the metadata store."},
     {"leaderless_buckets",
      "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
      "BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
@@ -41,8 +41,16 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"server_unreachable",
      "Check that the process runs, and that the coordinator reaches its internal listener."},
     {"metadata_store_mismatch",
-     "Check zookeeper.address and its DNS name. Servers resume by themselves once the original store is "
-     "back."},
+     "Check strom.etcd.endpoints or zookeeper.address, and DNS. Servers resume by themselves once the "
+     "original store is back."},
+    {"metadata_store_unavailable",
+     "Start most of the store's members, and check that the servers reach them. Servers resume by "
+     "themselves."},
+    {"metadata_member_unhealthy",
+     "Start the member. If its data is lost, replace it with `strom metadata member remove` and `add`."},
+    {"metadata_store_filling", "If that frees too little, raise strom.etcd.quota and restart the members."},
+    {"metadata_store_full", "If that frees too little, raise strom.etcd.quota and restart the members."},
+    {"metadata_store_corrupt", "Stop the servers, start an empty etcd, and run `strom cluster restore`."},
     {"remote_storage_mismatch",
      "Mount the cluster's own remote directory again. Uploads and deletions resume by themselves."},
     {"peer_mismatch", "Check DNS and advertised.listeners. Servers reconnect by themselves."},

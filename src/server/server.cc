@@ -26,6 +26,7 @@
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
 #include "server/status/status_service.h"
+#include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
 #include "server/tablet/accept_remote_loss.h"
 
@@ -132,6 +133,8 @@ Task<Status> Server::start(Backends backends) {
   STROM_CO_TRY(listen());
   make_shards();
   shards_[0]->scope.spawn(tls_->watch(runtime_, shards_[0]->scope));
+  shards_[0]->scope.spawn(
+      export_store_metrics(*metastore_, metrics_.scope("strom_metadata"), shards_[0]->scope));
   if (facts_.s3 != nullptr) shards_[0]->scope.spawn(watch_s3(*facts_.s3, shards_[0]->scope));
   if (facts_.deletions != nullptr)
     shards_[0]->scope.spawn(facts_.deletions->run(*metastore_, shards_[0]->scope));

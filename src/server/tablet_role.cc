@@ -2,6 +2,7 @@
 
 #include "base/data_dirs.h"
 #include "base/logging.h"
+#include "metastore/cluster_store.h"
 #include "rpc/proto/replication.pb.h"
 #include "rpc/typed.h"
 #include "server/storage/orphans.h"
@@ -129,7 +130,7 @@ Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const Se
   model::TabletServerRegistration registration{.endpoints = facts.endpoints, .life = facts.life};
   if (options_.is_set(option::kTabletServerRack)) registration.rack = options_.get(option::kTabletServerRack);
   // A session may end some time after its time is over.
-  const async::Duration patience = 2 * async::Duration(options_.get(option::kZooKeeperSessionTimeout));
+  const async::Duration patience = 2 * metastore::session_timeout(options_);
   membership_ =
       std::make_unique<Membership>(runtime_, metastore, facts.server, std::move(registration), patience);
   co_return co_await membership_->enter();

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "cli/output/report.h"
+#include "model/etcd_version.h"
 #include "text/abridged_list.h"
 
 namespace strom::app {
@@ -42,6 +43,20 @@ void report_missing_servers(const ClusterOverview& cluster, Output output, Repor
     if (server.state != "missing" && server.state != "unreachable") continue;
     report.entry({server.id.value, server.address ? Json(server.address->to_string()) : Json(),
                   server.rack ? Json(*server.rack) : Json(), server.replicas});
+  }
+  report.end_list();
+}
+
+void report_etcd_members(const ClusterOverview& cluster, Output output, Report& report) {
+  if (!cluster.metadata_store || cluster.metadata_store->kind != "etcd") return;
+  report.begin_list("etcd_members", {output == Output::kJson ? "name" : "etcd member", "state", "version",
+                                     "outdated", "size_bytes", "quota_bytes"});
+  for (const client::MetadataMember& member : cluster.metadata_store->members) {
+    const auto known = [&member](const Json& value) { return member.version.empty() ? Json() : value; };
+    const char* role = member.learner ? "learner" : member.leader ? "leader" : "follower";
+    report.entry({member.name, member.error.empty() ? role : "unhealthy", known(member.version),
+                  known(model::is_outdated_etcd(member.version)), known(member.size_bytes),
+                  member.quota_bytes > 0 ? Json(member.quota_bytes) : Json()});
   }
   report.end_list();
 }
@@ -142,6 +157,7 @@ Result<std::string> print_cluster_health(Output output, Session& session) {
   report.end_list();
   report_missing_servers(*cluster, output, report);
   report_affected_buckets(affected_buckets(*cluster, session), output, report);
+  report_etcd_members(*cluster, output, report);
   report.finish();
   return cluster->health;
 }

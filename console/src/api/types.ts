@@ -70,6 +70,24 @@ export interface Health {
   affected_buckets: (TablePath & Placement)[];
 }
 
+export interface MetadataMember {
+  name: string;
+  address: string;
+  role: "leader" | "follower" | "learner";
+  error: string | null;
+  version: string | null;
+  outdated: boolean;
+  size_bytes: number | null;
+  quota_bytes: number | null;
+}
+
+export interface MetadataStore {
+  kind: "embedded" | "etcd" | "zookeeper";
+  connected: boolean;
+  alarms: string[];
+  members: MetadataMember[];
+}
+
 export interface Cluster extends Incomplete {
   standalone: boolean;
   version: string;
@@ -80,6 +98,7 @@ export interface Cluster extends Incomplete {
   tables: number | null;
   partitions: number | null;
   coordinator: { address: string } | null;
+  metadata_store: MetadataStore | null;
   backup: { recovery_point: number | null; error: string | null } | null;
   servers: Server[];
 }

@@ -12,6 +12,7 @@ import { Grid } from "../ui/grid";
 import { Loaded } from "../ui/loaded";
 import { PLACEMENT_COLUMNS } from "../ui/placement";
 import { Findings } from "./findings";
+import { EtcdMembers } from "./metadata_store";
 
 export const HEALTH = {
   green: { tone: "good", label: "Healthy", summary: "Green: every bucket has a leader and all replicas are in sync" },
@@ -201,6 +202,7 @@ export function OverviewPage({ cluster, stale, samples, theme }: Props) {
             <Findings key={data.health.status} />
             <Servers cluster={data} />
             <AffectedBuckets health={data.health} />
+            {data.metadata_store && <EtcdMembers store={data.metadata_store} />}
             <div class="charts">
               {CHARTS.map((spec) => (
                 <Chart key={spec.title} spec={spec} samples={samples} theme={theme} />

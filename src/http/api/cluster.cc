@@ -8,6 +8,7 @@
 #include "http/api/json.h"
 #include "http/api/routes.h"
 #include "http/api/sql.h"
+#include "model/etcd_version.h"
 
 namespace strom::http {
 
@@ -132,6 +133,28 @@ Json backup_json(const proto::GetClusterStatusResponse& cluster) {
           {"error", json_if(backup.has_error(), backup.error())}};
 }
 
+Json metadata_store_json(const proto::GetClusterStatusResponse& cluster) {
+  if (!cluster.has_metadata_store()) return {};
+  const proto::PbMetadataStore& store = cluster.metadata_store();
+  Json members = Json::array();
+  for (const proto::PbMetadataMember& member : store.members()) {
+    members.push_back({{"name", member.name()},
+                       {"address", member.address()},
+                       {"role", member.learner()  ? "learner"
+                                : member.leader() ? "leader"
+                                                  : "follower"},
+                       {"error", json_if(member.has_error(), member.error())},
+                       {"version", json_if(member.has_version(), member.version())},
+                       {"outdated", model::is_outdated_etcd(member.version())},
+                       {"size_bytes", json_if(member.has_size_bytes(), member.size_bytes())},
+                       {"quota_bytes", json_if(member.has_quota_bytes(), member.quota_bytes())}});
+  }
+  return {{"kind", store.kind()},
+          {"connected", store.connected()},
+          {"alarms", std::vector<std::string>(store.alarms().begin(), store.alarms().end())},
+          {"members", std::move(members)}};
+}
+
 Json sql_limits_json(const Host& host) {
   return {{"enabled", sql_executable(host).ok()},
           {"write", host.options.get(option::kHttpSqlWrite)},
@@ -186,6 +209,7 @@ ApiTask get_cluster(ApiCall& call) {
                  {"partitions", json_if(cluster.has_partitions(), cluster.partitions())},
                  {"coordinator", json_if(cluster.has_coordinator(), coordinator)},
                  {"backup", backup_json(cluster)},
+                 {"metadata_store", metadata_store_json(cluster)},
                  {"servers", std::move(servers)},
                  {"missing", call.missing}};
 }

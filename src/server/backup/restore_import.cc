@@ -41,8 +41,10 @@ Task<Result<Nodes>> read_stopped_store(metastore::Metastore& store, async::Event
     co_return make_error(
         ErrorCode::kInvalidConfig,
         "the cluster has running servers, registered at {}; stop them first, and after a crash "
-        "wait for zookeeper.client.session-timeout",
-        servers);
+        "wait for {}",
+        servers,
+        store.status().kind == metastore::StoreKind::kEtcd ? "strom.etcd.session-timeout"
+                                                           : "zookeeper.client.session-timeout");
   }
   co_return co_await read_store(store, loop);
 }
@@ -71,11 +73,13 @@ Task<Status> import_nodes(metastore::Metastore& store, const Nodes& existing, co
   std::vector<Operation> part;
   size_t bytes = 0;
   for (Operation& write : writes) {
-    bytes += write.path.size() + write.data.size();
+    const size_t size = write.path.size() + write.data.size();
+    if (!part.empty() && (part.size() == kImportNodes || bytes + size > kImportBytes)) {
+      STROM_CO_TRY(co_await commit_import(store, std::exchange(part, {})));
+      bytes = 0;
+    }
+    bytes += size;
     part.push_back(std::move(write));
-    if (part.size() < kImportNodes && bytes < kImportBytes) continue;
-    STROM_CO_TRY(co_await commit_import(store, std::exchange(part, {})));
-    bytes = 0;
   }
   if (!part.empty()) STROM_CO_TRY(co_await commit_import(store, std::move(part)));
   co_return co_await commit_import(store, std::move(last));

@@ -46,11 +46,9 @@ std::optional<std::string> id_of_data_dir(async::Disk& disk, const std::string& 
 Error foreign_directory(const MarkedDirectory& marked, const std::optional<std::string>& expected) {
   return make_error(
       ErrorCode::kInvalidConfig,
-      "{} belongs to cluster {}, but the metadata store {}. Check data.dir, remote.data.dir, "
-      "zookeeper.address "
-      "and zookeeper.path.root. If the metadata was lost, run `strom cluster restore`, or use empty "
-      "directories "
-      "to start a new cluster",
+      "{} belongs to cluster {}, but the metadata store {}. Check data.dir, remote.data.dir, and "
+      "strom.etcd.endpoints and strom.etcd.root, or zookeeper.address and zookeeper.path.root. If the "
+      "metadata was lost, run `strom cluster restore`, or use empty directories to start a new cluster",
       marked.directory, marked.id,
       expected ? "belongs to cluster " + *expected : "has no cluster ID: it is new or was wiped");
 }

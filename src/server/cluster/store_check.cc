@@ -88,6 +88,7 @@ class StoreCheck::Session final : public Metastore {
   }
 
   bool connected() const override { return !refusal_ && inner_->connected(); }
+  metastore::StoreStatus status() const override { return inner_->status(); }
 
   std::unique_ptr<metastore::Watch> watch(std::string path, std::function<void()> changed) override {
     return inner_->watch(std::move(path), std::move(changed));

@@ -4,14 +4,17 @@
 #include "async/resource_limits.h"
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
+#include "metastore/etcd/config.h"
 #include "s3/s3_file_system.h"
 #include "server/access/server_tls.h"
 #include "server/cluster/identity.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
+#include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
 #include "server/tablet_role.h"
+#include "tls/context.h"
 
 namespace strom::server {
 
@@ -74,9 +77,11 @@ std::optional<std::string> option_to_check(std::string_view error) {
 }
 
 // A tiering round also reads the metadata store, whose errors say nothing about remote storage.
-bool is_zookeeper_error(std::string_view error) {
-  return error.contains("the ZooKeeper session has ended") || error.contains("ZooKeeper at ") ||
-         error.contains("the metadata store ");
+bool is_metastore_error(std::string_view error) {
+  constexpr auto kPhrases =
+      std::to_array<std::string_view>({"the ZooKeeper session ", "ZooKeeper at ", "the etcd session ",
+                                       "etcd at ", "etcd has ", "the metadata store "});
+  return std::ranges::any_of(kPhrases, [error](std::string_view phrase) { return error.contains(phrase); });
 }
 
 void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals& totals,
@@ -88,7 +93,7 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
   const bool root_failed = !roots.status.ok();
   const std::string error = root_failed ? roots.status.error().message : totals.upload_error;
   const bool failed = root_failed || totals.failing_uploads > 0;
-  if (!failed || (totals.backlog_bytes == 0 && is_zookeeper_error(error))) {
+  if (!failed || (totals.backlog_bytes == 0 && is_metastore_error(error))) {
     remote.set_failing_buckets(0);
     remote.set_state("ok");
     return;
@@ -135,6 +140,17 @@ void write_identity_issues(const Services& services, proto::PbServerStatus& stat
   }
 }
 
+// Returns when the certificates in each file expire, those for etcd included. Blocks briefly.
+std::map<std::string, int64_t> certificate_expiries(const ServerTls& own, const tls::Settings& etcd) {
+  std::map<std::string, int64_t> found = own.expiries();
+  if (etcd.ca.value.empty()) return found;
+  const auto context = tls::Context::load(etcd);
+  if (!context.ok()) return found;
+  if (const auto expiry = (*context)->expiry()) found.emplace(etcd.certificate.value, *expiry);
+  if (const auto expiry = (*context)->authority_expiry()) found.emplace(etcd.ca.value, *expiry);
+  return found;
+}
+
 // Blocks briefly.
 proto::PbServerStatus process_status() {
   const async::ProcessUsage usage = async::read_process_usage();
@@ -158,8 +174,10 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
   if (tablet_ != nullptr) STROM_CO_TRY(co_await add_storage(status));
   if (const s3::S3FileSystem* store = services_.facts().s3) write_s3_checks(*store, status);
   if (with_config) {
-    const auto expiries = co_await async::run_on(services_.runtime().pool(), services_.loop(),
-                                                 [tls = services_.facts().tls] { return tls->expiries(); });
+    const tls::Settings etcd = metastore::EtcdConfig::from(home_.options->current()).tls;
+    const auto expiries = co_await async::run_on(
+        services_.runtime().pool(), services_.loop(),
+        [own = services_.facts().tls, &etcd] { return certificate_expiries(*own, etcd); });
     for (const auto& [path, seconds] : expiries) {
       proto::PbCertificate& certificate = *status.add_certificates();
       certificate.set_path(path);
@@ -179,6 +197,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
   status.set_advertised_listeners(model::to_string(services_.facts().endpoints));
   status.set_bind_listeners(model::to_string(bound));
   status.set_internal_listener(options.get(option::kInternalListenerName));
+  *status.mutable_metadata_store() = describe_store(home_.metastore);
   clients_.write_to(status);
   write_identity_issues(services_, status);
   if (with_config) write_effective_config(options, status);

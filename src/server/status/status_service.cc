@@ -11,6 +11,7 @@
 #include "server/metadata/metadata_reader.h"
 #include "server/status/cluster_view.h"
 #include "server/status/health.h"
+#include "server/status/store_health.h"
 
 namespace strom::server {
 
@@ -121,6 +122,8 @@ std::vector<model::Endpoint> StatusService::endpoints_of(model::ServerId server)
 // A tablet server follows the active coordinator; a standby coordinator has to look it up.
 Task<Result<std::vector<model::Endpoint>>> StatusService::locate_coordinator() {
   if (const auto& known = services_.metadata().coordinator()) co_return known->endpoints;
+  if (!home_.metastore.connected())
+    co_return make_error(ErrorCode::kNetwork, "the metadata store is unavailable");
   const auto active = STROM_CO_TRY(co_await read_coordinator(home_.metastore));
   if (!active) co_return make_error(ErrorCode::kNotCoordinatorLeader, "no coordinator is elected");
   co_return active->endpoints;
@@ -195,8 +198,9 @@ proto::GetClusterStatusResponse StatusService::view_without_coordinator(const Er
       reason.code == ErrorCode::kNotCoordinatorLeader ? "no coordinator is active" : reason.message;
   add_issue(response, Severity::kRed, "no_coordinator",
             fmt::format("no active coordinator responds, so there is no failover and no DDL: {}; check the "
-                        "coordinators and ZooKeeper",
-                        cause));
+                        "coordinators and {}",
+                        cause,
+                        home_.metastore.status().kind == metastore::StoreKind::kEtcd ? "etcd" : "ZooKeeper"));
   for (const auto& [id, address] : services_.metadata().servers()) {
     proto::PbClusterServer& server = *response.add_servers();
     server.set_id(id.value);
@@ -243,6 +247,8 @@ Task<Result<proto::GetClusterStatusResponse>> StatusService::answer(proto::GetCl
   }
   co_await add_server_statuses(response);
   add_server_issues(response);
+  *response.mutable_metadata_store() = describe_store(home_.metastore);
+  add_store_issues(response);
   conclude_health(response);
   if (request.with_server_status()) co_return response;
   for (proto::PbClusterServer& server : *response.mutable_servers()) server.clear_status();
