@@ -11,7 +11,7 @@ strom_unity(strom_app_bench OWN Run)
 target_link_libraries(strom_app_bench PUBLIC strom_cli)
 
 add_library(strom_app STATIC ${sources})
-strom_unity(strom_app CONTROL UNITS "dump migrate" OWN Arguments)
+strom_unity(strom_app CONTROL UNITS "dump migrate" metadata OWN Arguments)
 target_link_libraries(strom_app PUBLIC strom_app_bench strom_cli strom_doctor strom_server strom_http strom_proxy)
 
 add_executable(strom main.cc)

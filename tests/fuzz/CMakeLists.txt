@@ -55,6 +55,7 @@ fuzz_sources(sql sql_statements.cc src/query/sql_tokens.cc src/query/rewrite/cat
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
 fuzz_sources(backup backups.cc src/metastore/tree.cc src/metastore/watches.cc src/server/backup/archive.cc
              src/server/backup/descriptor_files.cc)
+fuzz_sources(members member_lists.cc apps/strom/metadata/member_list.cc)
 fuzz_sources(migrate apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)
 fuzz_sources(server src/rpc/api.cc src/rpc/codec.cc src/rpc/frame.cc src/rpc/payload.cc src/rpc/messages/fetch_log_request.cc

@@ -14,6 +14,7 @@
 #include "tests/fuzz/kafka_inputs.h"
 #include "tests/fuzz/logins.h"
 #include "tests/fuzz/logs.h"
+#include "tests/fuzz/member_lists.h"
 #include "tests/fuzz/messages.h"
 #include "tests/fuzz/mysql_binlogs.h"
 #include "tests/fuzz/paimon_files.h"
@@ -71,6 +72,7 @@ std::span<const Target> targets() {
       {"mysql_binlogs", mysql_binlogs, mysql_binlog_seeds},
       {"mysql_values", mysql_values, mysql_value_seeds},
       {"paimon_files", paimon_files, paimon_file_seeds},
+      {"member_lists", member_lists, member_list_seeds},
       {"profile_files", profile_files, profile_file_seeds},
       {"proxy_streams", proxy_streams, proxy_stream_seeds},
       {"shell_inputs", shell_inputs, shell_input_seeds},

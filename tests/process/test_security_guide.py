@@ -6,7 +6,6 @@ import re
 import signal
 import subprocess
 
-from roles import ZooKeeper
 from server import BINARY, ROOT, free_port
 
 GUIDE = (ROOT / "docs/security.md").read_text()
@@ -46,10 +45,8 @@ def test_a_single_server(tmp_path):
 
 
 def test_a_cluster(tmp_path):
-    (tmp_path / "zookeeper").mkdir()
-    with ZooKeeper(tmp_path / "zookeeper") as zookeeper:
-        output, logs = run_section("A cluster", tmp_path, {"2181": zookeeper.port})
-        assert zookeeper._call(4, "/fluss", b"\0") == -102  # reading needs authentication
+    output, logs = run_section("A cluster", tmp_path, {"2379": free_port(), "2380": free_port()})
+    assert "starting etcd member=a url=https://" in logs
     assert re.search(r"^ *1 +paid$", output, re.M)
     assert "fluss_coordinator_activeTabletServerCount" in output
     assert "unknown configuration keys" not in logs

@@ -10,8 +10,8 @@
 #include "cli/output/listing.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
+#include "metastore/cluster_store.h"
 #include "metastore/embedded.h"
-#include "metastore/zookeeper.h"
 #include "model/assignment.h"
 #include "model/cluster_marker.h"
 #include "model/local_paths.h"
@@ -47,6 +47,8 @@ std::set<model::ServerId> replica_holders(const backup::Nodes& nodes) {
 
 // Says where the metadata goes, and whether the disk of a standalone server has survived.
 std::string describe_target(const Options& options) {
+  if (const std::string& endpoints = options.get(option::kEtcdEndpoints); !endpoints.empty())
+    return fmt::format("etcd at {}", endpoints);
   if (const std::string& address = options.get(option::kZooKeeperAddress); !address.empty())
     return fmt::format("ZooKeeper at {}", address);
   const std::filesystem::path directory = options.get(option::kDataDir);
@@ -62,8 +64,9 @@ class RestoreRun {
       : arguments_(arguments), options_(std::move(options)) {}
 
   Result<backup::RestorePlan> run() {
+    const metastore::StoreKind store = STROM_TRY(metastore::configured_store(options_));
     STROM_TRY(open_storage());
-    return options_.get(option::kZooKeeperAddress).empty() ? restore_standalone() : restore_cluster();
+    return store == metastore::StoreKind::kEmbedded ? restore_standalone() : restore_cluster();
   }
 
  private:
@@ -105,22 +108,24 @@ Result<backup::RestorePlan> RestoreRun::make_plan() {
   return wait_for([&] { return backup::plan_restore(*files_, runtime_.loop(0), request_, existing_); });
 }
 
-// A forgotten zookeeper.address must not turn a cluster's backup into a standalone server.
+// A forgotten address of the store must not turn a cluster's backup into a standalone server.
 Result<backup::RestorePlan> RestoreRun::make_standalone_plan() {
   const std::vector own{model::ServerId(options_.get(option::kTabletServerId))};
   if (request_.servers == own) return make_plan();
   if (!request_.servers.empty()) {
-    return make_error(ErrorCode::kInvalidConfig,
-                      "without zookeeper.address, --servers must be the tablet-server.id, {}", own[0]);
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "without strom.etcd.endpoints or zookeeper.address, --servers must be the tablet-server.id, {}",
+        own[0]);
   }
   backup::RestorePlan plan = STROM_TRY(make_plan());
   const std::set<model::ServerId> holders = replica_holders(plan.nodes);
   if (holders.size() > 1) {
-    return make_error(
-        ErrorCode::kInvalidConfig,
-        "the backup is of a cluster with {} tablet servers, but zookeeper.address is not set; set "
-        "it, or add `--servers {}` to restore the backup as a standalone server",
-        holders.size(), own[0]);
+    return make_error(ErrorCode::kInvalidConfig,
+                      "the backup is of a cluster with {} tablet servers, but neither strom.etcd.endpoints "
+                      "nor zookeeper.address is set; set one, or add `--servers {}` to restore the backup as "
+                      "a standalone server",
+                      holders.size(), own[0]);
   }
   request_.servers = own;
   if (holders.empty() || holders.contains(own[0])) return plan;
@@ -185,10 +190,10 @@ Result<backup::RestorePlan> RestoreRun::restore_standalone() {
 
 Result<backup::RestorePlan> RestoreRun::restore_cluster() {
   async::EventLoop& loop = runtime_.loop(0);
-  metastore::ZooKeeperConfig config = metastore::ZooKeeperConfig::from(options_);
-  const auto open = [&] { return metastore::open_zookeeper(runtime_, loop, config); };
-  config.create_root = false;
-  const auto reader = STROM_TRY(wait_for(open));
+  const auto open = [&](metastore::StoreUser user) {
+    return wait_for([&] { return metastore::cluster_store(options_, user)(runtime_, loop); });
+  };
+  const auto reader = STROM_TRY(open(metastore::StoreUser::kReadingTool));
   auto existing = wait_for([&] {
     return arguments_.dry_run ? backup::read_store(*reader, loop) : backup::read_stopped_store(*reader, loop);
   });
@@ -197,8 +202,7 @@ Result<backup::RestorePlan> RestoreRun::restore_cluster() {
   backup::RestorePlan plan = STROM_TRY(make_plan());
   if (arguments_.dry_run) return plan;
   plan = STROM_TRY(take_over(std::move(plan)));
-  config.create_root = true;
-  const auto store = STROM_TRY(wait_for(open));
+  const auto store = STROM_TRY(open(metastore::StoreUser::kWritingTool));
   STROM_TRY(import_and_close(*store, existing_, plan));
   return plan;
 }
@@ -236,8 +240,8 @@ std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster) {
       "restore", "Rebuild the metadata of a stopped cluster or standalone server from remote storage.");
   command
       ->add_option("--config", arguments->configs,
-                   "A server's configuration file; may be repeated. With zookeeper.address, a cluster is "
-                   "restored.")
+                   "A server's configuration file; may be repeated. With strom.etcd.endpoints or "
+                   "zookeeper.address, a cluster is restored.")
       ->allow_extra_args(false)
       ->check(CLI::ExistingFile);
   command

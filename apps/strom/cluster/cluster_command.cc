@@ -72,6 +72,16 @@ std::pair<CLI::App*, Command> add_local(CLI::App* command, std::shared_ptr<Local
           }};
 }
 
+void add_local_store_options(CLI::App& start, LocalCluster& cluster) {
+  start
+      .add_option("--metadata", cluster.metadata,
+                  "Metadata store of a new cluster. Default: etcd, or zookeeper if a zookeeper.* option is "
+                  "set or etcd is not installed.")
+      ->check(CLI::IsMember({"etcd", "zookeeper"}));
+  start.add_flag("--metadata-only", cluster.metadata_only,
+                 "Start only the metadata store, for a restore, an export or an import.");
+}
+
 }  // namespace
 
 Command add_cluster_command(CLI::App& app) {
@@ -98,16 +108,18 @@ Command add_cluster_command(CLI::App& app) {
       ->allow_extra_args(false);
 
   auto cluster = std::make_shared<LocalCluster>();
-  CLI::App* start_app = group->add_subcommand("start",
-                                              "Start a local cluster: tablet servers, a coordinator and "
-                                              "ZooKeeper. In a running one, restart those that have exited.");
+  CLI::App* start_app =
+      group->add_subcommand("start",
+                            "Start a local cluster: tablet servers, a coordinator and "
+                            "a metadata store. In a running one, restart those that have exited.");
   start_app->add_option("SERVERS", cluster->tablet_servers, "Number of tablet servers.")
       ->required()
       ->check(CLI::Range(1, 100));
   start_app
-      ->add_option("--port", cluster->port,
-                   "Coordinator port. The tablet servers and ZooKeeper use the following ports. Default: "
-                   "that of the previous start, or 9123.")
+      ->add_option(
+          "--port", cluster->port,
+          "Coordinator port. The tablet servers and the metadata store use the following ports. Default: "
+          "that of the previous start, or 9123.")
       ->check(CLI::Range(1, 65535));
   start_app
       ->add_option("-D", cluster->options,
@@ -120,6 +132,7 @@ Command add_cluster_command(CLI::App& app) {
   start_app->add_flag("--secure", cluster->secure,
                       "Enable TLS, logins and ACLs, with generated certificates and passwords. The directory "
                       "then stays secured.");
+  add_local_store_options(*start_app, *cluster);
   CLI::App* stop_app = group->add_subcommand("stop", "Stop a local cluster and keep its data.");
   return choose({with_session(status_app, arguments, status), with_session(health_app, arguments, health),
                  with_session(config_app, arguments, config), add_rebalance_command(*group),

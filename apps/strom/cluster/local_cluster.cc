@@ -19,12 +19,12 @@
 #include "base/logging.h"
 #include "base/options.h"
 #include "cli/session.h"
-#include "metastore/local_zookeeper.h"
 #include "metastore/zookeeper.h"
 #include "process/child.h"
 #include "strom/cluster/local_http.h"
 #include "strom/cluster/local_options.h"
 #include "strom/cluster/local_security.h"
+#include "strom/cluster/local_store.h"
 
 namespace strom::app {
 
@@ -114,6 +114,7 @@ Status write_config(const Server& server, const std::vector<OptionSetting>& comm
 Result<bool> was_secured(const fs::path& directory) {
   const fs::path config = directory / "coordinator/server.yaml";
   if (!read_file(config).contains("/security/admin.password")) return false;
+  if (!read_file(config).contains("strom.zookeeper.digest.password")) return true;
   const fs::path password = directory / "security/zookeeper.password";
   if (std::error_code none; fs::exists(password, none)) return true;
   return make_error(
@@ -138,11 +139,13 @@ Status secure_existing_znodes(const Server& server, const std::vector<std::strin
 
 // What every server.yaml has. Takes the secret ones out of `options`.
 Result<std::vector<OptionSetting>> common_settings(const LocalCluster& cluster, const fs::path& directory,
+                                                   const LocalStore& store,
                                                    std::vector<std::string>& options) {
   std::vector<OptionSetting> settings;
   const bool secured_before = STROM_TRY(was_secured(directory));
   if (cluster.secure || secured_before || is_secured_cluster(directory))
-    settings = STROM_TRY(secure_cluster(directory, fmt::format("localhost:{}", cluster.port)));
+    settings =
+        STROM_TRY(secure_cluster(directory, fmt::format("localhost:{}", cluster.port), store.is_etcd()));
   std::ranges::move(local_defaults(cluster.tablet_servers), std::back_inserter(settings));
   std::ranges::move(STROM_TRY(take_security_options(options)), std::back_inserter(settings));
   return settings;
@@ -156,18 +159,17 @@ Status start_server(const Server& server, const std::vector<std::string>& option
 }
 
 std::vector<Server> servers_of(const LocalCluster& cluster, const fs::path& directory,
-                               const std::string& zookeeper) {
+                               const LocalStore& store) {
   std::vector<Server> servers;
   for (int i = -1; i < cluster.tablet_servers; ++i) {
     const bool coordinator = i < 0;
     const fs::path home = directory / (coordinator ? "coordinator" : fmt::format("tablet-{}", i));
     Server& server = servers.emplace_back(Server{home, coordinator ? "coordinator" : "tablet", {}});
-    server.settings = {{"zookeeper.address", zookeeper},
-                       {"zookeeper.client.session-timeout", "10 s"},
-                       {"bind.listeners", fmt::format("FLUSS://localhost:{}", cluster.port + 1 + i)},
+    server.settings = {{"bind.listeners", fmt::format("FLUSS://localhost:{}", cluster.port + 1 + i)},
                        {"remote.data.dir", directory / "remote"},
                        {"data.dir", home / "data"},
                        {"strom.shards", "2"}};
+    std::ranges::move(store.server_settings(), std::back_inserter(server.settings));
     if (!coordinator) server.settings.emplace_back("tablet-server.id", fmt::format("{}", i));
   }
   return servers;
@@ -211,10 +213,10 @@ std::vector<fs::path> homes_in(const fs::path& directory) {
   for (const auto& entry : fs::directory_iterator(directory, none)) {
     if (fs::exists(entry.path() / "pid", none)) homes.push_back(entry.path());
   }
-  // "tablet-0", "coordinator", "zookeeper": in the order in which they do without each other.
+  // "tablet-0", "coordinator", the store: in the order in which they do without each other.
   std::ranges::sort(homes, {}, [](const fs::path& home) {
     const std::string name = home.filename();
-    return std::pair(name == "zookeeper" ? 2 : name == "coordinator" ? 1 : 0, name);
+    return std::pair(name == "etcd" || name == "zookeeper" ? 2 : name == "coordinator" ? 1 : 0, name);
   });
   return homes;
 }
@@ -229,8 +231,8 @@ Result<LocalCluster> previous_start(const fs::path& directory) {
     return found == settings.end() ? 0 : std::atoi(found->value.c_str() + (found->value.rfind(':') + 1));
   };
   const int port = port_in("bind.listeners") - (has_coordinator ? 0 : 1);
-  return LocalCluster{
-      .directory = directory, .tablet_servers = port_in("zookeeper.address") - port - 1, .port = port};
+  const int store_port = std::max(port_in("zookeeper.address"), port_in("strom.etcd.endpoints"));
+  return LocalCluster{.directory = directory, .tablet_servers = store_port - port - 1, .port = port};
 }
 
 // Fails if some members of the cluster in `directory` run and others have exited. `given` is the user's
@@ -248,19 +250,10 @@ Status check_no_dead_member(const fs::path& directory, const std::string& given)
 }
 
 Status check_is_cluster(const fs::path& directory) {
-  std::error_code error;
-  if (fs::is_directory(directory / "zookeeper", error)) return {};
+  if (store_of_directory(directory)) return {};
   return make_error(ErrorCode::kInvalidConfig,
                     "no cluster found in {}; expected the directory given to `strom cluster start`",
                     directory.string());
-}
-
-Status start_zookeeper(const metastore::LocalZooKeeper& zookeeper) {
-  CommandLine command = STROM_TRY(zookeeper.prepare());
-  // ZooKeeper's files hold password verifiers and dynamic options.
-  std::error_code not_owner;
-  fs::permissions(zookeeper.directory, fs::perms::others_all, fs::perm_options::remove, not_owner);
-  return start_process(zookeeper.directory, std::move(command));
 }
 
 // Starts the processes that do not run, and adds their names to `started`. Returns the URL of the
@@ -271,12 +264,11 @@ Result<std::optional<std::string>> start_missing(const LocalCluster& cluster, co
   std::vector<std::string> options;
   options.reserve(settings.size());
   for (const OptionSetting& setting : settings) options.push_back(setting.key + "=" + setting.value);
-  const bool existed = fs::exists(directory / "zookeeper");
-  const auto common = STROM_TRY(common_settings(cluster, directory, options));
-  const metastore::LocalZooKeeper zookeeper{.directory = directory / "zookeeper",
-                                            .port = cluster.port + cluster.tablet_servers + 1};
-  const std::vector<Server> servers = servers_of(cluster, directory, zookeeper.address());
-  std::vector<fs::path> homes{zookeeper.directory};
+  const LocalStore store = STROM_TRY(choose_local_store(cluster, directory, settings));
+  const bool has_znodes = !store.is_etcd() && fs::exists(store.home);
+  const auto common = STROM_TRY(common_settings(cluster, directory, store, options));
+  const std::vector<Server> servers = servers_of(cluster, directory, store);
+  std::vector<fs::path> homes{store.home};
   std::vector<bool> running;
   for (const Server& server : servers) {
     homes.push_back(server.home);
@@ -285,11 +277,21 @@ Result<std::optional<std::string>> start_missing(const LocalCluster& cluster, co
   const bool repairs =
       std::ranges::any_of(homes, [](const fs::path& home) { return process_in(home).has_value(); });
   const auto http = STROM_TRY(take_http_addresses(options, running));
-  if (!process_in(zookeeper.directory)) {
-    STROM_TRY(start_zookeeper(zookeeper));
-    started.emplace_back("zookeeper");
+  const auto registry = STROM_TRY(take_registry_addresses(options, running));
+  if (!process_in(store.home)) {
+    std::vector<OptionSetting> all = common;
+    all.insert(all.end(), settings.begin(), settings.end());
+    STROM_TRY(start_process(store.home, STROM_TRY(store.prepare(std::move(all)))));
+    started.push_back(store.home.filename());
   }
   for (const Server& server : servers) STROM_TRY(write_config(server, common));
+  if (cluster.metadata_only) {
+    const Status ready = wait_for_local_store(servers[0].home / "server.yaml");
+    if (!process_in(store.home)) return failure("exited", store.home);
+    STROM_TRY(ready);
+    if (cluster.secure && has_znodes && !repairs) STROM_TRY(secure_existing_znodes(servers[0], options));
+    return std::optional<std::string>();
+  }
   const rpc::ClientSecurity login = STROM_TRY(server_login(servers[0].home / "server.yaml"));
   const fs::path log = servers[0].home / "log";
   const size_t log_start = fs::exists(log) ? fs::file_size(log) : 0;
@@ -298,6 +300,8 @@ Result<std::optional<std::string>> start_missing(const LocalCluster& cluster, co
     std::vector<std::string> own = options;  // not in server.yaml, from which a standby may be started
     if (const OptionalHostPort& address = http[i])
       own.push_back("strom.http.listen=" + async::Address{address->host, address->port}.to_string());
+    if (const OptionalHostPort& address = registry[i])
+      own.push_back("strom.registry.listen=" + async::Address{address->host, address->port}.to_string());
     STROM_TRY(start_server(servers[i], own));
     started.push_back(servers[i].home.filename());
   }
@@ -307,7 +311,7 @@ Result<std::optional<std::string>> start_missing(const LocalCluster& cluster, co
     if (!running[i])
       STROM_TRY(wait_until_complete(cluster, cluster.port + static_cast<int>(i), homes, login));
   }
-  if (cluster.secure && existed && !repairs) STROM_TRY(secure_existing_znodes(servers[0], options));
+  if (cluster.secure && has_znodes && !repairs) STROM_TRY(secure_existing_znodes(servers[0], options));
   return http[0] && !running[0] ? wait_for_http(*http[0], log, log_start) : std::nullopt;
 }
 
@@ -327,6 +331,8 @@ Status check_same_cluster(const LocalCluster& cluster, const fs::path& directory
         cluster, directory,
         fmt::format(" with {} tablet servers and --port {}", before.tablet_servers, before.port));
   }
+  if (!cluster.metadata.empty() && cluster.metadata != store_of_directory(directory))
+    return already_running(cluster, directory, " with another metadata store");
   if (cluster.secure && !is_secured_cluster(directory))
     return already_running(cluster, directory, " without --secure");
   const auto kept = STROM_TRY(with_given_options(STROM_TRY(open_kept_options(directory)), {}));
@@ -369,6 +375,10 @@ Status start_cluster(const LocalCluster& given) {
     return done;
   }
   if (started.empty()) return already_running(cluster, directory, "");
+  if (cluster.metadata_only) {
+    fmt::print("{}://127.0.0.1:{}\n", started.front(), cluster.port + cluster.tablet_servers + 1);
+    return {};
+  }
   if (is_running) fmt::print("restarted {}\n", fmt::join(started, ", "));
   fmt::print("{} tablet servers and a coordinator: --server localhost:{}\n", cluster.tablet_servers,
              cluster.port);

@@ -1,6 +1,7 @@
-// A cluster of processes on this machine, to try things with: a ZooKeeper, a coordinator and some tablet
-// servers. They go on when the command has ended. Each has a directory of its own:
-//     DIRECTORY/{zookeeper,coordinator,tablet-0,…}   `log`, `pid`; for Strom's `server.yaml` and `data`
+// A cluster of processes on this machine, to try things with: a metadata store, a coordinator and some
+// tablet servers. They go on when the command has ended. Each has a directory of its own:
+//     DIRECTORY/{etcd,coordinator,tablet-0,…}        `log`, `pid`; for Strom's `server.yaml` and `data`
+//     DIRECTORY/zookeeper                            in place of etcd; see local_store.h
 //     DIRECTORY/remote                               what all servers share
 //     DIRECTORY/options.yaml                         see local_options.h
 #pragma once
@@ -20,6 +21,8 @@ struct LocalCluster {
   std::vector<std::string> options;  // key=value, for all servers
   std::string config;                // a file with further options
   bool secure = false;               // see local_security.h
+  std::string metadata = {};         // "etcd" or "zookeeper"; empty leaves the choice to local_store.h
+  bool metadata_only = false;        // starts no server
 };
 
 // Returns when every server is in the cluster, and says where it is. What is there from before goes on with

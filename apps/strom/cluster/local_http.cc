@@ -39,33 +39,33 @@ std::optional<std::string> logged_http_url(const std::string& log, size_t log_st
   return std::nullopt;
 }
 
-}  // namespace
-
-Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::string>& options,
-                                                          const std::vector<bool>& running) {
+Result<std::vector<OptionalHostPort>> take_listen_addresses(Option<OptionalHostPort> listen,
+                                                            const OptionalHostPort& fallback,
+                                                            std::vector<std::string>& options,
+                                                            const std::vector<bool>& running) {
+  const std::string_view key = option_rows()[listen.row].key;
   const size_t processes = running.size();
   std::vector<OptionSetting> settings;
   std::erase_if(options, [&](const std::string& text) {
     const auto setting = parse_option_override(text);
-    if (!setting.ok() || setting->key != "strom.http.listen") return false;
+    if (!setting.ok() || setting->key != key) return false;
     settings.push_back(*setting);
     return true;
   });
   const Options given = STROM_TRY(Options::from_settings(settings));
   const bool is_default = settings.empty();
-  const OptionalHostPort first =
-      is_default ? HostPort{"localhost", http::kDefaultPort} : given.get(option::kHttpListen);
+  const OptionalHostPort first = is_default ? fallback : given.get(listen);
   std::vector<OptionalHostPort> addresses(processes, first);
   if (!first || first->port == 0) return addresses;
   if (first->port + processes - 1 > UINT16_MAX) {
-    return make_error(ErrorCode::kInvalidConfig, "strom.http.listen: the cluster needs {} ports from {} on",
-                      processes, first->port);
+    return make_error(ErrorCode::kInvalidConfig, "{}: the cluster needs {} ports from {} on", key, processes,
+                      first->port);
   }
   for (size_t i = 0; i < processes; ++i) {
     addresses[i] = HostPort{first->host, static_cast<uint16_t>(first->port + i)};
     const Status free = running[i] ? Status() : check_port_is_free(*addresses[i]);
     if (free.ok()) continue;
-    if (!is_default) return make_error(ErrorCode::kNetwork, "strom.http.listen: {}", free.error().message);
+    if (!is_default) return make_error(ErrorCode::kNetwork, "{}: {}", key, free.error().message);
     fmt::print(
         stderr, "warning: {}; {} without HTTP. Choose other ports with -D strom.http.listen=HOST:PORT\n",
         free.error().message, i == 0 ? "the cluster runs" : fmt::format("tablet server {} runs", i - 1));
@@ -73,6 +73,19 @@ Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::strin
     addresses[i].reset();
   }
   return addresses;
+}
+
+}  // namespace
+
+Result<std::vector<OptionalHostPort>> take_http_addresses(std::vector<std::string>& options,
+                                                          const std::vector<bool>& running) {
+  return take_listen_addresses(option::kHttpListen, HostPort{"localhost", http::kDefaultPort}, options,
+                               running);
+}
+
+Result<std::vector<OptionalHostPort>> take_registry_addresses(std::vector<std::string>& options,
+                                                              const std::vector<bool>& running) {
+  return take_listen_addresses(option::kRegistryListen, std::nullopt, options, running);
 }
 
 std::optional<std::string> wait_for_http(const HostPort& address, const std::string& log, size_t log_start) {

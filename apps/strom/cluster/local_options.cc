@@ -15,7 +15,8 @@ constexpr int kMostLocalReplicas = 3;
 
 // The warehouse of a catalog with a URI is a name.
 bool names_local_file(const OptionSetting& setting, const std::vector<OptionSetting>& all) {
-  constexpr auto kSuffixes = std::to_array<std::string_view>({".dir", ".path", ".file", "-file"});
+  constexpr auto kSuffixes =
+      std::to_array<std::string_view>({".dir", ".path", ".file", "-file", ".etcd.executable"});
   const std::string& key = setting.key;
   if (setting.value.empty() || !strom::fs::scheme_of(setting.value).empty()) return false;
   if (key.ends_with(".warehouse")) {

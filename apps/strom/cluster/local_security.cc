@@ -50,15 +50,27 @@ Result<std::string> stored_password(const path& file) {
 }
 
 // The CA's key is not stored, so trusting this CA trusts nothing but this cluster.
-Status create_local_certificates(const path& home) {
-  if (file_is_present(home / "server.pem")) return {};
-  const tls::Identity authority =
-      STROM_TRY(tls::make_authority("Strom local cluster CA", kLocalCertificateValidity));
-  const tls::Identity server = STROM_TRY(
-      tls::issue(authority, "server", {"localhost", "127.0.0.1", "::1"}, kLocalCertificateValidity));
-  STROM_TRY(write_private_file(home / "ca.pem", authority.certificate));
-  STROM_TRY(write_private_file(home / "server.key", server.key));
-  return write_private_file(home / "server.pem", server.certificate);
+Status create_local_certificates(const path& home, const std::string& name, std::string_view ca_file) {
+  if (file_is_present(home / (name + ".pem"))) return {};
+  const tls::Identity authority = STROM_TRY(tls::make_authority(
+      name == "etcd" ? "Strom local etcd CA" : "Strom local cluster CA", kLocalCertificateValidity));
+  const tls::Identity server =
+      STROM_TRY(tls::issue(authority, name, {"localhost", "127.0.0.1", "::1"}, kLocalCertificateValidity));
+  STROM_TRY(write_private_file(home / ca_file, authority.certificate));
+  STROM_TRY(write_private_file(home / (name + ".key"), server.key));
+  return write_private_file(home / (name + ".pem"), server.certificate);
+}
+
+// etcd admits every certificate of its CA, so that CA signs nothing else.
+Result<std::vector<OptionSetting>> secure_local_store(const path& home, bool uses_etcd) {
+  if (!uses_etcd) {
+    const std::string password = STROM_TRY(stored_password(home / "zookeeper.password"));
+    return std::vector<OptionSetting>{{"strom.zookeeper.digest.password", password, "--secure"}};
+  }
+  STROM_TRY(create_local_certificates(home, "etcd", "etcd-ca.pem"));
+  return std::vector<OptionSetting>{{"strom.etcd.ssl.ca.path", home / "etcd-ca.pem", "--secure"},
+                                    {"strom.etcd.ssl.certificate.path", home / "etcd.pem", "--secure"},
+                                    {"strom.etcd.ssl.key.path", home / "etcd.key", "--secure"}};
 }
 
 Result<std::string> config_line(const OptionSetting& setting) {
@@ -79,15 +91,16 @@ bool is_secured_cluster(const path& directory) { return file_is_present(cluster_
 
 path cluster_profiles_file(const path& directory) { return directory / "security/profiles"; }
 
-Result<std::vector<OptionSetting>> secure_cluster(const path& directory, const std::string& address) {
+Result<std::vector<OptionSetting>> secure_cluster(const path& directory, const std::string& address,
+                                                  bool uses_etcd) {
   const path home = directory / "security";
   if (::mkdir(home.c_str(), 0700) != 0 && errno != EEXIST)
     return make_error(ErrorCode::kInvalidConfig, "failed to create {}: {}", home.string(),
                       std::strerror(errno));
-  STROM_TRY(create_local_certificates(home));
+  STROM_TRY(create_local_certificates(home, "server", "ca.pem"));
   STROM_TRY(stored_password(home / "admin.password"));
   const std::string password = STROM_TRY(stored_password(home / "server.password"));
-  const std::string zookeeper = STROM_TRY(stored_password(home / "zookeeper.password"));
+  std::vector<OptionSetting> settings = STROM_TRY(secure_local_store(home, uses_etcd));
   STROM_TRY(write_private_file(
       cluster_profiles_file(directory),
       fmt::format("[default]\nserver = {}\ntls-ca = ca.pem\nuser = admin\npassword-file = admin.password\n",
@@ -105,9 +118,7 @@ Result<std::vector<OptionSetting>> secure_cluster(const path& directory, const s
       {"client.security.sasl.username", "server"},
       {"client.security.sasl.password", password},
       {"authorizer.enabled", "true"},
-      {"strom.security.admin.password-file", home / "admin.password"},
-      {"strom.zookeeper.digest.password", zookeeper}};
-  std::vector<OptionSetting> settings;
+      {"strom.security.admin.password-file", home / "admin.password"}};
   for (const auto& [key, value] : values) settings.push_back({key, value, "--secure"});
   return settings;
 }

@@ -1,5 +1,6 @@
 // The secrets of a local cluster (local_cluster.h).
-//     DIRECTORY/security/   ca.pem, server.pem, server.key, {admin,server,zookeeper}.password, profiles
+//     DIRECTORY/security/   ca.pem, server.pem, server.key, {admin,server}.password, profiles;
+//                           etcd-ca.pem, etcd.pem and etcd.key, or zookeeper.password
 #pragma once
 
 #include <filesystem>
@@ -17,7 +18,7 @@ std::filesystem::path cluster_profiles_file(const std::filesystem::path& directo
 // Creates the files that are missing, and returns the servers' settings for TLS, logins and ACLs. `address`
 // is the coordinator's.
 Result<std::vector<OptionSetting>> secure_cluster(const std::filesystem::path& directory,
-                                                  const std::string& address);
+                                                  const std::string& address, bool uses_etcd);
 
 // Removes from `options` (key=value) those that are secret or that decide how to log in. They belong in
 // server.yaml, not in the servers' arguments, which every user can read.

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "metastore/tree.h"
+#include "model/cluster_marker.h"
 
 namespace strom::app {
 
@@ -40,7 +41,11 @@ std::optional<Buffer> data_in(const Json& line) {
 
 void write_metadata(const MetadataNodes& nodes, std::ostream& out) {
   out << kHead.dump() << '\n';
-  for (const auto& [path, data] : nodes) out << line_of(path, data).dump() << '\n';
+  for (const bool is_id : {false, true}) {
+    for (const auto& [path, data] : nodes) {
+      if ((path == model::ClusterMarker::kNode) == is_id) out << line_of(path, data).dump() << '\n';
+    }
+  }
 }
 
 Result<MetadataNodes> read_metadata(std::istream& in) {

@@ -1,5 +1,5 @@
 // The metadata of a server as a file that goes to another store: a line that says what it is, then one for
-// each node, parents first. JSON:
+// each node, parents first. The cluster ID is last, so servers refuse the import of a truncated file. JSON:
 //     {"kind":"strom metadata","version":1}
 //     {"path":"/metadata/databases/db","text":"{…}"}
 //     {"path":"/metadata/table_seqid","hex":"0000000000000007"}      what is no text

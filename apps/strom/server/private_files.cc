@@ -44,6 +44,7 @@ void warn_of_open_secrets(std::span<const std::string> configs, const Options& o
   const std::string& key = options.get(option::kSslKeyPath);
   const std::string& key_file = key.empty() ? options.get(option::kSslCertificatePath) : key;
   if (is_open_to_all(key_file)) warn(key_file);
+  if (is_open_to_all(options.get(option::kEtcdKeyPath))) warn(options.get(option::kEtcdKeyPath));
 }
 
 }  // namespace strom::app

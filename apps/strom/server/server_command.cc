@@ -1,5 +1,5 @@
 // The server processes: strom server is a coordinator and a tablet server, with an embedded metadata store;
-// strom coordinator and strom tablet are one of the two, with their metadata in ZooKeeper.
+// strom coordinator and strom tablet are one of the two, with their metadata in etcd or ZooKeeper.
 #include <csignal>
 
 #include <fmt/format.h>
@@ -17,8 +17,8 @@
 #include "cli/stop_signals.h"
 #include "http/service.h"
 #include "kv/rocks_stores.h"
+#include "metastore/cluster_store.h"
 #include "metastore/embedded.h"
-#include "metastore/zookeeper.h"
 #include "process/memory_shares.h"
 #include "server/access/own_login.h"
 #include "server/metadata/dynamic_options.h"
@@ -47,9 +47,9 @@ Status check_cluster_options(const Arguments& arguments, const Options& options)
                       expected);
   };
   if (arguments.roles.both()) return {};
-  if (options.get(option::kZooKeeperAddress).empty()) {
-    return missing("zookeeper.address",
-                   "the ZooKeeper servers (host:port) that store the cluster's metadata");
+  if (STROM_TRY(metastore::configured_store(options)) == metastore::StoreKind::kEmbedded) {
+    return missing("strom.etcd.endpoints",
+                   "the etcd members (host:port) that store the cluster's metadata, or zookeeper.address");
   }
   if (!options.is_set(option::kRemoteDataDir)) {
     return missing("remote.data.dir",
@@ -62,12 +62,10 @@ Status check_cluster_options(const Arguments& arguments, const Options& options)
 
 server::OpenMetastore metastore_of(const Arguments& arguments, const Options& options) {
   if (arguments.roles.both()) return metastore::open_embedded;
-  return [config = metastore::ZooKeeperConfig::from(options)](async::Runtime& runtime, async::EventLoop& loop,
-                                                              std::string) mutable {
-    auto opening = metastore::open_zookeeper(runtime, loop, config);
-    config.create_root = false;  // A later session that finds no root has reached the wrong store.
-    return opening;
-  };
+  const auto user =
+      arguments.roles.coordinator ? metastore::StoreUser::kCoordinator : metastore::StoreUser::kTabletServer;
+  return [open = metastore::cluster_store(options, user)](async::Runtime& runtime, async::EventLoop& loop,
+                                                          std::string) { return open(runtime, loop); };
 }
 
 bool has_internal_listener(const Options& options) {
@@ -179,7 +177,7 @@ void let_go_of_start_code() {
 int run_server(const Arguments& arguments) {
   take_all_file_handles();
   const sigset_t signals = block_stop_signals();
-  // Log recovery, or the wait for ZooKeeper or for the end of a session, can take minutes.
+  // Log recovery, or the wait for the metadata store or for the end of a session, can take minutes.
   std::optional<StartupGuard> starting(std::in_place, signals);
   std::signal(SIGXFSZ, SIG_IGN);  // a file that may not grow is an error of the write
 
@@ -257,16 +255,18 @@ Command add_process(CLI::App& app, std::string name, std::string what, server::R
 Command add_server_command(CLI::App& app) {
   return add_process(
       app, "server",
-      "Run a standalone server: coordinator and tablet server in one process, without ZooKeeper.", {});
+      "Run a standalone server: coordinator and tablet server in one process, with its own metadata.", {});
 }
 
 Command add_coordinator_command(CLI::App& app) {
-  return add_process(app, "coordinator", "Run a coordinator of a cluster, with its metadata in ZooKeeper.",
+  return add_process(app, "coordinator",
+                     "Run a coordinator of a cluster, with its metadata in etcd or ZooKeeper.",
                      {.coordinator = true, .tablet_server = false});
 }
 
 Command add_tablet_command(CLI::App& app) {
-  return add_process(app, "tablet", "Run a tablet server of a cluster, with its metadata in ZooKeeper.",
+  return add_process(app, "tablet",
+                     "Run a tablet server of a cluster, with its metadata in etcd or ZooKeeper.",
                      {.coordinator = false, .tablet_server = true});
 }
 
