@@ -1,8 +1,11 @@
 # From the repository's root: docker build --file deploy/Dockerfile --tag strom .
 FROM debian:12-slim AS build
+# Debian's Go is too old for strom-etcd.
+COPY --from=golang:1.26-bookworm /usr/local/go /usr/local/go
+ENV PATH=/usr/local/go/bin:$PATH
 WORKDIR /src
 COPY . .
-RUN ./dev package
+RUN ./dev package && test -x build/strom-etcd/strom-etcd
 
 FROM debian:12-slim
 # The user has a fixed ID, which volumes and the Helm chart rely on. Debian's versions are not pinned: its mirrors drop old ones.

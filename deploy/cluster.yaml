@@ -1,5 +1,5 @@
-# The configuration that the servers of compose.yaml share.
-zookeeper.address: zookeeper:2181
+# The configuration that the servers of compose.yaml share. choose_store adds the address of the metadata store.
+strom.etcd.session-timeout: 10 s
 zookeeper.client.session-timeout: 10 s
 data.dir: /var/lib/strom
 remote.data.dir: /var/lib/strom-remote

@@ -6,12 +6,17 @@ name: strom
 # Clients open KV snapshots and lake files by the path that the servers report, so the host has them at the same path.
 x-remote: &remote /var/lib/strom-remote:/var/lib/strom-remote
 
+x-store: &store store:/etc/strom-store:ro
+
 x-strom: &strom
   image: strom
   pull_policy: never
   configs:
     - { source: cluster, target: /etc/strom/cluster.yaml }
   depends_on:
+    metadata-0: { condition: service_started }
+    metadata-1: { condition: service_started }
+    metadata-2: { condition: service_started }
     zookeeper: { condition: service_started }
     remote-directory: { condition: service_completed_successfully }
   restart: unless-stopped
@@ -19,11 +24,66 @@ x-strom: &strom
   ulimits:
     nofile: 524288
 
+# The containers of the store that the cluster does not use only sleep.
+x-metadata: &metadata
+  image: strom
+  pull_policy: never
+  init: true
+  entrypoint:
+    - sh
+    - -c
+    - |
+      grep -q '^strom.etcd.members' /etc/strom-store/store.yaml || exec sleep infinity
+      exec strom metadata serve --config=/etc/strom-store/store.yaml --config=/etc/strom/cluster.yaml
+  configs:
+    - { source: cluster, target: /etc/strom/cluster.yaml }
+  depends_on:
+    choose-store: { condition: service_completed_successfully }
+  healthcheck: { disable: true }
+  restart: unless-stopped
+
 services:
+  # A new cluster gets etcd, and one with data in ZooKeeper's volume keeps ZooKeeper.
+  choose-store:
+    image: strom
+    pull_policy: never
+    user: "0"
+    entrypoint: [sh, /deploy/choose_store, /etc/strom-store, /zookeeper]
+    healthcheck: { disable: true }
+    volumes:
+      - ./choose_store:/deploy/choose_store:ro
+      - ./make_secrets:/deploy/make_secrets:ro
+      - store:/etc/strom-store
+      - zookeeper-data:/zookeeper:ro
+
+  metadata-0:
+    <<: *metadata
+    hostname: metadata-0
+    volumes: [metadata-0:/var/lib/strom, *store]
+
+  metadata-1:
+    <<: *metadata
+    hostname: metadata-1
+    volumes: [metadata-1:/var/lib/strom, *store]
+
+  metadata-2:
+    <<: *metadata
+    hostname: metadata-2
+    volumes: [metadata-2:/var/lib/strom, *store]
+
   zookeeper:
     image: zookeeper:3.9
+    init: true
+    entrypoint:
+      - sh
+      - -c
+      - |
+        grep -q '^zookeeper.address' /etc/strom-store/store.yaml || exec sleep infinity
+        exec /docker-entrypoint.sh zkServer.sh start-foreground
+    depends_on:
+      choose-store: { condition: service_completed_successfully }
     restart: unless-stopped
-    volumes: [zookeeper-data:/data, zookeeper-log:/datalog]
+    volumes: [zookeeper-data:/data, zookeeper-log:/datalog, *store]
 
   # Gives the directory to the servers' user, and once copies the files of earlier releases from the volume `remote`.
   remote-directory:
@@ -43,40 +103,44 @@ services:
     build: { context: .., dockerfile: deploy/Dockerfile }
     command:
       - coordinator
+      - --config=/etc/strom-store/store.yaml
       - --config=/etc/strom/cluster.yaml
       - -Dadvertised.listeners=INTERNAL://coordinator:9122,CLIENT://localhost:9123
     ports: ["127.0.0.1:9123:9123", "127.0.0.1:9249:9249"]
-    volumes: [coordinator:/var/lib/strom, *remote]
+    volumes: [coordinator:/var/lib/strom, *remote, *store]
 
   tablet-0:
     <<: *strom
     command:
       - tablet
+      - --config=/etc/strom-store/store.yaml
       - --config=/etc/strom/cluster.yaml
       - -Dtablet-server.id=0
       - -Dadvertised.listeners=INTERNAL://tablet-0:9122,CLIENT://localhost:9124,KAFKA://localhost:9092
     ports: ["127.0.0.1:9124:9123", "127.0.0.1:9092:9092"]
-    volumes: [tablet-0:/var/lib/strom, *remote]
+    volumes: [tablet-0:/var/lib/strom, *remote, *store]
 
   tablet-1:
     <<: *strom
     command:
       - tablet
+      - --config=/etc/strom-store/store.yaml
       - --config=/etc/strom/cluster.yaml
       - -Dtablet-server.id=1
       - -Dadvertised.listeners=INTERNAL://tablet-1:9122,CLIENT://localhost:9125,KAFKA://localhost:9093
     ports: ["127.0.0.1:9125:9123", "127.0.0.1:9093:9092"]
-    volumes: [tablet-1:/var/lib/strom, *remote]
+    volumes: [tablet-1:/var/lib/strom, *remote, *store]
 
   tablet-2:
     <<: *strom
     command:
       - tablet
+      - --config=/etc/strom-store/store.yaml
       - --config=/etc/strom/cluster.yaml
       - -Dtablet-server.id=2
       - -Dadvertised.listeners=INTERNAL://tablet-2:9122,CLIENT://localhost:9126,KAFKA://localhost:9094
     ports: ["127.0.0.1:9126:9123", "127.0.0.1:9094:9092"]
-    volumes: [tablet-2:/var/lib/strom, *remote]
+    volumes: [tablet-2:/var/lib/strom, *remote, *store]
 
   prometheus:
     image: prom/prometheus:v3.5.0
@@ -102,8 +166,12 @@ configs:
 
 volumes:
   coordinator:
+  metadata-0:
+  metadata-1:
+  metadata-2:
   prometheus:
   remote:
+  store:
   tablet-0:
   tablet-1:
   tablet-2:

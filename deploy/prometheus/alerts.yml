@@ -20,6 +20,46 @@ groups:
           summary: "The cluster has no active coordinator, so DDL and failover do not work."
           manual: docs/operations/durability.md#failover
 
+      - alert: StromMetadataStoreUnavailable
+        expr: max by (job) (strom_metadata_connected) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No server reaches the metadata store, so DDL and failover do not work."
+          manual: docs/operations/metadata-store.md#failures
+
+      - alert: StromMetadataMemberUnhealthy
+        expr: min by (job) (strom_metadata_members - strom_metadata_healthy_members) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "An etcd member is down or has no leader."
+          manual: docs/operations/metadata-store.md#failures
+
+      - alert: StromMetadataStoreAlarm
+        expr: max by (job) (strom_metadata_alarms) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "etcd is full or corrupt, so DDL and failover do not work."
+          manual: docs/operations/metadata-store.md#failures
+
+      - alert: StromMetadataStoreFilling
+        expr: max by (job) (strom_metadata_usage_ratio) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "etcd uses 80 % of its quota or more."
+          manual: docs/operations/metadata-store.md#failures
+
+      - alert: StromMetadataStoreOutdated
+        expr: max by (job) (strom_metadata_outdated_members) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "An etcd member runs a version that gets no more fixes."
+          manual: docs/operations/metadata-store.md#versions
+
       - alert: StromTabletServerMissing
         expr: max by (job) (fluss_coordinator_missingTabletServerCount) > 0
         for: 5m

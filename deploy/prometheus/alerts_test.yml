@@ -35,6 +35,83 @@ tests:
               summary: "The cluster has no active coordinator, so DDL and failover do not work."
               manual: docs/operations/durability.md#failover
 
+  - name: StromMetadataStoreUnavailable
+    interval: 1m
+    input_series:
+      - series: 'strom_metadata_connected{job="strom", instance="a:9249"}'
+        values: 1x29 0x59
+    alert_rule_test:
+      - { alertname: StromMetadataStoreUnavailable, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromMetadataStoreUnavailable
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "No server reaches the metadata store, so DDL and failover do not work."
+              manual: docs/operations/metadata-store.md#failures
+
+  - name: StromMetadataMemberUnhealthy
+    interval: 1m
+    input_series:
+      - series: 'strom_metadata_members{job="strom", instance="a:9249"}'
+        values: 3x29 3x59
+      - series: 'strom_metadata_healthy_members{job="strom", instance="a:9249"}'
+        values: 3x29 2x59
+    alert_rule_test:
+      - { alertname: StromMetadataMemberUnhealthy, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromMetadataMemberUnhealthy
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: warning }
+            exp_annotations:
+              summary: "An etcd member is down or has no leader."
+              manual: docs/operations/metadata-store.md#failures
+
+  - name: StromMetadataStoreAlarm
+    interval: 1m
+    input_series:
+      - series: 'strom_metadata_alarms{job="strom", instance="a:9249"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromMetadataStoreAlarm, eval_time: 30m, exp_alerts: [] }
+      - alertname: StromMetadataStoreAlarm
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: critical }
+            exp_annotations:
+              summary: "etcd is full or corrupt, so DDL and failover do not work."
+              manual: docs/operations/metadata-store.md#failures
+
+  - name: StromMetadataStoreFilling
+    interval: 1m
+    input_series:
+      - series: 'strom_metadata_usage_ratio{job="strom", instance="a:9249"}'
+        values: 0.7x29 0.9x59
+    alert_rule_test:
+      - { alertname: StromMetadataStoreFilling, eval_time: 34m, exp_alerts: [] }
+      - alertname: StromMetadataStoreFilling
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: warning }
+            exp_annotations:
+              summary: "etcd uses 80 % of its quota or more."
+              manual: docs/operations/metadata-store.md#failures
+
+  - name: StromMetadataStoreOutdated
+    interval: 1m
+    input_series:
+      - series: 'strom_metadata_outdated_members{job="strom", instance="a:9249"}'
+        values: 0x29 1x59
+    alert_rule_test:
+      - { alertname: StromMetadataStoreOutdated, eval_time: 59m, exp_alerts: [] }
+      - alertname: StromMetadataStoreOutdated
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: { job: strom, severity: warning }
+            exp_annotations:
+              summary: "An etcd member runs a version that gets no more fixes."
+              manual: docs/operations/metadata-store.md#versions
+
   - name: StromTabletServerMissing
     interval: 1m
     input_series:

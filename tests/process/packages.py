@@ -16,5 +16,6 @@ def output_of(*command, **options):
     return done.stdout
 
 
-def package(*arguments):
-    output_of(ROOT / "tools/package", *arguments, env={**os.environ, "STROM_BUILD": str(BUILD)})
+def package(*arguments, etcd="/nonexistent"):
+    """`etcd` is a directory that apps/strom-etcd/build has filled. By default, the packages have no strom-etcd."""
+    output_of(ROOT / "tools/package", *arguments, env={**os.environ, "STROM_BUILD": str(BUILD), "STROM_ETCD_BUILD": str(etcd)})

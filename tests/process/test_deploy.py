@@ -49,11 +49,46 @@ def test_the_compose_file_is_valid():
     output = run_tool(conda_program("docker-compose"), "--file", DEPLOY / "compose.yaml", "config", "--format", "json")
     services = json.loads(output)["services"]
     scraped = re.findall(r"([\w-]+):9249", (DEPLOY / "prometheus/prometheus.yml").read_text())
-    assert set(scraped) == {name for name, service in services.items() if service["image"] == "strom"}
+    assert set(scraped) == {name for name, service in services.items() if service["image"] == "strom" and service.get("ports")}
     remote = re.search(r"^remote\.data\.dir: (.*)", (DEPLOY / "cluster.yaml").read_text(), re.M)[1]
     for name in scraped:  # clients on the host open snapshots by the servers' path
         [mount] = [volume for volume in services[name]["volumes"] if volume["target"] == remote]
         assert (mount["type"], mount["source"]) == ("bind", remote)
+
+
+@pytest.mark.parametrize("had_zookeeper", [False, True])
+def test_compose_chooses_the_store_once(tmp_path, had_zookeeper):
+    znodes = tmp_path / "zookeeper/version-2"
+    if had_zookeeper:
+        znodes.mkdir(parents=True)
+    run_tool(DEPLOY / "choose_store", tmp_path, znodes.parent)
+    chosen = (tmp_path / "store.yaml").read_text()
+    assert_options_exist(chosen)
+    assert ("zookeeper.address" in chosen, "strom.etcd.endpoints" in chosen) == (had_zookeeper, not had_zookeeper)
+    assert set(re.findall(r"path: (.*)", chosen)) == set(map(str, tmp_path.glob("tls/*")))
+    if had_zookeeper:
+        znodes.rmdir()
+    else:
+        znodes.mkdir(parents=True)
+    run_tool(DEPLOY / "choose_store", tmp_path, znodes.parent)
+    assert (tmp_path / "store.yaml").read_text() == chosen
+
+
+@pytest.mark.full
+def test_the_helm_chart_runs_three_etcd_members_without_zookeeper():
+    helm, chart = conda_program("helm", "kubernetes-helm"), DEPLOY / "helm/strom"
+    values = "remoteStorage.url=s3://a,config.strom\\.etcd\\.quota=3gb"
+    run_tool(helm, "lint", "--strict", chart, "--set", values)
+    values += ",security.secret=passwords"
+    assert "set metadata.tlsSecret" in run_tool(helm, "template", chart, "--set", values, status=1)
+    rendered = run_tool(helm, "template", "strom", chart, "--namespace", "n", "--set", f"{values},metadata.tlsSecret=etcd")
+    assert_options_exist(rendered)
+    assert "zookeeper.address" not in rendered
+    members = ",".join(f"strom-metadata-{n}=strom-metadata-{n}.strom-headless.n.svc.cluster.local" for n in range(3))
+    assert rendered.count(f"strom.etcd.members: {members}\n") == rendered.count("strom.etcd.quota: 3gb\n") == 2
+    assert rendered.count("mountPath: /etc/strom-etcd-tls") == rendered.count("kind: StatefulSet") == 3
+    # An upgrade with --reuse-values has no defaults for `metadata`.
+    assert "zookeeper.address: zk:2181" in run_tool(helm, "template", chart, "--set", f"{CHART_VALUES},metadata=null")
 
 
 def test_the_documented_container_shares_its_snapshots_with_the_host():
@@ -71,7 +106,7 @@ def test_the_helm_chart_renders():
     config = run_tool(helm, "template", chart, "--set", CHART_VALUES, *large_integer, "--show-only", "templates/config.yaml")
     assert "max.bucket.num: 1000000\n" in config
     assert_options_exist(config)
-    assert "set zookeeper.address" in run_tool(helm, "template", chart, "--set", "remoteStorage.url=s3://a", status=1)
+    assert "etcd" not in run_tool(helm, "template", chart, "--set", CHART_VALUES)
     assert "set exactly one of" in run_tool(helm, "template", chart, "--set", "zookeeper.address=zk:2181", status=1)
 
 
@@ -104,6 +139,7 @@ def test_the_secured_compose_file_mounts_every_secret_that_it_uses(tmp_path):
     scrape = deploy / "prometheus/prometheus.secure.yml"
     for name, service in merged["services"].items():
         config = {"strom": deploy / "secure.yaml", "prom/prometheus": scrape}.get(service["image"].split(":")[0])
+        config = config if service.get("ports") else None
         used = re.findall(r"/run/secrets/([\w.]+)", config.read_text() + str(service.get("entrypoint"))) if config else []
         assert set(used) == {secret["source"] for secret in service.get("secrets", [])}, name
     scrape.write_text(scrape.read_text().replace("/run/secrets", str(deploy / "secrets")))
@@ -182,7 +218,7 @@ def test_every_dashboard_query_and_alert_metric_has_data(make_cluster):
     strom(cluster, "table", "create", "events", "--column", "k BIGINT", "--set", "table.replication.factor=3", *lake)
     strom(cluster, "table", "create", "keyed", "--column", "k BIGINT", "--primary-key", "k")
     strom(cluster, "ingest", "create", "typed", "--topics", ".*")
-    pending = {*dashboard_queries(), *re.findall(r"\b(?:fluss|process)_\w+", ALERTS)}
+    pending = {*dashboard_queries(), *re.findall(r"\b(?:fluss|process|strom)_\w+", ALERTS)}
     pending.remove("fluss_tabletserver_tls_certificateExpiryTime")  # only with TLS, whose tests read it
 
     def all_have_data():

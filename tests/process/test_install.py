@@ -1,13 +1,16 @@
 """The packages, the installed C++ client and a fresh clone work outside this checkout."""
 
+import contextlib
 import os
 import pathlib
 import re
+import shutil
 
 import pytest
 
 from accounts import UNPRIVILEGED, shared_directory, unprivileged_server
 from cli import scan, strom, write
+from cluster import Cluster
 from packages import BUILD, output_of, package
 from server import ROOT
 
@@ -52,6 +55,7 @@ def test_the_archive_needs_only_glibc(packages, outside):
 def test_the_deb_has_a_service_and_a_working_configuration(packages, outside):
     output_of("dpkg-deb", "--extract", packages[".deb"], outside / "root")
     assert "libjemalloc2" in output_of("dpkg-deb", "--field", packages[".deb"], "Depends")
+    assert "etcd-server" in output_of("dpkg-deb", "--field", packages[".deb"], "Depends")
     listing = output_of("dpkg-deb", "--contents", packages[".deb"])
     assert re.search(r"^-rw-r----- root/root .* \./etc/strom/server\.yaml$", listing, re.M)
     assert re.search(r"^-rw-r--r-- .* \./usr/share/doc/strom/copyright$", listing, re.M)
@@ -59,6 +63,27 @@ def test_the_deb_has_a_service_and_a_working_configuration(packages, outside):
     binary, config = re.search(r"^ExecStart=/(\S+) \S+ --config /(\S+)$", unit, re.M).groups()
     os.chown(outside / "root" / config, -1, UNPRIVILEGED.get("group", -1))  # The maintainer script does this.
     assert_serves(outside / "root" / binary, outside, "--config", outside / "root" / config, "-D", "strom.http.listen=")
+
+
+@pytest.mark.full
+@pytest.mark.timeout(1200)
+@pytest.mark.skipif(not shutil.which("go"), reason="Go is needed to build strom-etcd")
+def test_a_package_with_strom_etcd_has_its_licenses_and_runs_a_cluster_by_itself(outside):
+    output_of(ROOT / "apps/strom-etcd/build", outside / "etcd")
+    package(outside, etcd=outside / "etcd")
+    [deb] = outside.glob("*.deb")
+    assert "etcd" not in output_of("dpkg-deb", "--field", deb, "Depends")
+    output_of("dpkg-deb", "--extract", deb, outside)
+    notices = (outside / "usr/share/doc/strom/copyright").read_text()
+    modules = re.findall(r"\tdep\t(\S+)\t(\S+)", output_of("go", "version", "-m", outside / "usr/bin/strom-etcd"))
+    assert "go.etcd.io/etcd/server/v3" in dict(modules)
+    assert not [name for name, version in modules if f"\nstrom-etcd: {name}@{version}/" not in notices]
+    with contextlib.ExitStack() as stack:
+        cluster = stack.push(Cluster(outside, 1))
+        options = ["--port", cluster.port, "-D", "strom.http.listen="]
+        output_of(outside / "usr/bin/strom", "cluster", "start", 1, cluster.home, *options, env={"PATH": str(outside)})
+        members = cluster.strom("metadata", "member", "list", "--config", cluster.home / "coordinator/server.yaml")
+        assert re.search(r"leader .* 3\.7\.", members)
 
 
 @pytest.mark.timeout(600)

@@ -170,6 +170,19 @@ def test_the_service_has_a_private_state_directory_and_survives_a_killed_child(t
     assert "UMask" not in unit  # Clients of other users open the files of a remote.data.dir outside the state directory.
 
 
+def test_the_metadata_service_keeps_its_data_in_its_private_state_directory(trees):
+    root = trees["deb"].parent
+    unit = dict(re.findall(r"^(\w+)=(.*)$", (root / "lib/systemd/system/strom-metadata.service").read_text(), re.M))
+    configs = "".join((root / path).read_text() for path in re.findall(r"--config /(\S+)", unit["ExecStart"]))
+    assert re.findall(r"^strom.etcd.data.dir: /var/lib/(.*)", configs, re.M) == [unit["StateDirectory"]]
+    assert unit["StateDirectoryMode"] == "0700"
+    assert (trees["archive"] / "share/strom/strom-metadata.service").exists()
+
+
+def test_the_outdated_etcd_of_the_build_directory_is_not_packaged(prefix):
+    assert sorted(path.name for path in prefix.glob("bin/*")) == EXECUTABLES
+
+
 @pytest.mark.parametrize("name", EXECUTABLES)
 def test_the_executables_are_hardened(name):
     headers = output_of("readelf", "--wide", "--program-headers", "--dynamic", "--dyn-syms", BUILD / name)

@@ -6,8 +6,22 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
+# The three etcd members that hold the cluster's metadata; see docs/operations/metadata-store.md.
+metadata:
+  # A Secret with tls.crt, tls.key and ca.crt of a CA for etcd alone. Turns on mutual TLS, and cannot be added later.
+  # The certificate must name each NAME-metadata-N.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN. Required with security.secret.
+  tlsSecret: ""
+  resources:
+    requests: { cpu: 100m, memory: 512Mi }
+  nodeSelector: {}
+  tolerations: []
+  storage:
+    # Defragmenting needs room for a second copy of the database, whose quota is 2 GiB.
+    size: 8Gi
+    className: ""
+
 zookeeper:
-  # Required: comma-separated list of host:port. The chart does not install ZooKeeper.
+  # Comma-separated list of host:port. If set, the cluster uses this ZooKeeper, and the chart runs no etcd.
   address: ""
 
 remoteStorage:

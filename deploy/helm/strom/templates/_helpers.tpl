@@ -14,6 +14,48 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
+{{- define "strom.memberSelector" -}}
+{{ include "strom.selector" . }}
+app.kubernetes.io/component: metadata
+{{- end -}}
+
+{{/* The options of the metadata store, as JSON. */}}
+{{- define "strom.storeOptions" -}}
+{{- if (.Values.zookeeper).address -}}
+{{- dict "zookeeper.address" .Values.zookeeper.address | toJson -}}
+{{- else -}}
+{{- $name := include "strom.name" . -}}
+{{- $members := list -}}
+{{- $endpoints := list -}}
+{{- range until 3 -}}
+{{- $pod := printf "%s-metadata-%d" $name . -}}
+{{- $host := printf "%s.%s-headless.%s.svc.%s" $pod $name $.Release.Namespace $.Values.clusterDomain -}}
+{{- $members = append $members (printf "%s=%s" $pod $host) -}}
+{{- $endpoints = append $endpoints (printf "%s:2379" $host) -}}
+{{- end -}}
+{{- $options := dict
+      "strom.etcd.members" (join "," $members)
+      "strom.etcd.endpoints" (join "," $endpoints)
+      "strom.etcd.session-timeout" "10 s" -}}
+{{- if .Values.metadata.tlsSecret -}}
+{{- $_ := merge $options (dict
+      "strom.etcd.ssl.ca.path" "/etc/strom-etcd-tls/ca.crt"
+      "strom.etcd.ssl.certificate.path" "/etc/strom-etcd-tls/tls.crt"
+      "strom.etcd.ssl.key.path" "/etc/strom-etcd-tls/tls.key") -}}
+{{- else if .Values.security.secret -}}
+{{- fail "set metadata.tlsSecret: without it, anyone who reaches etcd can change users and ACLs" -}}
+{{- end -}}
+{{- toJson $options -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The members get only etcd's options, so that a change of any other does not restart them. */}}
+{{- define "strom.memberConfig" -}}
+strom.etcd.bind-address: 0.0.0.0
+strom.etcd.data.dir: /var/lib/strom/etcd
+{{ regexFindAll "(?m)^strom[.]etcd[.].*$" (include "strom.config" .) -1 | join "\n" }}
+{{- end -}}
+
 {{- define "strom.config" -}}
 {{- $remote := .Values.remoteStorage -}}
 {{- if eq (empty $remote.url) (empty $remote.existingClaim) -}}
@@ -23,13 +65,13 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- $qualified := printf "%s.%s" $service .Release.Namespace -}}
 {{- $kafka := .Values.kafka | default dict -}}
 {{- $options := dict
-      "zookeeper.address" (required "set zookeeper.address to the host:port list of a ZooKeeper ensemble" .Values.zookeeper.address)
       "data.dir" "/var/lib/strom/data"
       "remote.data.dir" ($remote.url | default "/var/lib/strom-remote")
       "bind.listeners" (print "INTERNAL://0.0.0.0:9122,CLIENT://0.0.0.0:9123" (ternary "" ",KAFKA://0.0.0.0:9092" (empty $kafka.enabled)))
       "internal.listener.name" "INTERNAL"
       "strom.http.listen" "0.0.0.0:9249"
       "strom.http.allowed-hosts" (printf "%s,%s,%s.svc,%s.svc.%s" $service $qualified $qualified $qualified .Values.clusterDomain) -}}
+{{- $_ := merge $options (include "strom.storeOptions" . | fromJson) -}}
 {{- if $kafka.enabled }}{{ $_ := set $options "kafka.enabled" "true" }}{{ end -}}
 {{- if .Values.security.secret -}}
 {{- $_ := merge $options (dict

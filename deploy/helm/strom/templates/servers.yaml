@@ -127,6 +127,9 @@ spec:
             {{- if $security.tlsSecret }}
             - { name: tls, mountPath: /etc/strom-tls, readOnly: true }
             {{- end }}
+            {{- if ($.Values.metadata).tlsSecret }}
+            - { name: etcd-tls, mountPath: /etc/strom-etcd-tls, readOnly: true }
+            {{- end }}
             {{- if $remote.existingClaim }}
             - { name: remote, mountPath: /var/lib/strom-remote }
             {{- end }}
@@ -138,6 +141,9 @@ spec:
         {{- end }}
         {{- with $security.tlsSecret }}
         - { name: tls, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
+        {{- end }}
+        {{- with ($.Values.metadata).tlsSecret }}
+        - { name: etcd-tls, secret: { secretName: {{ quote . }}, defaultMode: 0440 } }
         {{- end }}
         {{- with $remote.existingClaim }}
         - { name: remote, persistentVolumeClaim: { claimName: {{ quote . }} } }
