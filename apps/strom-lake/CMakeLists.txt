@@ -4,7 +4,7 @@ pkg_check_modules(strom_pc_libedit REQUIRED IMPORTED_TARGET libedit)
 add_executable(strom-lake ${sources})
 strom_unity(strom-lake CONTROL)
 target_link_libraries(strom-lake PRIVATE ${STROM_DATA_PATH_LIBRARIES} strom_cli strom_tier strom_query strom_ingest
-                      PkgConfig::strom_pc_libedit)
+                      strom_registry PkgConfig::strom_pc_libedit)
 if(NOT STROM_SANITIZE)
   target_link_libraries(strom-lake PRIVATE PkgConfig::strom_pc_jemalloc)
 endif()

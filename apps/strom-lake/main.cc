@@ -27,6 +27,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   const std::vector<std::pair<std::string, Command>> commands{
       {"bucket-rows", add_bucket_rows_command(app)},
       {"catalog", add_catalog_command(app)},
+      {"check-schema", add_check_schema_command(app)},
       {"ingest-check", add_ingest_check_command(app)},
       {"ingest-drop", add_ingest_drop_command(app)},
       {"ingest-worker", add_ingest_worker_command(app)},

@@ -8,6 +8,7 @@ namespace strom::app {
 
 Command add_bucket_rows_command(CLI::App& app);
 Command add_catalog_command(CLI::App& app);
+Command add_check_schema_command(CLI::App& app);
 Command add_flight_command(CLI::App& app);
 Command add_ingest_check_command(CLI::App& app);
 Command add_ingest_drop_command(CLI::App& app);

@@ -43,7 +43,7 @@ async::Task<Response> Router::dispatch(Request request, async::StopSource& stop)
       allowed.push_back(route.method == "GET" ? "GET, HEAD" : route.method);
       continue;
     }
-    if (auto refusal = co_await guard_(request, route.access)) co_return *std::move(refusal);
+    if (auto refusal = co_await guard_(request, route.access)) co_return restate_(*std::move(refusal));
     for (size_t i = 0; i < route.segments.size(); ++i) {
       const std::string& name = route.segments[i];
       if (name.starts_with('{'))
@@ -51,12 +51,12 @@ async::Task<Response> Router::dispatch(Request request, async::StopSource& stop)
     }
     co_return co_await route.handler(request, stop);
   }
-  if (allowed.empty()) co_return error_response(404, fmt::format("path {} not found", path));
+  if (allowed.empty()) co_return restate_(error_response(404, fmt::format("path {} not found", path)));
   const std::string methods = fmt::format("{}", fmt::join(allowed, ", "));
   Response response = error_response(
       405, fmt::format("method {} is not allowed for {}; valid methods: {}", request.method, path, methods));
   response.headers.emplace_back("Allow", methods);
-  co_return response;
+  co_return restate_(std::move(response));
 }
 
 }  // namespace strom::http

@@ -34,6 +34,10 @@ class Router {
   void add_upload(std::string_view pattern, Handler handler);
   bool is_upload(const Request& request) const;
 
+  // Passes the error responses of the router and its guard through `restate`, for clients that expect another
+  // body.
+  void restate_refusals(Response (*restate)(Response)) { restate_ = restate; }
+
   // 404 for an unknown path, 405 for another method.
   async::Task<Response> dispatch(Request request, async::StopSource& stop) const;
 
@@ -47,6 +51,7 @@ class Router {
   };
 
   Guard guard_;
+  Response (*restate_)(Response) = [](Response refusal) { return refusal; };
   std::vector<Route> routes_;
 };
 

@@ -8,7 +8,9 @@
 #include "http/assets.h"
 #include "http/gate.h"
 #include "http/probes.h"
+#include "http/schemas/routes.h"
 #include "http/server.h"
+#include "process/executable.h"
 
 namespace strom::http {
 
@@ -56,12 +58,35 @@ Result<std::shared_ptr<tls::Context>> https_context(const Host& host) {
                     "strom.http.tls is true, but security.ssl.certificate.path is not set");
 }
 
+bool is_loopback_listener(const async::Address& address) {
+  return address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.");
+}
+
+void log_registry(const Host& host, const async::Address& address, bool encrypted) {
+  log_info("registry", "schema registry started url={}://{}", encrypted ? "https" : "http",
+           address.to_string());
+  if (const auto found = process::find_strom_lake(host.options.get(option::kLakeExecutable)); !found.ok())
+    log_warn("registry", "the schema registry cannot register schemas reason={}", found.error().message);
+  if (!host.options.get(option::kRegistryUrl).empty())
+    log_warn("registry", "pipelines use the registry at strom.registry.url, not the built-in one");
+  if (is_loopback_listener(address)) return;
+  if (!is_secured(host)) {
+    log_warn(
+        "registry",
+        "the schema registry accepts changes without authentication; restrict access to the port address={}",
+        address.to_string());
+  } else if (!encrypted) {
+    log_warn("registry", "HTTP logins send passwords in clear text; set strom.http.tls=true address={}",
+             address.to_string());
+  }
+}
+
 void log_listener(const Host& host, const async::Address& address, bool encrypted) {
   const std::string url = fmt::format("{}://{}", encrypted ? "https" : "http", address.to_string());
   const bool with_api = host.options.get(option::kHttpApiEnabled);
   log_info("http", "HTTP listener started url={}", url);
   if (with_api) log_info("http", "web console started url={}/", url);
-  if (address.host == "localhost" || address.host == "::1" || address.host.starts_with("127.")) return;
+  if (is_loopback_listener(address)) return;
   if (is_secured(host) && !encrypted) {
     log_warn("http", "HTTP logins send passwords in clear text; set strom.http.tls=true address={}",
              address.to_string());
@@ -85,6 +110,14 @@ async::Task<void> shut_down(std::unique_ptr<Server>& server) {
 struct Service::State {
   State(Host process, const HostPort& address)
       : host(std::move(process)), gate(host, loop, origin_policy(host, address)) {}
+
+  void serve(std::unique_ptr<async::Listener> listener, std::shared_ptr<tls::Context> tls) {
+    const Server::Limits limits{
+        .connections = static_cast<size_t>(host.options.get(option::kHttpMaxConnections)),
+        .io_timeout = host.options.get(option::kHttpIoTimeout)};
+    server = std::make_unique<Server>(loop, std::move(listener), router, limits, std::move(tls));
+    loop.post([this] { server->start(); });
+  }
 
   const Host host;
   SystemClock clock;
@@ -119,12 +152,21 @@ Result<std::unique_ptr<Service>> Service::open(Host host) {
     add_asset_routes(state->router);
   }
   log_listener(state->host, (*listener)->local(), tls != nullptr);
-  state->server = std::make_unique<Server>(
-      state->loop, std::move(*listener), state->router,
-      Server::Limits{.connections = static_cast<size_t>(options.get(option::kHttpMaxConnections)),
-                     .io_timeout = options.get(option::kHttpIoTimeout)},
-      tls);
-  state->loop.post([server = state->server.get()] { server->start(); });
+  state->serve(std::move(*listener), tls);
+  return std::unique_ptr<Service>(new Service(std::move(state)));
+}
+
+Result<std::unique_ptr<Service>> Service::open_registry(Host host) {
+  const OptionalHostPort address = host.options.get(option::kRegistryListen);
+  if (!address) return std::unique_ptr<Service>();
+  const auto tls = STROM_TRY(https_context(host));
+  auto state = std::make_unique<State>(std::move(host), *address);
+  auto listener = state->host.runtime.network().listen(state->loop, {address->host, address->port});
+  if (!listener.ok())
+    return make_error(ErrorCode::kNetwork, "strom.registry.listen: {}", listener.error().message);
+  schemas::add_routes(state->router, state->host, state->loop);
+  log_registry(state->host, (*listener)->local(), tls != nullptr);
+  state->serve(std::move(*listener), tls);
   return std::unique_ptr<Service>(new Service(std::move(state)));
 }
 

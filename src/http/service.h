@@ -14,6 +14,8 @@ class Service {
  public:
   // Null if HTTP is disabled, or if the default address is in use. kNetwork if a configured one is.
   static Result<std::unique_ptr<Service>> open(Host host);
+  // Opens the listener of the schema registry instead. Null if strom.registry.listen is not set.
+  static Result<std::unique_ptr<Service>> open_registry(Host host);
   ~Service();
 
  private:

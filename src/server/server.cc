@@ -25,6 +25,7 @@
 #include "server/kafka/lifecycle.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
+#include "server/schemas/apis.h"
 #include "server/status/status_service.h"
 #include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
@@ -260,6 +261,7 @@ void Server::make_shards() {
   const rpc::Limits limits = rpc_limits(options_, max_connections_, shards_.size());
   std::vector<rpc::ConnectionHost*> hosts;
   std::vector<async::TaskScope*> host_scopes;
+  const auto registry = schemas::make_registry(*home_, facts_, options_);
   for (size_t i = 0; i < shards_.size(); ++i) {
     Shard& shard = *shards_[i];
     shard.services = std::make_unique<Services>(runtime_, i, *homes_, *tablets_, shard.metadata, facts_);
@@ -271,6 +273,7 @@ void Server::make_shards() {
       backup::serve_flush(shard.dispatcher, *shard.services, *tablet_);
     }
     serve_admin_apis(shard.dispatcher, *shard.services);
+    schemas::serve_registry(shard.dispatcher, *shard.services, registry, roles_.coordinator);
     if (i == 0) {
       status_ = std::make_unique<StatusService>(*shard.services, *home_, shard.dispatcher, tablet_.get(),
                                                 roles_.coordinator);

@@ -103,6 +103,8 @@ def requests(table):
         "STROM_LAKE_PAUSE": Request(path + number(2, 0) + number(3, 0)),
         "STROM_CHECK_READ": Request(path),
         "STROM_LIST_TABLE_OFFSETS": Request(by_id + blob(2, number(2, 0) + number(3, 1))),
+        "STROM_READ_REGISTRY": Request(text(1, "t-value")),
+        "STROM_ALTER_REGISTRY": Request(text(1, "t-value") + blob(2, b"")),
         "STROM_LIST_GROUPS": Request(b"", has(1)),
         "STROM_DESCRIBE_GROUP": Request(text(1, "readers")),
         "STROM_COMMIT_OFFSETS": Request(group_commit(table.id)),
@@ -147,6 +149,7 @@ def rules():
 def world(tmp_path_factory):
     users = [user_with(*permission) for permission in PERMISSIONS] + [user_without(one) for one in access.OPERATIONS]
     with Server(tmp_path_factory.mktemp("matrix")) as server:
+        server.with_options({"kafka.database": "vault"})  # for the subjects of the schema registry
         access.secure(server, *users, options={"kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "100"})
         with access.log_in(server.port, "root") as root:
             root.create_database("vault")

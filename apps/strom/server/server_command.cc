@@ -126,30 +126,35 @@ void say_what_runs(const Arguments& arguments, const Options& options, const ser
   }
 }
 
-Result<std::unique_ptr<http::Service>> open_http(server::Roles roles, const server::Server& server,
-                                                 const Options& options, const MetricRegistry& metrics,
-                                                 const async::ResourceLimits& limits) {
+using HttpServices = std::vector<std::unique_ptr<http::Service>>;
+
+Result<HttpServices> open_http(server::Roles roles, const server::Server& server, const Options& options,
+                               const MetricRegistry& metrics, const async::ResourceLimits& limits) {
   const model::ServerId id(options.get(option::kTabletServerId));
   const server::ServerFacts& facts = server.services().facts();
-  return http::Service::open(
-      {.runtime = server.services().runtime(),
-       .options = options,
-       .metrics = metrics,
-       .access = *facts.access,
-       .login = server::own_login(facts),
-       .certificate = facts.tls->http_context(),
-       .version = STROM_VERSION,
-       .coordinator = roles.coordinator,
-       .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
-       .endpoints = server.endpoints(),
-       .memory_bytes = limits.memory_bytes,
-       .health = [&server] { return server.health(); },
-       .current_options =
-           [&server](async::EventLoop& loop) {
-             return server.services().home_from(
-                 loop, [](server::Home& home) { return Result<Options>(home.options->current()); });
-           },
-       .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); }});
+  const http::Host host{.runtime = server.services().runtime(),
+                        .options = options,
+                        .metrics = metrics,
+                        .access = *facts.access,
+                        .login = server::own_login(facts),
+                        .certificate = facts.tls->http_context(),
+                        .version = STROM_VERSION,
+                        .coordinator = roles.coordinator,
+                        .tablet_server = roles.tablet_server ? std::optional(id) : std::nullopt,
+                        .endpoints = server.endpoints(),
+                        .memory_bytes = limits.memory_bytes,
+                        .health = [&server] { return server.health(); },
+                        .current_options =
+                            [&server](async::EventLoop& loop) {
+                              return server.services().home_from(loop, [](server::Home& home) {
+                                return Result<Options>(home.options->current());
+                              });
+                            },
+                        .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); }};
+  HttpServices services;
+  services.push_back(STROM_TRY(http::Service::open_registry(host)));
+  services.push_back(STROM_TRY(http::Service::open(host)));
+  return services;
 }
 
 int fail(const Arguments& arguments, const Error& error) {
@@ -226,7 +231,7 @@ int run_server(const Arguments& arguments) {
     int signal = 0;
     sigwait(&signals, &signal);
     log_info("server", "stopping signal={}", signal);
-    http->reset();
+    http->clear();
   }
   stopped = async::run_blocking(home, [&] { return (*server)->stop(); });
   flush_log();

@@ -193,7 +193,8 @@ void add_metadata_rules(AccessRules& rules) {
   rules[kGetMetadata] = guard_metadata;
   rules[kInitWriter] = guard_init_writer;
   rules[kAlterClusterConfigs] = guard_cluster_configs;
-  for (const rpc::ApiKey key : {kCreateAcls, kListAcls, kDropAcls, kAlterUser, kGetFileSystemSecurityToken}) {
+  for (const rpc::ApiKey key : {kCreateAcls, kListAcls, kDropAcls, kAlterUser, kGetFileSystemSecurityToken,
+                                kReadRegistry, kAlterRegistry}) {
     rules[key] = checked_by_handler;
   }
 }

@@ -15,6 +15,7 @@
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_tables.h"
+#include "server/schemas/restore.h"
 
 namespace strom::server::backup {
 
@@ -310,6 +311,7 @@ Task<Result<RestorePlan>> Planner::run() {
   if (epoch > INT32_MAX - 2 * kEpochMargin)
     co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);
   nodes[std::string(node_paths::kCoordinatorEpoch)] = fmt::to_string(epoch + kEpochMargin);
+  STROM_CO_TRY(co_await schemas::merge_remote_copies(files_, loop_, root, nodes, findings_));
   STROM_CO_TRY(co_await add_recorded_roots());
   for (const std::string& remote : request_.remote_roots) {
     for (const std::string_view kind : {"log", "kv", "lake"})

@@ -1,0 +1,117 @@
+#include "http/schemas/bodies.h"
+
+#include <set>
+
+#include <nlohmann/json.hpp>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "model/schema_registry.h"
+
+namespace strom::http::schemas {
+
+using model::registry_error;
+using model::RegistryCode;
+
+namespace {
+
+// Parsing and destroying a value are linear and do not recurse. A body is never copied or printed, which
+// would.
+using Body = nlohmann::json;
+
+Result<Body> parse_body(std::string_view text) {
+  Body body = Body::parse(text, nullptr, false);
+  if (!body.is_object())
+    return registry_error(RegistryCode::kBadRequest, "invalid request body; expected a JSON object");
+  return body;
+}
+
+Result<std::string> body_text(const Body& object, const char* name, RegistryCode code) {
+  const auto found = object.find(name);
+  if (found != object.end() && found->is_string() && *found != "") return found->get<std::string>();
+  return registry_error(code, "expected '{}' to be a string that is not empty", name);
+}
+
+// Returns 0 if the member is absent.
+Result<int32_t> body_number(const Body& object, const char* name) {
+  const auto found = object.find(name);
+  if (found == object.end() || found->is_null()) return 0;
+  if (found->is_number_integer() && found->get<double>() >= -1 && found->get<double>() <= INT32_MAX)
+    return found->get<int32_t>();
+  return registry_error(RegistryCode::kInvalidSchema, "expected '{}' to be a positive 32-bit integer", name);
+}
+
+// Clients send the members of features that they do not use as null, false or empty.
+bool is_unset(const Body& value) { return value == false || std::ranges::all_of(value, &Body::empty); }
+
+Error unsupported_member(std::string_view name) {
+  return registry_error(RegistryCode::kNotPermitted, "'{}' is not supported", excerpt(name));
+}
+
+Status read_references(const Body& list, proto::PbRegistrySchema& schema) {
+  if (list.is_null()) return {};
+  if (!list.is_array() || list.size() > model::kMaxSchemaReferences) {
+    return registry_error(RegistryCode::kInvalidSchema,
+                          "expected 'references' to be an array of at most {} entries",
+                          model::kMaxSchemaReferences);
+  }
+  std::set<std::string> names;
+  for (const Body& entry : list) {
+    proto::PbSchemaReference& reference = *schema.add_references();
+    reference.set_name(STROM_TRY(body_text(entry, "name", RegistryCode::kInvalidSchema)));
+    reference.set_subject(STROM_TRY(body_text(entry, "subject", RegistryCode::kInvalidSchema)));
+    reference.set_version(STROM_TRY(body_number(entry, "version")));
+    if (!names.insert(reference.name()).second)
+      return registry_error(RegistryCode::kInvalidSchema, "duplicate reference '{}'",
+                            excerpt(reference.name()));
+  }
+  return {};
+}
+
+Result<std::string> parse_setting(std::string_view text, const char* name, RegistryCode code) {
+  const Body body = STROM_TRY(parse_body(text));
+  for (const auto& [key, value] : body.items()) {
+    if (key != name && key != "normalize" && !is_unset(value)) return unsupported_member(key);
+  }
+  std::string setting = STROM_TRY(body_text(body, name, code));
+  for (char& c : setting) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  return setting;
+}
+
+}  // namespace
+
+Result<proto::PbAddVersion> parse_schema_body(std::string_view text) {
+  Body body = STROM_TRY(parse_body(text));
+  for (const char* name : {"ruleSet", "metadata", "schemaTagsToAdd", "schemaTagsToRemove"}) {
+    if (!is_unset(body[name])) return unsupported_member(name);
+  }
+  if (body["schemaType"].is_null()) body["schemaType"] = model::kSchemaTypes.front();
+  proto::PbAddVersion add;
+  proto::PbRegistrySchema& schema = *add.mutable_schema();
+  schema.set_type(STROM_TRY(body_text(body, "schemaType", RegistryCode::kInvalidSchema)));
+  if (!contains(model::kSchemaTypes, schema.type())) {
+    return registry_error(RegistryCode::kInvalidSchema,
+                          "invalid schemaType '{}'; valid values: AVRO, JSON, PROTOBUF",
+                          excerpt(schema.type()));
+  }
+  schema.set_text(STROM_TRY(body_text(body, "schema", RegistryCode::kInvalidSchema)));
+  if (schema.text().size() > model::kMaxRegistrySchemaBytes) {
+    return registry_error(RegistryCode::kSchemaTooLarge,
+                          "the schema has {} bytes, the limit is {}; split it with references",
+                          schema.text().size(), model::kMaxRegistrySchemaBytes);
+  }
+  STROM_TRY(read_references(body["references"], schema));
+  schema.set_id(std::max(0, STROM_TRY(body_number(body, "id"))));
+  add.set_version(std::max(0, STROM_TRY(body_number(body, "version"))));
+  return add;
+}
+
+Result<std::string> parse_compatibility_body(std::string_view body) {
+  return parse_setting(body, "compatibility", RegistryCode::kInvalidCompatibility);
+}
+
+Result<std::string> parse_mode_body(std::string_view body) {
+  return parse_setting(body, "mode", RegistryCode::kInvalidMode);
+}
+
+}  // namespace strom::http::schemas

@@ -1,0 +1,12 @@
+// The REST routes of the built-in schema registry (docs/schema-registry.md). Lives on: the registry's loop.
+#pragma once
+
+#include "http/host.h"
+#include "http/router.h"
+
+namespace strom::http::schemas {
+
+// `router` is the registry's own. `host` and `loop` outlive it.
+void add_routes(Router& router, const Host& host, async::EventLoop& loop);
+
+}  // namespace strom::http::schemas

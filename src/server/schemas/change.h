@@ -1,0 +1,28 @@
+// Decides what a STROM_ALTER_REGISTRY request does to the catalog. It does not look into a schema's text,
+// which the sender has checked. Pure; any thread.
+#pragma once
+
+#include <optional>
+
+#include "server/schemas/catalog.h"
+
+namespace strom::server::schemas {
+
+// Stands for the ID of a new schema until one is claimed.
+inline constexpr int32_t kUnclaimedId = 0;
+
+struct Change {
+  Subject subject;                            // as it will be, except for its modification time
+  std::optional<Schema> added = {};           // if the catalog lacks the schema of a new version
+  std::map<int32_t, std::string> freed = {};  // the digests of the schemas that no version will use
+  proto::AlterRegistryResponse response = {};
+
+  // Replaces kUnclaimedId.
+  void set_claimed_id(int32_t id);
+};
+
+// Fails with a model::registry_error(), or with kInvalidUpdateVersion if the sender must read and check
+// again.
+Result<Change> plan_change(const Catalog& catalog, const proto::AlterRegistryRequest& request);
+
+}  // namespace strom::server::schemas

@@ -1,0 +1,158 @@
+#include "server/schemas/store.h"
+
+#include <algorithm>
+
+#include "auth/crypto.h"
+#include "base/logging.h"
+#include "coordinator/read_nodes.h"
+#include "model/schema_registry.h"
+
+namespace strom::server::schemas {
+
+using async::Task;
+using metastore::Operation;
+
+namespace {
+
+constexpr size_t kListedChanges = 64;
+
+template <class Document>
+Buffer node_data(const Document& document) {
+  const std::string text = encode_node(document);
+  return {text.begin(), text.end()};
+}
+
+Task<Status> claim_id(const RemoteCopies& copies, Head& head, Change& change) {
+  if (change.added->id() == kUnclaimedId) {
+    change.set_claimed_id(STROM_CO_TRY(co_await copies.claim_from(head.next_id, *change.added)));
+  } else if (!STROM_CO_TRY(co_await copies.claim(*change.added))) {
+    co_return model::registry_error(model::RegistryCode::kNotPermitted,
+                                    "ID {} was issued for another schema, and IDs are never reused",
+                                    change.added->id());
+  }
+  head.next_id = std::max(head.next_id, int64_t{change.added->id()} + 1);
+  co_return Status();
+}
+
+std::vector<Operation> operations_of(const Change& change, Head head,
+                                     const std::optional<metastore::Node>& read) {
+  const std::string key = subject_key(change.subject.name());
+  head.changes.push_back(key + ":" + auth::random_hex(8));
+  if (head.changes.size() > kListedChanges) head.changes.erase(head.changes.begin());
+  std::vector<Operation> writes{read ? Operation::set(kHeadNode, node_data(head), read->version)
+                                     : Operation::create(kHeadNode, node_data(head)),
+                                is_unused(change.subject)
+                                    ? Operation::remove_tree(subject_node(key))
+                                    : Operation::put(subject_node(key), node_data(change.subject))};
+  if (change.added)
+    writes.push_back(Operation::create(schema_node(change.added->id()), node_data(*change.added)));
+  for (const auto& [id, digest] : change.freed) writes.push_back(Operation::remove(schema_node(id)));
+  return writes;
+}
+
+Task<Status> copy_change(const RemoteCopies& copies, async::EventLoop& loop, const Change& change) {
+  constexpr size_t kConcurrentErasures = 16;
+  STROM_CO_TRY(co_await copies.write_subject(change.subject));
+  std::vector<std::pair<int32_t, std::string>> freed(change.freed.begin(), change.freed.end());
+  const auto erase = [&copies](const auto& entry) { return copies.erase_schema(entry.first, entry.second); };
+  for (Status& done : co_await async::for_each(loop, std::move(freed), kConcurrentErasures, erase))
+    STROM_CO_TRY(std::move(done));
+  co_return Status();
+}
+
+}  // namespace
+
+bool Store::is_current(const std::optional<metastore::Node>& head) const {
+  if (!head || !head_node_) return !head && !head_node_;
+  return head->version == head_node_->version && head->data == head_node_->data;
+}
+
+Task<Status> Store::refresh() {
+  auto head = STROM_CO_TRY(co_await metastore_.get(kHeadNode));
+  if (is_current(head)) co_return Status();
+  const auto turn = co_await loads_.next();
+  head = STROM_CO_TRY(co_await metastore_.get(kHeadNode));
+  if (is_current(head)) co_return Status();
+  co_return co_await load(std::move(head));
+}
+
+// Reads the subjects `keys`, and all schemas or the new ones, and sets `ids` to those that exist. The
+// subjects come first, so each of their schemas is found unless it has been deleted since.
+Task<Result<Catalog>> Store::read_catalog(std::vector<std::string> keys, std::vector<int64_t>& ids,
+                                          bool all) {
+  Catalog read;
+  std::vector<std::string> paths;
+  std::ranges::transform(keys, std::back_inserter(paths), subject_node);
+  const auto subjects =
+      STROM_CO_TRY(co_await coordinator::read_nodes(metastore_, loop_, std::exchange(paths, {})));
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (!subjects[i].empty()) read.subjects[keys[i]] = STROM_CO_TRY(parse_subject(subjects[i]));
+  }
+  ids = STROM_CO_TRY(co_await coordinator::numbered_children(metastore_, kSchemasNode));
+  std::ranges::sort(ids);
+  for (const int64_t id : ids) {
+    if (all || !catalog_.schemas.contains(static_cast<int32_t>(id)))
+      paths.push_back(schema_node(static_cast<int32_t>(id)));
+  }
+  // Parsing each batch before the next one keeps the shard responsive.
+  while (!paths.empty()) {
+    const auto first =
+        paths.end() - static_cast<ptrdiff_t>(std::min(paths.size(), coordinator::kNodesAtOnce));
+    std::vector<std::string> batch(first, paths.end());
+    paths.erase(first, paths.end());
+    for (const std::string& text :
+         STROM_CO_TRY(co_await coordinator::read_nodes(metastore_, loop_, std::move(batch)))) {
+      if (text.empty()) continue;
+      const Schema schema = STROM_CO_TRY(parse_schema(text));
+      read.schemas[schema.id()] = {schema, digest_of(schema), text.size()};
+    }
+  }
+  co_return read;
+}
+
+Task<Status> Store::load(std::optional<metastore::Node> node) {
+  Head head;
+  if (node) head = STROM_CO_TRY(parse_head(as_text(node->data)));
+  auto known =
+      head_.changes.empty() ? head.changes.end() : std::ranges::find(head.changes, head_.changes.back());
+  const bool all = known == head.changes.end();
+  std::vector<std::string> keys;
+  if (all) {
+    keys = STROM_CO_TRY(co_await metastore_.children(kSubjectsNode));
+  } else {
+    while (++known != head.changes.end()) keys.push_back(known->substr(0, known->find(':')));
+  }
+  std::vector<int64_t> ids;
+  Catalog read = STROM_CO_TRY(co_await read_catalog(keys, ids, all));
+  if (all) catalog_ = {};
+  for (const std::string& key : keys) catalog_.subjects.erase(key);
+  std::erase_if(catalog_.schemas,
+                [&ids](const auto& entry) { return !std::ranges::binary_search(ids, entry.first); });
+  catalog_.subjects.merge(read.subjects);
+  catalog_.schemas.merge(read.schemas);
+  head_ = std::move(head);
+  head_node_ = std::move(node);
+  co_return Status();
+}
+
+// The version check on the head also covers a former coordinator that still takes requests.
+Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequest request,
+                                                        RemoteCopies copies, model::Timestamp now) {
+  const auto turn = co_await writes_.next();
+  STROM_CO_TRY(co_await refresh());
+  const std::optional<metastore::Node> read = head_node_;
+  Head head = head_;
+  Change change = STROM_CO_TRY(plan_change(catalog_, request));
+  change.subject.set_modified_ms(std::max(change.subject.modified_ms() + 1, now.value));
+  if (change.added) STROM_CO_TRY(co_await claim_id(copies, head, change));
+  if (!STROM_CO_TRY(co_await metastore_.commit(operations_of(change, std::move(head), read))).committed())
+    co_return make_error(ErrorCode::kInvalidUpdateVersion,
+                         "another coordinator has changed the schema registry; retry");
+  if (const Status copied = co_await copy_change(copies, loop_, change); !copied.ok()) {
+    log_warn("registry", "failed to copy a subject to remote storage subject={:?} reason={}",
+             change.subject.name(), copied.error().message);
+  }
+  co_return std::move(change.response);
+}
+
+}  // namespace strom::server::schemas

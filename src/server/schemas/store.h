@@ -1,0 +1,44 @@
+// Store: a server's copy of the registry's nodes, loaded at the first request, and the commits that change
+// them. Lives on: the home shard. Rationale: docs/decisions/0074-schema-registry.md.
+#pragma once
+
+#include "async/turns.h"
+#include "metastore/metastore.h"
+#include "model/ids.h"
+#include "server/schemas/change.h"
+#include "server/schemas/remote_copies.h"
+
+namespace strom::server::schemas {
+
+class Store {
+ public:
+  // Both outlive it.
+  Store(metastore::Metastore& metastore, async::EventLoop& loop)
+      : metastore_(metastore), loop_(loop), loads_(loop), writes_(loop) {}
+
+  // Afterwards the catalog has every change that any server acknowledged before the call. Unless there is a
+  // new one, this reads a single node.
+  async::Task<Status> refresh();
+  // It can change at any suspension.
+  const Catalog& catalog() const { return catalog_; }
+
+  // Has the errors of plan_change(). After any other error, the change may have been made.
+  async::Task<Result<proto::AlterRegistryResponse>> alter(proto::AlterRegistryRequest request,
+                                                          RemoteCopies copies, model::Timestamp now);
+
+ private:
+  bool is_current(const std::optional<metastore::Node>& head) const;
+  async::Task<Status> load(std::optional<metastore::Node> node);
+  async::Task<Result<Catalog>> read_catalog(std::vector<std::string> keys, std::vector<int64_t>& ids,
+                                            bool all);
+
+  metastore::Metastore& metastore_;
+  async::EventLoop& loop_;
+  async::Turns loads_;
+  async::Turns writes_;
+  std::optional<metastore::Node> head_node_;
+  Head head_;
+  Catalog catalog_;  // at least as new as the head
+};
+
+}  // namespace strom::server::schemas

@@ -1,0 +1,98 @@
+#include "tests/fuzz/registry_inputs.h"
+
+#include "auth/crypto.h"
+#include "http/schemas/bodies.h"
+#include "registry/schema_check.h"
+#include "registry/schema_forms.h"
+#include "server/schemas/nodes.h"
+
+namespace strom::fuzz {
+
+using registry::SchemaText;
+using registry::SchemaType;
+
+namespace {
+
+constexpr size_t kDescriptorInput = 3;  // follows the values of SchemaType
+
+template <class Document>
+void reread_registry_node(Result<Document> (*parse)(std::string_view), std::string_view text) {
+  const auto document = parse(text);
+  if (!document.ok()) return;
+  const std::string written = server::schemas::encode_node(*document);
+  STROM_CHECK(server::schemas::encode_node(parse(written).value()) == written,
+              "a node changes when it is read");
+}
+
+}  // namespace
+
+// The input has two schemas with a '|' between them. The second one is also a reference of the first.
+void registry_schemas(ByteView input) {
+  Choices choices(input);
+  const size_t kind = choices.below(kDescriptorInput + 1);
+  const auto schema_of = [kind](std::string_view text) {
+    if (kind == kDescriptorInput) return SchemaText{SchemaType::kProtobuf, auth::to_base64(text)};
+    return SchemaText{static_cast<SchemaType>(kind), std::string(text)};
+  };
+  const std::string_view text = as_text(choices.rest());
+  const SchemaText other = schema_of(text.substr(text.find('|') + 1));
+  SchemaText schema = schema_of(text.substr(0, text.find('|')));
+  schema.references = {{"other", other.text}};
+  (void)registry::find_conflict(registry::Reading<SchemaText>{schema, other});
+  const auto forms = registry::schema_forms(schema);
+  if (!forms.ok()) return;
+  const SchemaText stored{schema.type, forms->serialized.empty() ? forms->text : forms->serialized,
+                          schema.references};
+  const registry::Conflict conflict = registry::find_conflict(registry::Reading<SchemaText>{stored, schema});
+  STROM_CHECK(!conflict || conflict == registry::kTooComplex, "a schema cannot read its own data: {}",
+              conflict.value_or(""));
+}
+
+std::vector<Buffer> registry_schema_seeds() {
+  const std::string avro = R"({"type":"record","name":"a.R","aliases":["Q"],"fields":[
+    {"name":"d","type":{"type":"fixed","name":"F","size":4,"logicalType":"decimal","precision":9,"scale":2}},
+    {"name":"e","type":{"type":"map","values":{"type":"enum","name":"E","symbols":["A"],"default":"A"}}},
+    {"name":"n","type":["null","R",{"type":"int","connect.parameters":{"a":"b"}}],"default":null}]})";
+  const std::string proto = R"(syntax = "proto3"; package a; import "google/type/date.proto";
+    message M { map<string, M> m = 1; message N { optional sint32 n = 1; } enum E { A = 0; }
+      oneof o { google.type.Date d = 2; E e = 3 [(confluent.field_meta) = {doc: "x"}]; } })";
+  const std::string json = R"({"$id":"a","type":["object","array"],"required":["a"],"items":[{"$ref":"#"}],
+    "properties":{"a":{"oneOf":[{"enum":[1,"x"]},{"$ref":"#/$defs/b"}]}},"additionalProperties":false,
+    "patternProperties":{"x":{"not":{"maxLength":1}}},
+    "$defs":{"b":{"allOf":[{"minimum":1,"multipleOf":2}]}}})";
+  const std::string descriptor =
+      *auth::from_base64(registry::schema_forms({SchemaType::kProtobuf, proto})->serialized);
+  return {seed({0}, avro + "|" + avro),
+          seed({1}, proto + "|" + proto),
+          seed({1}, R"(import "other"; message T { required a.M m = 1; }|)" + proto),
+          seed({2}, json + "|" + json),
+          seed({2}, R"({"$ref":"other#/$defs/b"}|)" + json),
+          seed({kDescriptorInput}, descriptor + "|" + descriptor)};
+}
+
+void registry_documents(ByteView input) {
+  const std::string_view text = as_text(input);
+  (void)http::schemas::parse_schema_body(text);
+  (void)http::schemas::parse_mode_body(text);
+  (void)registry::check_schema(text);
+  reread_registry_node(server::schemas::parse_head, text);
+  reread_registry_node(server::schemas::parse_schema, text);
+  reread_registry_node(server::schemas::parse_subject, text);
+}
+
+std::vector<Buffer> registry_document_seeds() {
+  namespace schemas = server::schemas;
+  const std::string body = R"({"schema":"{}","schemaType":"JSON","id":1,"version":2,"ruleSet":{},
+    "references":[{"name":"a","subject":"b","version":1,"id":1}]})";
+  schemas::Subject subject;
+  subject.add_versions()->set_id(1);
+  return {seed({}, body),
+          seed({}, R"({"mode":"import","alias":null})"),
+          seed({}, R"({"compatibility":"FULL","versions":[{"version":1,"id":1}],"candidate":)" + body +
+                       R"(,"schemas":{"1":)" + body + "}}"),
+          seed({}, schemas::encode_node(http::schemas::parse_schema_body(body)->schema())),
+          seed({}, schemas::encode_node(subject)),
+          seed({}, schemas::encode_node(schemas::Head{.changes = {schemas::subject_key("a") + ":1"}}))};
+}
+
+}  // namespace strom::fuzz
