@@ -45,6 +45,11 @@ fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fie
 fuzz_sources(pipelines pipelines.cc)
 fuzz_sources(proxy proxy_inputs.cc src/proxy/addresses.cc src/proxy/relay.cc apps/cli/login/profiles.cc)
 fuzz_sources(query query_requests.cc src/query/flight/messages.cc src/query/sandbox_protocol.cc)
+fuzz_sources(registry registry_inputs.cc src/http/schemas/bodies.cc src/server/schemas/nodes.cc
+             src/registry/avro_compatibility.cc src/registry/avro_schema.cc src/registry/json_compatibility.cc
+             src/registry/json_keywords.cc src/registry/json_schema.cc src/registry/protobuf_compatibility.cc
+             src/registry/protobuf_file.cc src/registry/protobuf_imports.cc src/registry/protobuf_schema.cc
+             src/registry/references.cc src/registry/schema_check.cc src/registry/schema_forms.cc)
 fuzz_sources(shell shell_inputs.cc apps/strom-lake/shell/completion.cc apps/strom-lake/shell/history_file.cc
              apps/strom-lake/shell/result_box.cc apps/strom-lake/shell/sql_words.cc apps/strom-lake/shell/terminal_text.cc)
 fuzz_sources(sql_writes sql_writes.cc src/query/write/parse_copy.cc src/query/write/parse_rows.cc src/query/write/parse_tables.cc
@@ -80,6 +85,8 @@ target_include_directories(strom_fuzz PRIVATE ${PROJECT_SOURCE_DIR} ${PROJECT_SO
 target_link_libraries(strom_fuzz PRIVATE strom_auth strom_format strom_kafka strom_model strom_base_testing strom_rpc_proto
                                          nlohmann_json::nlohmann_json roaring::roaring z snappy)
 target_link_options(strom_fuzz PRIVATE -fsanitize=fuzzer)
+# src/registry/CMakeLists.txt explains the order.
+target_link_options(strom_fuzz PRIVATE $<TARGET_FILE:protobuf::libprotobuf> LINKER:--as-needed)
 # Four times as many inputs a second; the rest, mostly JSON, would take as long to compile again and give little.
 foreach(target IN ITEMS strom_format strom_fuzz)
   target_compile_options(${target} PRIVATE -O1)

@@ -22,6 +22,7 @@
 #include "tests/fuzz/proxy_inputs.h"
 #include "tests/fuzz/puts.h"
 #include "tests/fuzz/query_requests.h"
+#include "tests/fuzz/registry_inputs.h"
 #include "tests/fuzz/rows.h"
 #include "tests/fuzz/s3_responses.h"
 #include "tests/fuzz/shell_inputs.h"
@@ -63,6 +64,8 @@ std::span<const Target> targets() {
       {"etcd_responses", etcd_responses, etcd_response_seeds},
       {"pipeline_documents", pipeline_documents, pipeline_document_seeds},
       {"backup_archives", backup_archives, backup_archive_seeds},
+      {"registry_schemas", registry_schemas, registry_schema_seeds},
+      {"registry_documents", registry_documents, registry_document_seeds},
       {"group_requests", group_requests, group_request_seeds},
       {"group_rows", group_rows, group_row_seeds},
       {"http_bodies", http_bodies, http_body_seeds},
