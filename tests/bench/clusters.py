@@ -1,7 +1,8 @@
 """The clusters of a comparison: a coordinator and three tablet servers each, which are ended and started again one by one.
 
-Their processes count as those of a server do, but for ZooKeeper: both clusters need one.
+Their processes count as those of a server do, but for the metadata store: both clusters need one.
 """
+import json
 import os
 import pathlib
 import subprocess
@@ -12,6 +13,7 @@ from servers import JVM, ORACLE, STROM, Member, Processes, kill, members_of, rea
 
 import wire
 from cluster import Cluster as LocalCluster
+from etcd import EtcdClient
 
 SERVERS, SESSION_S = 3, 10
 OPTIONS = {"zookeeper.client.session-timeout": f"{SESSION_S}s"}
@@ -40,7 +42,7 @@ class Cluster(Processes):
 
     @property
     def pids(self):
-        return [member.pid for name, member in self.members.items() if name != "zookeeper"]
+        return [member.pid for name, member in self.members.items() if name not in ("etcd", "zookeeper")]
 
     def start(self):
         """Seconds until all servers know each other."""
@@ -66,15 +68,25 @@ class Cluster(Processes):
 
 
 class Strom(Cluster):
+    store = "etcd"
+
     def __init__(self, directory, binary=STROM):
         super().__init__(directory)
-        self.binary = binary
+        self.binary, self.etcd = binary, None
+        if "strom.etcd" not in subprocess.run([binary, "config"], capture_output=True, text=True, check=False).stdout:
+            self.store = "zookeeper"  # a baseline from before etcd
+
+    def bucket(self, table):
+        if self.store == "zookeeper":
+            return super().bucket(table)
+        return json.loads(self.etcd.read(f"/strom/tabletservers/tables/{table}/buckets/0/leader_isr"))
 
     def launch(self):
-        made = LocalCluster(self.directory, SERVERS, **OPTIONS, **{"strom.shards": "0"})  # two are for tests
+        options = {"strom.etcd.session-timeout": f"{SESSION_S}s"} if self.store == "etcd" else OPTIONS
+        made = LocalCluster(self.directory, SERVERS, self.store, **options, **{"strom.shards": "0"})  # two are for tests
         made.binary = self.binary
         made.start()
-        self.port, self.zookeeper = made.port, made.port + SERVERS + 1
+        self.port, self.zookeeper, self.etcd = made.port, made.store_port, EtcdClient(made.store_port)
         self.members = {file.parent.name: Member(int(file.read_text()), file.parent / "log") for file in made.home.glob("*/pid")}
 
 

@@ -49,7 +49,7 @@ directly. The servers run with default performance options and after a warm-up, 
 single Fluss server include its coordinator and ZooKeeper.
 
 The end-to-end latency ratios are large because Fluss holds a fetch of a single-replica table for up to 500 ms, while Strom responds when
-rows arrive. The failover ratio holds for a crashed process; after a power loss, both wait for the ZooKeeper session.
+rows arrive. The failover ratio holds for a crashed process; after a power loss, both wait for the metadata store's session.
 
 [Benchmarking](benchmarking.md) describes each workload. These commands measured the figures:
 """

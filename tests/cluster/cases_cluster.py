@@ -1,4 +1,4 @@
-"""Clusters of several processes on ZooKeeper: what they keep when a server, the coordinator or ZooKeeper dies."""
+"""Clusters of several processes: what they keep when a server, the coordinator or the metadata store dies."""
 import subprocess
 import time
 
@@ -6,6 +6,7 @@ import wire
 from cluster import Cluster
 from harness import case, error_of, expect, poll, scaled
 from server import BINARY, Server, command, free_port
+from stores import CONNECTION_TIMEOUT, SESSION_TIMEOUT, STORE, STORE_ADDRESS, STORE_ROOT
 
 TABLE_EXISTS, NOT_LEADER, NOT_COORDINATOR_LEADER = 8, 12, 65
 
@@ -50,19 +51,19 @@ def read_all(cluster, table, led):
 def roles_need_their_options(directory):
     """What has a default for a single process must be said in a cluster; the message says which, and what for."""
     options = []
-    for key, value in [("zookeeper.address", "localhost:1"), ("remote.data.dir", f"{directory}/remote"), ("tablet-server.id", "0")]:
+    for key, value in [("strom.etcd.endpoints", "localhost:1"), ("remote.data.dir", f"{directory}/remote"), ("tablet-server.id", "0")]:
         status, _, error = command("tablet", "-D", f"data.dir={directory}/data", *options)
         assert status == 1 and error.startswith(f"strom tablet: {key} is not set"), error
         options += ["-D", f"{key}={value}"]
-    status, _, error = command("coordinator", *options[:4], "-D", "zookeeper.client.connection-timeout=100ms")
-    assert status == 1 and "localhost:1" in error and "zookeeper.address" in error, error
+    status, _, error = command("coordinator", *options[:4], "-D", "strom.etcd.connection-timeout=100ms")
+    assert status == 1 and "localhost:1" in error and "strom.etcd.endpoints" in error, error
 
 
 @case()
 def a_start_that_waits_can_be_ended(directory):
-    """Without ZooKeeper a process waits for it, but not when it is told to end."""
-    options = ["-D", "zookeeper.address=localhost:1", "-D", f"remote.data.dir={directory}/remote",
-               "-D", f"bind.listeners=FLUSS://localhost:{free_port()}", "-D", "zookeeper.client.connection-timeout=1min"]
+    """Without its store a process waits for it, but not when it is told to end."""
+    options = ["-D", f"{STORE_ADDRESS}=localhost:1", "-D", f"remote.data.dir={directory}/remote",
+               "-D", f"bind.listeners=FLUSS://localhost:{free_port()}", "-D", f"{CONNECTION_TIMEOUT}=1min"]
     process = subprocess.Popen([BINARY, "coordinator", *options], cwd=directory, stdin=subprocess.DEVNULL)
     try:
         process.terminate()
@@ -113,7 +114,7 @@ def d113_a_standby_takes_over(directory):
     with Cluster(directory, servers=2) as cluster:
         port = free_port()
         cluster.launch("standby", [BINARY, "coordinator", "--config", str(cluster.home / "coordinator/server.yaml"),
-                                   "-D", f"bind.listeners=FLUSS://localhost:{port}", "-D", "zookeeper.client.session-timeout=2s"])
+                                   "-D", f"bind.listeners=FLUSS://localhost:{port}", "-D", f"{SESSION_TIMEOUT}=2s"])
         poll(lambda: "running as standby" in cluster.log("standby"), "the second coordinator does not stand by")
         with wire.Client(port) as standby, cluster.client() as client:
             assert error_of(lambda: standby.create_database("db")).code == NOT_COORDINATOR_LEADER
@@ -148,19 +149,19 @@ def d102_everybody_hears_of_everything(directory):
 
 
 @case(limit_s=120)
-def zookeeper_restarts(directory):
-    """While ZooKeeper is away, rows are written and read; when it is back, tables are made again, by whoever leads."""
+def store_restarts(directory):
+    """While the metadata store is away, rows are written and read; when it is back, tables are made again, by whoever leads."""
     with Cluster(directory, servers=2) as cluster:
         with cluster.client() as client:
             client.create_database("db")
             client.create_table("db.t", buckets=2)
             table = client.table_id("db.t")
         led = wait_for_leaders(cluster, table, 2)
-        cluster.kill("zookeeper")
+        cluster.kill(STORE)
         with cluster.client(f"tablet-{led[0]}") as tablet:
             for number in range(20):
                 assert tablet.produce(table, wire.indexed_batch([(number, "x")])) == number
-        cluster.revive("zookeeper")
+        cluster.revive(STORE)
 
         def makes_tables():
             try:
@@ -181,7 +182,7 @@ def zookeeper_restarts(directory):
 
 @case(limit_s=120)
 def a_server_joins_a_cluster(directory):
-    """The metadata of a single process go to ZooKeeper; with its data directory it is a tablet server there, with all its rows."""
+    """The metadata of a single process go to a cluster; with its data directory it is a tablet server there, with all its rows."""
     with Server(directory) as server, Cluster(directory, servers=1) as cluster:
         with server.start().client() as client:
             client.create_database("db")
@@ -192,11 +193,11 @@ def a_server_joins_a_cluster(directory):
         expect(cluster.strom("metadata", "export", data, file, status=1), r"stop the server first")
         server.stop()
         cluster.strom("metadata", "export", data, file)
-        zookeeper = f"localhost:{cluster.port + 2}"
-        expect(cluster.strom("metadata", "import", zookeeper, file, status=1), r"the cluster has running servers")
-        cluster.strom("metadata", "import", zookeeper, file, "--root", "/moved")
+        store = f"localhost:{cluster.port + 2}"
+        expect(cluster.strom("metadata", "import", f"{STORE}://{store}", file, status=1), r"the cluster has running servers")
+        cluster.strom("metadata", "import", f"{STORE}://{store}", file, "--root", "/moved")
 
-        options = {**server.options, "zookeeper.address": zookeeper, "zookeeper.path.root": "/moved", "tablet-server.id": "0",
+        options = {**server.options, STORE_ADDRESS: store, STORE_ROOT: "/moved", "tablet-server.id": "0",
                    "remote.data.dir": f"{data}/remote.data"}
         for role, port in ("coordinator", free_port()), ("tablet", server.port):
             options["bind.listeners"] = f"FLUSS://localhost:{port}"

@@ -11,6 +11,7 @@ from cases_limits import small_disk, use_up
 from cluster import GIVEN_UP_S, REPLICATED, SAFE, Cluster
 from harness import case, poll, scaled
 from rows import Table
+from stores import STORE
 from traffic import Caller, Reader, Traffic, Writer
 from way import RETRIABLE, Way, to
 
@@ -144,16 +145,16 @@ def d27_leaders_change(directory):
 
 
 @case(limit_s=scaled(150, 3600))
-def without_coordinator_and_zookeeper(directory):
+def without_coordinator_and_the_metadata_store(directory):
     """Rows are written and read while either is away. A server that dies without a coordinator is replaced when there is one."""
     print(f"     STROM_CRASH_SEED={SEED}", flush=True)
     chance = random.Random(SEED)
     with Cluster(directory, **SAFE) as cluster, Traffic(cluster) as traffic:
         for _ in range(scaled(1, 30)):
             begin = time.monotonic()
-            cluster.kill("zookeeper")
-            expect_pause(traffic, begin, STOPPED_LEADER_S, "the end of ZooKeeper")
-            cluster.revive("zookeeper")
+            cluster.kill(STORE)
+            expect_pause(traffic, begin, STOPPED_LEADER_S, "the end of the metadata store")
+            cluster.revive(STORE)
             begin = time.monotonic()
             cluster.kill("coordinator")
             expect_pause(traffic, begin, STOPPED_LEADER_S, "the end of the coordinator")

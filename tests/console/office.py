@@ -4,6 +4,7 @@ from playwright.sync_api import expect
 
 from locators import button, dialog, region
 from secured import User, password
+from stores import SESSION_TIMEOUT
 
 OWNER, READER = "alice", "bob"
 CLUSTER_OPTIONS = {
@@ -11,7 +12,7 @@ CLUSTER_OPTIONS = {
     "strom.http.writes": "true",
     "datalake.format": "iceberg",
     "strom.lake.tiering": "builtin",
-    "zookeeper.client.session-timeout": "20s",
+    SESSION_TIMEOUT: "20s",
 }
 
 

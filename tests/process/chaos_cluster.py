@@ -16,6 +16,7 @@ from lake import TierWorker, lake_options
 from restoring import try_restore
 from role_cluster import RoleCluster
 from secured import ACCOUNTS, User, password
+from stores import SESSION_TIMEOUT, STORE_ROOT
 from switch import Switch
 
 OPTIONS = {
@@ -24,7 +25,7 @@ OPTIONS = {
     "client.security.protocol": "SASL",
     "client.security.sasl.username": "peer",
     "client.security.sasl.password": password("peer"),
-    "zookeeper.client.session-timeout": "4s",
+    SESSION_TIMEOUT: "4s",
     "default.replication.factor": 3,
     "log.replica.min-in-sync-replicas-number": 2,
     "log.replica.max-lag-time": "5s",
@@ -46,10 +47,10 @@ def is_running(process):
 class ChaosCluster(RoleCluster):
     """Others reach each tablet server through a name, which a test can point elsewhere."""
 
-    def __init__(self, directory, zookeeper, minio, lake_format, options):
+    def __init__(self, directory, store, minio, lake_format, options):
         self.minio, self.lake_format, self.authority = minio, lake_format, Authority(directory)
         storage = {**minio.options(), "strom.backup.dir": minio.root("backup"), **lake_options(lake_format, minio.root("lake"))}
-        super().__init__(directory / "cluster", zookeeper.port, OPTIONS | options | storage | self.authority.server_options())
+        super().__init__(directory / "cluster", store, OPTIONS | options | storage | self.authority.server_options())
         self.tablets = [self.tablet(number) for number in range(3)]
         self.names = [self.enter_context(Switch(tablet.port)) for tablet in self.tablets]
         for tablet, name in zip(self.tablets, self.names, strict=True):
@@ -91,7 +92,7 @@ class ChaosCluster(RoleCluster):
     def restore_into_empty_store(self, times=1):
         """Also starts the processes, and repairs the lake tables that the restore names."""
         for role in self.roles:
-            role.with_options({"zookeeper.path.root": f"{self.root}-{self.coordinator.starts}"})
+            role.with_options({STORE_ROOT: f"{self.root}-{self.coordinator.starts}"})
         warnings = ""
         for _ in range(times):
             done = try_restore(self.coordinator.options, directory=self.directory)

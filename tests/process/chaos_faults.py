@@ -49,8 +49,8 @@ def pause_object_store(run):
         run.await_writes()
 
 
-def pause_zookeeper(run):
-    with paused(run.zookeeper.process):
+def pause_metadata_store(run):
+    with paused(run.store.process):
         run.cluster.await_issue("no_coordinator", "no_response")
 
 
@@ -125,7 +125,7 @@ ALL = [
     kill_worker,
     pause_tablet_server,
     pause_object_store,
-    pause_zookeeper,
+    pause_metadata_store,
     wipe_disk,
     exchange_addresses,
     change_tables,

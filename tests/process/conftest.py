@@ -38,7 +38,7 @@ def server(make_server):
 
 @pytest.fixture
 def make_cluster(tmp_path):
-    """Returns a function that takes options and starts ZooKeeper, a coordinator and `servers` tablet servers."""
+    """Returns a function that takes options and starts a metadata store, a coordinator and `servers` tablet servers."""
     numbers = itertools.count()
     with contextlib.ExitStack() as stack:
 

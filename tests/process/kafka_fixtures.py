@@ -8,8 +8,8 @@ from harness import poll
 from kafka_broker import KafkaBroker
 from kafka_clients import LIMIT_S, Clients
 from role_cluster import RoleCluster
-from roles import ZooKeeper
 from server import free_port
+from stores import SESSION_TIMEOUT, Store
 
 # Both brokers check for expired segments this often.
 RETENTION_CHECK_MS = 200
@@ -77,10 +77,10 @@ def kafka_cluster(tmp_path):
     options = {
         "default.replication.factor": 3,
         "log.replica.min-in-sync-replicas-number": 2,
-        "zookeeper.client.session-timeout": "4s",
+        SESSION_TIMEOUT: "4s",
     }
-    (tmp_path / "zookeeper").mkdir()
-    with ZooKeeper(tmp_path / "zookeeper") as zookeeper, RoleCluster(tmp_path / "kafka", zookeeper.port, options) as cluster:
+    (tmp_path / "store").mkdir()
+    with Store(tmp_path / "store") as store, RoleCluster(tmp_path / "kafka", store, options) as cluster:
         cluster.tablets = [with_kafka_listener(cluster.tablet(server_id)) for server_id in range(3)]
         cluster.start(cluster.coordinator)
         cluster.start(*cluster.tablets)

@@ -33,13 +33,12 @@ def await_green(target):
 class RoleCluster(contextlib.ExitStack):
     """Has one coordinator, which is not started yet. All processes end with the `with` block."""
 
-    def __init__(self, directory, zookeeper_port, options=None, binary=BINARY):
+    def __init__(self, directory, store, options=None, binary=BINARY, root=None):
         super().__init__()
         directory.mkdir()
         self.directory, self.binary, self.numbers, self.roles = directory, binary, itertools.count(), []
-        root = f"/{directory.parent.name}-{directory.name}"
-        self.options = {"zookeeper.address": f"127.0.0.1:{zookeeper_port}", "zookeeper.path.root": root, **(options or {})}
-        self.root, self.control_port = self.options["zookeeper.path.root"], free_port()
+        self.root, self.control_port = root or f"/{directory.parent.name}-{directory.name}", free_port()
+        self.options = store.options(self.root) | (options or {})
         self.coordinator = self.make("coordinator", {"strom.test.control-port": self.control_port})
         self.port = self.coordinator.port
         self.callback(lambda: print(*(f"{role.directory}\n{role.tail(25)}" for role in self.roles if role.log), sep="\n"))

@@ -11,6 +11,7 @@ import pytest
 import ddl
 import wire
 from cli import scan, write
+from stores import SESSION_TIMEOUT
 
 SEED = int(os.environ.get("STROM_SEED", "1"))
 NAMES = ["log-0", "kv-0", "log", "kv", "tables", "schemas", "partitions", "zookeeper", "x-p1", "_", "0", "lease",
@@ -92,7 +93,7 @@ class Workload:
 @pytest.mark.parametrize(("seed", "steps"), [(SEED, 25), *(pytest.param(SEED + i, 100, marks=pytest.mark.full) for i in (1, 2))])
 def test_accepted_ddl_survives_a_restart(make_cluster, seed, steps):
     # With two in-sync replicas required, each acknowledged write proves that the follower works.
-    cluster = make_cluster({"log.replica.min-in-sync-replicas-number": 2, "zookeeper.client.session-timeout": "20s"}, servers=2)
+    cluster = make_cluster({"log.replica.min-in-sync-replicas-number": 2, SESSION_TIMEOUT: "20s"}, servers=2)
     workload = Workload(cluster, seed)
     with cluster.client(timeout=60) as client:
         for _ in range(steps):

@@ -1,4 +1,4 @@
-"""Servers that log in to each other, and users and ACLs that reach all of them through ZooKeeper."""
+"""Servers that log in to each other, and users and ACLs that reach all of them through the metadata store."""
 
 import contextlib
 
@@ -8,7 +8,8 @@ import access
 import wire
 from access import NOT_AUTHORIZED, Shell, acl, code_of, log_in
 from harness import error_of, poll
-from roles import Role, ZooKeeper
+from roles import Role
+from stores import DEFAULT_ROOT, STORE_ADDRESS, Store
 
 
 def can_describe(client):
@@ -17,13 +18,13 @@ def can_describe(client):
 
 @pytest.fixture
 def roles(tmp_path):
-    """A coordinator and two tablet servers, each with one SASL listener. The first has the attribute `zookeeper`."""
-    (tmp_path / "zookeeper").mkdir()
+    """A coordinator and two tablet servers, each with one SASL listener. The first has the attribute `store`."""
+    (tmp_path / "store").mkdir()
     with contextlib.ExitStack() as stack:
-        zookeeper = stack.enter_context(ZooKeeper(tmp_path / "zookeeper"))
+        store = stack.enter_context(Store(tmp_path / "store"))
         options = {
             **access.accounts(),
-            "zookeeper.address": zookeeper.address,
+            STORE_ADDRESS: store.address,
             "security.protocol.map": "FLUSS:SASL",
             "client.security.sasl.mechanism": "SCRAM-SHA-512",
         }
@@ -33,7 +34,7 @@ def roles(tmp_path):
             stack.enter_context(server)
             stack.callback(lambda server=server: print(server.tail()))
             access.start(server)
-        servers[0].zookeeper = zookeeper
+        servers[0].store = store
         yield servers
 
 
@@ -43,7 +44,7 @@ def test_users_and_rules_reach_every_server(roles):
     admin.strom("table", "create", "t", "--column", "k INT", "--set", "table.replication.factor=2")
     admin.strom("user", "create", "alice", stdin=access.password("alice"))
     admin.strom("acl", "grant", "--principal", "alice", "--operation", "read,write", "--table", "t")
-    assert coordinator.zookeeper.exists("/fluss/fluss-acls/TABLE/fluss.t")
+    assert coordinator.store.exists(f"{DEFAULT_ROOT}/fluss-acls/TABLE/fluss.t")
     with contextlib.ExitStack() as stack:
         for server in roles:
             with log_in(server.port, "root") as root:
@@ -68,7 +69,7 @@ def test_users_and_rules_reach_every_server(roles):
 
 
 @pytest.mark.full
-def test_rules_hold_while_zookeeper_is_away(roles):
+def test_rules_hold_while_the_store_is_away(roles):
     coordinator, tablet, _ = roles
     admin = Shell(coordinator.port, "root")
     admin.strom("user", "create", "alice", stdin=access.password("alice"))
@@ -78,15 +79,15 @@ def test_rules_hold_while_zookeeper_is_away(roles):
         access.grant(root, acl("alice", "READ", access.table("fluss.t")))
     with log_in(tablet.port, "root") as root:
         poll(lambda: 1 in root.call(access.LIST_ACLS, access.EVERY_ACL), "the rule has not arrived")
-    coordinator.zookeeper.process.kill()
-    coordinator.zookeeper.process.wait()
+    coordinator.store.process.kill()
+    coordinator.store.process.wait()
     with log_in(tablet.port, "alice") as alice:
         assert alice.whereabouts("fluss.t").leaders
         assert code_of(alice.table_id, "fluss.hidden") == NOT_AUTHORIZED
 
 
 def test_server_without_a_login_of_its_own_does_not_start(tmp_path):
-    options = {"security.protocol.map": "FLUSS:SASL", "zookeeper.address": "127.0.0.1:1"}
+    options = {"security.protocol.map": "FLUSS:SASL", STORE_ADDRESS: "127.0.0.1:1"}
     with Role(tmp_path / "coordinator", "coordinator", options) as coordinator:
         assert "no principal counts as a server" in coordinator.refusal()
 

@@ -16,8 +16,8 @@ from chaos_cluster import ChaosCluster
 from chaos_load import Appender, Producer, Upserter
 from harness import poll
 from lake import FORMATS
-from roles import ZooKeeper
 from secured import password
+from stores import Store
 
 SEED = int(os.environ.get("STROM_SEED", "1"))
 
@@ -33,10 +33,10 @@ class Run(contextlib.ExitStack):
         print(f"STROM_SEED={self.seed}")
         lake_format = FORMATS[self.seed % len(FORMATS)]
         self.lake_reader = self.enter_context(readers.open_lake_reader(lake_format))
-        (self.directory / "zookeeper").mkdir()
-        self.zookeeper = self.enter_context(ZooKeeper(self.directory / "zookeeper"))
+        (self.directory / "store").mkdir()
+        self.store = self.enter_context(Store(self.directory / "store"))
         options = {"strom.backup.max-lag": backup_lag}
-        self.cluster = self.enter_context(ChaosCluster(self.directory, self.zookeeper, self.minio, lake_format, options))
+        self.cluster = self.enter_context(ChaosCluster(self.directory, self.store, self.minio, lake_format, options))
         self.cluster.start_missing()
         self.cluster.await_green()
         admin, secret = self.cluster.admin, self.directory / "password"

@@ -10,6 +10,7 @@ from cli import run, scan, strom, write
 from harness import poll
 from java_client import VERSIONS, JavaClient
 from roles import handshake
+from stores import CONNECTION_TIMEOUT, STORE
 
 UNKNOWN_TABLE_OR_BUCKET, PARTITION_NOT_EXISTS = 21, 36
 COLUMNS = ["--column", "k INT", "--column", "v STRING"]
@@ -145,8 +146,8 @@ def test_java_write_waits_for_disk_space(server, version, kind):
 
 @pytest.mark.full
 @pytest.mark.parametrize("version", ["1.0.0", "0.9.1"])
-def test_tables_stay_readable_without_zookeeper(make_cluster, version):
-    cluster = make_cluster({"zookeeper.client.connection-timeout": "10s"}, servers=1)
+def test_tables_stay_readable_without_the_metadata_store(make_cluster, version):
+    cluster = make_cluster({CONNECTION_TIMEOUT: "10s"}, servers=1)
     strom(cluster, "table", "create", "parts", *COLUMNS, "--partition-by", "v")
     write(cluster, "append", "parts", [{"k": 1, "v": "eu"}])
     strom(cluster, "table", "create", "t", *COLUMNS)
@@ -156,7 +157,7 @@ def test_tables_stay_readable_without_zookeeper(make_cluster, version):
     cluster.end("tablet-0")  # so that it has never seen the first schema
     cluster.revive("tablet-0")
     poll(lambda: "cached older schemas table=fluss.t" in cluster.log("tablet-0"), "the first schema is not cached")
-    cluster.kill("zookeeper")
+    cluster.kill(STORE)
     with JavaClient(version, cluster.port_of("tablet-0")) as java:
         java.do("connect", "open t")
         assert java.ask("scan-keys t 2") == "1 2"

@@ -13,6 +13,7 @@ from cli import failure, run, scan, strom, write
 from cluster import SAFE, runs
 from harness import expect, poll
 from server import BINARY, ROOT, command
+from stores import SESSION_TIMEOUT
 
 COLUMNS = ["--column", "k INT"]
 
@@ -91,7 +92,7 @@ def test_drill_verifies_every_row_and_leaves_the_cluster_green(make_cluster):
 
 @pytest.mark.full
 def test_interrupted_drill_restarts_the_server(make_cluster):
-    cluster = make_cluster({"zookeeper.client.session-timeout": "30s", "strom.fast-failover.enabled": "false"}, servers=2)
+    cluster = make_cluster({SESSION_TIMEOUT: "30s", "strom.fast-failover.enabled": "false"}, servers=2)
     before = [cluster.pid(name) for name in cluster.tablet_servers()]
     process = drill(cluster)
     poll(lambda: not all(map(runs, before)), "no server was killed")
@@ -162,7 +163,7 @@ def test_bootstrap_server_that_dies_after_the_handshake_is_skipped(server):
 
 @pytest.mark.full
 def test_hung_bootstrap_server_is_skipped_and_dead_member_is_named(make_cluster):
-    cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
+    cluster = make_cluster({SESSION_TIMEOUT: "30s"}, servers=2)
     addresses = [f"localhost:{cluster.port_of(name)}" for name in ("tablet-0", "coordinator")]
     cluster.pause("tablet-0")
     health = [BINARY, "cluster", "health", "--server", ",".join(addresses), "--timeout", "10s"]

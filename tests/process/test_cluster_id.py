@@ -7,6 +7,7 @@ import subprocess
 from cli import scan, strom, write
 from harness import find, poll
 from server import BINARY
+from stores import STORE_ROOT
 
 ROWS = [{"k": k} for k in range(10)]
 
@@ -44,7 +45,7 @@ def test_a_tablet_server_refuses_to_join_another_cluster(make_cluster, tmp_path)
 def test_a_coordinator_with_empty_metadata_leaves_the_remote_directory_alone(make_cluster):
     cluster = make_cluster(servers=1)
     cluster.end("coordinator")
-    command = [BINARY, "coordinator", "--config", cluster.home / "coordinator/server.yaml", "-D", "zookeeper.path.root=/typo"]
+    command = [BINARY, "coordinator", "--config", cluster.home / "coordinator/server.yaml", "-D", f"{STORE_ROOT}=/typo"]
     refused = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert refused.returncode == 1
     assert f"belongs to cluster {cluster_id(cluster.home / 'remote')}, but the metadata store has no" in refused.stderr

@@ -13,9 +13,10 @@ from harness import poll
 from rows import Table
 from server import BINARY, free_port
 from status_api import status
+from stores import SESSION_TIMEOUT
 from way import Way, to
 
-LONG_SESSION = {"zookeeper.client.session-timeout": "40s"}
+LONG_SESSION = {SESSION_TIMEOUT: "40s"}
 COLUMNS = {"k": "INTEGER", "id": "BIGINT", "v": "STRING"}
 
 

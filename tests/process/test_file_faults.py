@@ -20,6 +20,7 @@ import wire
 from cluster import REPLICATED, SAFE, Cluster
 from damage import SHORT_CHANGELOG, KeyedRows, document_path, flip_bit, snapshot_files, snapshots
 from harness import find, poll
+from stores import SESSION_TIMEOUT
 
 SEED = os.environ.get("STROM_SEED", "1")
 OPTIONS = {
@@ -221,7 +222,7 @@ class SharedCluster:
     def use(self):
         if self.cluster is None:
             # A killed server returns within its session, so it stays the leader.
-            options = {**OPTIONS, **SAFE, "zookeeper.client.session-timeout": "10s"}
+            options = {**OPTIONS, **SAFE, SESSION_TIMEOUT: "10s"}
             self.cluster = Cluster(self.directories.mktemp("cluster"), 3, **options)
             self.stack.push(self.cluster)
             self.cluster.start()

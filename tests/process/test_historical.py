@@ -32,6 +32,7 @@ from partitioned import (
     write,
 )
 from rows import Gone, Table
+from stores import STORE
 
 HISTORICAL, RETENTION = "table.datalake.historical-partition.enabled", "table.auto-partition.num-retention"
 AUTOMATIC = {
@@ -448,7 +449,7 @@ def test_a_new_leader_knows_the_changes_that_are_not_tiered(make_cluster, tmp_pa
 
 
 @pytest.mark.full
-def test_expired_partitions_are_read_while_zookeeper_is_away(make_cluster, tmp_path):
+def test_expired_partitions_are_read_while_the_metadata_store_is_away(make_cluster, tmp_path):
     options = {**QUICK, **lake.lake_options("paimon", tmp_path / "warehouse"), "strom.lake.tiering": "builtin"}
     cluster = make_cluster({**options, "strom.shards": "1"}, servers=1)  # That shard has reserved writer IDs by then.
     rows = create_expired(cluster)
@@ -458,7 +459,7 @@ def test_expired_partitions_are_read_while_zookeeper_is_away(make_cluster, tmp_p
     write(cluster, "upsert", "t", tiered)
     lake.sync(cluster, "t")
     rows += tiered
-    cluster.kill("zookeeper")
+    cluster.kill(STORE)
     assert lookup(cluster, "t", wanted) == ordered(rows)
     late = rows_of(OLD, [20])
     write(cluster, "upsert", "t", late)

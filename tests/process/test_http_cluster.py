@@ -9,6 +9,7 @@ import wire
 from cluster import REPLICATED
 from harness import poll
 from http_api import ANY_PORT, Api
+from stores import SESSION_TIMEOUT
 
 BUCKETS = "tables/fluss/single/buckets"
 
@@ -92,7 +93,7 @@ def test_a_killed_server_appears_and_recovers(make_cluster):
 @pytest.mark.full
 def test_a_running_rebalance_conflicts_and_can_be_cancelled(make_cluster):
     """The paused server never catches up, so the moves to it keep running."""
-    cluster = make_cluster({**ANY_PORT, "strom.http.writes": "true", "zookeeper.client.session-timeout": "60s"}, servers=2)
+    cluster = make_cluster({**ANY_PORT, "strom.http.writes": "true", SESSION_TIMEOUT: "60s"}, servers=2)
     api = Api(cluster, "coordinator")
     cli.strom(cluster, "table", "create", "t", "--column", "a INT", "--buckets", 4, "--set", "table.replication.factor=1")
     poll(lambda: cluster.serves("fluss.t"), "the table is not served")
@@ -107,7 +108,7 @@ def test_a_running_rebalance_conflicts_and_can_be_cancelled(make_cluster):
 
 @pytest.mark.full
 def test_a_hung_server_makes_responses_partial(make_cluster):
-    cluster = make_cluster({**ANY_PORT, "zookeeper.client.session-timeout": "60s"})
+    cluster = make_cluster({**ANY_PORT, SESSION_TIMEOUT: "60s"})
     fill(cluster)
     api = Api(cluster, "coordinator")
     cluster.pause("tablet-1")

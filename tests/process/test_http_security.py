@@ -10,9 +10,10 @@ import pytest
 import wire
 from harness import error_of, poll
 from http_api import ANY_PORT, SPEC, Api
-from roles import Role, ZooKeeper
+from roles import Role
 from secured import ACCOUNTS, CANARY, SECURED, User, UserApi, basic, make_secrets, password, start
 from server import ROOT, Server, free_port
+from stores import STORE_ADDRESS, Store
 
 ACT_AS, CHECK_READ, AUTHORIZATION = 20030, 20031, 48
 ROW = {"k": 7, "v": "confidential"}
@@ -259,8 +260,8 @@ def test_every_process_of_a_cluster_applies_the_permissions(tmp_path, protocol):
     login["client.security.sasl.password"] = password("peer")
     options = ACCOUNTS | ANY_PORT | certificate | (login if protocol == "SASL" else {"strom.internal.principals": "strom-server"})
     options |= {"security.protocol.map": f"CLIENT:SASL,FLUSS:{protocol}", "security.ssl.enabled.listeners": "FLUSS"}
-    with ZooKeeper(tmp_path) as zookeeper:
-        options["zookeeper.address"] = zookeeper.address
+    with Store(tmp_path) as store:
+        options[STORE_ADDRESS] = store.address
         with (
             Role(tmp_path / "coordinator", "coordinator", options) as coordinator,
             Role(tmp_path / "tablet", "tablet", options | {"tablet-server.id": 0}) as tablet,

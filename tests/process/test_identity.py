@@ -11,17 +11,18 @@ from cli import scan, strom, write
 from harness import find, poll
 from lake import TierWorker, create_lake_table, lake_options, sync
 from role_cluster import RoleCluster, await_green, await_issue, issues
-from roles import ZooKeeper, handshake
+from roles import handshake
+from stores import SESSION_TIMEOUT, STORE_ADDRESS, Store
 from switch import Switch
 
 ROWS = [{"k": k} for k in range(5)]
 STOP_REPLICA = 1019
-SHORT_SESSIONS = {"zookeeper.client.session-timeout": "2s"}
+SHORT_SESSIONS = {SESSION_TIMEOUT: "2s"}
 
 
 @pytest.fixture(scope="module")
-def zookeeper(tmp_path_factory):
-    with ZooKeeper(tmp_path_factory.mktemp("zookeeper")) as running:
+def store(tmp_path_factory):
+    with Store(tmp_path_factory.mktemp("store")) as running:
         yield running
 
 
@@ -32,9 +33,9 @@ def stack():
 
 
 @pytest.fixture
-def make_cluster(tmp_path, zookeeper, stack):
-    def make(name, options=None, store=zookeeper):
-        return stack.enter_context(RoleCluster(tmp_path / name, store.port, options))
+def make_cluster(tmp_path, store, stack):
+    def make(name, options=None, store=store, root=None):
+        return stack.enter_context(RoleCluster(tmp_path / name, store, options, root=root))
 
     return make
 
@@ -127,46 +128,45 @@ def test_order_that_reaches_another_server_is_retried(make_cluster, stack, reach
         pytest.param("older", "rolled back", marks=pytest.mark.full),
     ],
 )
-def test_replaced_metadata_store_is_refused(make_cluster, stack, zookeeper, tmp_path, replacement, reason):
-    address = stack.enter_context(Switch(zookeeper.port))
-    options = SHORT_SESSIONS | {"zookeeper.path.root": f"/{replacement}"}
-    cluster = make_cluster("own", options, address)
+def test_replaced_metadata_store_is_refused(make_cluster, stack, store, tmp_path, replacement, reason):
+    address = stack.enter_context(Switch(store.port))
+    cluster = make_cluster("own", SHORT_SESSIONS | {STORE_ADDRESS: f"127.0.0.1:{address.port}"})
     tablet = cluster.tablet(0)
     cluster.start(cluster.coordinator, tablet)
     directory = tmp_path / "replacement"
     directory.mkdir()
     if replacement == "older":
-        shutil.copytree(zookeeper.directory / "version-2", directory / "version-2")
+        shutil.copytree(store.data, directory / store.data.name)
     fill(cluster, "t")
-    store = stack.enter_context(ZooKeeper(directory))
+    successor = stack.enter_context(Store(directory))
     if replacement == "foreign":
-        other = make_cluster("other", options, store)
+        other = make_cluster("other", SHORT_SESSIONS, successor, cluster.root)
         other.start(other.coordinator)
 
-    address.replace(store.port)
+    address.replace(successor.port)
     await_issue(cluster, "metadata_store_mismatch", reason)
     await_issue(tablet, "metadata_store_mismatch", "tablet server 0", reason)
     with cluster.coordinator.client(timeout=30) as client, pytest.raises(wire.ServerError):
         client.create_table("fluss.successor")
-    assert store.exists(cluster.root) == (replacement != "empty")
-    poll(lambda: not store.exists(f"{cluster.root}/tabletservers/ids/0"), "the server has registered")
+    assert successor.exists(cluster.root) == (replacement != "empty")
+    poll(lambda: not successor.exists(f"{cluster.root}/tabletservers/ids/0"), "the server has registered")
 
-    address.replace(zookeeper.port)
+    address.replace(store.port)
     await_green(cluster)
     assert scan(cluster, "t") == ROWS
 
 
 @pytest.mark.full
-def test_metadata_that_is_deleted_during_a_session_is_noticed(make_cluster, zookeeper):
+def test_metadata_that_is_deleted_during_a_session_is_noticed(make_cluster, store):
     cluster = make_cluster("own")
     tablet = cluster.tablet(0)
     cluster.start(cluster.coordinator, tablet)
     fill(cluster, "t")
-    zookeeper.delete(f"{cluster.root}/strom/cluster_id")
+    store.delete(f"{cluster.root}/strom/cluster_id")
     with cluster.coordinator.client(timeout=30) as client, pytest.raises(wire.ServerError):
         client.drop_table("fluss.t")
     await_issue(tablet, "metadata_store_mismatch", "has no cluster ID")
-    zookeeper.create(f"{cluster.root}/strom/cluster_id", (cluster.directory / "remote/.strom_cluster").read_bytes())
+    store.create(f"{cluster.root}/strom/cluster_id", (cluster.directory / "remote/.strom_cluster").read_bytes())
     await_green(cluster)
     assert scan(cluster, "t") == ROWS
 
@@ -199,13 +199,13 @@ def test_replaced_remote_directory_is_left_alone(make_server, tmp_path, replacem
 
 
 @pytest.mark.full
-def test_fluss_server_gets_no_role_and_gives_no_orders(make_cluster, zookeeper):
+def test_fluss_server_gets_no_role_and_gives_no_orders(make_cluster, store):
     cluster = make_cluster("own")
     tablet = cluster.tablet(0)
     cluster.start(cluster.coordinator, tablet)
     node = f"{cluster.root}/tabletservers/ids/7"
     registration = {"version": 3, "listeners": f"FLUSS://localhost:{tablet.port}", "register_timestamp": 1}
-    zookeeper.create(node, json.dumps(registration).encode())
+    store.create(node, json.dumps(registration).encode())
     await_issue(cluster, "server_refused", "tablet server 7", "Fluss server")
     fill(cluster, "t", "--buckets", "4")
     with cluster.coordinator.client() as client:
@@ -220,23 +220,23 @@ def test_fluss_server_gets_no_role_and_gives_no_orders(make_cluster, zookeeper):
             with pytest.raises(wire.ServerError, match="it is a Fluss server"):
                 client.call(key, body)
         client.fetch(table_id, 0)  # Java clients have the same name.
-    zookeeper.delete(node)
+    store.delete(node)
     await_green(cluster)
     assert sorted(scan(cluster, "t"), key=str) == ROWS
 
 
 @pytest.mark.full
-def test_feature_gate_waits_for_every_server_and_then_keeps_others_out(make_cluster, zookeeper):
+def test_feature_gate_waits_for_every_server_and_then_keeps_others_out(make_cluster, store):
     cluster = make_cluster("own")
     first, second = cluster.tablet(0), cluster.tablet(1)
     cluster.start(cluster.coordinator, first, second)
     fill(cluster, "t", "--buckets", "2")
     second.stop()
     assert "start tablet server 1" in cluster.use_feature("peer-identity")
-    assert not zookeeper.exists(f"{cluster.root}/strom/features")
+    assert not store.exists(f"{cluster.root}/strom/features")
     cluster.start(second)
     assert cluster.use_feature("peer-identity") == "ok"
-    assert zookeeper.exists(f"{cluster.root}/strom/features/peer-identity")
+    assert store.exists(f"{cluster.root}/strom/features/peer-identity")
 
     def refuses_unidentified_orders():
         with first.client() as client:
@@ -249,7 +249,7 @@ def test_feature_gate_waits_for_every_server_and_then_keeps_others_out(make_clus
     await_green(cluster)
     assert sorted(scan(cluster, "t"), key=str) == ROWS
 
-    zookeeper.create(f"{cluster.root}/strom/features/of-a-later-release")
+    store.create(f"{cluster.root}/strom/features/of-a-later-release")
     await_issue(cluster, "metadata_store_mismatch", "'of-a-later-release'")
     assert "uses the feature 'of-a-later-release'" in cluster.tablet(2).refusal()
 

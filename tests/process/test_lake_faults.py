@@ -90,7 +90,7 @@ class Rounds:
         assert sorted(row["id"] for row in scan(self.target, "t", *self.store_flags())) == self.ids, case
 
     def await_timeout_of(self, name):
-        """Returns when a paused process has lost its ZooKeeper session, which is shorter than a heartbeat's timeout."""
+        """Returns when a paused process has lost its metadata session, which is shorter than a heartbeat's timeout."""
         if name == "coordinator":
             before = self.worker.text().count("heartbeat failed")
             poll(lambda: self.worker.text().count("heartbeat failed") > before, "the worker has not noticed the pause", 60)

@@ -9,6 +9,7 @@ import pytest
 from cli import failure, run, scan, strom, write
 from cluster import Cluster
 from harness import expect, find, poll
+from stores import STORE
 
 LAKE_TABLE = ["--column", "k INT", "--buckets", 2, "--set", "table.datalake.enabled=true"]
 
@@ -42,7 +43,7 @@ def test_a_new_cluster_has_replicas_and_a_lake_and_restarts_what_is_missing(tmp_
         assert find(cluster.home, "remote/warehouse/**/*.parquet")
         assert cluster.ask("health")["replicas"] == 6
 
-        survivors = {name: cluster.pid(name) for name in ("zookeeper", "coordinator", "tablet-0", "tablet-2")}
+        survivors = {name: cluster.pid(name) for name in (STORE, "coordinator", "tablet-0", "tablet-2")}
         cluster.kill("tablet-1")
         shutil.rmtree(cluster.home / "tablet-1")
         assert sorted(scan(cluster, "t"), key=lambda row: row["k"]) == rows
@@ -66,9 +67,9 @@ def test_options_are_kept_unless_the_start_fails(tmp_path, monkeypatch):
         monkeypatch.chdir(cluster.home)
         start_again(cluster, "-D", "max.bucket.num=many", status=1)
         start_again(cluster, "-D", "max.partition.num=78")
-        cluster.kill("zookeeper")
+        cluster.kill(STORE)
         cluster.kill("coordinator")
-        assert start_again(cluster).startswith("restarted zookeeper, coordinator\n")
+        assert start_again(cluster).startswith(f"restarted {STORE}, coordinator\n")
         assert option(cluster, "coordinator", "max.partition.num") == "78"
         assert option(cluster, "coordinator", "remote.data.dir") == str(tmp_path / "shared")
         strom(cluster, "table", "create", "t", "--column", "k INT")

@@ -22,6 +22,7 @@ from lost_logs import (
     segments,
     wait_for_health,
 )
+from stores import SESSION_TIMEOUT
 
 REPLICATED = ("--set", "table.replication.factor=3")
 QUICK = {"tablet-server.controlled-shutdown.max-retries": "1"}
@@ -51,7 +52,7 @@ def wait_until_repaired(cluster, table, count):
 
 def test_a_killed_leader_returns_without_its_rows(make_cluster, tmp_path):
     """It is back within its session, before any checkpoint: without the log, then with an older copy of it."""
-    cluster = make_cluster({**SAFE, "zookeeper.client.session-timeout": "20s", "strom.fast-failover.enabled": "false"})
+    cluster = make_cluster({**SAFE, SESSION_TIMEOUT: "20s", "strom.fast-failover.enabled": "false"})
     for table in ("removed", "older"):
         create(cluster, table, *REPLICATED)
         fill(cluster, table, 0, 100)

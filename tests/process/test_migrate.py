@@ -49,7 +49,7 @@ class Stopped:
 @pytest.fixture(scope="module")
 def original(tmp_path_factory):
     options = TIERING | {"log.segment.file-size": "2kb", "kv.snapshot.interval": "200ms"}
-    with Cluster(tmp_path_factory.mktemp("migrate"), 2, **options) as cluster:
+    with Cluster(tmp_path_factory.mktemp("migrate"), 2, "zookeeper", **options) as cluster:
         create(cluster, "t", "--set", "table.replication.factor=2")
         create(cluster, "keyed", "--primary-key", "k", "--set", "table.replication.factor=2")
         create(cluster, "parted", "--partition-by", "v", "--buckets", "2")

@@ -13,6 +13,7 @@ from cli import strom
 from harness import poll
 from namespaces import as_process_1
 from server import BINARY, STOP_LIMIT_S, free_port
+from stores import CONNECTION_TIMEOUT, STORE_ADDRESS
 
 STOP_SIGNALS = pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["TERM", "INT"])
 
@@ -73,8 +74,8 @@ def test_a_signal_ends_a_command_that_reads_its_configuration(start, tmp_path, c
 
 
 @pytest.mark.parametrize(("role", "number"), [("coordinator", signal.SIGINT), ("tablet", signal.SIGTERM)])
-def test_a_signal_ends_a_server_that_waits_for_zookeeper(start, silent, tmp_path, role, number):
-    options = {"zookeeper.address": address_of(silent), "zookeeper.client.connection-timeout": "10min", "tablet-server.id": 0,
+def test_a_signal_ends_a_server_that_waits_for_its_store(start, silent, tmp_path, role, number):
+    options = {STORE_ADDRESS: address_of(silent), CONNECTION_TIMEOUT: "10min", "tablet-server.id": 0,
                "remote.data.dir": tmp_path / "remote", "bind.listeners": f"FLUSS://localhost:{free_port()}"}
     container = start(role, *(f"-D{key}={value}" for key, value in options.items()))
     with silent.accept()[0]:

@@ -6,8 +6,9 @@ import pathlib
 
 from cli import failure, run, scan, strom, write
 from harness import expect, find, poll
-from roles import Role, ZooKeeper
+from roles import Role
 from server import command
+from stores import STORE, STORE_ADDRESS, Store
 
 COLUMNS = ["--column", "k INT", "--column", "v STRING", "--buckets", 2]
 TABLES = {
@@ -42,11 +43,11 @@ def test_a_standalone_server_grows_into_a_cluster(make_server, tmp_path):
     poll(lambda: find(data, "remote.data/kv/**/_METADATA"), "no snapshot")
     server.stop()
 
-    (tmp_path / "zookeeper").mkdir()
-    with ZooKeeper(tmp_path / "zookeeper") as zookeeper, contextlib.ExitStack() as stack:
+    (tmp_path / "store").mkdir()
+    with Store(tmp_path / "store") as store, contextlib.ExitStack() as stack:
         assert command("metadata", "export", str(data), str(tmp_path / "metadata.json"))[0] == 0
-        assert command("metadata", "import", zookeeper.address, str(tmp_path / "metadata.json"))[0] == 0
-        shared = {"zookeeper.address": zookeeper.address, "remote.data.dir": str(data / "remote.data")}
+        assert command("metadata", "import", f"{STORE}://{store.address}", str(tmp_path / "metadata.json"))[0] == 0
+        shared = {STORE_ADDRESS: store.address, "remote.data.dir": str(data / "remote.data")}
         coordinator = stack.enter_context(Role(tmp_path / "coordinator", "coordinator", shared)).start()
         own = [{"tablet-server.id": str(number), **({} if number else {"data.dir": str(data)})} for number in range(3)]
         tablets = [stack.enter_context(Role(tmp_path / f"tablet-{n}", "tablet", shared | own[n])).start() for n in range(3)]

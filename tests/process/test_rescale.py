@@ -31,6 +31,7 @@ from partitioned import (
 )
 from rows import Table
 from server import ROOT
+from stores import SESSION_TIMEOUT
 from tiering import ONE_LOCAL, TIERING, remote_files
 
 AGGREGATION = {"table.merge-engine": "aggregation"}
@@ -358,7 +359,7 @@ def test_counts_survive_failover_and_rebalance(make_cluster):
 
 @pytest.mark.full
 def test_the_count_changes_only_after_every_leader_refuses_old_clients(make_cluster):
-    cluster = make_cluster({"zookeeper.client.session-timeout": "40s"}, servers=2)
+    cluster = make_cluster({SESSION_TIMEOUT: "40s"}, servers=2)
     create(cluster, "t", *KEYED)
     write(cluster, "upsert", "t", rows_of("mon", range(20)))
     cluster.pause("tablet-1")

@@ -1,4 +1,4 @@
-"""`strom cluster restore` of a cluster whose ZooKeeper was lost or rolled back, with and without its disks."""
+"""`strom cluster restore` of a cluster whose metadata store was lost or rolled back, with and without its disks."""
 
 import contextlib
 import itertools
@@ -10,32 +10,33 @@ import pytest
 from cli import run, strom
 from harness import expect, find, poll
 from restoring import BUSY, ON_DEMAND, Tables, refused_restore, restore, storage, wait_until_green
-from roles import Role, ZooKeeper
+from roles import Role
+from stores import DEFAULT_ROOT, SESSION_TIMEOUT, STORE_ADDRESS, Store
 
 REPLICATED = ["--set", "table.replication.factor=3"]
 SAFE = {"log.replica.min-in-sync-replicas-number": "2"}
 
 
 class Deployment:
-    """A coordinator and tablet servers, whose ZooKeeper can be replaced."""
+    """A coordinator and tablet servers, whose metadata store can be replaced."""
 
     def __init__(self, directory, stack):
         self.directory, self.stack = directory, stack
         self.numbers = itertools.count()
-        self.options = {"zookeeper.client.session-timeout": "4s", "strom.shards": "1"}
-        self.coordinator, self.tablets, self.zookeeper = None, {}, None
+        self.options = {SESSION_TIMEOUT: "4s", "strom.shards": "1"}
+        self.coordinator, self.tablets, self.store = None, {}, None
 
-    def start_zookeeper(self, copy=None):
-        """Starts an empty ZooKeeper, or one with the files of `copy`, in place of the last one."""
-        if self.zookeeper is not None:
-            self.zookeeper.__exit__()
-        self.zookeeper_files = self.directory / f"zookeeper-{next(self.numbers)}"
+    def start_store(self, copy=None):
+        """Starts an empty metadata store, or one with the files of `copy`, in place of the last one."""
+        if self.store is not None:
+            self.store.__exit__()
+        self.store_files = self.directory / f"store-{next(self.numbers)}"
         if copy is None:
-            self.zookeeper_files.mkdir()
+            self.store_files.mkdir()
         else:
-            shutil.copytree(copy, self.zookeeper_files)
-        self.zookeeper = self.stack.enter_context(ZooKeeper(self.zookeeper_files))
-        self.configure({"zookeeper.address": self.zookeeper.address})
+            shutil.copytree(copy, self.store_files)
+        self.store = self.stack.enter_context(Store(self.store_files))
+        self.configure({STORE_ADDRESS: self.store.address})
 
     def roles(self):
         return [role for role in (self.coordinator, *self.tablets.values()) if role is not None]
@@ -83,7 +84,7 @@ def deployment(tmp_path):
     with contextlib.ExitStack() as stack:
         cluster = Deployment(tmp_path, stack)
         stack.callback(lambda: print(*(role.tail(40) for role in cluster.roles() if role.log), sep="\n\n"))
-        cluster.start_zookeeper()
+        cluster.start_store()
         yield cluster
 
 
@@ -94,7 +95,7 @@ def fill_remote_storage(tables, remote):
     poll(lambda: set(find(remote, "log/**/*.manifest")) - manifests and find(remote, "kv/**/_METADATA"), "nothing was uploaded")
 
 
-def test_empty_zookeeper_loses_no_row(deployment, tmp_path):
+def test_empty_store_loses_no_row(deployment, tmp_path):
     """One server has missed the last rows, and another has lost its disk. Those two start first."""
     deployment.configure({**storage(tmp_path, backup=False), **BUSY, **SAFE})
     deployment.start(0, 1, 2)
@@ -105,9 +106,9 @@ def test_empty_zookeeper_loses_no_row(deployment, tmp_path):
     tables.fill(2)
     deployment.kill()
     shutil.rmtree(deployment.tablets[1].directory / "data")
-    deployment.start_zookeeper()
+    deployment.start_store()
     expect(deployment.tablets[0].refusal(), "strom cluster restore")
-    expect(refused_restore(deployment.coordinator, "-D", "zookeeper.address="), "the backup is of a cluster")
+    expect(refused_restore(deployment.coordinator, "-D", f"{STORE_ADDRESS}="), "the backup is of a cluster")
     expect(restore(deployment.coordinator)["stderr"], "users, ACLs and dynamic configuration are not restored")
     deployment.start(1)
     deployment.start(2, 0)
@@ -118,14 +119,14 @@ def test_empty_zookeeper_loses_no_row(deployment, tmp_path):
 @pytest.mark.full
 @pytest.mark.parametrize("backup", [False, True])
 @pytest.mark.parametrize("cold_disks", [False, True])
-def test_old_copy_of_zookeeper(deployment, tmp_path, backup, cold_disks):
+def test_old_copy_of_store(deployment, tmp_path, backup, cold_disks):
     """The operator first tries to start on the copy. Cold disks return to what remote storage has."""
     deployment.configure({**storage(tmp_path, backup), **BUSY, **ON_DEMAND, "kv.snapshot.interval": "100ms"})
     deployment.start(0, 1, 2)
     tables = Tables(deployment, *REPLICATED)
     fill_remote_storage(tables, tmp_path / "remote")
     deployment.stop()
-    shutil.copytree(deployment.zookeeper_files, tmp_path / "copy")
+    shutil.copytree(deployment.store_files, tmp_path / "copy")
     for number, tablet in deployment.tablets.items():
         shutil.copytree(tablet.directory / "data", tmp_path / f"cold-{number}")
     deployment.start(0, 1, 2)
@@ -138,14 +139,14 @@ def test_old_copy_of_zookeeper(deployment, tmp_path, backup, cold_disks):
         strom(deployment, "backup", "now")
     deployment.kill()
     deployment.configure({**storage(tmp_path, backup), "kv.snapshot.interval": "1h"})
-    deployment.start_zookeeper(tmp_path / "copy")
+    deployment.start_store(tmp_path / "copy")
     for number, tablet in deployment.tablets.items() if cold_disks else ():
         shutil.rmtree(tablet.directory / "data")
         shutil.copytree(tmp_path / f"cold-{number}", tablet.directory / "data")
     deployment.start(0, 1, 2)
     deployment.kill()
-    sessions = ["/fluss/coordinators/active", *(f"/fluss/tabletservers/ids/{number}" for number in range(3))]
-    poll(lambda: not any(map(deployment.zookeeper.exists, sessions)), "a session has not expired")
+    sessions = [f"{DEFAULT_ROOT}/coordinators/active", *(f"{DEFAULT_ROOT}/tabletservers/ids/{number}" for number in range(3))]
+    poll(lambda: not any(map(deployment.store.exists, sessions)), "a session has not expired")
     restore(deployment.coordinator)
     deployment.start(0, 1, 2)
     wait_until_green(deployment)
@@ -162,9 +163,9 @@ def test_object_store_alone_restores_onto_other_servers(deployment, minio):
     strom(deployment, "backup", "now")
     deployment.kill()
     deployment.tablets.clear()
-    deployment.start_zookeeper()
+    deployment.start_store()
     restore(deployment.coordinator, "--dry-run")
-    assert not deployment.zookeeper.exists("/fluss")
+    assert not deployment.store.exists(DEFAULT_ROOT)
     restore(deployment.coordinator, "--servers", "5,6")
     deployment.start(5, 6)
     wait_until_green(deployment)

@@ -57,7 +57,7 @@ def zookeeper(tmp_path_factory):
 
 def test_rolling_upgrade_under_load(tmp_path, zookeeper):
     old = released_binary()
-    with RoleCluster(tmp_path / "cluster", zookeeper.port, OPTIONS, old) as cluster:
+    with RoleCluster(tmp_path / "cluster", zookeeper, OPTIONS, old) as cluster:
         tablets = [cluster.tablet(number) for number in range(3)]
         cluster.start(cluster.coordinator, *tablets)
         strom(cluster, "table", "create", "events", "--column", "n INT", binary=old)
@@ -102,7 +102,7 @@ def upgrade(cluster, tablets, load, writing):
 
 def test_old_server_loses_its_role_when_a_feature_is_recorded(tmp_path, zookeeper):
     """The server stands for one that registers between the gate's check and its record."""
-    with RoleCluster(tmp_path / "cluster", zookeeper.port) as cluster:
+    with RoleCluster(tmp_path / "cluster", zookeeper) as cluster:
         new, old = cluster.tablet(0), cluster.tablet(1)
         old.binary = released_binary()
         cluster.start(cluster.coordinator, new, old)

@@ -16,6 +16,7 @@ from format1 import EXPECTED, FIXTURE, OPTIONS
 from harness import error_of, find, poll
 from http_api import ANY_PORT, Api
 from server import BINARY
+from stores import SESSION_TIMEOUT
 from tiering import download, manifest, manifest_path, wait_until_tiered
 
 INVALID_PROJECTION = 34
@@ -241,7 +242,7 @@ def test_tables_of_the_first_release_evolve(make_server):
 
 @pytest.mark.full
 def test_a_layout_change_waits_for_every_server_and_followers_keep_stored_batches(make_cluster):
-    cluster = make_cluster({"zookeeper.client.session-timeout": "20s"})
+    cluster = make_cluster({SESSION_TIMEOUT: "20s"})
     create_numbers(cluster, "t", "INDEXED", "--set", "table.replication.factor=3")
     fill(cluster, "t")
     leader, port = cluster.leader("fluss.t")

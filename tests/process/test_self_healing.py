@@ -13,6 +13,7 @@ from http_api import Api
 from lost_logs import KEYED, SMALL_SEGMENTS, create, fill, keys, log_of, refusal, replace, segments, wait_for_health
 from server import BINARY, free_port
 from status_api import status
+from stores import SESSION_TIMEOUT, STORE, STORE_ADDRESS
 from switch import Switch
 
 REPLICATED = ("--set", "table.replication.factor=3")
@@ -103,22 +104,21 @@ def test_an_auto_partitioned_table_needs_a_key_that_holds_the_time(server):
 @pytest.mark.full
 @pytest.mark.parametrize("name", ["tablet-1", "coordinator"])
 def test_readiness_tells_a_dropped_server_from_an_outage(make_cluster, name):
-    cluster = make_cluster({**WITH_HTTP, **QUICK_STOP, "zookeeper.client.session-timeout": "4s"}, servers=2)
+    cluster = make_cluster({**WITH_HTTP, **QUICK_STOP, SESSION_TIMEOUT: "4s"}, servers=2)
     create(cluster, "t", "--set", "table.replication.factor=2")
-    zookeeper_port = cluster.port + cluster.servers + 1
-    with Switch(zookeeper_port) as zookeeper:
+    with Switch(cluster.store_port) as store:
         cluster.end(name)
-        cluster.commands[name] += ["-D", f"zookeeper.address=127.0.0.1:{zookeeper.port}"]
+        cluster.commands[name] += ["-D", f"{STORE_ADDRESS}=127.0.0.1:{store.port}"]
         revive_with_http(cluster, name)
         wait_for_readiness(cluster, name, 200)
-        zookeeper.replace(free_port())
+        store.replace(free_port())
         wait_for_readiness(cluster, name, 503)
         wait_for_readiness(cluster, "tablet-0", 200)
-        zookeeper.replace(zookeeper_port)
+        store.replace(cluster.store_port)
         wait_for_readiness(cluster, name, 200)
         wait_for_health(cluster, "green")
 
-        cluster.pause("zookeeper")
+        cluster.pause(STORE)
         poll(lambda: "resigned as active" in cluster.log("coordinator").rpartition("became active")[2], "no outage", 60)
         for one in ("coordinator", "tablet-0", "tablet-1"):
             wait_for_readiness(cluster, one, 200)
@@ -139,7 +139,7 @@ def test_a_query_waits_for_a_leaderless_bucket_no_longer_than_its_timeout(make_c
 @pytest.mark.parametrize("standby", ["true", "false"])
 def test_crashes_during_an_s3_outage_leave_every_bucket_served(make_cluster, minio, standby):
     quick = dict.fromkeys(("kv.snapshot.interval", "remote.log.task-interval-duration", "log.retention.check-interval"), "500 ms")
-    cluster = make_cluster({**SAFE, **SMALL_SEGMENTS, **minio.options(), **quick, "zookeeper.client.session-timeout": "20s"})
+    cluster = make_cluster({**SAFE, **SMALL_SEGMENTS, **minio.options(), **quick, SESSION_TIMEOUT: "20s"})
     options = ("--set", "table.log.tiered.local-segments=1", "--set", f"table.kv.standby-replica.enabled={standby}")
     create(cluster, "t", *REPLICATED, *KEYED, "--buckets", "3", *options)
     create(cluster, "log", *REPLICATED, "--buckets", "6")

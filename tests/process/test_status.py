@@ -10,6 +10,7 @@ from cli import scan, strom, write
 from harness import expect, poll
 from server import BINARY, free_port
 from status_api import Metrics, status, table_path
+from stores import SESSION_TIMEOUT, STORE_NAME
 from tiering import ONE_LOCAL, TIERING, append, wait_until_tiered
 
 COLUMNS = ["--column", "k INT", "--column", "v STRING"]
@@ -176,13 +177,13 @@ def test_any_server_reports_an_outage(cluster):
     cluster.kill("coordinator")
     found = status(tablet, "Cluster")
     assert (found["health"], found["issues"][0]["code"]) == ("red", "no_coordinator")
-    assert found["issues"][0]["message"].endswith("check the coordinators and ZooKeeper")
+    assert found["issues"][0]["message"].endswith(f"check the coordinators and {STORE_NAME}")
     assert [one["state"] for one in found["servers"]] == ["live", "live"]
 
 
 @pytest.mark.full
 def test_standby_coordinator_reports_a_server_that_hangs(make_cluster):
-    cluster = make_cluster({"zookeeper.client.session-timeout": "30s"}, servers=2)
+    cluster = make_cluster({SESSION_TIMEOUT: "30s"}, servers=2)
     port = free_port()
     config = cluster.home / "coordinator/server.yaml"
     cluster.launch("standby", [BINARY, "coordinator", "--config", config, "-D", f"bind.listeners=FLUSS://localhost:{port}"])

@@ -13,6 +13,7 @@ import pytest
 
 from cli import run, scan, strom, write
 from harness import find, poll
+from stores import SESSION_TIMEOUT
 
 SERVERS, KEYS, ROUNDS, WRITES_PER_ROUND = 2, 200, 4, 15
 OPTIONS = {
@@ -24,7 +25,7 @@ OPTIONS = {
     "kv.rocksdb.writebuffer.size": "64kb",
     "strom.scrub.interval": "1s",
     "default.replication.factor": str(SERVERS),
-    "zookeeper.client.session-timeout": "30s",
+    SESSION_TIMEOUT: "30s",
 }
 COLUMNS = ["--column", "k INT", "--column", "v STRING", "--buckets", 3]
 REPORT = re.compile(r"Sanitizer|runtime error:|check failed|fatal signal")

@@ -42,7 +42,7 @@ def test_a_secured_local_cluster_fails_over_and_the_proxy_follows_a_server_that_
             visible = pathlib.Path(f"/proc/{cluster.pid(name)}/cmdline").read_text() + cluster.log(name)
             assert not [secret for secret in secrets if secret in visible]
             assert stat.S_IMODE((cluster.home / name / "server.yaml").stat().st_mode) == 0o600
-        for name in ["zookeeper", "tablet-0/data"]:
+        for name in [cluster.store, "tablet-0/data"]:
             assert not (cluster.home / name).stat().st_mode & stat.S_IRWXO
 
         monkeypatch.setenv("STROM_PROFILES_FILE", str(security / "profiles"))
@@ -62,7 +62,7 @@ def test_a_secured_local_cluster_fails_over_and_the_proxy_follows_a_server_that_
 
 @pytest.mark.full
 def test_an_existing_local_cluster_is_secured_and_needs_its_secrets(tmp_path, monkeypatch):
-    with Cluster(tmp_path, 1) as cluster:
+    with Cluster(tmp_path, 1, "zookeeper") as cluster:
         cluster.stop()
         SecuredCluster.start(cluster)
         zookeeper = types.SimpleNamespace(port=cluster.port + 2)

@@ -8,12 +8,14 @@ import socket
 import subprocess
 
 import wire
+from etcd import ETCD
 from harness import expect, poll
 from server import BINARY, CLUSTER_PORTS
+from stores import STORE
 
 REPLICATED = {"table.replication.factor": "3"}  # a table's
 SAFE = {"log.replica.min-in-sync-replicas-number": "2"}  # a cluster's
-GIVEN_UP_S = 3  # ZooKeeper ends the session of a process that is gone: after two seconds, and a tick of its clock
+GIVEN_UP_S = 3  # The store ends the session of a process that is gone: after two seconds, and a tick of its clock
 
 
 def free_ports(count):
@@ -47,10 +49,14 @@ def runs(pid):
 class Cluster:
     """Ends with the case, whatever happens. Sessions are short, so that a server that was killed is soon given up."""
 
-    def __init__(self, directory, servers=3, **options):
+    def __init__(self, directory, servers=3, store=STORE, **options):
         self.home, self.servers = pathlib.Path(directory) / "cluster", servers
         self.port = free_ports(servers + 2)  # of the coordinator
-        self.options = {"server.data-disk.write-limit-ratio": "1", "zookeeper.client.session-timeout": "2s", "strom.http.listen": "",
+        self.store, self.store_port = store, self.port + servers + 1
+        # Its options select the store.
+        of_store = {"etcd": {"strom.etcd.session-timeout": "2s", "strom.etcd.executable": ETCD},
+                    "zookeeper": {"zookeeper.client.session-timeout": "2s"}}[store]
+        self.options = {"server.data-disk.write-limit-ratio": "1", **of_store, "strom.http.listen": "",
                         "default.replication.factor": "1", "strom.lake.tiering": "external",  # the defaults of a production cluster
                         **{key.replace("__", "."): value for key, value in options.items()}}
         self.binary = BINARY
@@ -96,7 +102,7 @@ class Cluster:
         return int((self.home / name / "pid").read_text())
 
     def kill(self, name, how=signal.SIGKILL):
-        """The process in that directory: tablet-0, coordinator, zookeeper."""
+        """The process in that directory: tablet-0, coordinator, etcd or zookeeper."""
         pid = self.pid(name)
         self.commands[name] = pathlib.Path(f"/proc/{pid}/cmdline").read_text().rstrip("\0").split("\0")
         os.kill(pid, how)

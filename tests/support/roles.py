@@ -14,7 +14,7 @@ class ZooKeeper:
     def __init__(self, directory):
         self.directory, self.port = directory, free_port()
         self.address = f"127.0.0.1:{self.port}"
-        config = directory / "zoo.cfg"
+        self.data, config = directory / "version-2", directory / "zoo.cfg"
         config.write_text(
             f"dataDir={directory}\nclientPort={self.port}\nclientPortAddress=127.0.0.1\ntickTime=200\n"
             "maxSessionTimeout=60000\nmaxClientCnxns=0\nadmin.enableServer=false\n"
@@ -34,6 +34,9 @@ class ZooKeeper:
     def __exit__(self, *_):
         self.process.kill()
         self.process.wait()
+
+    def options(self, root="/fluss"):
+        return {"zookeeper.address": self.address, "zookeeper.path.root": root}
 
     def _serves(self):
         try:
