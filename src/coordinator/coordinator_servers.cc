@@ -3,7 +3,9 @@
 
 #include "base/logging.h"
 #include "coordinator/coordinator.h"
+#include "coordinator/read_nodes.h"
 #include "coordinator/registrations.h"
+#include "model/node_paths.h"
 
 namespace strom::coordinator {
 
@@ -47,6 +49,17 @@ Task<Status> Coordinator::take_note_of_servers() {
 
 // Clients learn of servers from the store, so they can know of one before the state does.
 Task<void> Coordinator::await_server_changes() {
+  // etcd can show a change to a reader before it calls the watch.
+  if (leads_ && store_.connected() && store_.status().kind == metastore::StoreKind::kEtcd) {
+    const auto ids = co_await numbered_children(store_, std::string(model::node_paths::kTabletServerIds));
+    const auto is_known = [this](int64_t id) {
+      return state_.servers.contains(ServerId(static_cast<int32_t>(id)));
+    };
+    if (ids.ok() && (ids->size() != state_.servers.size() || !std::ranges::all_of(*ids, is_known))) {
+      servers_changed_ = true;
+      servers_changed_signal_.notify_all();
+    }
+  }
   const async::Deadline deadline = scope_.deadline_after(kAwaitServerChangesFor);
   while ((servers_changed_ || reading_servers_) && !deadline.passed(loop_) && !deadline.stopped())
     co_await servers_read_.wait(deadline);

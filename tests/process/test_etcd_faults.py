@@ -143,6 +143,27 @@ def test_a_change_is_seen_although_its_history_was_compacted_under_the_watcher(t
         tablet.wait_for(lambda: key in tablet.text(), "has missed the change")
 
 
+def test_a_new_server_gets_replicas_before_its_watch_event_arrives(tmp_path, ensemble):
+    with EtcdRelay(ensemble.members[0].port) as relay, RoleCluster(tmp_path / "cluster", ensemble) as cluster:
+        cluster.start(cluster.coordinator.with_options({"strom.etcd.endpoints": relay.address}))
+        relay.watches_flow.clear()
+        cluster.start(cluster.tablet(0))
+        Tables(cluster).check_and_continue()
+
+
+def test_a_standby_that_loses_its_place_stands_again(tmp_path, ensemble):
+    member = ensemble.members[0]
+    with running(tmp_path, ensemble, servers=0) as cluster:
+        cluster.start(cluster.make("coordinator", {}))
+        queue = f"{cluster.root}:03/coordinators/election"
+
+        def places():
+            return member.call("kv/range", key=encoded(f"{queue}/"), range_end=encoded(f"{queue}0"))["kvs"]
+
+        member.call("kv/deleterange", key=max(places(), key=lambda place: int(place["create_revision"]))["key"])
+        poll(lambda: len(places()) == 2, "the standby has left the election")
+
+
 @pytest.mark.full
 def test_leaders_serve_without_a_quorum_and_watches_return_with_it(tmp_path, ensemble):
     with running(tmp_path, ensemble, IMPATIENT) as cluster:

@@ -81,6 +81,12 @@ Task<Result<StoreStatus>> EtcdAdmin::status() {
   if (best->code() == ErrorCode::kAuthenticate) co_return best->error();
   if (!best->ok()) co_return gateway_->unavailable(best->error());
   if ((*best)->members.empty()) co_return gateway_->unavailable({.message = "no endpoint lists the members"});
+  for (size_t i = 0; i < reports.size(); ++i) {
+    if (!reports[i].ok() || reports[i]->status.cluster == (*best)->status.cluster) continue;
+    co_return make_error(ErrorCode::kInvalidConfig,
+                         "{} and {} belong to different etcd clusters; correct strom.etcd.endpoints",
+                         asked[i].to_string(), asked[best - reports.begin()].to_string());
+  }
 
   StoreStatus status{.kind = StoreKind::kEtcd, .members = (*best)->members};
   std::set<std::string> alarms;

@@ -111,12 +111,12 @@ class EtcdMetastore final : public Metastore {
  private:
   // A server's status is complete when its session begins, and current while none can.
   Task<Status> await_quorum() {
-    const bool monitors = gateway_->config().monitors;
-    if (monitors) scope_.spawn(etcd::keep_status(gateway_, memory_->status));
+    if (gateway_->config().monitors) scope_.spawn(etcd::keep_status(gateway_, memory_->status));
     EtcdAdmin admin(gateway_);
     STROM_CO_TRY(co_await admin.revision());
-    if (!monitors) co_return Status();
-    if (auto status = co_await admin.status(); status.ok()) memory_->status = std::move(*status);
+    auto status = co_await admin.status();
+    if (status.code() == ErrorCode::kInvalidConfig) co_return status.error();
+    if (status.ok()) memory_->status = std::move(*status);
     co_return Status();
   }
 

@@ -227,6 +227,8 @@ TEST_F(Etcd, SaysWhyItCannotBeOpened) {
               HasSubstr("with --max-txn-ops=32768 --max-request-bytes=8388608"));
   const EtcdProcess generous({"--max-txn-ops=40000", "--max-request-bytes=9000000"});
   EXPECT_FALSE(exists(open(generous.config()), "/n"));
+  EXPECT_THAT(try_open({.endpoints = generous.config().endpoints + "," + config.endpoints}).error().message,
+              HasSubstr("different etcd clusters"));
   defaults.kill();
   config.connection_timeout = 300ms;
   EXPECT_THAT(try_open(config).error().message, HasSubstr("strom.etcd.endpoints"));

@@ -158,7 +158,7 @@ Task<Result<Response>> Gateway::call(Request request, Deadline deadline) {
   size_t slow_attempts = 0;
   for (size_t attempts = 1;; ++attempts) {
     const async::Instant began = loop_.now();
-    auto response = co_await attempt(request, slow_attempts / endpoints_.size(), deadline);
+    auto response = co_await attempt(request, slow_attempts, deadline);
     if (!is_member_failure(response.code())) co_return response;
     rejections = response.code() == ErrorCode::kAuthenticate ? rejections + 1 : 0;
     if (rejections == endpoints_.size())

@@ -66,6 +66,7 @@ using KeyValues = std::vector<KeyValue>;
 // Any response. The fields that it lacks keep their defaults, which the gateway omits too.
 struct Response {
   int64_t revision = 0;
+  uint64_t cluster = 0;
   uint64_t responder = 0;
   bool succeeded = false;
   std::vector<KeyValues> ranges;  // one per read of a transaction

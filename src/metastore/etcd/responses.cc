@@ -137,6 +137,7 @@ StoreMember member_of(const Fields& fields) {
 Response response_of(const Fields& fields) {
   const Fields header = fields.object("header");
   Response response{.revision = header.number("revision"),
+                    .cluster = header.number<uint64_t>("cluster_id"),
                     .responder = header.number<uint64_t>("member_id"),
                     .succeeded = fields.flag("succeeded"),
                     .keys = key_values_of(fields),

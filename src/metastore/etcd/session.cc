@@ -77,10 +77,10 @@ Task<void> Session::close() {
   if (lease_ == 0) co_return;
   std::vector<async::Address> members = gateway_.endpoints();
   std::ranges::rotate(members, std::ranges::find(members, gateway_.endpoint()));
-  const Deadline deadline = Deadline::after(gateway_.loop(), kAnswerTime);
   for (const async::Address& member : members) {
+    const Deadline deadline = Deadline::after(gateway_.loop(), kAnswerTime / 2);
     const auto revoked = co_await gateway_.ask(member, {"/v3/lease/revoke", lease_request(lease_)}, deadline);
-    if (revoked.code() != ErrorCode::kNetwork || deadline.passed(gateway_.loop())) break;
+    if (revoked.code() != ErrorCode::kNetwork) break;
   }
 }
 

@@ -62,7 +62,7 @@ Task<void> keep_status(std::shared_ptr<Gateway> gateway, StoreStatus& status) {
       status = std::move(*current);
     } else {
       for (StoreMember& member : status.members) {
-        member.error = "it does not answer";
+        member.error = current.code() == ErrorCode::kNetwork ? "it does not answer" : current.error().message;
         member.leader = false;
       }
     }

@@ -61,10 +61,14 @@ Task<Status> Election::win(async::StopSource& stop, std::function<void()> waits)
     // Only the one before is watched, so that the end of the first wakes one, not all.
     const std::string next = path_of(queue.names[*queue.own_place - 1]);
     bool changed = false;
-    const auto watch = store_.watch(next, [this, &changed] {
+    const auto wake = [this, &changed] {
       changed = true;
       changed_.notify_all();
-    });
+    };
+    const auto watch = store_.watch(next, wake);
+    // The own place may belong to an earlier session that the store has yet to end.
+    const auto own_watch = store_.watch(path_of(name), wake);
+    if (!STROM_CO_TRY(co_await store_.get(path_of(name)))) break;
     if (!STROM_CO_TRY(co_await store_.get(next))) continue;
     while (!changed && !stop.stop_requested()) co_await changed_.wait(async::Deadline::until_stopped(stop));
   }

@@ -30,9 +30,20 @@ async::Task<Status> enable_topics(coordinator::Coordinator& active, coordinator:
   co_return co_await coordinator::require_feature(active, model::feature::kKafkaTopics);
 }
 
+// Names the metadata store if it keeps this process from becoming the active coordinator.
+Error why_no_coordinator(const metastore::Metastore& store) {
+  const metastore::StoreStatus status = store.status();
+  if (store.connected() && status.alarms.empty()) return no_coordinator();
+  const bool is_full = std::ranges::count(status.alarms, std::string("NOSPACE")) > 0;
+  return make_error(
+      ErrorCode::kNotCoordinatorLeader, "this coordinator cannot become active, because {} is {}",
+      status.kind == metastore::StoreKind::kEtcd ? "etcd" : "the metadata store",
+      is_full ? "full; run `strom metadata compact`" : "unavailable; run `strom cluster health`");
+}
+
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
-  if (coordinator == nullptr) co_return no_coordinator();
+  if (coordinator == nullptr) co_return why_no_coordinator(home.metastore);
   if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
       create != nullptr && create->descriptor.properties.contains(model::kKafkaTopicKey)) {
     STROM_CO_TRY(co_await enable_topics(*coordinator, *create));
