@@ -71,7 +71,7 @@ def scrape(binary: str) -> str:
             for line in server.stderr or ():
                 log += line
                 if READY_LINE in line:
-                    create = [binary, "ingest", "create", "sample", "--topics", ".*", "--server", fluss]
+                    create = [binary, "ingest", "create", "sample", "--topics", ".*", "--server", fluss, "-o", "json"]
                     subprocess.run(create, stdout=subprocess.DEVNULL, check=True)  # only a pipeline has the ingest metrics
                     with urllib.request.urlopen(f"http://{http}/metrics", timeout=30) as response:
                         return str(response.read(), "utf-8")
