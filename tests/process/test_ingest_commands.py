@@ -8,10 +8,10 @@ import shutil
 import signal
 
 import pytest
+from confluent_kafka.admin import NewPartitions
 
 import secured
 from cli import run, scan, strom
-from etcd import Etcd
 from harness import expect, poll
 from http_api import ANY_PORT, Api
 from ingest_fixtures import INGEST_OPTIONS, LIMIT_S, Pipeline, worker_pids
@@ -22,6 +22,7 @@ from roles import Role
 from secured import CANARY, SECURED, SecuredCluster, User, UserApi
 from server import Server, command, free_port
 from status_api import Metrics
+from stores import STORE, STORE_ADDRESS, Store
 
 NUMBERS = itertools.count()
 UNUSED = f"127.0.0.1:{free_port()}"  # only in commands that are refused before they connect
@@ -213,6 +214,17 @@ def test_permissions_and_the_secrets_directory(make_server, postgres, source, tm
     assert key not in str(UserApi(server, "alice").get("pipelines"))
 
 
+def test_a_topic_that_feeds_a_primary_key_table_gets_no_more_partitions(listener):
+    def add_partition():
+        return listener.admin.create_partitions([NewPartitions("users", 2)])["users"].exception()
+
+    listener.create("users")
+    with Pipeline(listener.server, "typed") as pipeline:
+        pipeline.create("--topics", "users", "--mode", "upsert").sync()
+        assert "through pipeline typed" in str(add_partition())
+    assert add_partition() is None
+
+
 def restored(make_server, directory):
     server = make_server(storage(directory) | ON_DEMAND | INGEST_OPTIONS)
     assert "strom ingest resume shop" in restore(server)["stderr"]
@@ -264,10 +276,10 @@ def test_an_exported_pipeline_runs_in_a_cluster_and_survives_its_coordinator(ser
     server.stop()
     data, exported = server.options["data.dir"], tmp_path / "metadata.json"
     assert command("metadata", "export", data, exported)[0] == 0
-    (tmp_path / "etcd").mkdir()
-    with Etcd(tmp_path / "etcd") as store, contextlib.ExitStack() as stack:
-        assert command("metadata", "import", f"etcd://{store.address}", exported)[0] == 0
-        options = INGEST_OPTIONS | {"strom.etcd.endpoints": store.address, "remote.data.dir": f"{data}/remote.data"}
+    (tmp_path / "store").mkdir()
+    with Store(tmp_path / "store") as store, contextlib.ExitStack() as stack:
+        assert command("metadata", "import", f"{STORE}://{store.address}", exported)[0] == 0
+        options = INGEST_OPTIONS | {STORE_ADDRESS: store.address, "remote.data.dir": f"{data}/remote.data"}
         active, standby = (stack.enter_context(Role(tmp_path / name, "coordinator", options)) for name in ("active", "standby"))
         tablet = stack.enter_context(Role(tmp_path / "tablet", "tablet", options | {"tablet-server.id": 0, "data.dir": data}))
         for role in (active, tablet, standby):

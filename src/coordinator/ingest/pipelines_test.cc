@@ -17,13 +17,13 @@ struct FakeIngestPort final : IngestPort {
 
   async::Task<model::IngestJobResult> run_ingest_job(std::string, model::IngestJob,
                                                      async::Deadline deadline) override {
-    co_await async::sleep_for(loop, 200ms, deadline.stop);
+    co_await async::sleep_until(loop, deadline.earlier(loop.now() + 200ms));
     co_return result;
   }
   async::Task<std::string> run_ingest_worker(model::IngestJob job, async::StopSource& stop) override {
     EXPECT_TRUE(workers.emplace(job.pipeline.name, job).second) << "a pipeline has two workers";
     co_await async::sleep_until(loop, async::Deadline::until_stopped(stop));
-    co_await async::sleep_for(loop, 20ms);
+    co_await async::sleep_until(loop, async::Deadline::after(loop, 20ms));
     workers.erase(job.pipeline.name);
     co_return "stopped";
   }
