@@ -19,6 +19,7 @@
 #include "server/cluster/callers.h"
 #include "server/cluster/cluster_id.h"
 #include "server/cluster/readiness.h"
+#include "server/cluster/store_moves.h"
 #include "server/groups/lifecycle.h"
 #include "server/handlers.h"
 #include "server/ingest/pipeline_apis.h"
@@ -136,6 +137,8 @@ Task<Status> Server::start(Backends backends) {
   shards_[0]->scope.spawn(tls_->watch(runtime_, shards_[0]->scope));
   shards_[0]->scope.spawn(
       export_store_metrics(*metastore_, metrics_.scope("strom_metadata"), shards_[0]->scope));
+  if (store_check_ != nullptr)
+    shards_[0]->scope.spawn(watch_store_generation(*remote_, *store_check_, shards_[0]->scope));
   if (facts_.s3 != nullptr) shards_[0]->scope.spawn(watch_s3(*facts_.s3, shards_[0]->scope));
   if (facts_.deletions != nullptr)
     shards_[0]->scope.spawn(facts_.deletions->run(*metastore_, shards_[0]->scope));
@@ -159,12 +162,14 @@ Task<Status> Server::open_storage(Backends backends) {
   remote_ = std::move(verified);
   STROM_CO_TRY(prepare_backup());
   facts_.remote = remote_.get();
-  if (!roles_.tablet_server) co_return Status();
-  tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
-  STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
-  facts_.life = tablet_->life();
-  STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
-  co_await record_cluster_id(storage, *metastore_, identity_.cluster_id());
+  if (roles_.tablet_server) {
+    tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);
+    STROM_CO_TRY(co_await tablet_->open_directories(facts_.server, handles.files));
+    facts_.life = tablet_->life();
+    STROM_CO_TRY(co_await tablet_->open_stores(*metastore_, std::move(backends.make_stores)));
+    co_await record_cluster_id(storage, *metastore_, identity_.cluster_id());
+  }
+  co_await record_store_generation(storage, store_generation_);
   co_return Status();
 }
 
@@ -212,6 +217,8 @@ Task<Status> Server::join_cluster(const ClusterStorage& storage, metastore::Meta
   STROM_CO_TRY(co_await check_used_features(store, identity_));
   STROM_CO_TRY(co_await verify_s3(storage.remote, options_, store, runtime_.loop(0)));
   identity_.set_cluster_id(STROM_CO_TRY(co_await check_cluster_id(storage, store)));
+  store_generation_ = STROM_CO_TRY(co_await check_store_generation(storage, store));
+  if (store_check_ != nullptr) store_check_->note_generation(store_generation_);
   co_return Status();
 }
 

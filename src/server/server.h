@@ -107,6 +107,7 @@ class Server {
   const Roles roles_;
   ServerFacts facts_;
   Identity identity_;
+  model::StoreGeneration store_generation_;
   std::unique_ptr<StoreCheck> store_check_;  // null if the store is embedded
   std::unique_ptr<ServerTls> tls_;
   std::unique_ptr<ServerAccess> access_;

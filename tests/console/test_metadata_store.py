@@ -2,14 +2,22 @@
 
 import re
 
+import pytest
 from playwright.sync_api import expect
 
 from http_api import http_port
-from locators import column, health, region
+from locators import column, health, region, visit
 from members import Members
 from roles import Role
 
 
+def test_the_overview_shows_the_member_of_a_local_cluster(page, cluster):
+    visit(page, cluster)
+    expect(region(page, "Tablet servers")).to_be_visible()
+    expect(column(page, "etcd members", 2)).to_have_text(["Leader"] if (cluster.home / "etcd").exists() else [])
+
+
+@pytest.mark.full
 def test_the_overview_shows_the_members_and_a_lost_quorum(page, tmp_path):
     with Members(tmp_path / "etcd") as members:
         options = {"strom.etcd.endpoints": members.start().endpoints, "strom.http.listen": "localhost:0"}

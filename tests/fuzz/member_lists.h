@@ -1,4 +1,4 @@
-// The target for strom.etcd.members.
+// The target for strom.etcd.members, and for the text of a store generation.
 #pragma once
 
 #include "tests/fuzz/target.h"

@@ -91,6 +91,23 @@ def test_the_helm_chart_runs_three_etcd_members_without_zookeeper():
     assert "zookeeper.address: zk:2181" in run_tool(helm, "template", chart, "--set", f"{CHART_VALUES},metadata=null")
 
 
+@pytest.mark.full
+def test_a_helm_upgrade_changes_the_store_only_if_that_is_confirmed(tmp_path):
+    helm, chart = conda_program("helm", "kubernetes-helm"), shutil.copytree(DEPLOY / "helm/strom", tmp_path / "strom")
+    config = chart / "templates/config.yaml"  # Without Kubernetes, a value stands in for the installed ConfigMap.
+    config.write_text(re.sub(r"lookup .* }}", 'dict "data" (dict "server.yaml" .Values.installed) }}', config.read_text()))
+    stores = {
+        "zookeeper.address": "zookeeper.address=z:1",
+        "strom.etcd.endpoints": "",
+        "strom.etcd.ssl.ca.path": "metadata.tlsSecret=s",
+    }
+    for installed in stores:
+        for wanted, values in stores.items():
+            upgrade = [helm, "template", chart, "--set", f"remoteStorage.url=s3://a,installed={installed}: x,{values}"]
+            assert ("changes the metadata store" in run_tool(*upgrade, status=int(installed != wanted))) == (installed != wanted)
+            run_tool(*upgrade, "--set", "metadata.confirmMove=true")
+
+
 def test_the_documented_container_shares_its_snapshots_with_the_host():
     page = (ROOT / "docs/operations/containers.md").read_text().replace("\\\n", "")
     [line] = re.findall(r"^ +docker run .*", page, re.M)

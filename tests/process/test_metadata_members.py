@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import shutil
 import socket
 import ssl
 import subprocess
@@ -56,7 +57,8 @@ def await_issues(server, *codes):
 
 
 def await_metric(server, name, value):
-    poll(lambda: f"\nstrom_metadata_{name} {value}\n" in read_page(Api(server).port, "metrics"), f"{name} is not {value}", 60, 0.2)
+    line = f"\nstrom_metadata_{name} {value}\n"
+    poll(lambda: line in read_page(Api(server).port, "metrics"), f"{name} is not {value}", 60, 0.2)
 
 
 def certificates(directory, days):
@@ -66,14 +68,14 @@ def certificates(directory, days):
 
 
 def read_version(port, context):
-    with socket.create_connection(("127.0.0.1", port), 30) as plain, context.wrap_socket(plain, server_hostname="127.0.0.1") as tls:
+    with socket.create_connection(("127.0.0.1", port), 30) as raw, context.wrap_socket(raw, server_hostname="127.0.0.1") as tls:
         tls.sendall(b"GET /version HTTP/1.0\r\n\r\n")
         return tls.recv(1000)
 
 
 def test_an_emptied_leader_is_replaced_during_ddl_with_mutual_tls(tmp_path):
     tls = tmp_path / "tls"
-    with Members(tmp_path / "etcd", options=certificates(tls, 5)) as members, servers_on(members.start(), tmp_path) as (_, tablet):
+    with Members(tmp_path / "etcd", "abc", certificates(tls, 5)) as members, servers_on(members.start(), tmp_path) as (_, tablet):
         for port in members.ports["a"]:
             context = ssl.create_default_context(cafile=tls / "ca.crt")
             with pytest.raises((ssl.SSLError, ConnectionError)):
@@ -128,14 +130,44 @@ def test_two_emptied_members_do_not_create_a_store(tmp_path):
 
 
 @pytest.mark.full
-def test_a_founding_member_may_start_late_after_bootstrap(tmp_path):
+def test_a_member_of_an_earlier_store_stays_out_until_it_is_emptied(tmp_path):
     with Members(tmp_path / "etcd") as members:
-        members.launch("a", "--bootstrap")
-        members.launch("b", "--bootstrap")
-        members.await_log("b", "starting etcd")
-        members.await_log("a", "starting etcd")
-        members.start()
+        earlier = {one["id"] for one in members.start().listed().values()}
+        members.kill("c")
+        for name in "ab":
+            members.empty(name)
+        for name in "ab":
+            members.launch(name, "--bootstrap")
+        for name in "ab":
+            members.await_log(name, "starting etcd")
+        members.launch("c")
+        members.await_log("c", "cluster ID mismatch")
+        members.empty("c")
+        assert not earlier & {one["id"] for one in members.start().listed().values()}
         assert "new_store=false" in members.log("c")
+
+
+@pytest.mark.full
+def test_the_metadata_is_recovered_from_one_member(tmp_path, monkeypatch):
+    with Members(tmp_path / "etcd") as members, servers_on(members.start(), tmp_path) as (coordinator, tablet):
+        strom(tablet, "user", "create", "alice", stdin="a-long-password\n")
+        tablet.stop()
+        coordinator.stop()
+        members.empty("b")
+        members.empty("c")
+        members.kill("a")
+        copy = shutil.copytree(members.directory / "a", tmp_path / "copy")
+        with monkeypatch.context() as patch:
+            patch.setenv("ETCD_FORCE_NEW_CLUSTER", "true")
+            members.launch("a", f"-Dstrom.etcd.data.dir={copy}")
+        transfer = [f"etcd://{members.endpoints}", tmp_path / "metadata.json"]
+        poll(lambda: command("metadata", "export", *transfer)[0] == 0, "the export fails", 60, 0.5)
+        members.empty("a")
+        members.start().run("import", *transfer)
+        assert command("cluster", "restore", *tablet.arguments())[0] == 0
+        coordinator.start()
+        assert scan(tablet.start(), "t") == [{"k": 1}]
+        assert "alice" in strom(tablet, "user", "list")
 
 
 @pytest.mark.full
@@ -144,6 +176,12 @@ def test_one_member_grows_and_a_member_that_never_starts_costs_no_quorum(tmp_pat
         members.start("--bootstrap").kill("a")
         members.launch("a", "--bootstrap")
         assert "already has data" in members.refusal("a")
+        version = members.directory / "a/etcd-version"
+        own = int(version.read_text().split(".")[1])
+        version.write_text(f"etcd Version: 3.{own - 2}.0")
+        members.launch("a")
+        expect(members.refusal("a"), "cannot skip versions", "strom.etcd.executable")
+        version.write_text(f"etcd Version: 3.{own - 1}.0")
         members.start()
         assert "would have no quorum" in members.run("member", "remove", "a", status=1)
         assert "not found" in members.run("member", "remove", "b", status=1)
@@ -152,6 +190,7 @@ def test_one_member_grows_and_a_member_that_never_starts_costs_no_quorum(tmp_pat
         assert members.listed()[None]["role"] == "learner"
         members.run("compact")
         members.run("member", "remove", "b")
+        assert members.run("member", "remove", "b") == "b is not a member\n"
         members.launch("b")
         assert members.run("member", "add", "b") == members.run("member", "add", "b") == "added b\n"
         members.run("member", "remove", "a")

@@ -115,7 +115,7 @@ def test_the_manual_moves_a_secured_local_cluster(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    "route", [["etcd"], *(pytest.param(route, marks=pytest.mark.full) for route in (["etcd", "zookeeper"], ["zookeeper", "etcd"]))]
+    "route", [["etcd"], *(pytest.param(one, marks=pytest.mark.full) for one in (["etcd", "zookeeper"], ["zookeeper", "etcd"]))]
 )
 def test_rows_and_users_survive_moves_from_a_standalone_server_and_back(make_server, tmp_path, route):
     server = make_server({"remote.data.dir": tmp_path / "remote"}).start()
@@ -150,8 +150,9 @@ def test_rows_and_users_survive_moves_from_a_standalone_server_and_back(make_ser
             assert command("metadata", "import", store, tmp_path / "truncated")[0] == 0
             assert "has no cluster ID" in tablet.refusal()
             # Together, these two nodes exceed a ZooKeeper transaction.
+            sizes = (200_000, 900_000) if kind == "zookeeper" else ()
             with file.open("a") as out:
-                out.writelines(json.dumps({"path": f"/large-{n}", "text": "x" * n}) + "\n" for n in (200_000, 900_000))
+                out.writelines(json.dumps({"path": f"/large-{n}", "text": "x" * n}) + "\n" for n in sizes)
             assert command("metadata", "import", store, file)[0] == 0
             coordinator.start()
             check_and_add(tablet.start())
@@ -160,7 +161,44 @@ def test_rows_and_users_survive_moves_from_a_standalone_server_and_back(make_ser
             coordinator.stop()
             assert "already has metadata" in command("metadata", "import", store, file)[2]
             assert command("metadata", "export", store, file)[0] == 0
+    assert "has moved to another one" in server.refusal()
+    assert "does not belong to cluster" in command("metadata", "import", tmp_path, file)[2]
     assert "already has metadata" in command("metadata", "import", data, file)[2]
     shutil.move(f"{data}/metadata.store", tmp_path / "aside")
     assert command("metadata", "import", data, file)[0] == 0
     check_and_add(server.start())
+
+
+@pytest.mark.full
+def test_servers_refuse_the_store_that_the_cluster_has_left_until_a_restore(tmp_path):
+    with contextlib.ExitStack() as stack:
+        members = stack.enter_context(Members(tmp_path / "etcd", "a")).start("--bootstrap")
+        options = {"strom.etcd.endpoints": members.endpoints, "tablet-server.id": 0}
+        tablet = stack.enter_context(Role(tmp_path / "tablet", "tablet", options))
+        old, new, twin = (
+            stack.enter_context(Role(tmp_path / root, "coordinator", {**options, "strom.etcd.root": f"/{root}"}))
+            for root in ("strom", "new", "twin")
+        )
+        old.start()
+        poll(lambda: "serves Fluss clients" in old.text(), "the coordinator has not started")
+        tablet.start()
+        poll(lambda: run(tablet, "table", "create", "t", *TABLE).returncode == 0, "the table was not created")
+        write(tablet, "upsert", "t", [{"k": 1}])
+        tablet.stop()
+        old.stop()
+        transfer = [f"etcd://{members.endpoints}", tmp_path / "metadata.json"]
+        members.run("export", *transfer)
+        for root in ("/new", "/twin"):
+            members.run("import", *transfer, "--root", root)
+
+        old.start()  # Nothing records the move yet.
+        new.start()
+        for server in (tablet, twin):
+            assert "has moved to another one" in server.refusal()
+        poll(lambda: "has moved to another one" in run(old, "cluster", "health").stdout, "the move is not noticed", 60, 0.5)
+        old.stop()
+        new.stop()
+        assert command("cluster", "restore", *tablet.arguments())[0] == 0
+        old.start()
+        assert keys(tablet.start()) == [1]
+        assert "has moved to another one" in new.refusal()

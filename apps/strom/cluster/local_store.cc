@@ -7,6 +7,7 @@
 #include "metastore/local_zookeeper.h"
 #include "model/cluster_marker.h"
 #include "strom/metadata/member_launch.h"
+#include "strom/metadata/member_version.h"
 
 namespace strom::app {
 
@@ -51,6 +52,7 @@ Result<std::vector<std::string>> LocalStore::prepare(std::vector<OptionSetting> 
                                                 .data_dir = home / "data",
                                                 .initial_cluster = initial_cluster_of(options, {member}),
                                                 .is_new_store = true}));
+    STROM_TRY(record_member_version(command[0], home / "data"));
     command.insert(command.end(), {"--heartbeat-interval=10", "--election-timeout=100"});
   } else {
     const metastore::LocalZooKeeper zookeeper{.directory = home, .port = port};

@@ -1,10 +1,11 @@
 #include "strom/metadata/first_start.h"
 
+#include <charconv>
+
 #include <fmt/ranges.h>
 
 #include "async/join.h"
 #include "async/scope.h"
-#include "base/contains.h"
 #include "base/crc32c.h"
 #include "base/logging.h"
 #include "metastore/etcd/admin.h"
@@ -21,7 +22,13 @@ constexpr async::Duration kGreetingInterval = std::chrono::milliseconds(200);
 constexpr int kAgreedRounds = 4;
 
 // What a waiting member sends to each connection on its peer port. A running etcd sends nothing.
-enum class Greeting : uint8_t { kNone, kEmpty, kAllEmpty };
+// Each member adopts the smallest greeting that it hears, so all end with the same token.
+struct Greeting {
+  enum class State : uint8_t { kAllEmpty, kEmpty, kSilent };
+  State state = State::kSilent;
+  uint64_t token = 0;
+  friend auto operator<=>(const Greeting&, const Greeting&) = default;
+};
 
 class FirstStart {
  public:
@@ -47,8 +54,9 @@ class FirstStart {
  private:
   // The checksum keeps members with different lists from agreeing.
   std::string text_of(const std::string& name, Greeting greeting) const {
-    return fmt::format("strom-metadata {:08x} {} {}\n", crc32c(as_bytes(launch_.initial_cluster)), name,
-                       greeting == Greeting::kEmpty ? "empty" : "all-empty");
+    return fmt::format("{} strom-metadata {:08x} {} {}\n", greeting.token,
+                       crc32c(as_bytes(launch_.initial_cluster)), name,
+                       greeting.state == Greeting::State::kEmpty ? "empty" : "all-empty");
   }
 
   Task<void> greet(async::Listener& listener) {
@@ -65,15 +73,18 @@ class FirstStart {
   Task<Greeting> greeting_of(ListedMember member) {
     const async::Deadline deadline = scope_.deadline_after(kGreetingTimeout);
     const auto connection = co_await runtime_.network().connect(scope_.loop(), member.peer, deadline);
-    if (!connection.ok()) co_return Greeting::kNone;
+    if (!connection.ok()) co_return Greeting();
     Buffer line(512);
     const auto size = co_await (*connection)->read(line, deadline);
     (*connection)->close();
     line.resize(size.ok() ? *size : 0);
-    for (const Greeting greeting : {Greeting::kEmpty, Greeting::kAllEmpty}) {
-      if (as_text(line) == text_of(member.name, greeting)) co_return greeting;
+    const std::string_view text = as_text(line);
+    uint64_t token = 0;
+    std::from_chars(text.data(), text.data() + text.size(), token);
+    for (const auto state : {Greeting::State::kEmpty, Greeting::State::kAllEmpty}) {
+      if (text == text_of(member.name, {state, token})) co_return Greeting{state, token};
     }
-    co_return Greeting::kNone;
+    co_return Greeting();
   }
 
   Task<std::vector<Greeting>> greetings() {
@@ -92,25 +103,34 @@ class FirstStart {
       if (store.code() == ErrorCode::kAuthenticate) co_return store.error();
       if (store.ok()) {
         if (STROM_CO_TRY(try_to_join(*store))) co_return Status();
-      } else if (bootstrap || co_await all_are_empty()) {
+      } else if (co_await all_are_empty(bootstrap)) {
         break;
       }
       co_await async::sleep_for(scope_.loop(), kGreetingInterval);
     }
-    own_ = Greeting::kAllEmpty;
-    for (int round = 0; round < kAgreedRounds || contains(co_await greetings(), Greeting::kEmpty); ++round)
+    own_.state = Greeting::State::kAllEmpty;
+    for (int agreed = 0; agreed < kAgreedRounds; ++agreed) {
       co_await async::sleep_for(scope_.loop(), kGreetingInterval);
+      const std::vector<Greeting> heard = co_await greetings();
+      for (const Greeting& other : heard) {
+        if (other.state != Greeting::State::kSilent && other != own_) agreed = 0;
+        own_ = std::min(own_, other);
+      }
+    }
+    launch_.token = own_.token;
     launch_.is_new_store = true;
     co_return Status();
   }
 
-  Task<bool> all_are_empty() {
+  Task<bool> all_are_empty(bool bootstrap) {
     const std::vector<Greeting> heard = co_await greetings();
     std::vector<std::string> silent;
     for (size_t i = 0; i < heard.size(); ++i) {
-      if (heard[i] == Greeting::kNone) silent.push_back(others_[i].name);
+      own_ = std::min(own_, heard[i]);
+      if (heard[i].state == Greeting::State::kSilent) silent.push_back(others_[i].name);
     }
-    if (silent.empty() || contains(heard, Greeting::kAllEmpty)) co_return true;
+    const size_t tolerated = bootstrap ? others_.size() / 2 : 0;
+    if (silent.size() <= tolerated || own_.state == Greeting::State::kAllEmpty) co_return true;
     report(
         fmt::format("waiting for the other members; a new store needs all of them to start empty, with the "
                     "same strom.etcd.members missing={}",
@@ -153,7 +173,7 @@ class FirstStart {
   const Options& options_;
   const std::vector<ListedMember> others_;
   MemberLaunch launch_;
-  Greeting own_ = Greeting::kEmpty;
+  Greeting own_{Greeting::State::kEmpty, launch_.token};
   std::string reported_;
   async::TaskScope scope_;
 };
@@ -164,6 +184,7 @@ Task<Result<MemberLaunch>> plan_first_start(async::Runtime& runtime, const Optio
                                             std::vector<ListedMember> members, MemberLaunch launch,
                                             bool bootstrap) {
   std::erase_if(members, [&launch](const ListedMember& member) { return member.name == launch.member.name; });
+  launch.token = runtime.random();
   if (!members.empty()) {
     FirstStart start(runtime, options, std::move(members), std::move(launch));
     co_return co_await start.run(bootstrap);

@@ -9,8 +9,8 @@
 namespace strom::app {
 
 // Returns `launch`, completed to join the running store or to create a new one. It waits until the store
-// expects this member, or until all `members` have reported that they are empty. With `bootstrap`, members
-// that do not respond count as empty. The error is kInvalidConfig if the member has lost its data.
+// expects this member, or until all `members` have reported that they are empty. With `bootstrap`, a majority
+// of them is enough. The error is kInvalidConfig if the member has lost its data.
 async::Task<Result<MemberLaunch>> plan_first_start(async::Runtime& runtime, const Options& options,
                                                    std::vector<ListedMember> members, MemberLaunch launch,
                                                    bool bootstrap);

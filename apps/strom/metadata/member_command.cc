@@ -95,6 +95,14 @@ Status remove_store_member(const MemberArguments& arguments, AdminSession& sessi
     if (fmt::format("{:x}", member.id) == arguments.name) return true;
     return member.name.empty() ? url.ok() && member.peer_url == *url : member.name == arguments.name;
   });
+  // An earlier attempt may have removed it. Anything but a listed name or an ID is more likely a typing
+  // error.
+  const bool is_id =
+      arguments.name.size() > 12 && arguments.name.find_first_not_of("0123456789abcdef") == std::string::npos;
+  if (found == before.members.end() && (url.ok() || is_id)) {
+    fmt::print("{} is not a member\n", arguments.name);
+    return {};
+  }
   if (found == before.members.end())
     return make_error(ErrorCode::kInvalidConfig,
                       "member '{}' not found; `strom metadata member list` shows names and IDs",

@@ -73,6 +73,7 @@ Result<std::vector<std::string>> member_command_line(const Options& options, con
       "--initial-advertise-peer-urls=" + member_url(options, member.peer),
       "--initial-cluster=" + launch.initial_cluster,
       fmt::format("--initial-cluster-state={}", launch.is_new_store ? "new" : "existing"),
+      fmt::format("--initial-cluster-token=strom-{}", launch.token),
       fmt::format("--quota-backend-bytes={}", options.get(option::kEtcdQuota).bytes)};
   std::ranges::move(metastore::required_etcd_flags(), std::back_inserter(command));
   std::ranges::move(STROM_TRY(member_tls_flags(options)), std::back_inserter(command));

@@ -13,9 +13,10 @@ struct MemberLaunch {
   ListedMember member;
   std::string bind_address;  // etcd accepts only an IP address.
   std::filesystem::path data_dir;
-  // etcd uses these two only if the member has no data yet.
+  // etcd uses these only if the member has no data yet.
   std::string initial_cluster;
   bool is_new_store = false;
+  uint64_t token = 0;  // The IDs of a new store and of its members derive from it.
 };
 
 // Returns an https URL if the options turn on TLS for etcd, and otherwise an http URL.

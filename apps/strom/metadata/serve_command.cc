@@ -10,6 +10,7 @@
 #include "cli/session.h"
 #include "strom/metadata/commands.h"
 #include "strom/metadata/first_start.h"
+#include "strom/metadata/member_version.h"
 
 namespace strom::app {
 
@@ -61,9 +62,7 @@ Result<std::string> member_bind_address(const Options& options, const ListedMemb
 // etcd must not combine the database of an earlier member with a new Raft log, so that is set aside.
 Status prepare_empty_member(const std::filesystem::path& directory) {
   std::error_code error;
-  if (std::filesystem::create_directories(directory, error))
-    std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
-  if (!error && std::filesystem::exists(directory / "member", error))
+  if (std::filesystem::exists(directory / "member", error))
     std::filesystem::rename(directory / "member",
                             directory / fmt::format("member.before-{}", SystemClock().wall_ms()), error);
   if (!error) return {};
@@ -101,6 +100,7 @@ Status serve_member(const ServeArguments& arguments) {
     log_warn("metadata", "unknown configuration keys are ignored keys={}", key);
   const MemberLaunch launch = STROM_TRY(plan_member(options, arguments.bootstrap));
   std::vector<std::string> command = STROM_TRY(member_command_line(options, launch));
+  STROM_TRY(record_member_version(command[0], launch.data_dir));
   log_info("metadata", "starting etcd member={} url={} data={} new_store={} executable={}",
            launch.member.name, member_url(options, launch.member.client), launch.data_dir.string(),
            launch.is_new_store, command[0]);
@@ -117,9 +117,10 @@ std::pair<CLI::App*, Command> add_serve_command(CLI::App& metadata) {
   auto arguments = std::make_shared<ServeArguments>();
   CLI::App* command = metadata.add_subcommand("serve", "Run one of the etcd members in strom.etcd.members.");
   add_store_settings(*command, arguments->settings);
-  command->add_flag("--bootstrap", arguments->bootstrap,
-                    "Create an empty store without waiting for all members. A store of one member needs this "
-                    "at its first start.");
+  command->add_flag(
+      "--bootstrap", arguments->bootstrap,
+      "Create an empty store once most members are waiting, instead of all. A store of one member needs this "
+      "at its first start.");
   return {command, [=] { return run_command(*command, [&] { return serve_member(*arguments); }); }};
 }
 

@@ -12,7 +12,9 @@
 #include "model/cluster_marker.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
+#include "model/store_generation.h"
 #include "server/backup/restore.h"
+#include "server/cluster/store_moves.h"
 
 namespace strom::app {
 
@@ -71,6 +73,35 @@ Task<Result<MetadataNodes>> export_cluster(async::Runtime& runtime, const StoreL
   auto nodes = co_await read_unchanging(*store, runtime.loop(0), source.root);
   (void)co_await store->close();  // A reader leaves nothing behind.
   co_return nodes;
+}
+
+Status check_own_directory(async::Disk& disk, const std::string& data_dir, const MetadataNodes& nodes) {
+  using model::ClusterMarker;
+  const auto file = disk.read_file(async::join_path(data_dir, ClusterMarker::kFile));
+  const auto node = nodes.find(std::string(ClusterMarker::kNode));
+  if (node == nodes.end())
+    return make_error(ErrorCode::kInvalidConfig, "the file has no cluster ID; export it again");
+  const ClusterMarker expected = STROM_TRY(ClusterMarker::parse_json(as_text(node->second)));
+  if (file.ok() && STROM_TRY(ClusterMarker::parse_json(as_text(*file))) == expected) return {};
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "{} does not belong to cluster {}; expected the data.dir of the tablet server that holds the tables",
+      data_dir, expected.id);
+}
+
+// A repeated import keeps the generation of the first attempt.
+Task<Status> raise_generation(Metastore& store, uint64_t nonce, MetadataNodes& nodes) {
+  using model::StoreGeneration;
+  if (!nodes.contains(std::string(model::ClusterMarker::kNode))) {
+    nodes.erase(std::string(StoreGeneration::kNode));  // The import of the complete file sets it.
+    co_return Status();
+  }
+  Buffer& node = nodes[std::string(StoreGeneration::kNode)];
+  const StoreGeneration next{StoreGeneration::parse(as_text(node)).number + 1, nonce};
+  const StoreGeneration found = STROM_CO_TRY(co_await server::read_store_generation(store));
+  const std::string text = (found.number == next.number ? found : next).to_string();
+  node.assign(text.begin(), text.end());
+  co_return Status();
 }
 
 // A standalone server could not serve the buckets of other servers.
@@ -138,14 +169,15 @@ Task<Status> check_target(Metastore& store, async::EventLoop& loop, const StoreL
   co_return Status();
 }
 
-Task<Status> import_into(async::Runtime& runtime, const StoreLocation& target, const MetadataNodes& nodes) {
+Task<Status> import_into(async::Runtime& runtime, const StoreLocation& target, MetadataNodes& nodes) {
   async::EventLoop& loop = runtime.loop(0);
   auto opening =
       target.data_dir.empty()
           ? metastore::cluster_store(target.options, metastore::StoreUser::kWritingTool)(runtime, loop)
           : metastore::open_embedded(runtime, loop, embedded_store_in(target.data_dir));
   const auto store = STROM_CO_TRY(co_await std::move(opening));
-  Status imported = co_await check_target(*store, loop, target, nodes);
+  Status imported = co_await raise_generation(*store, runtime.random(), nodes);
+  if (imported.ok()) imported = co_await check_target(*store, loop, target, nodes);
   if (imported.ok()) imported = co_await write_nodes(*store, nodes);
   const Status closed = co_await store->close();
   co_return imported.ok() ? closed : imported;
@@ -178,14 +210,11 @@ Result<MetadataNodes> export_nodes(const StoreLocation& source) {
   return async::run_blocking(runtime.loop(0), [&] { return export_cluster(runtime, source); });
 }
 
-Status import_nodes(const StoreLocation& target, const MetadataNodes& nodes) {
+Status import_nodes(const StoreLocation& target, MetadataNodes nodes) {
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
   std::unique_ptr<async::DirectoryLock> lock;
   if (!target.data_dir.empty()) {
-    if (!runtime.disk().exists(target.data_dir))
-      return make_error(ErrorCode::kInvalidConfig,
-                        "{} not found; expected the data.dir of the tablet server that holds the tables",
-                        target.data_dir);
+    STROM_TRY(check_own_directory(runtime.disk(), target.data_dir, nodes));
     STROM_TRY(check_one_replica_holder(nodes));
     lock = STROM_TRY(lock_data_dir(runtime.disk(), target.data_dir));
   }

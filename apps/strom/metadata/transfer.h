@@ -20,6 +20,6 @@ Result<StoreLocation> locate_store(const std::string& text, const Options& optio
 Result<MetadataNodes> export_nodes(const StoreLocation& source);
 // Fails if servers are running, or if the store holds other metadata. Servers refuse the store until the
 // import has ended, and an interrupted import can be repeated.
-Status import_nodes(const StoreLocation& target, const MetadataNodes& nodes);
+Status import_nodes(const StoreLocation& target, MetadataNodes nodes);
 
 }  // namespace strom::app

@@ -11,6 +11,8 @@ metadata:
   # A Secret with tls.crt, tls.key and ca.crt of a CA for etcd alone. Turns on mutual TLS, and cannot be added later.
   # The certificate must name each NAME-metadata-N.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN. Required with security.secret.
   tlsSecret: ""
+  # Allows an upgrade that adds or removes tlsSecret or zookeeper.address; see docs/operations/containers.md.
+  confirmMove: false
   resources:
     requests: { cpu: 100m, memory: 512Mi }
   nodeSelector: {}

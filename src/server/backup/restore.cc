@@ -12,6 +12,7 @@
 #include "model/cluster_marker.h"
 #include "model/features.h"
 #include "model/node_paths.h"
+#include "model/store_generation.h"
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_tables.h"
@@ -58,6 +59,7 @@ class Planner {
   Task<Status> identify_cluster();
   Task<Result<Nodes>> read_checkpoint();
   Task<Status> choose_base();
+  Task<Status> raise_store_generation();
   Task<Status> add_recorded_roots();
   Task<Status> check_directories(std::string parent);
   Status note_id(Subject subject, const std::string& directory);
@@ -143,6 +145,22 @@ Task<Status> Planner::choose_base() {
     plan_.nodes.merge(subtree(checkpoint, std::string(kRecoveryPointsNode)));
   }
   plan_.nodes[std::string(ClusterMarker::kNode)] = ClusterMarker{plan_.cluster}.to_json();
+  co_return Status();
+}
+
+// The sources may be older than the cluster's last move, and servers would then refuse the restored store.
+Task<Status> Planner::raise_store_generation() {
+  using model::StoreGeneration;
+  uint32_t highest = StoreGeneration::parse(data_of(plan_.nodes, StoreGeneration::kNode)).number;
+  std::vector<std::string> directories = request_.data_dirs;
+  directories.push_back(request_.remote_roots.front());
+  for (const std::string& directory : directories) {
+    const auto content =
+        STROM_CO_TRY(co_await files_.read(loop_, async::join_path(directory, StoreGeneration::kFile)));
+    if (content) highest = std::max(highest, StoreGeneration::parse(as_text(*content)).number);
+  }
+  if (highest > 0)
+    plan_.nodes[std::string(StoreGeneration::kNode)] = StoreGeneration{highest + 1}.to_string();
   co_return Status();
 }
 
@@ -312,6 +330,7 @@ Task<Result<RestorePlan>> Planner::run() {
     co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);
   nodes[std::string(node_paths::kCoordinatorEpoch)] = fmt::to_string(epoch + kEpochMargin);
   STROM_CO_TRY(co_await schemas::merge_remote_copies(files_, loop_, root, nodes, findings_));
+  STROM_CO_TRY(co_await raise_store_generation());
   STROM_CO_TRY(co_await add_recorded_roots());
   for (const std::string& remote : request_.remote_roots) {
     for (const std::string_view kind : {"log", "kv", "lake"})

@@ -5,6 +5,7 @@
 #include "async/scope.h"
 #include "coordinator/registrations.h"
 #include "model/cluster_marker.h"
+#include "server/cluster/store_moves.h"
 
 namespace strom::server {
 
@@ -146,7 +147,8 @@ class StoreCheck::Session final : public Metastore {
   std::function<void()> expired_ = [] {};
   Mismatch refusal_;
   bool ended_ = false;
-  // The store announces a change before any read shows it, so a result is held back while these differ.
+  // A result is held back while these differ. ZooKeeper announces a change before any read shows it. etcd
+  // does not, so there only the session key, each commit's check and the periodic check protect the process.
   uint64_t changes_seen_ = 0;
   uint64_t confirmed_ = 0;
   async::WaitList changes_;
@@ -200,6 +202,10 @@ Task<Result<std::optional<std::string>>> StoreCheck::find_mismatch(Metastore& st
   const auto counter = STROM_CO_TRY(co_await store.get(counter_));
   const auto marker = STROM_CO_TRY(co_await store.get(std::string(model::ClusterMarker::kNode)));
   if (auto reason = compare_cluster_id(marker, identity_.cluster_id())) co_return reason;
+  if (generation_.number > 0) {
+    const model::StoreGeneration found = STROM_CO_TRY(co_await read_store_generation(store));
+    if (generation_.supersedes(found)) co_return std::optional(moved_store_message());
+  }
   if (!counter || (known && is_earlier_count(static_cast<uint32_t>(counter->version), *known))) {
     co_return std::optional<std::string>(
         "the metadata store was rolled back: it lacks changes that this server has seen. Bring back the "

@@ -10,6 +10,7 @@
 
 #include "metastore/metastore.h"
 #include "model/ids.h"
+#include "model/store_generation.h"
 #include "server/cluster/identity.h"
 
 namespace strom::server {
@@ -28,6 +29,11 @@ class StoreCheck {
   async::Task<Result<std::unique_ptr<metastore::Metastore>>> admit(
       std::unique_ptr<metastore::Metastore> session);
 
+  // From now on, a store is refused if `generation` supersedes its own.
+  void note_generation(model::StoreGeneration generation) {
+    if (generation.supersedes(generation_)) generation_ = generation;
+  }
+
  private:
   class Session;
   using Mismatch = std::optional<Error>;
@@ -40,6 +46,7 @@ class StoreCheck {
 
   async::EventLoop& loop_;
   Identity& identity_;
+  model::StoreGeneration generation_;
   const std::string counter_;        // a node whose version counts the commits of this server
   std::optional<uint32_t> commits_;  // a lower bound of that version, modulo 2^32
 };

@@ -49,6 +49,18 @@ app.kubernetes.io/component: metadata
 {{- end -}}
 {{- end -}}
 
+{{/* Takes the root context and the installed server.yaml. Another store, or etcd with or without TLS, needs an export and an import. */}}
+{{- define "strom.checkStore" -}}
+{{- $root := first . -}}
+{{- $installed := last . -}}
+{{- range $key := list "zookeeper.address" "strom.etcd.ssl.ca.path" -}}
+{{- $line := printf "(?m)^%s: ." $key -}}
+{{- if and $installed (ne (regexMatch $line $installed) (regexMatch $line (include "strom.config" $root))) (not ($root.Values.metadata).confirmMove) -}}
+{{- fail "this upgrade adds or removes zookeeper.address or metadata.tlsSecret, which changes the metadata store; keep the installed value, or see metadata.confirmMove in docs/operations/containers.md" -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* The members get only etcd's options, so that a change of any other does not restart them. */}}
 {{- define "strom.memberConfig" -}}
 strom.etcd.bind-address: 0.0.0.0

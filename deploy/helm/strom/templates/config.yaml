@@ -1,3 +1,5 @@
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "strom.name" .) }}
+{{- include "strom.checkStore" (list . (dig "data" "server.yaml" "" $installed)) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
