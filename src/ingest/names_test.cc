@@ -1,6 +1,7 @@
 // Patterns agree with fnmatch, and every source name gets a valid target of its own.
 #include "ingest/names.h"
 
+#include <algorithm>
 #include <random>
 
 #include <fnmatch.h>

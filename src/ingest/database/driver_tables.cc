@@ -108,6 +108,7 @@ async::Task<Status> Driver::start_tables() {
       publish();
       STROM_CO_TRY(co_await ask(&Source::create));
       has_history_ = true;
+      next_catalog_ = {};  // It reports the retained log.
     }
     STROM_CO_TRY(co_await start_table(table));
     started = started || table.state.phase != Phase::kNew;

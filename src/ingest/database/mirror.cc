@@ -144,6 +144,8 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
 }
 
 Status Mirror::convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed) {
+  // It concerns an earlier row, and must not be reported with this one's key.
+  if (writer_->failure()) return *writer_->failure();
   mapper.convert(row.values);
   for (const InvalidValue& invalid : row.invalid) {
     const model::Pipeline& pipeline = worker_.pipeline();
@@ -166,9 +168,9 @@ Status Mirror::convert(SourceRow& row, const SourceTable& table, const RowMapper
   return {};
 }
 
-// A failure of the writer concerns an earlier row.
 Status Mirror::name_row(Status written, const format::RowValue& row) const {
-  if (written.ok() || writer_->failure()) return written;
+  if (written.code() != ErrorCode::kCorruptRecord && written.code() != ErrorCode::kRecordTooLarge)
+    return written;
   return make_error(written.code(),
                     "failed to write the row with {}: {}; correct it in the source and run {}",
                     key_text(row, schema()), written.error().message,

@@ -7,20 +7,21 @@ namespace strom::ingest::database {
 namespace {
 
 TEST(DatabaseState, SurvivesItsDocument) {
-  const TableState table{.name = {"a.b", "\"c\""},
-                         .target = "c",
-                         .resync = 3,
-                         .replace = true,
-                         .phase = Phase::kCopying,
-                         .broken = "why",
-                         .id = "7",
-                         .marker = "m",
-                         .position = UINT64_MAX,
-                         .count = model::era_start(9) + 1,
-                         .last_key = {"", std::string("\xff\0", 2)},
-                         .copied_rows = 4,
-                         .consistent_at = 5,
-                         .buckets = client::TablePositions{model::TableId(6), {client::BucketPositions{}}}};
+  const TableState table{
+      .name = {"a.b", "\"c\""},
+      .target = "c",
+      .resync = 3,
+      .replace = true,
+      .phase = Phase::kCopying,
+      .broken = "why",
+      .id = "7",
+      .marker = "m",
+      .position = UINT64_MAX,
+      .count = model::era_start(9) + 1,
+      .last_key = {"", std::string("\xff\0", 2)},
+      .copied_rows = 4,
+      .consistent_at = 5,
+      .buckets = client::TablePositions{model::TableId(6), {{.log_end = model::Offset(8)}}}};
   const State state{"source", {table, TableState{}}};
   EXPECT_EQ(State::parse_json(state.to_json()).value(), state);
   EXPECT_EQ(State::parse_json(R"({"version":2,"source":"","tables":[]})").code(), ErrorCode::kInvalidConfig);

@@ -31,7 +31,8 @@ constexpr std::string_view kCatalogQuery = R"(
     SELECT 'label' AS part, enumtypid, enumlabel FROM pg_enum ORDER BY oid;
 
     SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod, a.atthasmissing,
-           a.attgenerated <> '' AS generated, a.xmin = c.xmin OR a.xmin = x.xmin AS altered_with_table,
+           a.attgenerated <> '' AS generated,
+           c.relkind = 'r' AND (a.xmin = c.xmin OR a.xmin = x.xmin) AS altered_with_table,
            a.atthasdef OR a.atthasmissing OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
            k AS key_index, format_type(a.atttypid, a.atttypmod) AS sql_type,
            o.opcnamespace::regnamespace AS operator_schema
@@ -124,6 +125,12 @@ void add_storage(Relation& relation, const Record& storage) {
 }
 
 }  // namespace
+
+std::string Relation::member_ids() const {
+  std::string ids = table.id;
+  for (const auto& [partition, file] : footprint.files) ids += fmt::format(",{}", partition);
+  return ids;
+}
 
 Publication Publication::of(const SourceOptions& options) {
   const std::string* named = options.url.parameters.find("publication");
@@ -243,10 +250,29 @@ Result<Catalog::ResolvedType> Catalog::resolve(TypeId type, int depth) {
   return types_[type] = resolved;
 }
 
+// After a rewrite the catalog no longer shows a default that was dropped again, but the rewritten rows do.
+Status Catalog::check_added_empty(const Relation& relation, const std::string& column) {
+  constexpr std::string_view kQuery = R"(
+      SELECT bool_and(num_nulls(value) = 0) AS filled FROM (
+          SELECT t.{} AS value FROM {} t WHERE age(t.xmin) >= (
+              SELECT min(age(xmin)) FROM pg_class WHERE oid IN ({}))
+          LIMIT 1000) sample)";
+  const Record rows = STROM_TRY(
+      session_.query_one(fmt::format(kQuery, quote_name(column), relation.scope(), relation.member_ids())));
+  if (!rows.flag("filled")) return {};
+  return make_error(
+      kTableBroken,
+      "column '{}' may have been added with a default, whose values the source's log does not have", column);
+}
+
 Status Catalog::verify(const std::string& id, const std::string& earlier_marker) {
   const Relation* relation = STROM_TRY(find(id));
   const Footprint earlier = STROM_TRY(Footprint::parse(earlier_marker));
   STROM_TRY(relation->footprint.check_follows(earlier));
+  for (const auto& [number, column] : relation->footprint.columns) {
+    if (!earlier.columns.contains(number) && relation->footprint.rewritten_since(earlier))
+      STROM_TRY(check_added_empty(*relation, column.name));
+  }
   for (const auto& [partition, file] : relation->footprint.files) {
     if (earlier.files.contains(partition)) continue;
     const Record added = STROM_TRY(session_.query_one(fmt::format(

@@ -29,6 +29,8 @@ struct Relation {
   bool published = false;
   Footprint footprint;
 
+  // Returns the comma-separated OIDs of the table and its partitions.
+  std::string member_ids() const;
   // Returns the name with its partitions, and without tables that inherit from it.
   std::string scope() const { return footprint.partitioned ? sql_name : "ONLY " + sql_name; }
 };
@@ -58,6 +60,7 @@ class Catalog {
   using LabelHashes = std::map<uint32_t, std::vector<uint32_t>>;
 
   Result<ResolvedType> resolve(TypeId type, int depth = 0);
+  Status check_added_empty(const Relation& relation, const std::string& column);
   Status load(const std::vector<std::string>& ids);
   Status add_column(Relation& relation, const Record& column, const LabelHashes& labels);
 

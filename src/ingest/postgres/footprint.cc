@@ -29,14 +29,15 @@ Status check_rewrite(const Footprint& earlier, const Footprint& now) {
   });
   if (now.partitioned && !widened)
     return make_error(kTableBroken, "a partition of the source table was truncated or rewritten");
-  for (const auto& [number, column] : now.columns) {
-    bool harmless = widened;
-    if (const auto before = earlier.columns.find(number); before != earlier.columns.end()) {
-      const TypeId type = before->second.type;
-      // Every rewrite alters the columns that have a missing value.
-      harmless = type == column.type ? !column.altered_with_table || before->second.has_missing_value
-                                     : widens_by_rewrite(type, column.type) ||
-                                           (widened && widens_in_place(type, column.type));
+  bool after_new_type = false;
+  for (const auto& [number, before] : earlier.columns) {
+    const Footprint::Column& column = now.columns.at(number);
+    // A new type also alters all later columns, and every rewrite alters those that have a missing value.
+    bool harmless = !column.altered_with_table || after_new_type || before.has_missing_value;
+    if (before.type != column.type) {
+      harmless = widens_by_rewrite(before.type, column.type) ||
+                 (widened && widens_in_place(before.type, column.type));
+      after_new_type = true;
     }
     if (!harmless)
       return make_error(kTableBroken, "the source table was rewritten, which may have changed column '{}'",
@@ -98,13 +99,18 @@ Status Footprint::check_follows(const Footprint& earlier) const {
                         "the enum of column '{}' was replaced, or one of its values was renamed",
                         now->second.name);
   }
-  bool rewritten = false;
   for (const auto& [table, file] : earlier.files) {
-    const auto now = files.find(table);
-    if (now == files.end()) return make_error(kTableBroken, "a partition was removed from the source table");
-    rewritten = rewritten || now->second != file;
+    if (!files.contains(table))
+      return make_error(kTableBroken, "a partition was removed from the source table");
   }
-  return rewritten ? check_rewrite(earlier, *this) : Status();
+  return rewritten_since(earlier) ? check_rewrite(earlier, *this) : Status();
+}
+
+bool Footprint::rewritten_since(const Footprint& earlier) const {
+  return std::ranges::any_of(earlier.files, [this](const auto& entry) {
+    const auto now = files.find(entry.first);
+    return now != files.end() && now->second != entry.second;
+  });
 }
 
 }  // namespace strom::ingest::postgres

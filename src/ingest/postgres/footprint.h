@@ -26,10 +26,11 @@ struct Footprint {
   std::map<uint32_t, uint32_t> files;  // the file node of the table, or of each partition, by OID
   bool partitioned = false;            // not stored
 
+  bool rewritten_since(const Footprint& earlier) const;
   std::string to_text() const;
   // These fail with kTableBroken.
   static Result<Footprint> parse(const std::string& text);
-  // Checks that the rows are as they were. It does not judge new partitions.
+  // Checks that the rows are as they were. It does not judge new partitions and columns.
   Status check_follows(const Footprint& earlier) const;
 };
 

@@ -32,6 +32,12 @@ TEST(Pgoutput, DecodesATransactionAndRefusesEachTruncatedMessage) {
   EXPECT_EQ(events[4].position, 140U);
 }
 
+TEST(PostgresValues, KeepsTheSignOfZero) {
+  format::Value value;
+  ASSERT_TRUE(parse_value("-0", model::DataType::float64(), value));
+  EXPECT_EQ(value, format::Value(-0.0));
+}
+
 TEST(PostgresValues, RefusesWhatTheTypeCannotHold) {
   using model::DataType;
   const DataType integers = DataType::array(DataType::integer());

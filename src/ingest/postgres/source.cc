@@ -140,8 +140,7 @@ Result<const Relation*> PostgresSource::read_for_start(const std::string& id) {
 
 // Returns transaction IDs. A transaction keeps its locks until it is visible.
 Result<std::set<std::string>> PostgresSource::writers_of(const Relation& relation) {
-  std::string tables = relation.table.id;
-  for (const auto& [partition, file] : relation.footprint.files) tables += fmt::format(",{}", partition);
+  const std::string tables = relation.member_ids();
   const std::vector<Record> locks = STROM_TRY(session_.query(fmt::format(R"(
       WITH held AS MATERIALIZED (SELECT * FROM pg_locks WHERE granted)
       SELECT x.transactionid FROM held t JOIN held x USING (virtualtransaction)
