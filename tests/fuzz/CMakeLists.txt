@@ -43,6 +43,8 @@ fuzz_sources(paimon paimon_files.cc src/paimon/binary_row.cc src/paimon/json_fie
              src/paimon/partition_path.cc src/paimon/snapshot.cc src/paimon/table_options.cc src/paimon/table_schema.cc
              src/paimon/types.cc)
 fuzz_sources(pipelines pipelines.cc)
+fuzz_sources(postgres postgres_inputs.cc src/ingest/postgres/footprint.cc src/ingest/postgres/history.cc
+             src/ingest/postgres/pgoutput.cc src/ingest/postgres/values.cc)
 fuzz_sources(proxy proxy_inputs.cc src/proxy/addresses.cc src/proxy/relay.cc apps/cli/login/profiles.cc)
 fuzz_sources(query query_requests.cc src/query/flight/messages.cc src/query/sandbox_protocol.cc)
 fuzz_sources(registry registry_inputs.cc src/http/schemas/bodies.cc src/server/schemas/nodes.cc

@@ -19,6 +19,7 @@
 #include "tests/fuzz/mysql_binlogs.h"
 #include "tests/fuzz/paimon_files.h"
 #include "tests/fuzz/pipelines.h"
+#include "tests/fuzz/postgres_inputs.h"
 #include "tests/fuzz/proxy_inputs.h"
 #include "tests/fuzz/puts.h"
 #include "tests/fuzz/query_requests.h"
@@ -76,6 +77,7 @@ std::span<const Target> targets() {
       {"mysql_values", mysql_values, mysql_value_seeds},
       {"paimon_files", paimon_files, paimon_file_seeds},
       {"member_lists", member_lists, member_list_seeds},
+      {"postgres_inputs", postgres_inputs, postgres_input_seeds},
       {"profile_files", profile_files, profile_file_seeds},
       {"proxy_streams", proxy_streams, proxy_stream_seeds},
       {"shell_inputs", shell_inputs, shell_input_seeds},

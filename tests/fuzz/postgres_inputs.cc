@@ -1,0 +1,85 @@
+#include "tests/fuzz/postgres_inputs.h"
+
+#include "ingest/postgres/footprint.h"
+#include "ingest/postgres/history.h"
+#include "ingest/postgres/pgoutput_testing.h"
+#include "text/storable.h"
+
+namespace strom::fuzz {
+
+namespace {
+
+namespace pg = ingest::postgres;
+
+constexpr uint32_t kArrayBit = 1U << 31;
+
+Result<model::DataType> resolve_fuzzed_type(pg::TypeId type) {
+  const model::DataType scalar = pg::scalar_type({type.oid & ~kArrayBit, type.modifier});
+  return (type.oid & kArrayBit) != 0 ? model::DataType::array(scalar) : scalar;
+}
+
+// Each message follows its size, in one byte.
+void decode_pgoutput(Choices choices) {
+  pg::Decoder decoder(resolve_fuzzed_type);
+  std::vector<ingest::SourceEvent> events;
+  while (!choices.empty() && decoder.decode(choices.take(choices.byte()), events).ok()) {
+  }
+  for (const ingest::SourceEvent& event : events) {
+    for (size_t i = 0; i < event.row.values.fields.size(); ++i) {
+      bool rounded = false;
+      const bool fits =
+          text::check_storable(event.row.values.fields[i], event.table->columns[i].type, rounded).ok();
+      STROM_CHECK(fits && !rounded, "a decoded value fits its column");
+    }
+  }
+}
+
+template <class Stored>
+void reparse_stored(const std::string& text) {
+  const Result<Stored> parsed = Stored::parse(text);
+  if (!parsed.ok()) return;
+  const std::string written = parsed->to_text();
+  check_same(as_bytes(written), as_bytes(Stored::parse(written)->to_text()), "a part of a checkpoint");
+}
+
+}  // namespace
+
+void postgres_inputs(ByteView input) {
+  Choices choices(input);
+  if (choices.below(2) == 0) return decode_pgoutput(choices);
+  std::string text = to_string(choices.rest());
+  reparse_stored<pg::Footprint>(text);
+  reparse_stored<pg::History>(text);
+  const auto tabs = std::ranges::count(text, '\t');
+  std::vector<pg::Cell> cells;
+  pg::split_copy_line(text, cells);
+  STROM_CHECK(std::ssize(cells) == tabs + 1, "tabs separate the cells of a COPY");
+}
+
+std::vector<Buffer> postgres_input_seeds() {
+  namespace messages = pg::messages;
+  const std::vector<std::pair<pg::TypeId, std::string>> values{
+      {{pg::oid::kBool}, "t"},
+      {{pg::oid::kBytea}, "\\x00ff"},
+      {{pg::oid::kFloat8}, "-1.5e-7"},
+      {{pg::oid::kNumeric, (10 << 16) + 6}, "-12.50"},
+      {{pg::oid::kDate}, "0044-03-15 BC"},
+      {{pg::oid::kTime, 3}, "12:00:00.5"},
+      {{pg::oid::kTimestampTz}, "2024-02-29 13:45:07.123456+00"},
+      {{pg::oid::kText | kArrayBit}, R"({a,NULL,"b\"c"})"}};
+  std::vector<Buffer> seeds{seed({1}, "1\t\\N\ta\\tb\n"), seed({1}, "9 c1 7 23 t4 m l5 f6 7"),
+                            seed({1}, "a 1 b 2 3 4 5")};
+  for (const auto& [type, value] : values) {
+    Buffer& input = seeds.emplace_back(1, 0);
+    for (const std::string& message :
+         {messages::begin(1), messages::relation({{pg::oid::kInt8}, type}),
+          messages::change('I', messages::row('N', {"1", value})),
+          messages::change('U', messages::row('O', {"1", value}) + messages::row('N', {"2", "u"})),
+          messages::change('D', messages::row('K', {"2", "n"})), messages::truncate(),
+          messages::commit(1, 2)})
+      append(input, seed({message.size()}, message));
+  }
+  return seeds;
+}
+
+}  // namespace strom::fuzz
