@@ -86,9 +86,9 @@ class FlinkLake:
     def stop_tiering(self):
         self.call("stop-tiering")
 
-    def connect(self, port, mode):
-        """Starts a new SQL session, in `batch` or `streaming` mode, with the server's catalog in use."""
-        self.call("session", mode)
+    def connect(self, port, mode, *settings):
+        """Starts a new SQL session, in `batch` or `streaming` mode, with the server's catalog in use. A setting is KEY=VALUE."""
+        self.call("session", mode, *settings)
         self.query(f"CREATE CATALOG strom WITH ('type' = 'fluss', 'bootstrap.servers' = 'localhost:{port}')")
         self.query("USE CATALOG strom")
 

@@ -86,6 +86,10 @@ public final class LakeFlink {
                 Configuration settings = client.clone();
                 settings.setString("execution.runtime-mode", arguments[0]);
                 settings.setString("restart-strategy.type", "none");
+                for (int i = 1; i < arguments.length; i++) {
+                    String[] setting = arguments[i].split("=", 2);
+                    settings.setString(setting[0], setting[1]);
+                }
                 session = TableEnvironment.create(settings);
             }
             case "execute" -> result = session.executeSql(arguments[0]).collect();

@@ -44,6 +44,14 @@
             </configuration>
           </execution>
           <execution>
+            <id>cdc</id>
+            <configuration>
+              <artifactItems>
+                <artifactItem><groupId>org.apache.flink</groupId><artifactId>flink-sql-connector-postgres-cdc</artifactId><version>3.5.0</version></artifactItem>
+              </artifactItems>
+            </configuration>
+          </execution>
+          <execution>
             <id>lance</id>
             <configuration>
               <artifactItems>
