@@ -1,9 +1,9 @@
 """Debian's PostgreSQL as a process on a free loopback port, ready for logical replication.
 
-    with Postgres() as postgres:
-        shop = postgres.start().database("shop")
-        shop.execute("CREATE TABLE orders (id int PRIMARY KEY)")
-        cli.strom(server, "ingest", "create", "shop", *shop.arguments)
+with Postgres() as postgres:
+    shop = postgres.start().database("shop")
+    shop.execute("CREATE TABLE orders (id int PRIMARY KEY)")
+    cli.strom(server, "ingest", "create", "shop", *shop.arguments)
 """
 
 import contextlib
@@ -22,8 +22,17 @@ from server import ROOT, free_port
 
 PROGRAMS = "usr/lib/postgresql/15/bin"
 USER, PASSWORD = "strom", "correct horse's battery"
-SETTINGS = {"listen_addresses": "127.0.0.1", "unix_socket_directories": "", "wal_level": "logical", "fsync": "off", "jit": "off",
-            "shared_buffers": "16MB", "dynamic_shared_memory_type": "mmap", "max_replication_slots": 64, "max_wal_senders": 64}
+SETTINGS = {
+    "listen_addresses": "127.0.0.1",
+    "unix_socket_directories": "",
+    "wal_level": "logical",
+    "fsync": "off",
+    "jit": "off",
+    "shared_buffers": "16MB",
+    "dynamic_shared_memory_type": "mmap",
+    "max_replication_slots": 64,
+    "max_wal_senders": 64,
+}
 
 
 class Database:
@@ -35,8 +44,17 @@ class Database:
         self.arguments = ["--from", self.url, "--password-file", str(server.password_file)]
 
     def connect(self, user=USER):
-        return psycopg.connect(host="127.0.0.1", port=self.server.port, dbname=self.name, user=user, password=PASSWORD, autocommit=True,
-                               prepare_threshold=None, gssencmode="disable", client_encoding="UTF8")
+        return psycopg.connect(
+            host="127.0.0.1",
+            port=self.server.port,
+            dbname=self.name,
+            user=user,
+            password=PASSWORD,
+            autocommit=True,
+            prepare_threshold=None,
+            gssencmode="disable",
+            client_encoding="UTF8",
+        )
 
     def execute(self, *statements, user=USER):
         """Runs each statement in a transaction of its own, and returns the rows of the last."""
@@ -84,16 +102,27 @@ class Postgres:
 
     def _launch(self, program, *arguments):
         with self.log.open("ab") as log:
-            return subprocess.Popen([self.programs / program, "-D", self.data, *arguments], cwd=self.directory, env={"LC_ALL": "C.UTF-8"},
-                                    stdin=subprocess.DEVNULL, stdout=log, stderr=log, **self.account)
+            return subprocess.Popen(
+                [self.programs / program, "-D", self.data, *arguments],
+                cwd=self.directory,
+                env={"LC_ALL": "C.UTF-8"},
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                **self.account,
+            )
 
     def start(self):
         """Creates the data directory if there is none, and returns when the server accepts connections."""
         new = not self.data.exists()
         if new:
             assert self._launch("initdb", "--no-sync", "--username=postgres", "--auth=trust").wait() == 0, self.log.read_text()
-            (self.data / "pg_hba.conf").write_text("host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
-        self.process = self._launch("postgres", f"--port={self.port}", *(f"--{key}={value}" for key, value in self.settings.items()))
+            (self.data / "pg_hba.conf").write_text(
+                "host all postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
+            )
+        self.process = self._launch(
+            "postgres", f"--port={self.port}", *(f"--{key}={value}" for key, value in self.settings.items())
+        )
         poll(self._answers, "PostgreSQL does not answer", limit_s=120, pause_s=0.05)
         if new:
             self.administer(f"CREATE ROLE {USER} LOGIN REPLICATION PASSWORD $${PASSWORD}$$")

@@ -1,0 +1,121 @@
+"""A source that no longer has the pipeline's history stops every table, and a resync recovers from it."""
+
+import shutil
+import subprocess
+
+import pytest
+
+from harness import expect
+from postgres import Postgres
+from postgres_site import Site, table
+
+pytestmark = pytest.mark.full
+
+
+def drop_slot(site, _):
+    site.slot("pg_drop_replication_slot(slot_name)")
+
+
+def advance_slot(site, _):
+    site.slot("pg_replication_slot_advance(slot_name, pg_current_wal_lsn())")
+
+
+def invalidate_slot(site, postgres):
+    postgres.stop()
+    postgres.settings["max_slot_wal_keep_size"] = "1MB"
+    postgres.start().administer(*["SELECT pg_switch_wal()", "CHECKPOINT"] * 3)
+    assert site.slot("wal_status") == "lost"
+
+
+def drop_publication(site, _):
+    site.execute(f"DROP PUBLICATION {site.slot('slot_name')}")
+
+
+def replace_server(site, postgres):
+    postgres.stop()
+    shutil.rmtree(postgres.data)
+    postgres.start().database(site.name).execute(table("t"))
+
+
+def fail_over(_, postgres):
+    postgres.stop()
+    (postgres.data / "standby.signal").touch()
+    postgres.start().administer("SELECT pg_promote()")
+
+
+def roll_back(_, postgres):
+    postgres.stop()
+    shutil.rmtree(postgres.data)
+    (postgres.directory / "snapshot").rename(postgres.data)
+    postgres.start()
+
+
+def roll_back_and_write_more(site, postgres):
+    roll_back(site, postgres)
+    site.execute("INSERT INTO t SELECT n, 7 FROM generate_series(5000, 9000) n")
+    site.administer("SELECT pg_switch_wal()")
+
+
+@pytest.mark.parametrize(
+    ("fault", "reason"),
+    [
+        (drop_slot, "slot .* not found"),
+        (advance_slot, "was advanced to"),
+        (invalidate_slot, "has invalidated slot"),
+        (drop_publication, "publication was dropped"),
+        (replace_server, "source was replaced"),
+        (fail_over, "its timeline is 2"),
+        (roll_back, "rolled back: its WAL ends"),
+        (roll_back_and_write_more, "rolled back: its transactions"),
+    ],
+)
+def test_a_lost_history_is_reported(ingest_server, fault, reason):
+    with Postgres() as postgres, Site(ingest_server, postgres.start()) as site:
+        site.execute(table("t"), "INSERT INTO t VALUES (1, 1)")
+        site.start()
+        postgres.stop()  # The stream does not hold up a shutdown.
+        subprocess.run(["cp", "-a", postgres.data, postgres.directory / "snapshot"], check=True)
+        postgres.start()
+        site.execute("INSERT INTO t SELECT n, 1 FROM generate_series(2, 2000) n")
+        site.sync()
+        site.run("pause")
+        site.await_idle_slot()
+        site.execute("DELETE FROM t WHERE id = 1")
+        fault(site, postgres)
+        site.run("resume")
+        expect(site.errors()["t"], reason, f"`strom ingest resync {site.name}`")
+        assert len(site.rows("t")) == 2000
+        site.run("resync")
+        site.sync()
+        site.execute("INSERT INTO t VALUES (0, 0)")
+        site.sync()
+        site.assert_mirrors("t")
+
+
+def test_the_check_names_missing_server_settings(ingest_server):
+    with Postgres(wal_level="replica", max_replication_slots=0, max_wal_senders=0) as postgres:
+        site = Site(ingest_server, postgres.start())
+        site.execute(table("t"))
+        error = site.failure("create", *site.database.arguments)
+        expect(error, "SET wal_level = logical;", "SET max_replication_slots = 10;", "SET max_wal_senders = 10;")
+
+
+def test_tls_verifies_the_server(ingest_server):
+    with Postgres(ssl="on", ssl_cert_file="../own.pem", ssl_key_file="../own.key") as postgres:
+        for name in ("own", "other"):
+            command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=127.0.0.1"
+            subprocess.run(
+                [*command.split(), "-keyout", f"{name}.key", "-out", f"{name}.pem"],
+                cwd=postgres.directory,
+                check=True,
+                **postgres.account,
+            )
+        with Site(ingest_server, postgres.start()) as site:
+            site.execute(table("t"), "INSERT INTO t VALUES (0, 0)")
+            assert "certificate verify failed" in site.failure(
+                "create", *site.database.arguments, "--source-ca-file", postgres.directory / "other.pem"
+            )
+            site.start("--source-ca-file", postgres.directory / "own.pem")
+            site.execute("INSERT INTO t SELECT n, n FROM generate_series(1, 3000) n")
+            site.sync()
+            site.assert_mirrors("t")
