@@ -1,4 +1,4 @@
-"""The REST API of the built-in schema registry, with Confluent's Python client and its serializers. Each test has its own subjects."""
+"""The built-in schema registry, with Confluent's Python client and its serializers. Each test has its own subjects."""
 
 import json
 import pkgutil
@@ -185,8 +185,8 @@ def test_bad_requests_change_nothing(registry):
         (400, "POST", path, "[" * 100_000),
         (400, "GET", "/subjects?offset=-1"),
         (403, "POST", path, valid, {"Origin": "http://localhost:1"}),
-        (404, "PUT", "/config/", {"compatibility": "NONE"}),
-        (405, "PUT", "/subjects", valid),
+        (404, "GET", "/exporters"),
+        (405, "PUT", "/config/", {"compatibility": "NONE"}),
         (413, "POST", path, " " * 1_100_000),
         (415, "POST", path, valid, {"Content-Type": "text/plain"}),
         (40401, "GET", path),
@@ -217,7 +217,8 @@ def test_a_large_schema_under_an_unusual_subject(registry):
 
 def test_startup_fails_if_the_port_is_taken(make_server):
     with socket.create_server(("127.0.0.1", 0)) as taken:
-        assert "strom.registry.listen: " in make_server({"strom.registry.listen": f"127.0.0.1:{taken.getsockname()[1]}"}).refusal()
+        server = make_server({"strom.registry.listen": f"127.0.0.1:{taken.getsockname()[1]}"})
+        assert "strom.registry.listen: " in server.refusal()
 
 
 def test_a_subject_has_the_acls_of_its_topic(make_server, tmp_path):

@@ -6,12 +6,12 @@ import shutil
 import pytest
 
 from cli import strom
-from etcd import Etcd
 from harness import poll
 from registry_api import REGISTRY, Registry, record
 from restoring import ON_DEMAND, refused_restore, restore, storage
 from role_cluster import RoleCluster
 from server import command
+from stores import Store
 
 
 def fill(registry, name):
@@ -77,7 +77,7 @@ def test_an_old_copy_of_the_metadata_keeps_later_ids(make_server, tmp_path):
 
 def test_concurrent_registrations_through_several_servers(tmp_path):
     options = REGISTRY | {"strom.shards": 1}
-    with Etcd(tmp_path / "etcd") as etcd, RoleCluster(tmp_path / "cluster", etcd, options) as cluster:
+    with Store(tmp_path) as store, RoleCluster(tmp_path / "cluster", store, options) as cluster:
         cluster.start(cluster.coordinator, cluster.tablet(0))
         cluster.start(cluster.make("coordinator", {}))
         registries = [Registry(role) for role in cluster.roles]
@@ -110,5 +110,5 @@ def test_concurrent_registrations_through_several_servers(tmp_path):
         poll(lambda: race("many", [record("g")] * 2) == [(200, {"id": 9})] * 2, "the standby takes no schema", 120)
 
         assert registries[0].schema(9) == record("g")
-        etcd.kill()
+        store.process.kill()
         poll(lambda: registries[0].call("GET", "/schemas/ids/9") == (200, {"schema": record("g")}), "a known ID fails", 120)

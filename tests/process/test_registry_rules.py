@@ -1,5 +1,7 @@
 """If the registry calls two random schemas compatible, fastavro or jsonschema must read the writer's values with the reader."""
 
+import base64
+import hashlib
 import io
 import json
 import random
@@ -19,6 +21,20 @@ JSON_VALUES = [*SCALARS, [], {}]
 JSON_VALUES += [nested for one in JSON_VALUES for nested in ([one], [0, one], {"a": one}, {"b": one}, {"a": 1, "c": one})]
 
 
+def check_schema(request):
+    return json.loads(subprocess.check_output([f"{BINARY}-lake", "check-schema"], input=json.dumps(request), text=True))
+
+
+@pytest.mark.parametrize(("kind", "text", "normal"), [
+    ("AVRO", '{"type": "fixed", "namespace": "a", "name": "F", "size": 1}', '{"name":"a.F","size":1,"type":"fixed"}'),
+    ("JSON", '{"type": "number", "maximum": 1.50}', '{"maximum":1.5,"type":"number"}'),
+    ("PROTOBUF", "message M { optional M m = 1; }", 'syntax = "proto2";\n\nmessage M {\n  optional .M m = 1;\n}\n\n'),
+])
+def test_fingerprints_stay_as_they_are_stored(kind, text, normal):
+    expected = hashlib.sha256(json.dumps([kind, normal, {}], separators=(",", ":")).encode()).digest()
+    assert base64.b64decode(check_schema({"candidate": {"schemaType": kind, "schema": text}})["fingerprint"]) == expected
+
+
 def verdicts(kind, generate, seed):
     """Returns a reader, and for each writer whether it is compatible. A writer repeats most of the reader's random choices."""
     mutations = random.Random(seed)
@@ -36,9 +52,8 @@ def verdicts(kind, generate, seed):
     documents = [{"schemaType": kind, "schema": json.dumps(schema)} for schema in [*writers, reader]]
     versions = [{"version": number, "id": number} for number in range(WRITERS)]
     request = {"candidate": documents[-1], "compatibility": "BACKWARD", "versions": versions}
-    text = json.dumps(request | {"schemas": dict(enumerate(documents))})
-    output = subprocess.check_output([f"{BINARY}-lake", "check-schema"], input=text, text=True)
-    refused = {int(re.search(r"version (\d+)", conflict)[1]) for conflict in json.loads(output)["conflicts"]}
+    conflicts = check_schema(request | {"schemas": dict(enumerate(documents))})["conflicts"]
+    refused = {int(re.search(r"version (\d+)", conflict)[1]) for conflict in conflicts}
     return reader, [(writer, number not in refused) for number, writer in enumerate(writers)]
 
 
@@ -103,7 +118,7 @@ def fastavro_reads(reader, writer):
         fastavro.schemaless_writer(data, writer, value)
         try:
             fastavro.schemaless_reader(io.BytesIO(data.getvalue()), writer, reader)
-        except fastavro.read.SchemaResolutionError:
+        except (fastavro.read.SchemaResolutionError, KeyError):  # the latter for an enum and a record of one name
             return False
     return True
 
