@@ -34,6 +34,7 @@ OPTIONS = {
     "kv.snapshot.interval": "2s",
     "strom.backup.interval": "2s",
     "strom.preferred-leader.delay": "3s",
+    "strom.registry.listen": "localhost:0",
     "strom.shards": 1,
 }
 KAFKA_OPTIONS = {"kafka.database": "fluss", "security.protocol.map": "FLUSS:SASL,KAFKA:SASL"}

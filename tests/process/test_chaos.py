@@ -14,6 +14,7 @@ import chaos_faults as faults
 import chaos_readers as readers
 from chaos_cluster import ChaosCluster
 from chaos_load import Appender, Producer, Upserter
+from chaos_schemas import Schemas
 from harness import poll
 from lake import FORMATS
 from secured import password
@@ -37,6 +38,7 @@ class Run(contextlib.ExitStack):
         self.store = self.enter_context(Store(self.directory / "store"))
         options = {"strom.backup.max-lag": backup_lag}
         self.cluster = self.enter_context(ChaosCluster(self.directory, self.store, self.minio, lake_format, options))
+        self.schemas = Schemas(self.cluster)
         self.cluster.start_missing()
         self.cluster.await_green()
         admin, secret = self.cluster.admin, self.directory / "password"
@@ -67,6 +69,7 @@ class Run(contextlib.ExitStack):
     def inject(self, fault):
         self.step += 1
         print(f"step {self.step}: {fault.__name__}", flush=True)
+        self.schemas.register()
         fault(self)
         self.cluster.start_missing()
         self.await_writes()
@@ -74,6 +77,7 @@ class Run(contextlib.ExitStack):
 
     def verify(self):
         cluster = self.cluster
+        self.schemas.verify()
         with self.writers_paused():
             for writer in self.writers:
                 scanned = readers.scan(cluster, writer)
