@@ -1,6 +1,7 @@
 // The subcommands of `strom metadata` that run and administer etcd.
 #pragma once
 
+#include "base/options.h"
 #include "cli/commands.h"
 
 namespace strom::app {
@@ -15,5 +16,8 @@ struct StoreSettings {
 };
 // Adds --config and -D.
 void add_store_settings(CLI::App& command, StoreSettings& settings);
+// Returns only the options of the stores and the log. The others may be invalid without a server's own -D
+// options.
+Result<Options> read_store_options(const StoreSettings& settings);
 
 }  // namespace strom::app

@@ -1,7 +1,6 @@
 // strom metadata compact: frees the space of etcd's history, and lets a full etcd accept writes again.
 #include <thread>
 
-#include "cli/option_sources.h"
 #include "cli/session.h"
 #include "strom/metadata/admin_session.h"
 #include "strom/metadata/commands.h"
@@ -48,7 +47,7 @@ Result<StoreStatus> defragment_members(AdminSession& session, const StoreStatus&
 }
 
 Status compact_store(const CompactArguments& arguments) {
-  AdminSession session(STROM_TRY(read_options(arguments.settings.configs, arguments.settings.overrides)));
+  AdminSession session(STROM_TRY(read_store_options(arguments.settings)));
   const StoreStatus before = STROM_TRY(session.status());
   const int64_t revision =
       STROM_TRY(session.change(before, [](EtcdAdmin& admin) { return admin.revision(); }));

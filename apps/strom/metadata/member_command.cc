@@ -3,7 +3,6 @@
 #include <thread>
 
 #include "base/quantity.h"
-#include "cli/option_sources.h"
 #include "cli/session.h"
 #include "strom/metadata/admin_session.h"
 #include "strom/metadata/commands.h"
@@ -125,7 +124,7 @@ std::pair<CLI::App*, Command> with_admin_session(CLI::App* command,
                                                  Status (*work)(const MemberArguments&, AdminSession&)) {
   add_store_settings(*command, arguments->settings);
   const auto run = [=]() -> Status {
-    AdminSession session(STROM_TRY(read_options(arguments->settings.configs, arguments->settings.overrides)));
+    AdminSession session(STROM_TRY(read_store_options(arguments->settings)));
     return work(*arguments, session);
   };
   return {command, [=] { return run_command(*command, run); }};

@@ -10,7 +10,6 @@
 #include "async/run_blocking.h"
 #include "async/system_runtime.h"
 #include "base/logging.h"
-#include "cli/option_sources.h"
 #include "metastore/zookeeper.h"
 #include "process/descriptor.h"
 #include "strom/commands.h"
@@ -29,12 +28,8 @@ struct Arguments {
   bool undo = false;
 };
 
-Result<Options> configured_options(const Arguments& arguments) {
-  return read_options(arguments.settings.configs, arguments.settings.overrides);
-}
-
 Status export_metadata(const Arguments& arguments) {
-  const Options options = STROM_TRY(configured_options(arguments));
+  const Options options = STROM_TRY(read_store_options(arguments.settings));
   const MetadataNodes nodes =
       STROM_TRY(export_nodes(STROM_TRY(locate_store(arguments.store, options, arguments.root))));
   std::ofstream file;
@@ -52,7 +47,7 @@ Status export_metadata(const Arguments& arguments) {
 
 // A bare HOST:PORT is a ZooKeeper, whose root does not come from the configuration.
 Result<StoreLocation> import_target(const Arguments& arguments) {
-  const Options options = STROM_TRY(configured_options(arguments));
+  const Options options = STROM_TRY(read_store_options(arguments.settings));
   const std::string& text = arguments.store;
   if (std::error_code ignored;
       !text.contains(':') || text.contains("://") || std::filesystem::is_directory(text, ignored))
@@ -73,7 +68,7 @@ Status import_metadata(const Arguments& arguments) {
 }
 
 Status secure_metadata(const Arguments& arguments) {
-  const Options options = STROM_TRY(configured_options(arguments));
+  const Options options = STROM_TRY(read_store_options(arguments.settings));
   if (!options.get(option::kEtcdEndpoints).empty())
     return make_error(ErrorCode::kInvalidConfig,
                       "this command is for ZooKeeper; secure etcd with strom.etcd.ssl.*");
@@ -108,6 +103,18 @@ std::pair<CLI::App*, Command> add(CLI::App* command, std::shared_ptr<Arguments> 
 }
 
 }  // namespace
+
+Result<Options> read_store_options(const StoreSettings& settings) {
+  std::vector<OptionSetting> all;
+  for (const std::string& path : settings.configs)
+    std::ranges::move(STROM_TRY(read_option_file(path)), std::back_inserter(all));
+  for (const std::string& text : settings.overrides) all.push_back(STROM_TRY(parse_option_override(text)));
+  std::erase_if(all, [](const OptionSetting& one) {
+    return !one.key.contains("etcd") && !one.key.contains("zookeeper") &&
+           !one.key.starts_with("strom.logging.");
+  });
+  return Options::from_settings(all);
+}
 
 void add_store_settings(CLI::App& command, StoreSettings& settings) {
   command

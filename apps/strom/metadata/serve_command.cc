@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "base/logging.h"
-#include "cli/option_sources.h"
 #include "cli/session.h"
 #include "strom/metadata/commands.h"
 #include "strom/metadata/first_start.h"
@@ -94,7 +93,7 @@ Result<MemberLaunch> plan_member(const Options& options, bool bootstrap) {
 }
 
 Status serve_member(const ServeArguments& arguments) {
-  const Options options = STROM_TRY(read_options(arguments.settings.configs, arguments.settings.overrides));
+  const Options options = STROM_TRY(read_store_options(arguments.settings));
   set_log_level(options.get(option::kLoggingLevel));
   for (const std::string& key : options.unknown_keys())
     log_warn("metadata", "unknown configuration keys are ignored keys={}", key);
