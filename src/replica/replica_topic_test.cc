@@ -52,6 +52,26 @@ TEST(TopicReplica, SizeLimitAndTtlApplyOnlyWithTheDeletePolicy) {
   EXPECT_EQ(replica->log().start_offset(), Offset(6));
 }
 
+TEST(TopicReplica, RetentionWaitsForTheSlowestPipelineUnlessRecordsAreDeleted) {
+  ReplicaSite site;
+  const auto replica = site.leader();
+  append_segments(site, *replica, 5);
+  alter_topic(site, *replica, [](auto& topic) { topic.name = "events"; });
+  const auto start_with = [&](const IngestHolds& holds) {
+    site.set->set_ingest_holds(holds);
+    check_retention_after(site, *replica, 2 * replica->table().options.log_ttl.count());
+    return replica->log().start_offset();
+  };
+  EXPECT_EQ(start_with({.known = false}), Offset(0));
+  IngestHolds holds;
+  holds.add(replica->bucket(), Offset(3));
+  holds.add(replica->bucket(), Offset(8));
+  EXPECT_EQ(start_with(holds), Offset(2));
+  delete_records_before(site, *replica, 6);
+  EXPECT_EQ(start_with(holds), Offset(6));
+  EXPECT_EQ(start_with({}), Offset(10));
+}
+
 TEST(TopicReplica, DeletedRecordsAreHiddenAtOnceAndRemovedByWholeSegments) {
   ReplicaSite site;
   const auto replica = site.leader();

@@ -115,6 +115,7 @@ void TabletRole::add_parts(Shard& shard, size_t index, model::ServerId server) {
 void TabletRole::connect(Shard& shard, const MetricScope& server) {
   if (scanner_count_ == nullptr) scanner_count_ = std::make_shared<ScannerCount>(server);
   TabletParts& parts = *shard.tablet;
+  parts.shared.replicas.set_ingest_holds({.known = false});
   parts.tables.connect(*shard.services);
   parts.ids.connect(*shard.services);
   parts.scanners.configure(scanner_limits(options_), scanner_count_);

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/uuid.h"
+#include "client/source_positions.h"
 #include "format/log_batch_builder.h"
 #include "format/log_batch_layout.h"
 #include "log/checkpoint.h"
@@ -209,8 +210,15 @@ void journal(std::string_view text) {
   }
 }
 
-constexpr void (*kSmallFiles[])(std::string_view) = {checkpoint, writer_snapshot, disk_properties,
-                                                     incarnation, journal};
+void source_checkpoint(std::string_view text) {
+  const auto positions = client::TablePositions::parse(text);
+  if (!positions.ok()) return;
+  const auto again = client::TablePositions::parse(positions->to_text());
+  check_written(again, again.ok() && *again == *positions);
+}
+
+constexpr void (*kSmallFiles[])(std::string_view) = {checkpoint,  writer_snapshot, disk_properties,
+                                                     incarnation, journal,         source_checkpoint};
 
 }  // namespace
 
@@ -224,13 +232,15 @@ std::vector<Buffer> small_file_seeds() {
   log::WriterState writers;
   for (int32_t i = 0; i < 7; ++i)
     writers.restore(WriterId(i % 2), {BatchSequence(i), Offset(10 * i), i, Timestamp(1000 + i)});
+  writers.sources().restart_at(Offset(5));
+  writers.sources().set(SourceId(3), {era_start(1), Offset(90), Timestamp(1009)});
   const std::string snapshot = log::make_writer_snapshot(writers, Offset(1000)).json;
   const log::JournalEntry entry{"db/t-7/log-0/00000000000000000000.log", 48, as_bytes(snapshot)};
   const Buffer record = log::encode_journal_record(1, std::span(&entry, 1));
   return {seed({4}, record), seed({4}, ByteView(record).subspan(log::kJournalHeaderBytes)),
           seed({0}, log::render_checkpoint({{{TableId(7), PartitionId(1), BucketId(0)}, Offset(5)},
                                             {{TableId(7), std::nullopt, BucketId(1)}, Offset(6)}})),
-          seed({1}, snapshot),
+          seed({1}, snapshot), seed({5}, "v1:3;0,0,0,-1;10,8,2,1,7=5,8=1"),
           // As Fluss writes it, without a checksum that mutations would break.
           seed({1}, snapshot.substr(0, snapshot.rfind(R"(,"crc32c")")) + "}"),
           seed({2}, log::render_disk_properties({make_uuid(1, 2), ServerId(3)})),

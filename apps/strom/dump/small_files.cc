@@ -42,6 +42,11 @@ Result<bool> writer_snapshot(const Source& source, Report& report) {
     }
   }
   report.end_list();
+  if (writers->sources().empty()) return true;
+  report.begin_list("sources", {"source_id", "position", "last_offset", "timestamp"});
+  for (const auto& [id, last] : writers->sources().entries())
+    report.entry({id.value, last.position.value, last.last_offset.value, json_of(last.timestamp)});
+  report.end_list();
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include "server/lake/clearance.h"
 #include "server/lake/offsets.h"
 #include "server/metadata/cached_reads.h"
+#include "server/storage/ingest_holds.h"
 #include "server/tablet/scanners.h"
 
 namespace strom::server {
@@ -65,6 +66,7 @@ void Maintenance::start(rpc::Channel& coordinator, std::function<void()> checkpo
   scope_.spawn(remove_orphans());
   scope_.spawn(check_logs());  // one may have failed before
   scope_.spawn(follow_lake_offsets(services_, scope_));
+  scope_.spawn(follow_ingest_holds(services_, options_, scope_));
   scope_.spawn(clear_lake_deletions(services_, coordinator, options_, scope_));
   scope_.spawn(disks_.run(scope_.stop_source()));
   scope_.spawn(scrubber_.run(scope_.stop_source()));

@@ -124,7 +124,7 @@ TEST(SourceWrites, PositionsReturnWithAKvSnapshotOrTheRemoteLog) {
     for (int64_t i = 2; i <= 20; ++i) write_positions(w, writer, i, i).value();
     w.world.run_for(5s);
     w.lose_files();
-    const client::BucketPositions found =
+    const client::BucketSources found =
         w.open({.checkpoint = checkpoint}).value()->initial_positions().buckets[0];
     EXPECT_GT(found.loss_epoch, checkpoint.buckets[0].loss_epoch);
     EXPECT_EQ(found.position(point(0).source).value, keyed ? 20 : found.log_end.value);

@@ -1,0 +1,60 @@
+#include "server/storage/ingest_holds.h"
+
+#include "base/logging.h"
+#include "model/pipeline.h"
+
+namespace strom::server {
+
+using async::Task;
+using replica::IngestHolds;
+
+namespace {
+
+constexpr async::Duration kLongestIngestHoldsInterval = std::chrono::seconds(10);
+
+Task<Result<IngestHolds>> read_ingest_holds(metastore::Metastore& store) {
+  // A call would wait for the connection, and delay a shutdown.
+  if (!store.connected()) co_return Error{ErrorCode::kNetwork, "the metadata store is unreachable"};
+  const std::vector<std::string> names =
+      STROM_CO_TRY(co_await store.children(std::string(model::kPipelineCheckpointsNode)));
+  IngestHolds holds;
+  for (const std::string& name : names) {
+    const auto node =
+        STROM_CO_TRY(co_await store.get(fmt::format("{}/{}", model::kPipelineCheckpointsNode, name)));
+    if (!node) continue;
+    const auto checkpoint = model::PipelineCheckpoint::parse_json(as_text(node->data));
+    if (!checkpoint.ok()) {
+      log_warn("server", "retaining topics because of an invalid ingest checkpoint pipeline={} reason={}",
+               name, checkpoint.error().message);
+      co_return IngestHolds{.known = false};
+    }
+    for (const auto& [table, offsets] : checkpoint->topic_offsets) {
+      for (size_t i = 0; i < offsets.size(); ++i)
+        holds.add({table, std::nullopt, model::BucketId(static_cast<int32_t>(i))}, offsets[i]);
+    }
+  }
+  co_return holds;
+}
+
+}  // namespace
+
+Task<void> follow_ingest_holds(const Services& services, const Options& options, async::TaskScope& scope) {
+  while (!scope.stopping()) {
+    const auto read = co_await services.home([](Home& home) { return read_ingest_holds(home.metastore); });
+    if (!read.ok()) log_debug("server", "failed to read ingest checkpoints reason={}", read.error().message);
+    for (size_t shard = 0; read.ok() && shard < services.tablet_shards(); ++shard) {
+      co_await services.tablet(
+          shard,
+          [holds = *read](TabletShard& tablet) {
+            tablet.replicas.set_ingest_holds(holds);
+            return true;
+          },
+          false);
+    }
+    const async::Duration interval = options.get(option::kLogRetentionCheckInterval);
+    co_await async::sleep_for(scope.loop(), std::min(interval, kLongestIngestHoldsInterval),
+                              &scope.stop_source());
+  }
+}
+
+}  // namespace strom::server
