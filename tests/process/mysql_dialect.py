@@ -11,8 +11,10 @@ LABELS = [f"é{number}" for number in range(300)]
 
 
 def reals(largest_exponent):
-    return lambda chance: round(chance.uniform(1, 9), chance.choice([0, 3, 17])) * chance.choice([1, -1]) * 10.0 ** chance.choice(
-        [chance.randint(-18, 18), chance.randint(-largest_exponent, largest_exponent)]
+    return lambda chance: (
+        round(chance.uniform(1, 9), chance.choice([0, 3, 17]))
+        * chance.choice([1, -1])
+        * 10.0 ** chance.choice([chance.randint(-18, 18), chance.randint(-largest_exponent, largest_exponent)])
     )
 
 
@@ -25,14 +27,25 @@ def words(alphabet):
 
 
 def times(hours, signs=("",)):
-    return lambda chance: f"{chance.choice(signs)}{chance.choice([0, chance.randrange(hours)])}:{chance.randrange(59)}:{chance.uniform(0, 59):.6f}"
+    return lambda chance: (
+        f"{chance.choice(signs)}{chance.choice([0, chance.randrange(hours)])}:{chance.randrange(59)}:{chance.uniform(0, 59):.6f}"
+    )
 
 
 def document(chance, depth=0):
     if depth < 3 and chance.random() < 0.6:
         members = {texts(5)(chance): document(chance, depth + 1) for _ in range(chance.randrange(5))}
         return chance.choice([members, list(members.values())])
-    scalars = [integers(16), integers(32), integers(64), integers(64, False), reals(300), reals(20), texts(200), one_of(None, True, False, "\0\x1f\x7f\b/")]
+    scalars = [
+        integers(16),
+        integers(32),
+        integers(64),
+        integers(64, False),
+        reals(300),
+        reals(20),
+        texts(200),
+        one_of(None, True, False, "\0\x1f\x7f\b/"),
+    ]
     return "x" * 70_000 if chance.random() < 0.005 else chance.choice(scalars)(chance)
 
 
@@ -90,7 +103,9 @@ COMMON_TYPES = [
 MARIADB_TYPES = [
     Type("uuid", "STRING", lambda chance: str(uuid.UUID(int=chance.getrandbits(128) >> 8 << 8, version=chance.choice([1, 4])))),
     Type("inet4", "STRING", lambda chance: str(ipaddress.IPv4Address(bytes(chance.choices([0, 32, 255], k=4))))),
-    Type("inet6", "STRING", lambda chance: chance.choice([ipv6(chance), ipv6(chance), "::ffff:1.2.3.4", "::1.2.3.4", "::1", "::"])),
+    Type(
+        "inet6", "STRING", lambda chance: chance.choice([ipv6(chance), ipv6(chance), "::ffff:1.2.3.4", "::1.2.3.4", "::1", "::"])
+    ),
     Type("text compressed", "STRING", texts(400)),
     Type("varbinary(255) compressed", "BYTES", binaries(255)),
     Type("varchar(8) collate utf8mb4_uca1400_ai_ci", "STRING", texts(8)),

@@ -8,10 +8,10 @@ import subprocess
 
 import pymysql
 import pytest
+from mariadb import MariaDb
 
 from harness import poll
 from ingest_fixtures import LIMIT_S, Pipeline, worker_pids
-from mariadb import MariaDb
 
 FLAVORS = ["mariadb", pytest.param("mysql", marks=pytest.mark.full)]
 MYSQL_VERSION = os.environ.get("STROM_MYSQL_VERSION", "8.4.2")
@@ -28,7 +28,10 @@ def installed_mysqld():
             if not shutil.which("micromamba"):
                 pytest.skip("micromamba is needed to install MySQL from conda-forge")
             channel = ["--override-channels", "--channel", "conda-forge"]
-            subprocess.run(["micromamba", "create", "--quiet", "--yes", "--prefix", prefix, *channel, f"mysql-server={MYSQL_VERSION}"], check=True)
+            subprocess.run(
+                ["micromamba", "create", "--quiet", "--yes", "--prefix", prefix, *channel, f"mysql-server={MYSQL_VERSION}"],
+                check=True,
+            )
             (prefix / "ready").touch()
     return prefix / "bin/mysqld"
 
@@ -74,12 +77,19 @@ class SourceServer(MariaDb):
         options += ["--default-time-zone=+05:30", "--character-set-server=utf8mb4"]
         options += [] if self.is_mariadb else ["--mysqlx=OFF", "--performance-schema=OFF"]
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen([self.executable, *self.storage, *options, *more], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                [self.executable, *self.storage, *options, *more], stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
         poll(self._answers, "the source does not answer", LIMIT_S, 0.1)
 
     def session(self, database):
         return pymysql.connect(
-            host="127.0.0.1", port=self.port, user="root", database=database, autocommit=True, ssl_disabled=True,
+            host="127.0.0.1",
+            port=self.port,
+            user="root",
+            database=database,
+            autocommit=True,
+            ssl_disabled=True,
             init_command="SET time_zone = '+00:00'",
         )
 

@@ -49,7 +49,10 @@ def test_the_copy_and_the_stream_give_the_values_of_the_source(site):
         session.cursor().executemany(f"INSERT INTO t VALUES (%s{', %s' * len(columns)})", rows)
 
     def by_id(rows):
-        return {id_: {kind.source: canonical(value, kind.strom) for kind, value in zip(columns.values(), values, strict=True)} for id_, *values in rows}
+        return {
+            id_: {kind.source: canonical(value, kind.strom) for kind, value in zip(columns.values(), values, strict=True)}
+            for id_, *values in rows
+        }
 
     def compare(what):
         expected = site.execute(f"SELECT id, {', '.join(kind.read.format(name) for name, kind in columns.items())} FROM t")
@@ -65,13 +68,19 @@ def test_the_copy_and_the_stream_give_the_values_of_the_source(site):
 @pytest.mark.full
 def test_every_type_of_key_is_copied_once_and_deleted_by_the_stream(site):
     chance, counts = random.Random(SEED), {}
-    kinds = {f"t{number}": kind for number, kind in enumerate(types_of(site.source)) if not re.search("json|geometry|compressed", kind.source)}
+    kinds = {
+        f"t{number}": kind
+        for number, kind in enumerate(types_of(site.source))
+        if not re.search("json|geometry|compressed", kind.source)
+    }
     with site.source.session(site.name) as session, session.cursor() as cursor:
         for name, kind in kinds.items():
             part = ("k(20)" if re.search("text|blob", kind.source) else "k") + chance.choice(["", "", " DESC"])
             cursor.execute(f"CREATE TABLE {name} (k {kind.source.removesuffix(' null')}, n INT, PRIMARY KEY ({part}, n))")
             keys = [kind.make(chance) for _ in range(20)]
-            counts[name] = cursor.executemany(f"INSERT IGNORE INTO {name} VALUES (%s, %s)", list(itertools.product(keys, range(3))))
+            counts[name] = cursor.executemany(
+                f"INSERT IGNORE INTO {name} VALUES (%s, %s)", list(itertools.product(keys, range(3)))
+            )
     site.start()
     copied = {name: table["copied_rows"] for name, table in site.tables().items()}
     assert not [(kind.source[:50], copied[name], counts[name]) for name, kind in kinds.items() if copied[name] != counts[name]]
@@ -82,28 +91,40 @@ def test_every_type_of_key_is_copied_once_and_deleted_by_the_stream(site):
 
 def test_the_copy_misses_no_key_that_the_index_orders_differently_from_comparisons(site):
     """The index pads a CHAR with spaces, whereas comparisons under these collations do not. The first page has four rows."""
-    collations = ["utf8mb4_nopad_bin", "latin1_swedish_nopad_ci"] if site.source.is_mariadb else ["utf8mb4_0900_bin", "utf8mb4_0900_ai_ci"]
+    collations = (
+        ["utf8mb4_nopad_bin", "latin1_swedish_nopad_ci"] if site.source.is_mariadb else ["utf8mb4_0900_bin", "utf8mb4_0900_ai_ci"]
+    )
     for name in collations:
-        site.execute(f"CREATE TABLE {name} (id CHAR(4) COLLATE {name} PRIMARY KEY)",
-                     rf"INSERT INTO {name} VALUES ('1'), ('2'), ('3'), ('a\t'), ('a\n'), ('a'), ('b')")
+        site.execute(
+            f"CREATE TABLE {name} (id CHAR(4) COLLATE {name} PRIMARY KEY)",
+            rf"INSERT INTO {name} VALUES ('1'), ('2'), ('3'), ('a\t'), ('a\n'), ('a'), ('b')",
+        )
     members = tuple(f"m{number}" for number in range(64))
-    site.execute(f"CREATE TABLE members (id SET{members} PRIMARY KEY)",
-                 "INSERT INTO members VALUES ('m0'), ('m1'), ('m2'), ('m60'), ('m0,m60'), ('m63'), ('m0,m63')")
+    site.execute(
+        f"CREATE TABLE members (id SET{members} PRIMARY KEY)",
+        "INSERT INTO members VALUES ('m0'), ('m1'), ('m2'), ('m60'), ('m0,m60'), ('m63'), ('m0,m63')",
+    )
     site.start()
     assert {name: len(site.rows(name)) for name in site.tables()} == dict.fromkeys([*collations, "members"], 7)
 
 
 def test_the_statements_of_the_check_make_the_source_ready(site):
     site.add_table("t")
-    site.execute(f"CREATE USER newcomer IDENTIFIED BY '{PASSWORD}'", "SET GLOBAL binlog_row_metadata = MINIMAL, GLOBAL binlog_format = MIXED")
+    site.execute(
+        f"CREATE USER newcomer IDENTIFIED BY '{PASSWORD}'",
+        "SET GLOBAL binlog_row_metadata = MINIMAL, GLOBAL binlog_format = MIXED",
+    )
     arguments = site.source.arguments(site.name, "newcomer")
     try:
         message = site.failure("create", *arguments)
         site.execute(*re.findall(r"run (.*?);", message), f"REVOKE LOCK TABLES ON {site.name}.* FROM newcomer")
         expect(message, "binlog_row_metadata is MINIMAL", "binlog_format is MIXED", "REPLICATION SLAVE")
         site.execute(*re.findall(r"run (GRANT SELECT, LOCK.*?);", site.failure("create", *arguments)))
-        site.execute("CREATE TABLE keyless (id INT)", "CREATE TABLE volatile (id INT PRIMARY KEY) ENGINE=MEMORY",
-                     "CREATE TABLE child (id INT PRIMARY KEY, CONSTRAINT fk FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)")
+        site.execute(
+            "CREATE TABLE keyless (id INT)",
+            "CREATE TABLE volatile (id INT PRIMARY KEY) ENGINE=MEMORY",
+            "CREATE TABLE child (id INT PRIMARY KEY, CONSTRAINT fk FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)",
+        )
         expect(site.failure("create", *arguments), "keyless: it has no primary key", "ENGINE=InnoDB", "cascading foreign key fk")
         site.execute("DROP TABLE keyless, volatile")
         expect(site.failure("create", *site.source.arguments(site.name + "?sslmode=require")), "valid parameters: ssl-mode")
@@ -129,17 +150,32 @@ BREAKS = [
     ("partitioned", "INT", f"ALTER TABLE {{}} {PARTITIONS}; ALTER TABLE {{}} DROP PARTITION p", "DROP PARTITION"),
     ("child", "INT", "ALTER TABLE {} ADD FOREIGN KEY (v) REFERENCES kept (id) ON DELETE SET NULL", "cascading"),
     ("minimal", "INT", "SET binlog_row_image = MINIMAL; UPDATE {} SET v = 2", "binlog_row_image=FULL"),
-    ("nameless", "INT", "SET GLOBAL binlog_row_metadata = MINIMAL; DELETE FROM {}; SET GLOBAL binlog_row_metadata = FULL", "binlog_row_metadata"),
+    (
+        "nameless",
+        "INT",
+        "SET GLOBAL binlog_row_metadata = MINIMAL; DELETE FROM {}; SET GLOBAL binlog_row_metadata = FULL",
+        "binlog_row_metadata",
+    ),
     ("prepared", "INT", "XA START 'x'; DELETE FROM {}; XA END 'x'; XA PREPARE 'x'; XA ROLLBACK 'x'", "XA transaction"),
-    ("undone", "INT", "BEGIN; UPDATE {} SET v = 2; SAVEPOINT s; DELETE FROM {}; DELETE FROM plain; ROLLBACK TO s; COMMIT", "rolled them back"),
 ]
-PARTIAL_JSON = ("patched", "JSON", "UPDATE {} SET v = JSON_ARRAY(1, REPEAT('x', 99)); SET binlog_row_value_options = PARTIAL_JSON; "
-                "UPDATE {} SET v = JSON_SET(v, '$[0]', 2)", "binlog_row_value_options")
+UNDONE = (
+    "undone",
+    "INT",
+    "BEGIN; UPDATE {} SET v = 2; SAVEPOINT s; DELETE FROM {}; DELETE FROM plain; ROLLBACK TO s; COMMIT",
+    "rolled them back",
+)
+PARTIAL_JSON = (
+    "patched",
+    "JSON",
+    "UPDATE {} SET v = JSON_ARRAY(1, REPEAT('x', 99)); SET binlog_row_value_options = PARTIAL_JSON; "
+    "UPDATE {} SET v = JSON_SET(v, '$[0]', 2)",
+    "binlog_row_value_options",
+)
 
 
 def test_changes_that_cannot_be_followed_stop_only_their_table(site):
     """The pipeline is paused meanwhile, so it cannot see the steps in the catalog."""
-    cases = BREAKS if site.source.is_mariadb else [*BREAKS, PARTIAL_JSON]
+    cases = [*BREAKS, UNDONE] + ([] if site.source.is_mariadb else [PARTIAL_JSON])
     site.add_table("kept")
     site.add_table("plain", clause="ENGINE=MyISAM")
     for name, value_type, _, _ in cases:
@@ -148,11 +184,24 @@ def test_changes_that_cannot_be_followed_stop_only_their_table(site):
     site.pause()
     for name, _, statements, _ in cases:
         site.execute(*statements.replace("{}", name).split("; "))
-    site.execute("ALTER TABLE kept ADD w TEXT FIRST, ADD INDEX (v), MODIFY v BIGINT", "OPTIMIZE TABLE kept", "ANALYZE TABLE kept", "FLUSH LOGS",
-                 "BEGIN", "UPDATE kept SET v = 1 << 40", "SAVEPOINT s", "UPDATE kept SET v = 0", "ROLLBACK TO s", "COMMIT",
-                 "CREATE TABLE derived (PRIMARY KEY (id)) SELECT id, v FROM kept")
+    site.execute(
+        "ALTER TABLE kept ADD w TEXT FIRST, ADD INDEX (v), MODIFY v BIGINT",
+        "OPTIMIZE TABLE kept",
+        "ANALYZE TABLE kept",
+        "FLUSH LOGS",
+        "BEGIN",
+        "UPDATE kept SET v = 1 << 40",
+        "SAVEPOINT s",
+        "UPDATE kept SET v = 0",
+        "ROLLBACK TO s",
+        "COMMIT",
+        "CREATE TABLE derived (PRIMARY KEY (id)) SELECT id, v FROM kept",
+    )
     site.run("resume")
     errors = site.errors()
+    if not site.source.is_mariadb:  # MySQL removes the rolled-back rows from its binlog.
+        cases.remove(UNDONE)
+        site.assert_mirrors("undone")
     assert errors.keys() == {name for name, *_ in cases}
     assert not [errors[name] for name, _, _, reason in cases if reason not in errors[name]]
     for name in ("kept", "plain", "derived", "prepared"):
@@ -163,11 +212,20 @@ def test_changes_that_cannot_be_followed_stop_only_their_table(site):
 
 
 def test_values_that_have_no_equivalent_stop_the_table_or_become_null(site):
-    values = {"zero": ("DATE", "0000-00-00"), "partial": ("DATETIME", "2024-00-01 01:02:03"), "leap": ("DATE", "2023-02-29"),
-              "epoch": ("TIMESTAMP NULL", "0000-00-00 00:00:00"), "days": ("TIME", "24:00:00"), "negative": ("TIME(2)", "-00:00:00.01")}
+    values = {
+        "zero": ("DATE", "0000-00-00"),
+        "partial": ("DATETIME", "2024-00-01 01:02:03"),
+        "leap": ("DATE", "2023-02-29"),
+        "epoch": ("TIMESTAMP NULL", "0000-00-00 00:00:00"),
+        "days": ("TIME", "24:00:00"),
+        "negative": ("TIME(2)", "-00:00:00.01"),
+    }
     site.execute(*(f"CREATE TABLE {name} (id INT PRIMARY KEY, v {kind})" for name, (kind, _) in values.items()))
     site.start()
-    site.execute("SET sql_mode = ALLOW_INVALID_DATES", *(f"INSERT INTO {name} VALUES (7, '{value}')" for name, (_, value) in values.items()))
+    site.execute(
+        "SET sql_mode = ALLOW_INVALID_DATES",
+        *(f"INSERT INTO {name} VALUES (7, '{value}')" for name, (_, value) in values.items()),
+    )
     streamed = site.errors()
     for name, (_, value) in values.items():
         expect(streamed[name], value, "id=7")
@@ -179,13 +237,24 @@ def test_values_that_have_no_equivalent_stop_the_table_or_become_null(site):
 
 def test_compressed_events_and_columns_that_the_server_computes(site):
     index = "UNIQUE (v)" if site.source.is_mariadb else "INDEX ((id + 1))"
-    site.execute(f"CREATE TABLE t (id INT PRIMARY KEY, v TEXT, a INT AS (id * 2) VIRTUAL, b INT AS (id * 3) STORED, c INT DEFAULT 4 INVISIBLE, j JSON, {index})")
+    site.execute(
+        f"CREATE TABLE t (id INT PRIMARY KEY, v TEXT, a INT AS (id * 2) VIRTUAL, b INT AS (id * 3) STORED, "
+        f"c INT DEFAULT 4 INVISIBLE, j JSON, {index})"
+    )
     site.start()
     setting = "log_bin_compress" if site.source.is_mariadb else "binlog_transaction_compression"
-    document = "JSON_ARRAY(-1.50, DATE '2024-02-29', TIME '-30:01:02.5', TIMESTAMP '2024-02-29 01:02:03', CAST(REPEAT('a', 70) AS BINARY), 1e15, 1e-15, -0e0)"
+    document = (
+        "JSON_ARRAY(-1.50, DATE '2024-02-29', TIME '-30:01:02.5', TIMESTAMP '2024-02-29 01:02:03', "
+        "CAST(REPEAT('a', 70) AS BINARY), 1e15, 1e-15, -0e0)"
+    )
     site.execute(f"SET GLOBAL {setting} = ON, GLOBAL binlog_checksum = NONE")
-    site.execute(f"ALTER TABLE t COMMENT '{'x' * 500}'", *(f"INSERT INTO t (id, v, j) VALUES ({id_}, REPEAT({id_}, 9000), {document})" for id_ in range(3)),
-                 "UPDATE t SET c = 5 WHERE id = 1", "DELETE FROM t WHERE id = 0", f"SET GLOBAL {setting} = OFF, GLOBAL binlog_checksum = CRC32")
+    site.execute(
+        f"ALTER TABLE t COMMENT '{'x' * 500}'",
+        *(f"INSERT INTO t (id, v, j) VALUES ({id_}, REPEAT({id_}, 9000), {document})" for id_ in range(3)),
+        "UPDATE t SET c = 5 WHERE id = 1",
+        "DELETE FROM t WHERE id = 0",
+        f"SET GLOBAL {setting} = OFF, GLOBAL binlog_checksum = CRC32",
+    )
     site.sync()
     assert [tuple(row.values()) for row in site.rows("t")] == site.execute("SELECT id, v, a, b, c, j FROM t ORDER BY id")
 
@@ -229,8 +298,13 @@ def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarte
     source.restart()
     site.execute("UPDATE t SET v = v + 1")
     site.start()
-    for fault, reason in [(roll_back, "rolled back"), (purge, "has purged"), (reset_and_refill, "does not exist"),
-                          (reset_and_refill, "not the file"), (replace, "was replaced:")]:
+    for fault, reason in [
+        (roll_back, "rolled back"),
+        (purge, "has purged"),
+        (reset_and_refill, "does not exist"),
+        (reset_and_refill, "not the file"),
+        (replace, "was replaced:"),
+    ]:
         site.pause()
         site.execute("UPDATE t SET v = v + 1")
         fault()
@@ -267,6 +341,11 @@ def test_tls(site, source, restarted, tmp_path):
 
     source.restart(*([] if source.is_mariadb else ["--tls-version="]))
     expect(site.failure("create", *source.arguments(site.name + "?ssl-mode=required")), "TLS")
+    expect(
+        site.failure("create", *arguments, "--source-cert-file", client.certificate, "--source-key-file", client.key),
+        "not offer TLS",
+    )
+    site.execute("FLUSH PRIVILEGES")  # MySQL then asks for the whole password, and accepts it only if it is encrypted.
     site.start()
     site.run("drop")
     serve(ca.issue("source", hosts=["other.invalid"]))
@@ -287,17 +366,18 @@ def test_tls(site, source, restarted, tmp_path):
 
 @pytest.mark.full
 def test_memory_does_not_grow_with_a_transaction(site):
-    def peak_kib_after(updates):
-        site.execute("BEGIN", *["UPDATE t SET v = REPEAT(UUID(), 300)"] * updates, "COMMIT")
+    def peak_kib_after(thousands):
+        insert = "INSERT INTO t SELECT id + {}000, REPEAT(UUID(), 200) FROM t WHERE id < 1000"
+        site.execute("BEGIN", *map(insert.format, thousands), "COMMIT")
         site.sync()
         [pid] = worker_pids(site.target.process.pid)
         return int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1])
 
-    site.add_table("t", "TEXT")
+    site.add_table("t", "BLOB")
     site.execute("INSERT INTO t (id) VALUES " + ",".join(f"({id_})" for id_ in range(2, 1000)))
     site.start()
-    small = peak_kib_after(2)
-    assert peak_kib_after(20) < small + 64 * 1024
+    small = peak_kib_after(range(1, 3))
+    assert peak_kib_after(range(3, 23)) < small + 64 * 1024
     assert site.tables()["t"]["changes"] == 22 * 999
 
 

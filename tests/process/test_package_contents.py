@@ -119,6 +119,11 @@ def test_the_copyright_file_covers_every_bundled_library_and_says_where_its_sour
         assert f"apt-get source {source}`" in notices
 
 
+def test_the_archive_has_the_libraries_and_plugins_of_ingest(trees):
+    patterns = ["libpq.so.*", "libmariadb.so.*", "libmariadb3/plugin/caching_sha2_password.so", "librdkafka.so.*", "libprotobuf.so.*"]
+    assert not [pattern for pattern in patterns if not list((trees["archive"] / "lib/strom").glob(pattern))]
+
+
 def test_the_copyright_file_has_the_license_texts_that_it_refers_to(notices):
     referred = {pathlib.Path(path) for path in re.findall(r"/usr/share/common-licenses/[\w.-]*\w", notices)}
     assert {"LGPL-2.1", "LGPL-3", "GPL-3"} <= {path.name for path in referred}

@@ -39,6 +39,39 @@ std::string plugin_directory() {
   return std::filesystem::is_directory(directory, ignored) ? directory.string() : "";
 }
 
+// The library's interface for these plugins. Its own header includes a file that is not installed.
+struct AuthenticationPlugin {
+  static constexpr int kType = 2;
+  static constexpr int kFailed = 0;
+
+  st_mysql_client_plugin header;
+  int (*authenticate_user)(void* channel, MYSQL* mysql);
+};
+
+constexpr const char* kSha256Plugins[] = {"caching_sha2_password", "sha256_password"};
+
+// If the server offers no TLS, libmariadb 3.3 continues without it, but these plugins still take the
+// connection for encrypted and send the password as it is. The wrapper corrects that, so that they encrypt it
+// with RSA.
+template <size_t Index>
+void guard_sha256_plugin(MYSQL* loader) {
+  auto* plugin = reinterpret_cast<AuthenticationPlugin*>(
+      mysql_client_find_plugin(loader, kSha256Plugins[Index], AuthenticationPlugin::kType));
+  if (plugin == nullptr) return;
+  static const auto kAuthenticate = plugin->authenticate_user;
+  plugin->authenticate_user = [](void* channel, MYSQL* mysql) {
+    if ((mysql->server_capabilities & CLIENT_SSL) == 0) {
+      // With any of these files, the library would set the flag again.
+      if (mysql->options.ssl_ca != nullptr || mysql->options.ssl_cert != nullptr ||
+          mysql->options.ssl_key != nullptr)
+        return AuthenticationPlugin::kFailed;
+      mysql->options.use_ssl = 0;
+      mysql->client_flag &= ~CLIENT_SSL;
+    }
+    return kAuthenticate(channel, mysql);
+  };
+}
+
 }  // namespace
 
 Connection::Connection() : mysql_(mysql_init(nullptr), mysql_close) {
@@ -48,18 +81,20 @@ Connection::Connection() : mysql_(mysql_init(nullptr), mysql_close) {
 Result<Connection> Connection::open(const Settings& settings) {
   Connection connection;
   Status connected = connection.connect(settings, settings.ssl_mode != SslMode::kDisabled);
-  if (!connected.ok() && settings.ssl_mode == SslMode::kPreferred &&
-      mysql_errno(connection.mysql_.get()) == CR_SSL_CONNECTION_ERROR &&
-      (connection.mysql_->server_capabilities & CLIENT_SSL) == 0) {
-    connection = Connection();
-    connected = connection.connect(settings, false);
+  // Some versions of the library fail without TLS, and others continue.
+  const auto offered = connection.mysql_->server_capabilities;
+  if (offered != 0 && (offered & CLIENT_SSL) == 0) {
+    if (settings.ssl_mode >= SslMode::kRequired) {
+      return make_error(ErrorCode::kNetwork,
+                        "the source at {} does not offer TLS, which the pipeline requires",
+                        connection.address_);
+    }
+    if (mysql_errno(connection.mysql_.get()) == CR_SSL_CONNECTION_ERROR) {
+      connection = Connection();
+      connected = connection.connect(settings, false);
+    }
   }
   if (!connected.ok()) return connected.error();
-  // Without verification, some versions of the library fall back to plain text by themselves.
-  if (settings.ssl_mode >= SslMode::kRequired && mysql_get_ssl_cipher(connection.mysql_.get()) == nullptr) {
-    return make_error(ErrorCode::kNetwork, "the source at {} does not offer TLS, which ssl-mode requires",
-                      connection.address_);
-  }
   STROM_TRY(connection.execute("SET NAMES utf8mb4"));
   STROM_TRY(connection.execute(kSessionSetup));
   STROM_TRY(connection.execute("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"));
@@ -85,6 +120,8 @@ Status Connection::connect(const Settings& settings, bool with_tls) {
   set(MYSQL_OPT_MAX_ALLOWED_PACKET, kMaxEventBytes);
   set_text(MYSQL_SET_CHARSET_NAME, "utf8mb4");
   set_text(MYSQL_PLUGIN_DIR, plugin_directory());
+  guard_sha256_plugin<0>(mysql_.get());
+  guard_sha256_plugin<1>(mysql_.get());
   const bool verified = settings.ssl_mode == SslMode::kVerifyIdentity;
   set_text(MARIADB_OPT_RESTRICTED_AUTH,
            fmt::format("mysql_native_password,caching_sha2_password,sha256_password,client_ed25519{}",

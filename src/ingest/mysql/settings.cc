@@ -46,6 +46,10 @@ Result<Settings> Settings::parse(const SourceOptions& options) {
     return make_error(ErrorCode::kInvalidConfig,
                       "--source-ca-file needs ssl-mode=verify_identity in the source URL, or no ssl-mode");
   }
+  if (settings.ssl_mode == SslMode::kPreferred &&
+      options.pipeline.settings.contains(model::pipeline_setting::kCertificateFile)) {
+    settings.ssl_mode = SslMode::kRequired;
+  }
   return settings;
 }
 
