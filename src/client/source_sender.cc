@@ -138,6 +138,12 @@ Task<Status> SourceSender::deliver(Lane& lane) {
     if (sent.ok() || (sent.code() == ErrorCode::kRecordTooLarge && lane.queue.halve_first())) break;
     if (sent.code() == ErrorCode::kOutOfOrderSequence) {
       STROM_CO_TRY(co_await adopt_stored_position(lane, deadline));
+    } else if (sent.code() == ErrorCode::kRecordTooLarge) {
+      co_return make_error(sent.code(),
+                           "the change of source {} at position {} is too large for bucket {} ({}); shorten "
+                           "its values in the source and resync the table",
+                           lane.queue.source(), lane.queue.sealed().front().end, lane.bucket,
+                           sent.error().message);
     } else if (!may_pass(sent.code())) {
       co_return sent;
     }

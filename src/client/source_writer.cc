@@ -167,7 +167,8 @@ Status SourceWriter::State::add(Lane& lane, const SourceRow& row) {
   STROM_TRY(lane.queue.add(at, row.values, row.change));
   if (lane.queue.memory_bytes() <= before + kMaxSourceRowBytes) return {};
   return sender.fail(make_error(ErrorCode::kRecordTooLarge,
-                                "the row of source {} at position {} has {} bytes, the limit is {}",
+                                "the row of source {} at position {} has {} bytes, the limit is {}; shorten "
+                                "its values in the source and resync the table",
                                 row.at.source, at, lane.queue.memory_bytes() - before, kMaxSourceRowBytes));
 }
 

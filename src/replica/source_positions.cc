@@ -11,6 +11,8 @@ namespace {
 
 constexpr std::string_view kSourcesFile = "SOURCE_POSITIONS";
 constexpr async::Duration kSourceCommitTimeout = std::chrono::seconds(10);
+constexpr async::Duration kFollowerCommitTimeout = std::chrono::milliseconds(500);
+constexpr async::Duration kFollowerCommitPoll = std::chrono::milliseconds(5);
 constexpr size_t kSourceReplayBytes = 1 << 20;
 
 Status check_leads_in(const Replica& replica, model::LeaderEpoch epoch) {
@@ -55,12 +57,17 @@ Task<Result<SourcesAt>> committed_sources(std::shared_ptr<Replica> replica, asyn
 
 Task<Status> fsync_in_epoch(std::shared_ptr<Replica> replica, model::LeaderEpoch epoch, Offset end) {
   STROM_CO_TRY(co_await replica->log().flush());
-  if (replica->leader_epoch() == epoch && replica->log().durable_offset() >= end) co_return Status();
+  // A follower learns the high watermark from its next fetch, which notifies no waiter.
+  const async::Instant until = replica->loop().now() + kFollowerCommitTimeout;
+  while (replica->leader_epoch() == epoch && replica->high_watermark() < end && replica->loop().now() < until)
+    co_await async::sleep_for(replica->loop(), kFollowerCommitPoll);
+  const Offset safe = std::min(replica->log().durable_offset(), replica->high_watermark());
+  if (replica->leader_epoch() == epoch && safe >= end) co_return Status();
   co_return make_error(
       ErrorCode::kNotLeaderOrFollower,
-      "a replica of bucket {} has fsynced up to offset {} in leader epoch {}, expected offset "
+      "a replica of bucket {} has committed and fsynced up to offset {} in leader epoch {}, expected offset "
       "{} in epoch {}; ask the leader again",
-      replica->bucket(), replica->log().durable_offset(), replica->leader_epoch(), end, epoch);
+      replica->bucket(), safe, replica->leader_epoch(), end, epoch);
 }
 
 Task<Result<kv::StateMark>> checkpoint_with_sources(std::shared_ptr<Replica> replica, std::string directory) {

@@ -49,7 +49,9 @@ Task<Result<proto::PbBucketPositions>> read_positions(TabletShard& shard, Positi
 
 Task<Status> fsync_positions(TabletShard& shard, FsyncPart part) {
   auto found = STROM_CO_TRY(shard.replicas.find_existing(part.bucket));
-  co_return co_await replica::fsync_in_epoch(std::move(found), part.epoch, part.end);
+  STROM_CO_TRY(co_await replica::fsync_in_epoch(std::move(found), part.epoch, part.end));
+  // An unclean election trusts a log only as far as its inventory record, and else prefers a KV snapshot.
+  co_return co_await shard.replicas.persist_records({part.bucket});
 }
 
 Task<Result<proto::SourcePositionsResponse>> source_positions(Services& services, rpc::RequestContext context,
