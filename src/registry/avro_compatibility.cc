@@ -28,6 +28,24 @@ std::string describe_avro_type(const AvroType& type) {
   return fmt::format("{}{}{}", avro_kind_name(type.kind), type.name.empty() ? "" : " ", excerpt(type.name));
 }
 
+// Checks the value's outermost level. Any branch of a union may match.
+bool fits_type(const Json& value, const AvroSchema& schema, AvroTypeIndex index) {
+  using enum AvroKind;
+  const AvroType& type = schema[index];
+  const AvroKind kind = type.kind;
+  if (kind == kUnion)
+    return std::ranges::any_of(type.children,
+                               [&](AvroTypeIndex branch) { return fits_type(value, schema, branch); });
+  if (kind == kNull) return value.is_null();
+  if (kind == kBoolean) return value.is_boolean();
+  if (kind == kInt || kind == kLong) return value.is_number_integer();
+  if (kind == kFloat || kind == kDouble)
+    return value.is_number() || value == "NaN" || value == "Infinity" || value == "-Infinity";
+  if (kind == kArray) return value.is_array();
+  if (kind == kRecord || kind == kMap) return value.is_object();
+  return value.is_string() && (kind != kEnum || contains(type.symbols, value.get<std::string>()));
+}
+
 // It uses a work list, since chains of named types can be longer than the stack allows.
 class AvroComparison {
  public:
@@ -100,9 +118,10 @@ class AvroComparison {
       }
       if (found != written.end()) {
         pending_.push_back({field.type, found->second, field.name});
-      } else if (!field.default_json) {
-        return fmt::format("field {} of {} needs a default, because the writer lacks it", excerpt(field.name),
-                           describe_avro_type(reader));
+      } else if (!field.default_json ||
+                 !fits_type(Json::parse(*field.default_json, nullptr, false), reader_, field.type)) {
+        return fmt::format("field {} of {} needs a default of its type, because the writer lacks it",
+                           excerpt(field.name), describe_avro_type(reader));
       }
     }
     return std::nullopt;

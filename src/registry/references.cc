@@ -11,7 +11,8 @@ namespace {
 struct ReferenceWalk {
   const FetchReference& fetch;
   std::vector<ReferencedText>& found;
-  std::set<std::string> names = {};
+  std::set<std::string> followed = {};
+  std::map<std::string, std::string> texts = {};  // by name
   size_t bytes = 0;
 
   // Returns the document's text, after adding all that it refers to.
@@ -23,12 +24,17 @@ struct ReferenceWalk {
       return invalid_schema("the schema and its references exceed {} bytes", kMaxResolvedBytes);
     for (const Json& reference : member(document, "references")) {
       std::string name = text_member(reference, "name");
-      if (!names.insert(name).second) continue;
-      if (names.size() > kMaxReferencedSchemas)
+      if (!followed.insert(lake::json_text(reference)).second) continue;
+      if (followed.size() > kMaxReferencedSchemas)
         return invalid_schema("the schema refers to more than {} others", kMaxReferencedSchemas);
       const Json next = STROM_TRY(fetch(reference));
+      const auto [known, is_new] = texts.emplace(name, text_member(next, "schema"));
+      if (known->second != text_member(next, "schema"))
+        return invalid_schema(
+            "reference '{}' is used in two different versions; refer to the same one everywhere",
+            excerpt(name));
       std::string referenced = STROM_TRY(visit(next));
-      found.push_back({std::move(name), std::move(referenced)});
+      if (is_new) found.push_back({std::move(name), std::move(referenced)});
     }
     return text;
   }

@@ -123,6 +123,7 @@ def test_a_conflict_names_the_field(registry):
     registry.register("conflict", record())
     _, error = registry.call("POST", "/subjects/conflict/versions", {"schema": record(total="int")})
     assert "cannot read data of version 1: field total of record Row needs a default" in error["message"]
+    assert registry.refusal("conflict", record("n").replace("0", "null")) == 409
     assert registry.refusal("conflict", "{}", schemaType="JSON") == 409
 
 
@@ -171,11 +172,24 @@ def test_an_import_keeps_ids_and_versions(registry):
     assert registry.refusal("moved", '"double"') == registry.code("DELETE", "/subjects/moved") == 42205
     assert code_of(client.update_mode, "moved", "IMPORT") == code_of(client.update_global_mode, "IMPORT") == 42205
     assert client.delete_mode("moved") == "READONLY"
-    assert registry.register("moved", '"double"') == 9001
+    assert registry.register("moved", '"double"') == 109_001
     registry.erase("moved")
     client.update_mode("moved", "IMPORT")
     assert registry.refusal("moved", '"float"', id=9000) == 42205
     assert registry.register("moved", '"long"', id=9000) == 9000
+    assert registry.refusal("moved", '"bytes"', id=7000, deleted=True) == 42205
+    registry.register("moved", '"null"', id=2**31 - 1)
+    assert registry.register("after", record("after")) == 109_002
+
+
+def test_one_name_cannot_refer_to_two_versions(registry):
+    for field in ("cents", "mills"):
+        registry.register("money", record(field))
+    old, new = ({"name": "Row", "subject": "money", "version": version} for version in (1, 2))
+    registry.register("wallet", '["Row"]', references=[old])
+    wallet = {"name": "wallet", "subject": "wallet", "version": 1}
+    assert registry.refusal("diamond", '"Row"', references=[wallet, new]) == 42201
+    registry.register("diamond", '"Row"', references=[wallet, old])
 
 
 def test_bad_requests_change_nothing(registry):

@@ -63,6 +63,7 @@ def test_an_old_copy_of_the_metadata_keeps_later_ids(make_server, tmp_path):
     server.stop()
 
     registry = Registry(server.with_options({"data.dir": tmp_path / "old"}).start())
+    assert registry.refusal("s", record("d")) == 50001  # It would be another version 2.
     assert registry.register("other", record("d")) == 4
     assert [registry.schema(number) for number in range(1, 5)] == [record(name) for name in "abcd"]
     server.stop()
@@ -75,6 +76,22 @@ def test_an_old_copy_of_the_metadata_keeps_later_ids(make_server, tmp_path):
     assert registry.register("s", record("e")) == 5
 
 
+def test_the_next_change_repairs_missing_and_outdated_copies(make_server, tmp_path):
+    server = make_server(REGISTRY | storage(tmp_path, backup=False)).start()
+    copies, registry = tmp_path / "remote/strom/registry", Registry(server)
+    registry.register("s", record("a"))
+    shutil.copytree(copies, tmp_path / "old")
+    registry.register("t", record("b"))
+    registry.register("s", record("c"))
+    server.stop()
+    current = {file: file.read_bytes() for file in copies.iterdir()}
+    shutil.rmtree(copies)
+    (tmp_path / "old").rename(copies)
+    Registry(server.start()).register("u", record("d"))
+    assert {file: file.read_bytes() for file in current} == current
+
+
+@pytest.mark.full
 def test_concurrent_registrations_through_several_servers(tmp_path):
     options = REGISTRY | {"strom.shards": 1}
     with Store(tmp_path) as store, RoleCluster(tmp_path / "cluster", store, options) as cluster:

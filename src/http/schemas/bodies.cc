@@ -82,7 +82,7 @@ Result<std::string> parse_setting(std::string_view text, const char* name, Regis
 
 Result<proto::PbAddVersion> parse_schema_body(std::string_view text) {
   Body body = STROM_TRY(parse_body(text));
-  for (const char* name : {"ruleSet", "metadata", "schemaTagsToAdd", "schemaTagsToRemove"}) {
+  for (const char* name : {"deleted", "ruleSet", "metadata", "schemaTagsToAdd", "schemaTagsToRemove"}) {
     if (!is_unset(body[name])) return unsupported_member(name);
   }
   if (body["schemaType"].is_null()) body["schemaType"] = model::kSchemaTypes.front();

@@ -130,13 +130,15 @@ class Runner {
   }
 
  private:
-  // Each route has slots of its own, so that slow registrations never hold up consumers.
+  // Each route and each subject's registrations have their own slots, so that slow ones hold up no others.
   Reply call_handler(const Route& route, const Request& request, async::StopSource& stop) {
     std::string body = STROM_CO_TRY(co_await read_body(request));
     STROM_CO_TRY(check_parameters(request));
     const auto deadline = async::Deadline::after(loop_, kRegistryTimeout, &stop);
-    const Slots::Slot slot =
-        STROM_CO_TRY(co_await running_.take(deadline, fmt::format("{} {}", route.method, route.pattern)));
+    const std::string queue =
+        fmt::format("{} {} {}", route.method, route.pattern,
+                    route.handler == register_schema ? request.path_parameters.at("subject") : "");
+    const Slots::Slot slot = STROM_CO_TRY(co_await running_.take(deadline, queue));
     Session session(host_, loop_, login_of(host_, request), kRegistryAttemptTimeout);
     Call call{request, std::move(body), session, checker_, registrations_, deadline};
     Result<Json> reply = co_await route.handler(call);

@@ -96,12 +96,16 @@ const proto::PbSubjectVersion* find_equal(const proto::PbSubject& subject, const
   return found;
 }
 
-// Fails with kInvalidUpdateVersion if the subject has changed meanwhile.
-Task<Result<int32_t>> try_register(Call& call, proto::PbAddVersion add) {
+// Fails with kInvalidUpdateVersion if the subject may have changed meanwhile. A known schema needs no slot.
+Task<Result<int32_t>> try_register(Call& call, proto::PbAddVersion add, Slots::Slot& slot) {
   const auto state = STROM_CO_TRY(co_await call.read_subject(call.subject()));
   const proto::PbRegistrySchema given = add.schema();
   *add.mutable_schema() = STROM_CO_TRY(co_await check(call, given, {}, "")).schema;
   if (const auto* known = find_equal(state.subject(), add, false)) co_return known->id();
+  if (slot.use_count() == 0) {
+    slot = STROM_CO_TRY(co_await call.registrations.take(call.deadline, call.subject()));
+    co_return Error{ErrorCode::kInvalidUpdateVersion, "the subject was busy; retry"};
+  }
   Versions versions = state.mode() == "READWRITE" ? versions_to_compare(state) : Versions();
   Checked checked = STROM_CO_TRY(co_await check(call, given, std::move(versions), state.compatibility()));
   if (!checked.conflicts.empty()) {
@@ -120,9 +124,9 @@ Task<Result<int32_t>> try_register(Call& call, proto::PbAddVersion add) {
 
 Reply register_schema(Call& call) {
   const proto::PbAddVersion add = STROM_CO_TRY(parse_schema_body(call.body));
-  const Slots::Slot slot = STROM_CO_TRY(co_await call.registrations.take(call.deadline, call.subject()));
+  Slots::Slot slot;
   while (true) {
-    const Result<int32_t> id = co_await try_register(call, add);
+    const Result<int32_t> id = co_await try_register(call, add, slot);
     if (id.ok()) co_return Json{{"id", *id}};
     if (id.code() != ErrorCode::kInvalidUpdateVersion || call.deadline.passed(call.session.loop()))
       co_return id.error();

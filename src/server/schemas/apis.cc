@@ -136,10 +136,11 @@ class Registry {
       }
     }
     if (hidden.empty()) return {};
-    return facts_.access->deny(session, rpc::api_name(rpc::ApiKey::kReadRegistry),
-                               fmt::format("{} is not authorized to DESCRIBE any subject of schema {}; grant "
-                                           "it on the topic with `strom acl grant`",
-                                           session.principal(), *hidden.begin()));
+    return facts_.access->deny(
+        session, rpc::api_name(rpc::ApiKey::kReadRegistry),
+        fmt::format("{} is not authorized to DESCRIBE any subject of schema {}; grant it with `strom acl "
+                    "grant` on the topic, or on the database if the schema has lost its subject",
+                    session.principal(), *hidden.begin()));
   }
 
   void add_subject(const std::string& name, proto::ReadRegistryResponse& response) const {

@@ -31,6 +31,10 @@ struct Head {
   std::vector<std::string> changes = {};
 };
 
+// Returns a lower bound of Head::next_id for an ID that may have been imported. One in the upper half of the
+// range sets none, so that it cannot use up all IDs.
+inline int64_t next_id_after(int32_t id, int64_t gap = 0) { return id > INT32_MAX / 2 ? 1 : id + gap + 1; }
+
 // Returns a hash of all but the schema's own ID.
 std::string digest_of(const Schema& schema);
 // A subject without versions and settings has no node.

@@ -1,5 +1,7 @@
 #include "server/schemas/remote_copies.h"
 
+#include <set>
+
 #include "base/logging.h"
 #include "model/schema_registry.h"
 #include "server/backup/directory.h"
@@ -48,7 +50,7 @@ Task<Result<int32_t>> RemoteCopies::claim_from(int64_t first, Schema schema) con
     schema.set_id(static_cast<int32_t>(id));
     if (STROM_CO_TRY(co_await claim(schema))) co_return schema.id();
     for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files_.list(loop_, directory(), deadline_)))
-      id = std::max<int64_t>(id, id_of_file(entry.name).value_or(0));
+      id = std::max<int64_t>(id, next_id_after(id_of_file(entry.name).value_or(0)) - 1);
     log_warn("registry", "skipping schema IDs that only remote storage knows first={} last={}", schema.id(),
              id);
   }
@@ -71,6 +73,32 @@ Task<Status> RemoteCopies::write_subject(const Subject& subject) const {
   const std::string key = subject_key(subject.name());
   return files_.write(loop_, fmt::format("{}/{}{}", directory(), kSubjectFilePrefix, key),
                       backup::encode_archive({{subject_node(key), encode_node(subject)}}), deadline_);
+}
+
+Task<Result<Subject>> RemoteCopies::read_subject(std::string key) const {
+  auto read = co_await backup::read_archive(
+      files_, loop_, fmt::format("{}/{}{}", directory(), kSubjectFilePrefix, key), deadline_);
+  if (read.code() == ErrorCode::kCorruptRecord) co_return Subject();
+  const auto file = STROM_CO_TRY(std::move(read));
+  if (!file) co_return Subject();
+  co_return parse_subject(backup::data_of(*file, subject_node(key)));
+}
+
+Task<Status> RemoteCopies::write_missing(const Catalog& catalog) const {
+  std::set<std::string> names;
+  for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files_.list(loop_, directory(), deadline_)))
+    names.insert(entry.name);
+  std::vector<Schema> schemas;
+  std::vector<Subject> subjects;
+  for (const auto& [id, entry] : catalog.schemas) {
+    if (!names.contains(fmt::format("{}{}", kSchemaFilePrefix, id))) schemas.push_back(entry.schema);
+  }
+  for (const auto& [key, subject] : catalog.subjects) {
+    if (!names.contains(fmt::format("{}{}", kSubjectFilePrefix, key))) subjects.push_back(subject);
+  }
+  for (Schema& schema : schemas) STROM_CO_TRY(co_await claim(std::move(schema)));
+  for (const Subject& subject : subjects) STROM_CO_TRY(co_await write_subject(subject));
+  co_return Status();
 }
 
 }  // namespace strom::server::schemas

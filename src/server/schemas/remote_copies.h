@@ -5,7 +5,7 @@
 
 #include "fs/file_system.h"
 #include "server/backup/archive.h"
-#include "server/schemas/nodes.h"
+#include "server/schemas/catalog.h"
 
 namespace strom::server::schemas {
 
@@ -30,6 +30,10 @@ class RemoteCopies {
   // Removes the text and keeps the claim.
   async::Task<Status> erase_schema(int32_t id, std::string digest) const;
   async::Task<Status> write_subject(const Subject& subject) const;
+  // Returns an unused subject if its file is missing or corrupt.
+  async::Task<Result<Subject>> read_subject(std::string key) const;
+  // Writes the files that the catalog's schemas and subjects lack. `catalog` may change meanwhile.
+  async::Task<Status> write_missing(const Catalog& catalog) const;
 
  private:
   std::string directory() const;

@@ -22,7 +22,7 @@ struct CopyMerge {
 
   Status add_file(const std::string& name, const Result<std::optional<Nodes>>& file) {
     const auto id = id_of_file(name);
-    if (id) next_id = std::max(next_id, int64_t{*id} + 1);
+    if (id) next_id = std::max(next_id, next_id_after(*id));
     const std::string path = id ? schema_node(*id) : subject_node(name.substr(kSubjectFilePrefix.size()));
     if (file.code() == ErrorCode::kCorruptRecord) {
       (id && nodes.contains(path) ? findings.warnings : findings.damage).push_back(file.error().message);
@@ -45,7 +45,7 @@ struct CopyMerge {
     Subject subject = merged;
     subject.clear_versions();
     for (const Version& version : merged.versions()) {
-      next_id = std::max(next_id, int64_t{version.id()} + 1);
+      next_id = std::max(next_id, next_id_after(version.id()));
       if (nodes.contains(schema_node(version.id()))) {
         used.insert(version.id());
         *subject.add_versions() = version;
@@ -66,7 +66,7 @@ struct CopyMerge {
     for (const auto& [path, data] : backup::subtree(nodes, kSchemasNode)) {
       if (data.empty()) continue;
       const int32_t id = STROM_TRY(parse_schema(data)).id();
-      next_id = std::max(next_id, int64_t{id} + 1);
+      next_id = std::max(next_id, next_id_after(id));
       if (erased.contains(id) && !used.contains(id)) nodes.erase(path);
     }
     if (nodes.contains(kHeadNode))

@@ -15,6 +15,8 @@ using metastore::Operation;
 namespace {
 
 constexpr size_t kListedChanges = 64;
+// Records may have IDs of the old registry that were not imported.
+constexpr int64_t kGapAfterImport = 100'000;
 
 template <class Document>
 Buffer node_data(const Document& document) {
@@ -25,12 +27,15 @@ Buffer node_data(const Document& document) {
 Task<Status> claim_id(const RemoteCopies& copies, Head& head, Change& change) {
   if (change.added->id() == kUnclaimedId) {
     change.set_claimed_id(STROM_CO_TRY(co_await copies.claim_from(head.next_id, *change.added)));
-  } else if (!STROM_CO_TRY(co_await copies.claim(*change.added))) {
+    head.next_id = int64_t{change.added->id()} + 1;
+    co_return Status();
+  }
+  if (!STROM_CO_TRY(co_await copies.claim(*change.added))) {
     co_return model::registry_error(model::RegistryCode::kNotPermitted,
                                     "ID {} was issued for another schema, and IDs are never reused",
                                     change.added->id());
   }
-  head.next_id = std::max(head.next_id, int64_t{change.added->id()} + 1);
+  head.next_id = std::max(head.next_id, next_id_after(change.added->id(), kGapAfterImport));
   co_return Status();
 }
 
@@ -60,7 +65,35 @@ Task<Status> copy_change(const RemoteCopies& copies, async::EventLoop& loop, con
   co_return Status();
 }
 
+// References name versions, so issuing a lost version number again would change what their schemas mean.
+Task<Status> check_not_rolled_back(const RemoteCopies& copies, Subject stored) {
+  const Subject copy = STROM_CO_TRY(co_await copies.read_subject(subject_key(stored.name())));
+  if (copy.modified_ms() <= stored.modified_ms()) co_return Status();
+  for (const Version& version : copy.versions()) {
+    const auto known = std::ranges::find(stored.versions(), version.version(), &Version::version);
+    if (known != stored.versions().end() && known->id() == version.id()) continue;
+    co_return model::registry_error(model::RegistryCode::kStoreFailed,
+                                    "the metadata store is older than remote storage, which has version {} "
+                                    "of subject '{}'; stop the servers and run `strom cluster restore`",
+                                    version.version(), stored.name());
+  }
+  co_return Status();
+}
+
 }  // namespace
+
+// This precedes every change, so only the last one can have failed between its commit and its copy.
+Task<Status> Store::repair_copies(const RemoteCopies& copies) {
+  if (!head_node_ || head_node_->data == copied_head_) co_return Status();
+  STROM_CO_TRY(co_await copies.write_missing(catalog_));
+  if (head_.changes.empty()) co_return Status();
+  const std::string key = head_.changes.back().substr(0, head_.changes.back().find(':'));
+  const Subject copy = STROM_CO_TRY(co_await copies.read_subject(key));
+  const auto stored = catalog_.subjects.find(key);
+  if (stored == catalog_.subjects.end() || stored->second.modified_ms() <= copy.modified_ms())
+    co_return Status();
+  co_return co_await copies.write_subject(stored->second);
+}
 
 bool Store::is_current(const std::optional<metastore::Node>& head) const {
   if (!head || !head_node_) return !head && !head_node_;
@@ -140,15 +173,25 @@ Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequ
                                                         RemoteCopies copies, model::Timestamp now) {
   const auto turn = co_await writes_.next();
   STROM_CO_TRY(co_await refresh());
+  STROM_CO_TRY(co_await repair_copies(copies));
+  STROM_CO_TRY(co_await check_not_rolled_back(copies, catalog_.subject(request.subject())));
   const std::optional<metastore::Node> read = head_node_;
   Head head = head_;
   Change change = STROM_CO_TRY(plan_change(catalog_, request));
   change.subject.set_modified_ms(std::max(change.subject.modified_ms() + 1, now.value));
   if (change.added) STROM_CO_TRY(co_await claim_id(copies, head, change));
-  if (!STROM_CO_TRY(co_await metastore_.commit(operations_of(change, std::move(head), read))).committed())
+  // A removal is copied first, because afterwards no node would show that its copy is due.
+  const bool removes = request.remove().permanent() || is_unused(change.subject);
+  if (removes) STROM_CO_TRY(co_await copy_change(copies, loop_, change));
+  const std::vector<Operation> writes = operations_of(change, std::move(head), read);
+  if (!STROM_CO_TRY(co_await metastore_.commit(writes)).committed())
     co_return make_error(ErrorCode::kInvalidUpdateVersion,
                          "another coordinator has changed the schema registry; retry");
-  if (const Status copied = co_await copy_change(copies, loop_, change); !copied.ok()) {
+  Status copied;
+  if (!removes) copied = co_await copies.write_subject(change.subject);
+  if (copied.ok()) {
+    copied_head_ = writes.front().data;
+  } else {
     log_warn("registry", "failed to copy a subject to remote storage subject={:?} reason={}",
              change.subject.name(), copied.error().message);
   }

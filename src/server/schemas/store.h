@@ -28,6 +28,7 @@ class Store {
 
  private:
   bool is_current(const std::optional<metastore::Node>& head) const;
+  async::Task<Status> repair_copies(const RemoteCopies& copies);
   async::Task<Status> load(std::optional<metastore::Node> node);
   async::Task<Result<Catalog>> read_catalog(std::vector<std::string> keys, std::vector<int64_t>& ids,
                                             bool all);
@@ -37,6 +38,7 @@ class Store {
   async::Turns loads_;
   async::Turns writes_;
   std::optional<metastore::Node> head_node_;
+  Buffer copied_head_;  // of the last change that this process has committed and copied
   Head head_;
   Catalog catalog_;  // at least as new as the head
 };
