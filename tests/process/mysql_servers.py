@@ -127,6 +127,10 @@ class Site(Pipeline):
         self.run("pause")
         poll(lambda: not worker_pids(self.target.process.pid), "the worker still runs", LIMIT_S, 0.05)
 
+    def purge_binlog(self):
+        last = self.execute("FLUSH BINARY LOGS", "SHOW BINARY LOGS")[-1][0]
+        self.wait_for(lambda _: len(self.execute(f"PURGE BINARY LOGS TO '{last}'", "SHOW BINARY LOGS")) == 1)
+
     def errors(self):
         """Returns the reason of each stopped table, once the source's present state has arrived."""
         self.failure("sync", "--max-wait", f"{LIMIT_S}s")

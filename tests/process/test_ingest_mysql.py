@@ -144,6 +144,13 @@ BREAKS = [
     ("emptied", "INT", "ALTER TABLE {} DROP v; ALTER TABLE {} ADD v INT", "column v was dropped"),
     ("filled", "INT", "ALTER TABLE {} ADD w INT DEFAULT 1; ALTER TABLE {} ALTER w SET DEFAULT NULL", "added with a default"),
     ("rounded", "DECIMAL(5,2)", "ALTER TABLE {} MODIFY v INT; ALTER TABLE {} MODIFY v DECIMAL(5,2)", "another type"),
+    (
+        "fleeting",
+        "INT",
+        "ALTER TABLE {} ADD w DOUBLE; UPDATE {} SET w = 0.125; ALTER TABLE {} MODIFY w DOUBLE(5,1)",
+        "another type",
+    ),
+    ("dated", "SMALLINT", "ALTER TABLE {} MODIFY v YEAR", "became YEAR"),
     ("padded", "BINARY(2)", "ALTER TABLE {} MODIFY v BINARY(3)", "became binary(3)"),
     ("relabelled", "ENUM('1','a')", "ALTER TABLE {} MODIFY v ENUM('1','A')", "became enum"),
     ("lenient", "INT", "SET sql_mode = ''; ALTER TABLE {} MODIFY v INT NOT NULL", "strict sql_mode"),
@@ -273,11 +280,6 @@ def test_the_copy_waits_for_a_prepared_transaction(site):
 
 @pytest.mark.full
 def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarted, tmp_path):
-    def purge():
-        site.execute("FLUSH BINARY LOGS")
-        last = site.execute("SHOW BINARY LOGS")[-1][0]
-        site.wait_for(lambda _: len(site.execute(f"PURGE BINARY LOGS TO '{last}'", "SHOW BINARY LOGS")) == 1)
-
     def reset_and_refill():
         source.restart()
         site.execute("RESET MASTER" if source.is_mariadb else "RESET BINARY LOGS AND GTIDS", *["UPDATE t SET v = v + 1"] * 20)
@@ -300,7 +302,7 @@ def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarte
     site.start()
     for fault, reason in [
         (roll_back, "rolled back"),
-        (purge, "has purged"),
+        (site.purge_binlog, "has purged"),
         (reset_and_refill, "does not exist"),
         (reset_and_refill, "not the file"),
         (replace, "was replaced:"),
@@ -313,6 +315,29 @@ def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarte
         site.run("resync")
         site.sync()
         site.assert_mirrors("t")
+
+
+@pytest.mark.full
+def test_a_purge_stops_only_the_tables_that_are_behind(site):
+    site.add_table("current")
+    site.execute("CREATE TABLE behind (id INT PRIMARY KEY, v TIME)")
+    site.start()
+    site.execute("INSERT INTO behind VALUES (1, '25:00:00')")
+    site.purge_binlog()
+    expect(site.errors()["behind"], "25:00:00")
+    site.run("alter", "--on-bad-value", "null")
+    site.execute("UPDATE current SET v = 2")
+    expect(site.errors()["behind"], "has purged")
+    site.assert_mirrors("current")
+
+
+@pytest.mark.full
+def test_a_selected_table_that_the_user_cannot_see_is_reported(site):
+    site.add_table("t")
+    site.create(*site.source.arguments(""), "--tables", f"{site.name}.*,hidden.*").sync()
+    site.execute("CREATE DATABASE hidden")
+    site.add_table("hidden.u")
+    site.wait_for(lambda status: "GRANT SELECT, LOCK TABLES ON `hidden`.*" in str(status))
 
 
 @pytest.mark.full

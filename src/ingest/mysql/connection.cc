@@ -139,7 +139,9 @@ Status Connection::connect(const Settings& settings, bool with_tls) {
                       mysql_get_client_info());
   if (mysql_real_connect(mysql_.get(), host.name.c_str(), options.url.user.c_str(), options.password.c_str(),
                          nullptr, host.port, nullptr, 0) == nullptr) {
-    return make_error(ErrorCode::kNetwork, "failed to connect to the source at {}: {}", address_,
+    const bool denied = mysql_errno(mysql_.get()) == ER_ACCESS_DENIED_ERROR;
+    return make_error(denied ? ErrorCode::kAuthenticate : ErrorCode::kNetwork,
+                      "failed to connect to the source at {}: {}", address_,
                       printable(mysql_error(mysql_.get())));
   }
   return {};
@@ -221,14 +223,25 @@ Result<std::vector<std::string>> Connection::query_one(std::string_view sql, siz
 }
 
 Status Connection::with_read_lock(const SourceName& name, const std::function<Status()>& action) {
-  // Without autocommit, InnoDB takes its own lock too, which waits for prepared XA transactions.
+  return while_locked(fmt::format("LOCK TABLES {} READ", quote_table(name)), action);
+}
+
+Status Connection::with_fixed_definition(const SourceName& name, const std::function<Status()>& action) {
+  return while_locked(fmt::format("SELECT * FROM {} LIMIT 0", quote_table(name)), action);
+}
+
+Status Connection::while_locked(std::string_view lock, const std::function<Status()>& action) {
+  // Without autocommit, InnoDB takes its own table lock too, which waits for prepared XA transactions. The
+  // last two timeouts release the lock if this machine or its network fails.
   STROM_TRY(
       execute("SET SESSION autocommit = 0, innodb_table_locks = 1, lock_wait_timeout = 1, "
-              "innodb_lock_wait_timeout = 1"));
-  Status status = execute(fmt::format("LOCK TABLES {} READ", quote_table(name)));
+              "innodb_lock_wait_timeout = 1, wait_timeout = 10, net_write_timeout = 10"));
+  Status status = execute(lock);
   if (status.ok()) status = action();
-  STROM_TRY(execute("UNLOCK TABLES"));
-  STROM_TRY(execute(kSessionSetup));
+  for (const std::string_view release :
+       {std::string_view("UNLOCK TABLES"), std::string_view("COMMIT"), kSessionSetup}) {
+    if (Status released = execute(release); !released.ok()) return status.ok() ? released : status;
+  }
   return status;
 }
 

@@ -13,7 +13,7 @@ namespace strom::ingest::mysql {
 inline constexpr std::chrono::seconds kReadTimeout{60};
 
 // Errors are kAuthorization for a missing privilege, kRequestTimeOut for a lock that was not granted,
-// kTableBroken for a missing table or column, and otherwise kNetwork.
+// kTableBroken for a missing table or column, kAuthenticate for a refused login, and otherwise kNetwork.
 class Connection {
  public:
   using Cells = std::span<const std::optional<std::string_view>>;
@@ -33,6 +33,8 @@ class Connection {
   Result<std::vector<std::string>> query_one(std::string_view sql, size_t columns);
   // Runs `action` while no transaction has uncommitted changes in the table. Waits about a second for that.
   Status with_read_lock(const SourceName& name, const std::function<Status()>& action);
+  // The same, but keeps out only DDL.
+  Status with_fixed_definition(const SourceName& name, const std::function<Status()>& action);
 
   // Requests the binlog. Afterwards only the two calls below may be used. With a `replica_id` of 0, the
   // stream ends with the binlog; otherwise the server ends any other stream with the same ID.
@@ -45,6 +47,7 @@ class Connection {
  private:
   Connection();
   Status connect(const Settings& settings, bool with_tls);
+  Status while_locked(std::string_view lock, const std::function<Status()>& action);
   Error last_error() const;
 
   std::unique_ptr<st_mysql, void (*)(st_mysql*)> mysql_;

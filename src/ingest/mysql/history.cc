@@ -92,9 +92,14 @@ Status History::advance(LogPosition position) {
   return {};
 }
 
+Result<LogPosition> History::first_retained(LogPosition from) {
+  if (STROM_TRY(is_retained(from))) return from;
+  const auto oldest = STROM_TRY(connection_.query_one("SHOW BINARY LOGS", 1));
+  return log_position(STROM_TRY(file_number(oldest[0])), kFirstEventOffset);
+}
+
 Result<Connection> History::open_stream(LogPosition from, uint32_t replica_id) {
   STROM_TRY(verify_seen());
-  if (!STROM_TRY(is_retained(from))) return purged(file_name(from));
   return request(from, replica_id);
 }
 

@@ -30,6 +30,8 @@ class History {
   Result<LogPosition> read_end();
   // Counts a position of the stream as seen.
   Status advance(LogPosition position);
+  // Returns `from`, or the start of the oldest file if its own was purged.
+  Result<LogPosition> first_retained(LogPosition from);
   Result<Connection> open_stream(LogPosition from, uint32_t replica_id);
   std::string file_name(LogPosition position) const;
 

@@ -1,5 +1,7 @@
 #include "ingest/mysql/source.h"
 
+#include <random>
+
 #include "ingest/mysql/binlog_decoder.h"
 #include "ingest/mysql/prerequisites.h"
 #include "ingest/mysql/table_copy.h"
@@ -31,7 +33,10 @@ class MySqlSource final : public Source {
     const auto found = STROM_TRY(catalog_.selected_tables());
     std::vector<SourceTable> tables;
     tables.reserve(found.size());
-    for (const CatalogTable& table : found) tables.push_back(STROM_TRY(inspect(table)));
+    for (const CatalogTable& table : found) {
+      tables.push_back(STROM_TRY(inspect(table)));
+      unlisted_.erase(table.name);
+    }
     return tables;
   }
 
@@ -77,18 +82,26 @@ class MySqlSource final : public Source {
   Status start_stream(LogPosition from) override {
     decoder_.reset();
     stream_.reset();
-    const uint32_t replica_id = kReplicaIdBase | event_checksum(as_bytes(settings_.options.pipeline.id));
-    stream_ = STROM_TRY(history_.open_stream(from, replica_id));
-    decoder_.emplace(settings_.dialect, catalog_, from);
+    const LogPosition start = STROM_TRY(history_.first_retained(from));
+    stream_ = STROM_TRY(history_.open_stream(start, kReplicaIdBase | std::random_device()()));
+    decoder_.emplace(settings_.dialect, catalog_, start);
     last_event_ = now();
-    start_announced_ = false;
+    first_events_.clear();
+    if (start != from) {
+      // By its position, this stops only the tables that are so far behind.
+      first_events_.push_back({.kind = SourceEvent::Kind::kBreak,
+                               .position = start - 1,
+                               .reason = fmt::format("the source has purged the files before {}, which the "
+                                                     "table needs; raise binlog_expire_logs_seconds",
+                                                     history_.file_name(start))});
+    }
+    first_events_.push_back({.kind = SourceEvent::Kind::kBoundary, .position = start});
     return {};
   }
 
   Result<std::vector<SourceEvent>> next_events(Millis wait, size_t max_bytes) override {
     STROM_CHECK(decoder_.has_value(), "the stream was not started");
-    if (!std::exchange(start_announced_, true))
-      return std::vector{SourceEvent{.position = decoder_->boundary()}};
+    if (!first_events_.empty()) return std::exchange(first_events_, {});
     const Millis deadline = now() + wait;
     for (size_t count = 0; count < kMaxEventsPerCall && decoder_->output_bytes() <= max_bytes; ++count) {
       if (decoder_->has_more()) {
@@ -107,11 +120,31 @@ class MySqlSource final : public Source {
       STROM_TRY(decoder_->decode(event));
     }
     STROM_TRY(history_.advance(decoder_->boundary()));
-    return decoder_->take_output();
+    auto events = decoder_->take_output();
+    const SourceTable* last = nullptr;
+    for (const SourceEvent& event : events) {
+      if (event.table && std::exchange(last, event.table.get()) != event.table.get())
+        unlisted_.insert(last->name);
+    }
+    return events;
   }
 
   Result<LogPosition> current_position() override { return history_.read_end(); }
-  Result<LogRetention> retention() override { return LogRetention{.warnings = prerequisites_.warnings()}; }
+  Result<LogRetention> retention() override {
+    LogRetention retention{.warnings = prerequisites_.warnings()};
+    for (const SourceName& name : std::exchange(unlisted_, {})) {
+      const Status readable = connection_.with_fixed_definition(name, [] { return Status(); });
+      if (readable.code() != ErrorCode::kAuthorization) continue;
+      unlisted_.insert(name);
+      retention.warnings.push_back(
+          {.code = "hidden_table",
+           .message = fmt::format("table {} is selected, but not ingested", name.to_string()),
+           .remedy = with_grant_advice(readable.error(), name).message,
+           .urgent = true});
+      break;
+    }
+    return retention;
+  }
   std::string position_text(LogPosition position) const override {
     return fmt::format("{}:{}", history_.file_name(position), offset_of(position));
   }
@@ -162,7 +195,8 @@ class MySqlSource final : public Source {
   std::optional<Connection> stream_;
   std::optional<BinlogDecoder> decoder_;
   Millis last_event_{0};
-  bool start_announced_ = false;
+  std::vector<SourceEvent> first_events_;
+  std::set<SourceName> unlisted_;  // selected tables that the binlog has, until the catalog shows them
 };
 
 }  // namespace

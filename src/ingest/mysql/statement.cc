@@ -119,13 +119,7 @@ class StatementClassifier {
         return "the storage engine of the source table was changed";
       return {};
     }
-    if (clause.accept("ADD")) {
-      if (clause.at(kIndexOrConstraint) || !fills_existing_rows(clause)) return {};
-      clause.accept("COLUMN");
-      clause.accept(kIfExists);
-      return fmt::format("{} was added with a default, which the binlog omits for existing rows",
-                         clause.at("(") ? "a column" : "column " + clause.next());
-    }
+    if (clause.accept("ADD")) return clause.at(kIndexOrConstraint) ? "" : judge_addition(clause, statement);
     if (clause.at("MODIFY|CHANGE")) return judge_redefinition(clause, statement);
     if (clause.at("CONVERT TO") && !clause.contains("BINARY"))
       return std::string(strict() ? "" : kNotStrictReason);
@@ -147,6 +141,22 @@ class StatementClassifier {
     return fmt::format("ALTER TABLE ... {} may have changed rows without logging them", action);
   }
 
+  std::string judge_addition(SqlCursor clause, Statement& statement) const {
+    clause.accept("COLUMN");
+    clause.accept(kIfExists);
+    clause.accept("(");
+    while (!clause.empty()) {
+      SqlCursor definition = clause.next_clause();
+      const std::string name = definition.next();
+      if (fills_existing_rows(definition))
+        return fmt::format("column {} was added with a default, which the binlog omits for existing rows",
+                           name);
+      // The column may be filled and retyped before the catalog is read.
+      statement.retyped.emplace_back(name, shape_of(definition, context_.dialect));
+    }
+    return {};
+  }
+
   std::string judge_redefinition(SqlCursor clause, Statement& statement) const {
     const bool has_new_name = upper_case(clause.next()) == "CHANGE";
     clause.accept("COLUMN");
@@ -154,6 +164,7 @@ class StatementClassifier {
     const std::string name = clause.next();
     if (has_new_name && upper_case(clause.next()) != upper_case(name))
       return fmt::format("column {} was renamed", name);
+    if (clause.at("YEAR")) return fmt::format("column {} became YEAR, which changes numbers below 100", name);
     if (clause.contains("AS (")) return fmt::format("the generated column {} was redefined", name);
     statement.retyped.emplace_back(name, shape_of(clause, context_.dialect));
     return std::string(strict() ? "" : kNotStrictReason);

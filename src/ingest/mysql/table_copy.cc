@@ -172,14 +172,14 @@ class PageReader {
 
 Result<CopyPage> read_copy_page(Connection& connection, ServerCatalog& catalog, const SourceTable& table,
                                 const std::vector<std::string>& after, size_t max_bytes) {
-  STROM_TRY(connection.execute("START TRANSACTION READ ONLY"));
-  auto page = [&]() -> Result<CopyPage> {
-    // The first query keeps DDL out until the commit, so that the catalog describes the rows.
-    STROM_TRY(connection.execute(fmt::format("SELECT * FROM {} LIMIT 0", table.id)));
+  CopyPage page;
+  const Status read = connection.with_fixed_definition(table.name, [&]() -> Status {
     const CatalogTable present = STROM_TRY(catalog.table(table.name));
-    return PageReader(connection, present, table, max_bytes).read(after);
-  }();
-  if (page.code() != ErrorCode::kNetwork) STROM_TRY(connection.execute("COMMIT"));
+    page = STROM_TRY(PageReader(connection, present, table, max_bytes).read(after));
+    return {};
+  });
+  // While the table is locked, its pages are empty and the other tables go on.
+  if (!read.ok() && read.code() != ErrorCode::kRequestTimeOut) return read.error();
   return page;
 }
 
