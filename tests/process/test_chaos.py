@@ -13,6 +13,7 @@ import pytest
 import chaos_faults as faults
 import chaos_readers as readers
 from chaos_cluster import ChaosCluster
+from chaos_ingest import Ingest
 from chaos_load import Appender, Producer, Upserter
 from chaos_schemas import Schemas
 from harness import poll
@@ -52,6 +53,7 @@ class Run(contextlib.ExitStack):
             writer.create(admin)
             writer.start()
             self.callback(writer.close)
+        self.ingest = self.enter_context(Ingest()).start(self.cluster, self.seed)
         admin.strom("backup", "now")
         self.await_writes()
 
@@ -73,6 +75,7 @@ class Run(contextlib.ExitStack):
         fault(self)
         self.cluster.start_missing()
         self.await_writes()
+        self.ingest.recover()
         self.cluster.await_green()
 
     def verify(self):
@@ -94,6 +97,7 @@ class Run(contextlib.ExitStack):
         assert set(re.findall(r"extra\d+", cluster.admin.strom("table", "list"))) == set(self.extra_tables)
         for table in self.extra_tables:
             assert [row["v"] for row in cluster.admin.rows("scan", table)] == [table]
+        self.ingest.verify()
         cluster.await_green()
 
 
@@ -108,6 +112,7 @@ def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio):
 
         for writer in run.writers:
             writer.close()
+        run.ingest.drop()
         plant_loss(run)
         for writer in run.writers:
             with pytest.raises(AssertionError, match="acknowledged rows are lost"):
