@@ -105,6 +105,16 @@ BREAKS = {
     "replaced": ("DROP TABLE {0}; " + table("{0}"), "replaced by another"),
     "unpublished": ("ALTER PUBLICATION {1} DROP TABLE {0}; DELETE FROM {0}; ALTER PUBLICATION {1} ADD TABLE {0}", "publication"),
     "relabeled": ("ALTER TYPE digit RENAME VALUE '1' TO 'one'", "enum of column 'v'"),
+    "converted": (
+        "BEGIN; ALTER TABLE {0} ALTER v TYPE int USING v + 1; SAVEPOINT s; ALTER TABLE {0} ALTER v SET DEFAULT 1; END",
+        "column 'v'",
+    ),
+    "ungenerated": ("ALTER TABLE {0} ALTER g DROP EXPRESSION", "'g' is no longer generated"),
+    "part_defaulted": ("ALTER TABLE {0} ADD w int DEFAULT 7; ALTER TABLE {0} ALTER w DROP DEFAULT", "with a default"),
+    "part_returned": (
+        "ALTER TABLE {0} DETACH PARTITION {0}_0; DELETE FROM {0}_0; ALTER TABLE {0} ATTACH PARTITION {0}_0 DEFAULT",
+        "partition was removed",
+    ),
     "part_truncated": ("TRUNCATE {0}_0", "partition of the source table was truncated"),
     "part_dropped": ("DROP TABLE {0}_0", "partition was removed"),
     "part_attached": (
@@ -119,6 +129,7 @@ def test_changes_that_the_stream_lacks_stop_their_table_until_a_resync(site):
     for name in [*BREAKS, "other", "dropped"]:
         create = partitioned(name) if name.startswith("part_") else table(name, "v digit" if name == "relabeled" else "v int")
         site.execute(create, f"INSERT INTO {name} VALUES (1, '1')")
+    site.execute("ALTER TABLE ungenerated ADD g int GENERATED ALWAYS AS (id) STORED")
     slot = site.start()["slot"]
     site.execute(
         *(statement.format(name, slot) for name, (statement, _) in BREAKS.items()), "DROP TABLE dropped", "UPDATE other SET v = 2"
@@ -229,3 +240,20 @@ def test_text_is_converted_to_utf8_or_refused(ingest_server, shared_postgres, en
         else:
             site.sync()
         assert [row["v"] for row in site.rows("t")] == ["é"] * (1 if encoding == "SQL_ASCII" else 2)
+
+
+@pytest.mark.full
+def test_a_table_whose_log_is_gone_does_not_stop_the_others(site):
+    site.execute(table("held", "d date"), table("other"))
+    site.start()
+    site.execute("INSERT INTO held VALUES (1, 'infinity')", "INSERT INTO other VALUES (1, 1)")
+    [(end,)] = site.execute("SELECT pg_current_wal_lsn()::text")
+    site.errors()
+    site.run("pause")
+    site.await_idle_slot()
+    site.slot(f"pg_replication_slot_advance(slot_name, '{end}')")
+    site.execute("INSERT INTO other VALUES (2, 2)")
+    site.run("resume")
+    errors = site.errors()
+    assert list(errors) == ["held"] and "was advanced" in errors["held"]
+    site.assert_mirrors("other")

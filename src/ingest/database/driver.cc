@@ -1,6 +1,5 @@
 #include "ingest/database/driver.h"
 
-#include "base/display_text.h"
 #include "base/logging.h"
 #include "ingest/names.h"
 
@@ -179,8 +178,9 @@ void Driver::stop_until_resume(Table& table, std::string error) {
   table.error = std::move(error);
   if (!table.error.contains("`strom ingest "))
     table.error += fmt::format(" (to retry, run `strom ingest resume {}`)", worker_.pipeline().name);
-  log_warn("ingest", "table stopped pipeline={} table={} reason={}", worker_.pipeline().name,
-           table.state.target, printable(table.error));
+  // The error may quote a row, which only the readers of the table may see.
+  log_warn("ingest", "table stopped, see `strom ingest status` pipeline={} table={}", worker_.pipeline().name,
+           table.state.target);
 }
 
 void Driver::stop_until_resync(Table& table, const std::string& reason) {

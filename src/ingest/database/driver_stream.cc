@@ -38,7 +38,16 @@ async::Task<Status> Driver::start_stream() {
     from = std::min(from, table.state.position);
   }
   reached_ = from;
-  STROM_CO_TRY(co_await ask(&Source::start_stream, from));
+  Status started = co_await ask(&Source::start_stream, from);
+  const auto is_later = [from](const auto& entry) { return entry.second->state.position > from; };
+  if (started.code() == kHistoryLost && std::ranges::any_of(followers_, is_later)) {
+    // The source may still have the log of the other tables, which the next run finds out.
+    for (const auto& entry : followers_) {
+      if (!is_later(entry)) stop_until_resync(*entry.second, started.error().message);
+    }
+    co_return Error{client::kSourceMustReplay, started.error().message};
+  }
+  if (!started.ok()) co_return started;
   streaming_ = true;
   co_return Status();
 }

@@ -30,30 +30,30 @@ constexpr std::string_view kCatalogQuery = R"(
 
     SELECT 'label' AS part, enumtypid, enumlabel FROM pg_enum ORDER BY oid;
 
-    SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod, a.atthasmissing,
+    SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod, a.xmin,
            a.attgenerated <> '' AS generated,
-           c.relkind = 'r' AND (a.xmin = c.xmin OR a.xmin = x.xmin) AS altered_with_table,
-           a.atthasdef OR a.atthasmissing OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
+           a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
            k AS key_index, format_type(a.atttypid, a.atttypmod) AS sql_type,
            o.opcnamespace::regnamespace AS operator_schema
     FROM pg_attribute a
     JOIN pg_class c ON c.oid = a.attrelid
     JOIN pg_type t ON t.oid = a.atttypid
     LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary
-    LEFT JOIN pg_class x ON x.oid = i.indexrelid
     LEFT JOIN generate_series(0, i.indnkeyatts - 1) k ON i.indkey[k] = a.attnum
     LEFT JOIN pg_opclass o ON o.oid = i.indclass[k]
     WHERE a.attrelid IN ({ids}) AND a.attnum > 0 AND NOT a.attisdropped
     ORDER BY a.attnum;
 
-    WITH RECURSIVE tree(id, member) AS (
-        SELECT oid, oid FROM pg_class WHERE oid IN ({ids})
+    WITH RECURSIVE tree(id, member, link) AS (
+        SELECT oid, oid, 0::bigint FROM pg_class WHERE oid IN ({ids})
         UNION ALL
-        SELECT id, c.oid FROM tree JOIN pg_inherits h ON h.inhparent = member
+        SELECT id, c.oid, link + h.xmin::text::bigint FROM tree JOIN pg_inherits h ON h.inhparent = member
         JOIN pg_class c ON c.oid = h.inhrelid AND c.relispartition)
     SELECT 'storage' AS part, id, member, member::regclass AS sql_name, c.relkind = 'r' AS has_rows,
            c.relfilenode, c.relpersistence = 'p' AS logged, greatest(c.reltuples, 0)::bigint AS estimate,
-           c.relreplident IN ('d', 'f') OR i.indisreplident AS logs_key
+           c.relreplident IN ('d', 'f') OR i.indisreplident AS logs_key, link,
+           (SELECT string_agg(concat(' ', r.attnum, ' '), '') FROM pg_attribute a JOIN pg_attribute r USING (attname)
+            WHERE a.attrelid = member AND a.atthasmissing AND r.attrelid = id) AS filled_columns
     FROM tree JOIN pg_class c ON c.oid = member
     LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary)";
 
@@ -120,6 +120,15 @@ void add_storage(Relation& relation, const Record& storage) {
         relation,
         fmt::format("does not log its primary key; run `ALTER TABLE {} REPLICA IDENTITY DEFAULT;`", name));
   if (!storage.flag("has_rows")) return;
+  if (relation.footprint.partitioned)
+    relation.footprint.links[storage.number<uint32_t>("member")] = storage.number<uint64_t>("link");
+  // Only a table with rows remembers the default with which a column was added.
+  const std::string filled = storage.text("filled_columns");
+  size_t index = 0;
+  for (const auto& [number, column] : relation.footprint.columns) {
+    if (filled.contains(fmt::format(" {} ", number))) relation.table.columns[index].has_default = true;
+    ++index;
+  }
   relation.table.estimated_rows += storage.number<int64_t>("estimate");
   relation.footprint.files[storage.number<uint32_t>("member")] = storage.number<uint32_t>("relfilenode");
 }
@@ -207,6 +216,7 @@ Status Catalog::add_column(Relation& relation, const Record& column, const Label
   const std::string name = column.text("attname");
   if (column.flag("generated")) {
     relation.generated_columns.push_back(name);
+    relation.footprint.generated.push_back(column.number<int32_t>("attnum"));
     return {};
   }
   const ResolvedType type =
@@ -220,11 +230,10 @@ Status Catalog::add_column(Relation& relation, const Record& column, const Label
   const auto hashes = labels.find(type.scalar.oid);
   relation.footprint.columns[column.number<int32_t>("attnum")] = {
       .type = type.scalar,
-      .has_missing_value = column.flag("atthasmissing"),
+      .version = column.number<uint32_t>("xmin"),
       .label_hashes = hashes == labels.end() ? std::vector<uint32_t>() : hashes->second,
       .name_hash = static_cast<uint16_t>(crc32c(as_bytes(name))),
-      .name = name,
-      .altered_with_table = column.flag("altered_with_table")};
+      .name = name};
   return {};
 }
 

@@ -32,8 +32,8 @@ Status check_rewrite(const Footprint& earlier, const Footprint& now) {
   bool after_new_type = false;
   for (const auto& [number, before] : earlier.columns) {
     const Footprint::Column& column = now.columns.at(number);
-    // A new type also alters all later columns, and every rewrite alters those that have a missing value.
-    bool harmless = !column.altered_with_table || after_new_type || before.has_missing_value;
+    // A new type also alters all later columns.
+    bool harmless = column.version == before.version || after_new_type;
     if (before.type != column.type) {
       harmless = widens_by_rewrite(before.type, column.type) ||
                  (widened && widens_in_place(before.type, column.type));
@@ -50,13 +50,16 @@ Status check_rewrite(const Footprint& earlier, const Footprint& now) {
 
 std::string Footprint::to_text() const {
   std::string text = membership;
+  uint32_t version = 0;  // Most columns have that of the previous one.
   for (const auto& [number, column] : columns) {
     text += fmt::format(" c{} {} {}", number, column.name_hash, column.type.oid);
     if (column.type.modifier != -1) text += fmt::format(" t{}", column.type.modifier);
-    if (column.has_missing_value) text += " m";
+    if (std::exchange(version, column.version) != column.version) text += fmt::format(" v{}", version);
     if (!column.label_hashes.empty()) text += fmt::format(" l{}", column.label_hashes.back());
   }
   for (const auto& [table, file] : files) text += fmt::format(" f{} {}", table, file);
+  for (const auto& [partition, link] : links) text += fmt::format(" p{} {}", partition, link);
+  for (const int32_t number : generated) text += fmt::format(" g{}", number);
   return text;
 }
 
@@ -67,14 +70,20 @@ Result<Footprint> Footprint::parse(const std::string& text) {
   Column* column = nullptr;
   for (char tag = 0; in >> tag;) {
     if (int32_t number = 0; tag == 'c' && in >> number) {
+      const uint32_t version = column != nullptr ? column->version : 0;
       column = &footprint.columns[number];
+      column->version = version;
       in >> column->name_hash >> column->type.oid;
     } else if (uint32_t table = 0; tag == 'f' && in >> table) {
       in >> footprint.files[table];
     } else if (tag == 't' && column != nullptr) {
       in >> column->type.modifier;
-    } else if (tag == 'm' && column != nullptr) {
-      column->has_missing_value = true;
+    } else if (tag == 'v' && column != nullptr) {
+      in >> column->version;
+    } else if (tag == 'p' && in >> table) {
+      in >> footprint.links[table];
+    } else if (tag == 'g') {
+      in >> footprint.generated.emplace_back();
     } else if (tag == 'l' && column != nullptr) {
       in >> column->label_hashes.emplace_back();
     } else {
@@ -99,8 +108,12 @@ Status Footprint::check_follows(const Footprint& earlier) const {
                         "the enum of column '{}' was replaced, or one of its values was renamed",
                         now->second.name);
   }
-  for (const auto& [table, file] : earlier.files) {
-    if (!files.contains(table))
+  for (const int32_t number : earlier.generated) {
+    if (columns.contains(number))
+      return make_error(kTableBroken, "column '{}' is no longer generated", columns.at(number).name);
+  }
+  for (const auto& [partition, link] : earlier.links) {
+    if (!links.contains(partition) || links.at(partition) != link)
       return make_error(kTableBroken, "a partition was removed from the source table");
   }
   return rewritten_since(earlier) ? check_rewrite(earlier, *this) : Status();

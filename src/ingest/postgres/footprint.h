@@ -11,19 +11,19 @@ namespace strom::ingest::postgres {
 struct Footprint {
   struct Column {
     TypeId type;
-    bool has_missing_value = false;  // pg_attribute.atthasmissing
+    uint32_t version = 0;  // the transaction that last changed its row of pg_attribute
     // Of an enum: a hash of each prefix of its labels, in the order of their creation. Only the last is
     // stored.
     std::vector<uint32_t> label_hashes = {};
     uint16_t name_hash = 0;
-    // These are not stored.
-    std::string name = {};
-    bool altered_with_table = false;  // by the transaction that last altered the table or rebuilt its key
+    std::string name = {};  // not stored
   };
 
   std::string membership;              // one word, which changes if the table leaves the publication
   std::map<int32_t, Column> columns;   // by attribute number
   std::map<uint32_t, uint32_t> files;  // the file node of the table, or of each partition, by OID
+  std::map<uint32_t, uint64_t> links;  // by partition: the sum of the transactions that attached it
+  std::vector<int32_t> generated;      // attribute numbers
   bool partitioned = false;            // not stored
 
   bool rewritten_since(const Footprint& earlier) const;
