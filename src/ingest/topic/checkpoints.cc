@@ -25,16 +25,20 @@ Status name_tables(const std::vector<std::string>& topics, TopicStates& states) 
     taken.push_back({.table = target_name(wanted, taken)});
     return taken.back().table;
   };
+  Status status;
   for (const std::string& topic : topics) {
-    if (!states.contains(topic)) states[topic].table = take(topic);
-    if (states.size() > kMaxTopics)
-      return make_error(ErrorCode::kInvalidConfig,
-                        "a pipeline can have {} topics; split --topics among several", kMaxTopics);
+    if (states.contains(topic)) continue;
+    if (states.size() < kMaxTopics) {
+      states[topic].table = take(topic);
+    } else {
+      status = make_error(ErrorCode::kInvalidConfig,
+                          "a pipeline can have {} topics; split --topics among several", kMaxTopics);
+    }
   }
   for (auto& [topic, state] : states) {
     if (state.letter_table.empty()) state.letter_table = take(state.table + "_dlq");
   }
-  return {};
+  return status;
 }
 
 Task<Result<Worker::ForeignTables>> Checkpoints::send(TopicStates states) {
@@ -62,8 +66,15 @@ Task<Status> Checkpoints::store() {
 Task<Result<std::vector<model::IngestTableReport>>> Checkpoints::claim(std::vector<std::string> topics) {
   const auto turn = co_await turns_.next();
   TopicStates wanted = states_;
-  STROM_CO_TRY(name_tables(topics, wanted));
   std::vector<model::IngestTableReport> refused;
+  if (const Status named = name_tables(topics, wanted); !named.ok()) {
+    const auto first =
+        std::ranges::find_if(topics, [&](const std::string& topic) { return !wanted.contains(topic); });
+    refused.push_back({.source = *first,
+                       .table = *first,
+                       .state = model::IngestTableState::kStopped,
+                       .error = named.error().message});
+  }
   while (true) {
     const Worker::ForeignTables foreign = STROM_CO_TRY(co_await send(wanted));
     if (foreign.empty()) break;

@@ -10,7 +10,8 @@ namespace strom::ingest::topic {
 
 inline constexpr size_t kMaxTopics = model::kMaxPipelineTables / 2;
 
-// Adds a state with two table names for each topic that has none. Fails with kInvalidConfig above kMaxTopics.
+// Adds a state with two table names for each topic that has none. Fails with kInvalidConfig if it leaves some
+// out because of kMaxTopics.
 Status name_tables(const std::vector<std::string>& topics, TopicStates& states);
 
 class Checkpoints {

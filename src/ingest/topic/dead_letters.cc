@@ -24,9 +24,10 @@ const model::Schema& letter_schema() {
   return kSchema;
 }
 
-Task<Result<PartitionOffsets>> scan_letters(Worker& worker, client::LogScanner& scanner,
-                                            const TopicState& state) {
-  PartitionOffsets found;
+Task<Result<LettersAhead>> scan_letters(Worker& worker, client::LogScanner& scanner,
+                                        const TopicState& state) {
+  LettersAhead found;
+  for (const auto& [bucket, start] : scanner.positions()) found.incomplete = start.value > 0;
   while (!scanner.finished()) {
     if (worker.stopping()) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
     const auto batches = STROM_CO_TRY(co_await scanner.poll(worker.deadline()));
@@ -37,7 +38,11 @@ Task<Result<PartitionOffsets>> scan_letters(Worker& worker, client::LogScanner& 
         const auto offset = row.fields[1].get<int64_t>();
         if (static_cast<size_t>(partition) >= state.partitions.size()) continue;
         const PartitionState& own = state.partitions[partition];
-        if (offset >= own.next && row.fields[2].get<int64_t>() == own.era) found.emplace(partition, offset);
+        if (offset >= own.next && row.fields[2].get<int64_t>() == own.era) {
+          found.places.emplace(partition, offset);
+        } else {
+          found.incomplete = false;  // An older one is still there.
+        }
       }
     }
   }
@@ -63,6 +68,13 @@ Status check_letter_table(const model::TableInfo& table) {
                     table.path);
 }
 
+Error letter_error(const Error& error) {
+  if (error.code == client::kSourceTargetLost)
+    return make_error(kTableStops, "dead letters were lost: {}; drop their table", error.message);
+  return make_error(error.code == ErrorCode::kTableNotExist ? ErrorCode::kNetwork : error.code,
+                    "dead letters: {}", error.message);
+}
+
 format::RowValue letter_row(const Message& message, int64_t era, const Error& error) {
   // The error of an oversized record has its size, and the topic has its bytes.
   const auto bytes = [&](const std::optional<Buffer>& part) {
@@ -72,12 +84,12 @@ format::RowValue letter_row(const Message& message, int64_t era, const Error& er
            bytes(message.key), bytes(message.value), era}};
 }
 
-Task<Result<PartitionOffsets>> read_letters(Worker& worker, TopicState state) {
+Task<Result<LettersAhead>> read_letters(Worker& worker, TopicState state) {
   const client::ScanOptions options{.columns = {"_kafka_partition", "_kafka_offset", "era"}};
   const auto scanner = co_await client::LogScanner::open(
       worker.connection(), {worker.pipeline().database, state.letter_table}, options, worker.deadline());
   if (!scanner.ok()) co_return retried(scanner.error());
-  Result<PartitionOffsets> found = co_await scan_letters(worker, **scanner, state);
+  Result<LettersAhead> found = co_await scan_letters(worker, **scanner, state);
   co_await (*scanner)->close();
   if (!found.ok()) co_return retried(found.error());
   co_return found;

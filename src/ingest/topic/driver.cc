@@ -48,8 +48,23 @@ struct Inputs {
   }
 };
 
-model::SourceWarning no_topics_warning() {
-  return {"no_topics", "no topic matches yet", "Create a topic, or check that --topics matches whole names."};
+bool uses_registry(const MapperOptions& mapping) {
+  return mapping.format == "registry" || mapping.key_format == "registry";
+}
+
+std::vector<model::SourceWarning> warnings_of(const Worker& worker, const MapperOptions& mapping,
+                                              size_t topics) {
+  std::vector<model::SourceWarning> warnings;
+  if (topics == 0)
+    warnings.push_back(
+        {"no_topics", "no topic matches yet", "Create a topic, or check that --topics matches whole names."});
+  if (uses_registry(mapping) && !worker.pipeline().from.empty() &&
+      worker.options().get(option::kRegistryUrl).empty()) {
+    warnings.push_back({"builtin_registry",
+                        "the schema IDs in Kafka's records are looked up in the built-in registry",
+                        "If their producers use another registry, set strom.registry.url."});
+  }
+  return warnings;
 }
 
 // Starts a feed for each topic, and reports for all of them.
@@ -108,7 +123,6 @@ class TopicDriver {
     report.tables = refused_;
     report.lag_records = 0;
     report.error.clear();
-    report.warnings.clear();
     int64_t arrived_ms = worker_.wall_ms();
     bool synced = true;
     for (const auto& [topic, feed] : feeds_) {
@@ -120,7 +134,7 @@ class TopicDriver {
       arrived_ms = std::min(arrived_ms, progress.arrived_ms);
       synced = synced && progress.synced >= context_.sync;
     }
-    if (report.tables.empty()) report.warnings.push_back(no_topics_warning());
+    report.warnings = warnings_of(worker_, context_.mapping, report.tables.size());
     worker_.arrived_up_to(arrived_ms);
     return synced;
   }
@@ -148,8 +162,8 @@ Task<Result<model::IngestJobResult>> check_topics(Worker& worker) {
     const auto table = STROM_CO_TRY(co_await find_target(worker, states.at(topic).table));
     if (table) STROM_CO_TRY(check_target(*table, mapping.mode));
   }
-  if (topics.empty()) result.warnings.push_back(no_topics_warning());
-  if (mapping.format != "registry" && mapping.key_format != "registry") co_return result;
+  result.warnings = warnings_of(worker, mapping, topics.size());
+  if (!uses_registry(mapping)) co_return result;
   // A registry may refuse this one schema and still serve those of the topics.
   if (const auto probe = co_await calls.run([&] { return inputs.schemas->find(1); }); !probe.ok())
     result.warnings.push_back(

@@ -4,6 +4,7 @@
 #include "base/display_text.h"
 #include "base/logging.h"
 #include "ingest/target.h"
+#include "registry/schema_forms.h"
 
 namespace strom::ingest::topic {
 
@@ -94,6 +95,7 @@ Task<Status> Feed::refresh() {
     co_return followed;
   }
   if (state.partitions.size() > known) {
+    STROM_CO_TRY(co_await sink_->enter_eras());
     co_await reader_->close();
     STROM_CO_TRY(co_await reader_->start(state.partitions));
   }
@@ -153,7 +155,7 @@ Task<Status> Feed::take(Fetched fetched) {
   co_return Status();
 }
 
-// Adds a record unless it is bad, or needs a schema or a column first.
+// Adds a record unless it is bad, or needs a schema, a column or a lookup first.
 bool Feed::add_if_ready(const Message& message) {
   if (sink_->has_letter(message)) {
     sink_->add(message, {});
@@ -162,11 +164,16 @@ bool Feed::add_if_ready(const Message& message) {
   if (mapper_.keys().missing_schema(message.key) || mapper_.values().missing_schema(message.value))
     return false;
   Result<Change> change = mapper_.map(message, sink_->columns());
-  if (!change.ok() || change->kind == Change::Kind::kEvolve) return false;
-  ++progress_.report.changes;
-  progress_.report.nulled_values += change->nulled_values;
-  sink_->add(message, *std::move(change));
+  if (!change.ok() || change->kind == Change::Kind::kEvolve || change->kind == Change::Kind::kUpdate)
+    return false;
+  add(message, *std::move(change));
   return true;
+}
+
+void Feed::add(const Message& message, Change change) {
+  ++progress_.report.changes;
+  progress_.report.nulled_values += change.nulled_values;
+  sink_->add(message, std::move(change));
 }
 
 Task<Status> Feed::add_first(std::span<const Message> messages) {
@@ -178,6 +185,10 @@ Task<Status> Feed::add_first(std::span<const Message> messages) {
     if (const auto id = mapper_.values().missing_schema(message.value))
       STROM_CO_TRY(co_await load_schema(mapper_.values(), *id));
     Result<Change> change = mapper_.map(message, sink_->columns());
+    if (change.ok() && change->kind == Change::Kind::kUpdate) {
+      const bool has_row = STROM_CO_TRY(co_await sink_->has_row(message, *change));
+      if (!has_row) change = mapper_.map(message, sink_->columns(), false);
+    }
     if (change.ok() && change->kind == Change::Kind::kEvolve) {
       mapper_.refine(*change, messages.subspan(1), sink_->columns());
       STROM_CO_TRY(co_await sink_->evolve(*std::move(change)));
@@ -190,8 +201,10 @@ Task<Status> Feed::add_first(std::span<const Message> messages) {
       STROM_CO_TRY(co_await sink_->add_letter(message, change.error()));
       ++progress_.report.dead_letters;
       co_return Status();
+    } else {
+      add(message, *std::move(change));
+      co_return Status();
     }
-    if (add_if_ready(message)) co_return Status();
   }
   co_return make_error(ErrorCode::kNetwork, "the table's columns keep changing");
 }
@@ -207,9 +220,8 @@ Task<Status> Feed::load_schema(PartDecoder& decoder, int32_t id) {
         "schema {} was not found in the registry; check strom.registry.url, or import a schema with this ID",
         id);
   }
-  std::string text = (*found)->text;
-  std::erase_if(text, [](unsigned char c) { return c <= ' '; });
-  const uint32_t checksum = crc32c(as_bytes(text));
+  const auto forms = registry::schema_forms(**found);
+  const uint32_t checksum = crc32c(as_bytes(forms.ok() ? forms->normal : (*found)->text));
   std::map<int32_t, uint32_t>& checksums = sink_->state().schemas;
   if (checksums.emplace(id, checksum).first->second != checksum)
     co_return make_error(

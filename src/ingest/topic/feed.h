@@ -54,6 +54,7 @@ class Feed {
   async::Task<Status> checkpoint();
   int64_t pass_goals();
   async::Task<Status> take(Fetched fetched);
+  void add(const Message& message, Change change);
   bool add_if_ready(const Message& message);
   async::Task<Status> add_first(std::span<const Message> messages);
   async::Task<Status> load_schema(PartDecoder& decoder, int32_t id);

@@ -1,6 +1,7 @@
 #include "ingest/topic/json_fields.h"
 
 #include "base/display_text.h"
+#include "ingest/topic/column_fit.h"
 
 namespace strom::ingest::topic {
 
@@ -25,6 +26,7 @@ Result<Value> json_as(const Json& json, const DataType& type) {
       json, type, [](std::string_view text, const DataType& leaf, bool is_string) -> Result<Value> {
         if (!is_string && (leaf.root == TypeRoot::kBytes || leaf.root == TypeRoot::kBinary))
           return make_error(kBadRecord, "expected a base64 string, found {}", excerpt(text));
+        if (is_string && is_integer(leaf)) return convert_to(std::string(text), DataType::string(), leaf);
         return parse_exact(text, leaf);
       });
 }

@@ -7,12 +7,15 @@
 
 #include "base/display_text.h"
 #include "base/logging.h"
+#include "ingest/source.h"
 
 namespace strom::ingest::topic {
 
 namespace {
 
 constexpr int kKafkaTimeoutMs = 10'000;
+// A broker that has just started may not know a topic yet. So many retries take about 20 s.
+constexpr int kMaxTopicMisses = 10;
 
 }  // namespace
 
@@ -63,6 +66,11 @@ Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only
   connection_error_.reset();
   std::map<std::string, size_t> counts;
   for (const rd_kafka_metadata_topic_t& topic : std::span(response->topics, response->topic_cnt)) {
+    if (topic.err != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART) {
+      misses_.erase(topic.topic);
+    } else if (only != nullptr && ++misses_[topic.topic] > kMaxTopicMisses) {
+      return make_error(kHistoryLost, "the topic was deleted, so exclude it or create it again");
+    }
     if (only != nullptr && topic.err != RD_KAFKA_RESP_ERR_NO_ERROR) return failure(topic.err);
     counts[topic.topic] = topic.partition_cnt;
   }

@@ -27,7 +27,8 @@ class KafkaClient {
 
   rd_kafka_s* handle() const { return handle_.get(); }
 
-  // Returns the partition count of this topic, or of all if it is null.
+  // Returns the partition count of this topic, or of all if it is null. Fails with kHistoryLost once the
+  // topic has stayed unknown.
   Result<std::map<std::string, size_t>> topics(rd_kafka_topic_s* only);
   // Returns the ID in the last response to topics().
   Result<std::string> cluster_id();
@@ -38,6 +39,7 @@ class KafkaClient {
  private:
   Error failure(int code);
 
+  std::map<std::string, int> misses_;  // consecutive responses that did not know a topic
   // What librdkafka last said about a connection, which explains a timeout.
   std::optional<Error> connection_error_;
   KafkaHandle<rd_kafka_s> handle_{nullptr, nullptr};

@@ -160,7 +160,7 @@ Mapper::Mapper(MapperOptions options)
   if (!options_.placeholder.empty()) placeholders_ = placeholder_values(options_.placeholder);
 }
 
-Result<Change> Mapper::map(const Message& message, const Columns& columns) {
+Result<Change> Mapper::map(const Message& message, const Columns& columns, bool has_row) {
   static const DataType kPartition = DataType::integer();
   static const DataType kOffset = DataType::big_int();
   static const DataType kTimestamp = DataType::timestamp_ltz(3);
@@ -170,7 +170,7 @@ Result<Change> Mapper::map(const Message& message, const Columns& columns) {
   Record value = STROM_TRY(values_.decode(message.value, columns));
   Result<Record> key = keys_.decode(message.key, columns);
   if (!key.ok()) return make_error(key.code(), "key: {}", key.error().message);
-  if (options_.mode != Mode::kAppend) return map_keyed(*std::move(key), std::move(value), columns);
+  if (options_.mode != Mode::kAppend) return map_keyed(*std::move(key), std::move(value), columns, has_row);
 
   RowAssembly row(columns, options_.nulls_bad_values);
   for (Field& field : value.fields) STROM_TRY(row.add(std::move(field)));
@@ -181,7 +181,7 @@ Result<Change> Mapper::map(const Message& message, const Columns& columns) {
   return std::move(row).finish(Change::Kind::kWrite);
 }
 
-Result<Change> Mapper::map_keyed(Record key, Record value, const Columns& columns) const {
+Result<Change> Mapper::map_keyed(Record key, Record value, const Columns& columns, bool has_row) const {
   const std::string operation = value.operation.value_or(value.present ? "u" : "d");
   if (operation == "t")
     return make_error(kBadRecord, "the source table was truncated, and its rows are not deleted here");
@@ -195,12 +195,14 @@ Result<Change> Mapper::map_keyed(Record key, Record value, const Columns& column
   if (operation == "d") return columns.size() == 0 ? Change() : std::move(row).finish(Change::Kind::kDelete);
   for (Field& field : value.fields) {
     const bool omitted = contains(placeholders_, field.value);
-    if (omitted && inserts) {
+    const bool unchanged = omitted && has_row && !inserts;
+    if (omitted && !unchanged) {
       field.value = Value();
       field.problem =
-          "Debezium omitted the value of a new key; set REPLICA IDENTITY FULL on the source table";
+          "Debezium omitted the value, and the key has no earlier row; set REPLICA IDENTITY FULL on the "
+          "source table";
     }
-    STROM_TRY(omitted && !inserts ? row.add_unchanged(std::move(field)) : row.add(std::move(field)));
+    STROM_TRY(unchanged ? row.add_unchanged(std::move(field)) : row.add(std::move(field)));
   }
   return std::move(row).finish(Change::Kind::kWrite);
 }

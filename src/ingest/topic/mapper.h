@@ -58,13 +58,13 @@ class Mapper {
   PartDecoder& keys() { return keys_; }
   PartDecoder& values() { return values_; }
 
-  // Fails with kBadRecord or kTableStops.
-  Result<Change> map(const Message& message, const Columns& columns);
+  // Fails with kBadRecord or kTableStops. Unless the key has a row, a placeholder is a bad value.
+  Result<Change> map(const Message& message, const Columns& columns, bool has_row = true);
   // JSON often writes 10.0 as 10. This makes a guessed column DOUBLE if a later record has a fraction for it.
   void refine(Change& change, std::span<const Message> later, const Columns& columns);
 
  private:
-  Result<Change> map_keyed(Record key, Record value, const Columns& columns) const;
+  Result<Change> map_keyed(Record key, Record value, const Columns& columns, bool has_row) const;
 
   MapperOptions options_;
   PartDecoder keys_;

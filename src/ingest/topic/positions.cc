@@ -17,6 +17,10 @@ StoredRange stored_range(const client::SourceWriter* writer, model::SourcePoint 
   return range;
 }
 
+int64_t base_era(const TopicState& state) {
+  return state.partitions.empty() ? 0 : std::ranges::min(state.partitions, {}, &PartitionState::era).era;
+}
+
 Status follow_topic(const TopicStatus& status, Mode mode, TopicState& state) {
   const bool is_new = state.identity.empty();
   const size_t known = state.partitions.size();
@@ -29,7 +33,8 @@ Status follow_topic(const TopicStatus& status, Mode mode, TopicState& state) {
                       count);
   if (count > known && !is_new && mode != Mode::kAppend)
     return make_error(kHistoryLost,
-                      "the topic grew from {} to {} partitions, which can reorder the updates of a key",
+                      "the topic grew from {} to {} partitions, which can reorder the updates of a key, also "
+                      "in a resync unless the earlier records are deleted and sent again",
                       known, count);
   std::vector<PartitionState> partitions = state.partitions;
   for (size_t i = 0; i < count; ++i) {
@@ -37,7 +42,7 @@ Status follow_topic(const TopicStatus& status, Mode mode, TopicState& state) {
     if (i >= model::kSourceIdsPerPipeline || now.end >= kMaxOffset)
       return make_error(kTableStops, "a topic can have {} partitions, and offsets below {}",
                         model::kSourceIdsPerPipeline, kMaxOffset);
-    if (i >= known) partitions.push_back({.next = is_new ? now.start : 0});
+    if (i >= known) partitions.push_back({.next = is_new ? now.start : 0, .era = base_era(state)});
     const int64_t next = partitions[i].next;
     if (now.diverged || now.end < next) {
       return make_error(
@@ -64,6 +69,7 @@ PartitionState continue_partition(PartitionState state, const PartitionStatus& s
   // The tables would skip new records at offsets that they have seen.
   if (std::max({state.first, rows.end, letters.end}) > valid_end || letters.era > state.era) {
     state.era = std::max(state.era, letters.era) + 1;
+    state.next = std::max(state.next, std::min(rows.end, valid_end));  // Or stored rows would be repeated.
     state.first = state.next;
   }
   return state;

@@ -23,6 +23,9 @@ struct StoredRange {
 // `writer` is null if the table does not exist.
 StoredRange stored_range(const client::SourceWriter* writer, model::SourcePoint era_start);
 
+// Returns the era of a partition that is added now. It is above that of any earlier topic of this name.
+int64_t base_era(const TopicState& state);
+
 // Checks that the topic still has what follows `state`, takes its marks, and adds its new partitions. Fails
 // with kHistoryLost or kTableStops, and then changes nothing.
 Status follow_topic(const TopicStatus& status, Mode mode, TopicState& state);

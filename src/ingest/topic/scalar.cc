@@ -118,7 +118,8 @@ bool prints_as(T number, std::string_view text) {
     if (c >= (digits.empty() ? '1' : '0') && c <= '9') digits += c;
   }
   digits.erase(digits.find_last_not_of('0') + 1);
-  const bool integer = text.find_first_of(".eE") == std::string_view::npos;
+  const bool integer = text.find_first_of(".eE") == std::string_view::npos || text.ends_with(".0");
+  // Common printers do not always choose the closest last digit of a fraction.
   if (std::ssize(digits) <=
       (integer ? std::numeric_limits<T>::digits10 : std::numeric_limits<T>::max_digits10))
     return true;

@@ -8,12 +8,6 @@ using async::Task;
 
 namespace {
 
-// Users drop the dead letters to clear them. The next attempt creates the table again.
-Error letter_error(const Error& error) {
-  return make_error(error.code == ErrorCode::kTableNotExist ? ErrorCode::kNetwork : error.code,
-                    "dead letters: {}", error.message);
-}
-
 Status write_change(client::SourceWriter& writer, model::SourcePoint at, const Change& change) {
   if (change.kind == Change::Kind::kDelete) return writer.remove(at, change.row);
   if (change.kind == Change::Kind::kUpdate) return writer.update(at, change.row, change.columns);
@@ -34,6 +28,30 @@ model::SourcePoint Sink::point(size_t partition, int64_t offset) const {
                       offset);
 }
 
+StoredRange Sink::stored(const Writer& writer, size_t partition) const {
+  StoredRange range = stored_range(writer.get(), point(partition, 0));
+  if (state_.letters_in_doubt) range.complete = 0;
+  return range;
+}
+
+Task<Result<bool>> Sink::has_row(const Message& message, const Change& update) {
+  // An earlier run has checked this, and may have deleted the row since.
+  if (message.offset <
+      std::max(stored(rows_, message.partition).end, stored(letters_, message.partition).end))
+    co_return true;
+  const client::LookupOptions options{.columns = columns_.schema().primary_key()};
+  if (lookuper_ == nullptr)
+    lookuper_ = STROM_CO_TRY(co_await client::Lookuper::open(worker_.connection(), rows_->table().path,
+                                                             options, worker_.deadline()));
+  format::RowValue key;
+  for (const std::string& name : options.columns)
+    key.fields.push_back(update.row.fields[*columns_.find(name)]);
+  if (STROM_CO_TRY(co_await lookuper_->lookup(key, worker_.deadline()))) co_return true;
+  STROM_CO_TRY(co_await drain());
+  STROM_CO_TRY(co_await rows_->flush(worker_.deadline()));
+  co_return STROM_CO_TRY(co_await lookuper_->lookup(key, worker_.deadline())).has_value();
+}
+
 void Sink::add(const Message& message, Change change) {
   STROM_CHECK(change.kind != Change::Kind::kEvolve, "a record of {} was added before its columns", topic_);
   pending_bytes_ += sizeof(Pending) + change.bytes + change.row.fields.size() * sizeof(format::Value);
@@ -41,8 +59,12 @@ void Sink::add(const Message& message, Change change) {
 }
 
 Task<Status> Sink::add_letter(const Message& message, Error error) {
-  if (message.offset <
-      std::max(stored(rows_, message.partition).end, stored(letters_, message.partition).end)) {
+  if (letters_ahead_.incomplete && message.offset < stored(letters_, message.partition).end) {
+    add(message, {});
+    co_return Status();
+  }
+  const int64_t rows_end = state_.letters_in_doubt ? 0 : stored(rows_, message.partition).end;
+  if (message.offset < std::max(rows_end, stored(letters_, message.partition).end)) {
     co_return make_error(kTableStops,
                          "the record was valid before a restart, but now fails with: {}; undo the change of "
                          "the table or pipeline",
@@ -54,6 +76,7 @@ Task<Status> Sink::add_letter(const Message& message, Error error) {
     if (letters_ == nullptr)
       co_return make_error(ErrorCode::kNetwork, "the new table {} was not found", state_.letter_table);
     STROM_CO_TRY(co_await fence(letters_, 0));
+    STROM_CO_TRY(co_await store());
   }
   Status written = co_await letters_->wait_for_room(worker_.deadline());
   const int64_t era = state_.partitions[message.partition].era;
@@ -129,6 +152,10 @@ Task<Status> Sink::checkpoint() {
   STROM_CO_TRY(co_await drain());
   if (rows_ != nullptr)
     state_.row_positions = STROM_CO_TRY(co_await rows_->checkpoint(worker_.deadline())).to_text();
+  bool replaying = false;
+  for (size_t i = 0; state_.letters_in_doubt && i < state_.partitions.size(); ++i)
+    replaying = replaying || state_.partitions[i].next < stored(rows_, i).end;
+  state_.letters_in_doubt = replaying;
   checkpoints_.put(topic_, state_);
   co_return Status();
 }
@@ -139,6 +166,7 @@ Task<Status> Sink::store() {
 }
 
 Task<void> Sink::close() {
+  if (lookuper_ != nullptr) co_await lookuper_->close();
   if (rows_ != nullptr) co_await rows_->close();
   if (letters_ != nullptr) co_await letters_->close();
 }

@@ -5,6 +5,7 @@
 // Lives on: the worker's loop. Rationale: docs/decisions/0073-typed-topics.md.
 #pragma once
 
+#include "client/lookuper.h"
 #include "ingest/topic/checkpoints.h"
 #include "ingest/topic/dead_letters.h"
 #include "ingest/topic/positions.h"
@@ -25,12 +26,16 @@ class Sink {
 
   // Opens the tables that exist, carries out a requested resync, and skips what the table has.
   async::Task<Status> open(TopicReader& reader);
+  // Prepares the tables for partitions that were added to state().
+  async::Task<Status> enter_eras();
   async::Task<void> close();
 
   // Whether an earlier run made this record a dead letter.
   bool has_letter(const Message& message) const {
-    return letters_ahead_.contains({message.partition, message.offset});
+    return letters_ahead_.places.contains({message.partition, message.offset});
   }
+  // Whether the row that a partial update changes exists.
+  async::Task<Result<bool>> has_row(const Message& message, const Change& update);
   // Each record needs one of these two calls, in order.
   void add(const Message& message, Change change);
   async::Task<Status> add_letter(const Message& message, Error error);
@@ -55,9 +60,7 @@ class Sink {
   };
 
   model::SourcePoint point(size_t partition, int64_t offset) const;
-  StoredRange stored(const Writer& writer, size_t partition) const {
-    return stored_range(writer.get(), point(partition, 0));
-  }
+  StoredRange stored(const Writer& writer, size_t partition) const;
   async::Task<Status> sync_letters();
   async::Task<Status> store();
 
@@ -76,8 +79,9 @@ class Sink {
   TopicState state_;
   Writer rows_;  // Each is null until its table exists.
   Writer letters_;
+  std::unique_ptr<client::Lookuper> lookuper_;
   Columns columns_;
-  PartitionOffsets letters_ahead_;
+  LettersAhead letters_ahead_;
   bool letters_unsynced_ = true;  // An earlier worker may have died before its fsync.
   std::vector<Pending> pending_;
   size_t pending_bytes_ = 0;

@@ -24,17 +24,35 @@ Status check_own_sources(const client::SourceWriter& writer, int32_t first_sourc
   return {};
 }
 
+int64_t highest_era(const client::SourceWriter* writer) {
+  int64_t era = 0;
+  if (writer == nullptr) return era;
+  for (const client::BucketSources& bucket : writer->initial_positions().buckets) {
+    for (const auto& [source, position] : bucket.positions) era = std::max(era, model::era_of(position));
+  }
+  return era;
+}
+
+// Whether the dead letters were dropped, or had a loss epoch, since these positions.
+bool may_have_lost_letters(const client::SourceWriter* writer, const Result<TablePositions>& earlier) {
+  if (writer == nullptr) return earlier.ok();
+  const TablePositions& now = writer->initial_positions();
+  if (!earlier.ok()) return now.buckets.at(0).loss_epoch.value >= 0;
+  return now.table != earlier->table || now.buckets.at(0).loss_epoch != earlier->buckets.at(0).loss_epoch;
+}
+
 }  // namespace
 
 Task<Status> Sink::open(TopicReader& reader) {
   const model::Pipeline& pipeline = worker_.pipeline();
-  const int64_t resync =
-      std::max(pipeline.resync_revision(state_.table), pipeline.resync_revision(state_.letter_table));
+  const int64_t resync = pipeline.resync_revision(state_.table);
   const bool resyncs = resync > state_.resync;
   const std::string earlier_positions = state_.row_positions;
+  const auto earlier_letters = TablePositions::parse(state_.letter_positions);
   if (resyncs) state_.row_positions = state_.letter_positions = "";
   STROM_CO_TRY(co_await open_rows());
   STROM_CO_TRY(co_await open_letters());
+  if (may_have_lost_letters(letters_.get(), earlier_letters)) state_.letters_in_doubt = true;
   // This follows the writers, or a worker that still runs could put the tables ahead of it.
   TopicStatus status = STROM_CO_TRY(co_await reader.describe(state_.partitions));
   if (resyncs) {
@@ -58,8 +76,7 @@ Task<Status> Sink::open(TopicReader& reader) {
   // A resync's eras are stored before they are used, so that a restart finishes it.
   STROM_CO_TRY(co_await store());
   if (state_.erasing) STROM_CO_TRY(co_await erase_rows());
-  STROM_CO_TRY(co_await fence(rows_, 0));
-  STROM_CO_TRY(co_await fence(letters_, 0));
+  STROM_CO_TRY(co_await enter_eras());
   if (has_letters_ahead) letters_ahead_ = STROM_CO_TRY(co_await read_letters(worker_, state_));
   co_return Status();
 }
@@ -96,7 +113,13 @@ Task<Status> Sink::open_letters() {
   if (!table || (earlier.ok() && earlier->table != table->table_id)) state_.letter_positions.clear();
   if (!table) co_return Status();
   STROM_CO_TRY(check_letter_table(*table));
-  co_return co_await open_writer(letters_, table->path, state_.letter_positions);
+  const Status opened = co_await open_writer(letters_, table->path, state_.letter_positions);
+  co_return opened.ok() ? opened : letter_error(opened.error());
+}
+
+Task<Status> Sink::enter_eras() {
+  STROM_CO_TRY(co_await fence(rows_, 0));
+  co_return co_await fence(letters_, 0);
 }
 
 Task<Status> Sink::fence(const Writer& writer, int64_t offset) {
@@ -116,7 +139,9 @@ Status Sink::plan_resync(const TopicStatus& status, const std::string& earlier_p
                                                       status.partitions.size() >= state_.partitions.size());
   const bool continues = mode_ == Mode::kAppend && same_topic && change != ErrorCode::kTableNotExist;
   const bool lost_rows = continues && change != ErrorCode::kNone;
-  state_.partitions.resize(status.partitions.size());
+  int64_t last_era = std::max(highest_era(rows_.get()), highest_era(letters_.get()));
+  for (const PartitionState& partition : state_.partitions) last_era = std::max(last_era, partition.era);
+  state_.partitions.resize(status.partitions.size(), {.era = base_era(state_)});
   for (size_t i = 0; i < state_.partitions.size(); ++i) {
     PartitionState& partition = state_.partitions[i];
     const PartitionStatus& now = status.partitions[i];
@@ -132,8 +157,7 @@ Status Sink::plan_resync(const TopicStatus& status, const std::string& earlier_p
                         "it is not known which records the table has; drop it to read the topic again");
     if (lost_rows) partition.next = partition.first;
     partition = continues ? continue_partition(partition, now, rows, letters)
-                          : PartitionState{now.start, std::max({partition.era, rows.era, letters.era}) + 1,
-                                           now.start, now.mark};
+                          : PartitionState{now.start, last_era + 1, now.start, now.mark};
     if (partition.era > model::kMaxSourceEra)
       return make_error(kTableStops, "the table had too many resyncs; recreate the pipeline");
     log_info("ingest", "resyncing partition topic={} partition={} offset={}", topic_, i, partition.next);

@@ -19,6 +19,7 @@ TopicState state_from(const model::Json& json) {
   json.at("own_table").get_to(state.own_table);
   json.at("resync").get_to(state.resync);
   json.at("erasing").get_to(state.erasing);
+  json.at("letters_in_doubt").get_to(state.letters_in_doubt);
   json.at("rows").get_to(state.row_positions);
   json.at("letters").get_to(state.letter_positions);
   json.at("schemas").get_to(state.schemas);
@@ -37,11 +38,17 @@ std::string states_to_json(const TopicStates& states) {
     model::Json partitions = model::Json::array();
     for (const PartitionState& one : state.partitions)
       partitions.push_back({one.next, one.era, one.first, one.mark.time_ms, one.mark.value});
-    topics[topic] = {{"table", state.table},        {"letter_table", state.letter_table},
-                     {"identity", state.identity},  {"own_table", state.own_table},
-                     {"resync", state.resync},      {"erasing", state.erasing},
-                     {"rows", state.row_positions}, {"letters", state.letter_positions},
-                     {"schemas", state.schemas},    {"partitions", std::move(partitions)}};
+    topics[topic] = {{"table", state.table},
+                     {"letter_table", state.letter_table},
+                     {"identity", state.identity},
+                     {"own_table", state.own_table},
+                     {"resync", state.resync},
+                     {"erasing", state.erasing},
+                     {"letters_in_doubt", state.letters_in_doubt},
+                     {"rows", state.row_positions},
+                     {"letters", state.letter_positions},
+                     {"schemas", state.schemas},
+                     {"partitions", std::move(partitions)}};
   }
   return model::dump_json({{"version", kStateVersion}, {"topics", std::move(topics)}});
 }

@@ -34,6 +34,8 @@ struct TopicState {
   int64_t own_table = -1;     // the table ID of one of the cluster's own topics
   int64_t resync = 0;         // the last Pipeline::resync_revision() that was started
   bool erasing = false;       // That resync has not yet emptied the table.
+  // Dead letters may be lost although the table has passed their records, so those are judged again.
+  bool letters_in_doubt = false;
   std::vector<PartitionState> partitions = {};
   // The text of each table's client::TablePositions; empty before its first write.
   std::string row_positions = {};
