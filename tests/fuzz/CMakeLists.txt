@@ -60,6 +60,11 @@ fuzz_sources(sql_writes sql_writes.cc src/query/write/parse_copy.cc src/query/wr
 fuzz_sources(sql sql_statements.cc src/query/sql_tokens.cc src/query/rewrite/catalog_queries.cc src/query/rewrite/metadata_columns.cc
              src/query/rewrite/outline.cc src/query/rewrite/rewrite.cc src/query/rewrite/text_edits.cc src/query/rewrite/token_reader.cc)
 fuzz_sources(text documents.cc ../golden/fixtures.cc src/log/writer_snapshot.cc src/replica/log_record.cc)
+fuzz_sources(topics topic_records.cc
+             src/ingest/topic/avro_decoder.cc src/ingest/topic/column_fit.cc src/ingest/topic/connect_json_decoder.cc
+             src/ingest/topic/json_decoder.cc src/ingest/topic/json_fields.cc src/ingest/topic/json_schema_decoder.cc
+             src/ingest/topic/mapper.cc src/ingest/topic/part_decoder.cc src/ingest/topic/protobuf_decoder.cc
+             src/ingest/topic/protobuf_message.cc src/ingest/topic/scalar.cc src/ingest/topic/shape.cc)
 fuzz_sources(backup backups.cc src/metastore/tree.cc src/metastore/watches.cc src/server/backup/archive.cc
              src/server/backup/descriptor_files.cc)
 fuzz_sources(members member_lists.cc apps/strom/metadata/member_list.cc)

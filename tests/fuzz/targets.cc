@@ -29,6 +29,7 @@
 #include "tests/fuzz/shell_inputs.h"
 #include "tests/fuzz/sql_statements.h"
 #include "tests/fuzz/sql_writes.h"
+#include "tests/fuzz/topic_records.h"
 
 namespace strom::fuzz {
 
@@ -84,6 +85,11 @@ std::span<const Target> targets() {
       {"query_requests", query_requests, query_request_seeds},
       {"sql_writes", sql_writes, sql_write_seeds},
       {"sql_statements", sql_statements, sql_statement_seeds},
+      {"topic_json", topic_json, topic_json_seeds},
+      {"topic_connect", topic_connect, topic_connect_seeds},
+      {"topic_json_schema", topic_json_schema, topic_json_schema_seeds},
+      {"topic_avro", topic_avro, topic_avro_seeds},
+      {"topic_protobuf", topic_protobuf, topic_protobuf_seeds},
       {"settings", settings, setting_seeds},
       {"partition_times", partition_times, partition_time_seeds},
   };

@@ -1,0 +1,179 @@
+"""Topic pipelines with other programs: an existing Kafka cluster as the source, and Debezium and Flink as producers."""
+
+import pytest
+from mariadb import DATABASE, MariaDb
+
+import secured
+from certificates import Authority
+from harness import poll
+from ingest_fixtures import Pipeline
+from kafka_broker import POMS, SMALL_JVM, KafkaBroker, jars, java_command, output_of
+from kafka_clients import LIMIT_S, Clients, delete_records, result
+from kafka_fixtures import with_kafka_listener
+from registry_api import REGISTRY, Registry, record
+from server import Server
+from test_kafka_connect import call, connector_settings, worker
+from test_kafka_flink import OPENS
+from test_kafka_security import log_in
+from topic_ingest import numbered, numbers, start_with_registry, stop_reason, types
+
+pytestmark = pytest.mark.timeout(900)
+
+
+@pytest.fixture(scope="module")
+def own(tmp_path_factory):
+    with Server(tmp_path_factory.mktemp("topics")) as server:
+        yield start_with_registry(server)
+
+
+@pytest.fixture
+def pipeline(own, topic):
+    with Pipeline(own.server, topic) as made:
+        yield made
+
+
+@pytest.fixture(scope="module")
+def apache(tmp_path_factory):
+    settings = {f"transaction.state.log.{key}": 1 for key in ("replication.factor", "min.isr", "num.partitions")}
+    with KafkaBroker(tmp_path_factory.mktemp("kafka"), settings) as process:
+        yield Clients(process.start().address)
+
+
+@pytest.mark.parametrize("fixture", ["listener", pytest.param("apache", marks=pytest.mark.full)])
+def test_gaps_and_replacements_in_kafka_stop_the_table(request, fixture, own, pipeline, topic):
+    source = request.getfixturevalue(fixture)
+    source.create(topic, 2)
+    source.produce(topic, [*numbered([0], partition=0), *numbered([1], partition=1)], {"compression.type": "zstd"})
+    pipeline.create("--from", f"kafka://{source.address}", "--topics", topic)
+    assert numbers(pipeline, topic) == [0, 1]
+
+    pipeline.run("pause")
+    source.produce(topic, numbered([2, 3], partition=0))
+    result(delete_records(source, topic, 2))
+    pipeline.run("resume")
+    assert "were deleted before they were read" in stop_reason(pipeline)
+    pipeline.run("resync")
+    assert numbers(pipeline, topic) == [0, 1, 3]
+
+    # The new topic is longer than the old one, so its offsets reveal nothing.
+    pipeline.run("pause")
+    result(source.admin.delete_topics([topic]))
+    poll(lambda: not source.partitions(topic), "the topic is not deleted", LIMIT_S)
+    source.create(topic, 2)
+    source.produce(topic, [*numbered(range(10, 15), partition=0), *numbered(range(15, 20), partition=1)])
+    pipeline.run("resume")
+    assert "was recreated" in stop_reason(pipeline)
+    pipeline.run("resync")
+    assert numbers(pipeline, topic) == [0, 1, 3, *range(10, 20)]
+
+    own.create(topic, 2)
+    pipeline.run("alter", "--from", f"kafka://{own.address}")
+    assert "expected cluster ID" in stop_reason(pipeline)
+
+
+@pytest.mark.full
+def test_a_deleted_kafka_topic_stops_its_table(listener, pipeline, topic):
+    listener.create(topic)
+    pipeline.create("--from", f"kafka://{listener.address}", "--topics", topic).sync()
+    result(listener.admin.delete_topics([topic]))
+    assert "the topic was deleted" in stop_reason(pipeline)
+
+
+@pytest.mark.full
+def test_only_committed_transactions_arrive(apache, pipeline, topic):
+    apache.create(topic)
+    producer = apache.producer({"transactional.id": topic, "transaction.timeout.ms": 600_000})
+    producer.init_transactions(LIMIT_S)
+    for number, end in enumerate([producer.commit_transaction, producer.abort_transaction, producer.flush]):
+        producer.begin_transaction()
+        producer.produce(topic, **numbered([number])[0])
+        producer.flush(LIMIT_S)
+        end(LIMIT_S)
+    pipeline.create("--from", f"kafka://{apache.address}", "--topics", topic)
+    assert numbers(pipeline, topic) == [0]
+    producer.commit_transaction(LIMIT_S)
+    poll(lambda: numbers(pipeline, topic) == [0, 2], "the last transaction does not arrive", LIMIT_S)
+
+
+@pytest.mark.full
+def test_kafka_is_read_with_a_login_over_tls(make_server, pipeline, topic, tmp_path):
+    authority, secret = Authority(tmp_path), tmp_path / "password"
+    options = secured.SECURED | {"security.protocol.map": "FLUSS:SASL,KAFKA:SASL"} | authority.server_options(listeners="KAFKA")
+    source = secured.start(with_kafka_listener(make_server(options)))
+    tls = {"security.protocol": "SASL_SSL", "ssl.ca.location": str(authority.path)}
+    log_in(source, "admin", settings=tls).produce(topic, numbered([1]))
+    flags = ["--from", f"kafka://admin@{source.kafka_address}", "--topics", topic, "--password-file", secret]
+    flags += ["--kafka-property", "sasl.mechanism=SCRAM-SHA-512"]
+    secret.write_text("wrong")
+    assert "valid keys" in pipeline.failure("create", *flags, "--kafka-property", "isolation.level=read_uncommitted")
+    assert "certificate" in pipeline.failure("create", *flags)
+    flags += ["--source-ca-file", authority.path]
+    assert "authentication" in pipeline.failure("create", *flags)
+    secret.write_text(secured.password("admin"))
+    assert numbers(pipeline.create(*flags), topic) == [1]
+    assert secured.CANARY not in str(pipeline.status()) + pipeline.target.text()
+
+
+@pytest.mark.full
+def test_debezium_mirrors_a_table(own, pipeline, topic, tmp_path):
+    changes, table = f"{topic}.{DATABASE}.orders", f"{DATABASE}.orders"
+    (tmp_path / "plugins").mkdir()
+    (tmp_path / "plugins/debezium").symlink_to(jars("debezium"))
+    with_schemas = {f"{part}.converter": "org.apache.kafka.connect.json.JsonConverter" for part in ("key", "value")}
+    row = {"price": "-12.50", "day": "2024-02-29", "at": "2024-02-29 01:02:03.000004", "span": "-30:00:00.000001"}
+
+    def await_changes(count):
+        poll(lambda: own.partitions(changes) and own.offsets(changes)[1] >= count, "Debezium is behind", 4 * LIMIT_S, 0.5)
+
+    pipeline.create("--topics", rf"{topic}\..*", "--format", "connect-json", "--mode", "debezium")
+    with MariaDb(tmp_path) as database, worker(own, topic, tmp_path) as port:
+        database.start()
+        database.run(
+            f"CREATE TABLE {table} (id INT PRIMARY KEY, n INT, price DECIMAL(9, 2), day DATE, at DATETIME(6), span TIME(6))"
+        )
+        database.run(f"INSERT INTO {table} VALUES " + ", ".join(str((key, 0, *row.values())) for key in (1, 2, 3)))
+        call(port, "PUT", "/connectors/shop/config", connector_settings(own, topic, database) | with_schemas)
+        await_changes(3)
+        database.run(f"ALTER TABLE {table} MODIFY n BIGINT, ADD data BLOB")
+        database.run(f"UPDATE {table} SET id = 4, n = {1 << 40}, data = x'00ff', span = '01:02:03' WHERE id = 2")
+        database.run(f"DELETE FROM {table} WHERE id = 3")
+        await_changes(8)
+    pipeline.sync()
+    moved = {"id": 4, "n": 1 << 40, "data": "00ff", "span": "01:02:03.000000"}
+    assert pipeline.rows(changes.replace(".", "_")) == [row | {"id": 1, "n": 0, "data": None}, row | moved]
+    assert types(pipeline, changes.replace(".", "_")).items() >= {"price": "DECIMAL(9, 2)", "at": "TIMESTAMP(6)"}.items()
+
+
+@pytest.mark.full
+def test_flink_writes_avro_with_the_built_in_registry(own, pipeline, topic, tmp_path):
+    own.create(topic, 2)
+    options = {"connector": "upsert-kafka", "topic": topic, "properties.bootstrap.servers": own.address}
+    for part in ("key", "value"):
+        options |= {f"{part}.format": "avro-confluent", f"{part}.avro-confluent.url": own.registry_url}
+    listed = ", ".join(f"{key!r} = {value!r}" for key, value in options.items())
+    statements = [
+        f"CREATE TABLE totals (id INT PRIMARY KEY NOT ENFORCED, total DECIMAL(38, 2), since DATE) WITH ({listed})",
+        "INSERT INTO totals SELECT k, SUM(v), DATE '2024-02-29' FROM (VALUES (1, 1.25), (2, 2.00), (1, 0.50)) t(k, v) GROUP BY k",
+    ]
+    jvm = [*SMALL_JVM, *OPENS, f"-Djava.io.tmpdir={tmp_path}"]
+    output_of(java_command(POMS / "FlinkSql.java", *statements, jvm=jvm, pom="flink"))
+    pipeline.create("--topics", topic, "--format", "registry", "--mode", "upsert").sync()
+    assert pipeline.rows(topic) == [
+        {"id": key, "total": total, "since": "2024-02-29"} for key, total in ((1, "1.75"), (2, "2.00"))
+    ]
+
+
+@pytest.mark.full
+def test_an_existing_registry_is_read_with_a_login_over_tls(make_server, make_listener, tmp_path):
+    authority, login = Authority(tmp_path), tmp_path / "login"
+    other = secured.start(make_server(secured.SECURED | REGISTRY | authority.server_options()))
+    registry = Registry(other, "admin", authority.path)
+    schema_id = registry.register("t-value", record(n="int"))
+    login.write_text("admin:wrong")
+    settings = {"url": registry.url, "credentials.path": login, "ssl.ca.path": authority.path}
+    clients = make_listener({f"strom.registry.{key}": value for key, value in settings.items()})
+    clients.produce("t", [schema_id.to_bytes(5) + b"\2"])
+    pipeline = Pipeline(clients.server, "p").create("--topics", "t", "--format", "registry")
+    pipeline.wait_for(lambda status: "failed to get schema" in str(status))
+    login.write_text(f"admin:{secured.password('admin')}")
+    assert numbers(pipeline, "t") == [1]
