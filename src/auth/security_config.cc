@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "auth/jaas.h"
+#include "auth/loopback.h"
 #include "auth/users.h"
 #include "base/display_text.h"
 
@@ -180,11 +181,6 @@ Status check_authorizer(const Options& options, const SecurityConfig& config) {
       "authorizer.enabled is true, but the only listener, {0}, is internal and has no login, so no "
       "request would be checked; set security.protocol.map to {0}:SASL, or add a listener for clients",
       config.internal_listener);
-}
-
-bool is_loopback_host(const std::string& host) {
-  const std::string ip = canonical_ip(host).value_or("");
-  return host == "localhost" || ip == "::1" || ip.starts_with("127.");
 }
 
 void add_warnings(const Options& options, SecurityConfig& config) {

@@ -247,7 +247,8 @@ def backed_up(make_server, source, tmp_path):
 def test_a_restored_pipeline_continues_once_it_is_resumed(make_server, backed_up, tmp_path):
     backed_up.target.kill()
     pipeline = restored(make_server, tmp_path)
-    pipeline.run("resume")
+    assert "--force" in pipeline.failure("resume")
+    pipeline.run("resume", "--force")
     assert synced_ids(pipeline) == [1, 2, 3]
 
 
@@ -258,7 +259,8 @@ def test_a_restore_that_lost_released_changes_needs_a_resync(make_server, source
     poll(lambda: source.execute(released), "the slot does not advance", LIMIT_S, 0.1)
     backed_up.target.kill()
     pipeline = restored(make_server, tmp_path)
-    pipeline.run("resume")
+    assert "--force" in pipeline.failure("resume")
+    pipeline.run("resume", "--force")
     assert "strom ingest resync shop" in pipeline.failure("sync")
     pipeline.run("resync")
     assert synced_ids(pipeline) == [1, 2, 3]
@@ -271,6 +273,7 @@ def test_dropping_a_restored_pipeline_spares_the_slot_of_the_original(make_serve
     assert synced_ids(backed_up) == [1, 2, 3]
 
 
+@pytest.mark.full
 def test_an_exported_pipeline_runs_in_a_cluster_and_survives_its_coordinator(server, source, tmp_path):
     slot = Pipeline(server, "shop").create(*source.arguments).sync()["slot"]
     server.stop()

@@ -146,7 +146,9 @@ Command add_ingest_command(CLI::App& app) {
   create->add_flag("--if-not-exists", arguments->if_not_exists, "Succeed if a pipeline has this name.");
   add_change(PipelineAction::kPause, "pause",
              "Stop a pipeline's worker. The source must keep its log meanwhile.");
-  add_change(PipelineAction::kResume, "resume", "Continue a paused pipeline, and retry its stopped tables.");
+  add_change(PipelineAction::kResume, "resume", "Continue a paused pipeline, and retry its stopped tables.")
+      ->add_flag("--force", arguments->force,
+                 "After a restore, take the replication slot from the original cluster.");
   add_change(PipelineAction::kResync, "resync",
              "Empty a pipeline's tables, and fill them from the source again.")
       ->add_option("TABLE", arguments->tables, "Source or target tables. Default: all tables.");

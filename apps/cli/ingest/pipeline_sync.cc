@@ -36,8 +36,9 @@ Error sync_timeout(const model::PipelineStatus& status, Millis limit) {
 Result<model::PipelineStatus> await_pipeline(Session& session, const std::string& name, SyncLimits limits) {
   const auto now = [&] { return std::chrono::nanoseconds(session.runtime().clock().monotonic_ns()); };
   const auto began = now();
-  // A worker that fails repeatedly looks healthy after each start, so only new rows end a run of failures.
+  // A worker that fails repeatedly looks healthy after each start, so new rows end a run of failures.
   std::optional<std::chrono::nanoseconds> failing_since;
+  auto last_error = began;
   int64_t most_rows = 0;
   Progress progress("ingested");
   for (model::PipelineSync wait;;) {
@@ -54,10 +55,13 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
     const int64_t rows =
         status.total(&IngestTableReport::copied_rows) + status.total(&IngestTableReport::changes);
     progress.show(static_cast<uint64_t>(rows), copied_share(status));
-    if (rows > most_rows) failing_since.reset();
+    // The counts start again with each worker, so a long time without an error ends the run too.
+    if (rows > most_rows || (status.report.error.empty() && now() - last_error > limits.failing))
+      failing_since.reset();
     most_rows = std::max(most_rows, rows);
     if (limits.total && now() - began > *limits.total) return sync_timeout(status, *limits.total);
     if (status.report.error.empty()) continue;
+    last_error = now();
     if (!failing_since) failing_since = now();
     if (now() - *failing_since > limits.failing) return sync_timeout(status, limits.failing);
   }

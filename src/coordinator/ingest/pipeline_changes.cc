@@ -50,6 +50,12 @@ Task<Result<IngestJobResult>> Pipelines::apply(model::PipelineChange change) {
   if (change.action == kPause) {
     next.paused = true;
   } else if (change.action == kResume) {
+    if (next.restored && !change.force && next.source() == model::PipelineSource::kPostgres) {
+      co_return make_error(ErrorCode::kInvalidConfig,
+                           "pipeline {} was restored, and would take the slot {} from the original cluster; "
+                           "if that is gone, add --force",
+                           next.name, next.slot_name());
+    }
     next.paused = next.restored = false;
     next.pause_reason.clear();
   } else {
@@ -99,6 +105,8 @@ Task<Result<IngestJobResult>> Pipelines::check_source(StoredPipeline stored) {
   IngestJobResult found = STROM_CO_TRY(co_await run_job("ingest-check", stored));
   STROM_CO_TRY(check_tables_are_free(stored.pipeline, found.tables));
   if (!found.error.empty()) co_return Error{ErrorCode::kInvalidConfig, std::move(found.error)};
+  STROM_CO_TRY(check_checkpoint_fits(stored.pipeline, found.tables.size(),
+                                     context_.coordinator.settings().default_bucket_number));
   co_return found;
 }
 

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "coordinator/coordinator_testing.h"
+#include "coordinator/ingest/rules.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -114,6 +115,39 @@ TEST_F(PipelinesTest, ASilentWorkerIsReplacedAndFenced) {
   EXPECT_TRUE(pipelines_->issues().empty());
   report({.lag = 6min}, 0);
   EXPECT_EQ(pipelines_->issues().at(0).code, "ingest_lagging");
+  model::PipelineReport copying{.lag = 6min};
+  copying.tables.resize(2);
+  report(copying, 0);
+  EXPECT_TRUE(pipelines_->issues().empty());
+  copying.tables[0].state = model::IngestTableState::kStreaming;
+  report(copying, 0);
+  EXPECT_EQ(pipelines_->issues().at(0).code, "ingest_lagging");
+}
+
+TEST_F(PipelinesTest, APipelineThatCouldNeverWorkIsRefused) {
+  const auto refusal = [this](const std::function<void(model::Pipeline&)>& spoil) {
+    model::Pipeline pipeline{.name = "a", .from = "postgres://u@h/d", .database = "db"};
+    spoil(pipeline);
+    return run(pipelines_->change({PipelineAction::kCreate, pipeline})).error().message;
+  };
+  for (int i = 0; i < 500; ++i)
+    port_.result.tables.push_back({fmt::format("s.t{}", i), fmt::format("t{}", i)});
+  EXPECT_TRUE(refusal([](auto& one) { one.buckets = 32; }).contains("lower --buckets"));
+  EXPECT_TRUE(refusal([](auto& one) {
+                one.table_properties.set("table.delete.behavior", "ignore");
+              }).contains("differ"));
+  EXPECT_TRUE(refusal([](auto& one) { one.from = "postgres://u@%2Frun/d"; }).contains("host name"));
+  EXPECT_TRUE(change(PipelineAction::kCreate, "a"));
+}
+
+TEST(PipelineFiles, AServerThatIsOpenToOthersReadsOnlyItsSecretsDirectory) {
+  const model::Properties file{{"password-file", "/secrets/a"}};
+  const Options open = Options().altered({{"bind.listeners", "FLUSS://0.0.0.0:9123"}}).value();
+  EXPECT_TRUE(check_files(file, Options()).ok());
+  EXPECT_TRUE(check_files({}, open).ok());
+  EXPECT_FALSE(check_files(file, open).ok());
+  EXPECT_TRUE(check_files(file, open.altered({{"strom.ingest.secrets.dir", "/secrets"}}).value()).ok());
+  EXPECT_FALSE(check_files(file, open.altered({{"strom.ingest.secrets.dir", "/secret"}}).value()).ok());
 }
 
 TEST_F(PipelinesTest, OfTwoConcurrentCreationsOnlyOneGetsATable) {

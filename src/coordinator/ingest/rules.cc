@@ -4,6 +4,7 @@
 #include <array>
 #include <filesystem>
 
+#include "auth/loopback.h"
 #include "base/display_text.h"
 #include "model/table_options.h"
 
@@ -20,15 +21,20 @@ bool names_a_file(std::string_view key) {
   return std::ranges::any_of(kEndings, [key](const char* ending) { return key.ends_with(ending); });
 }
 
-// Symbolic links below the directory are the operator's, so they are not resolved.
-Status check_files(const model::Properties& settings, const std::string& directory) {
-  if (directory.empty()) return {};
-  const std::string prefix = std::filesystem::path(directory + "/").lexically_normal();
-  for (const auto& [key, value] : settings) {
-    if (!names_a_file(key) || (value.starts_with(prefix) && !value.contains("/../"))) continue;
-    return make_error(ErrorCode::kInvalidConfig,
-                      "{} must be below {} (strom.ingest.secrets.dir); move the file", excerpt(key),
-                      directory);
+bool is_open_to_others(const Options& options) {
+  const auto is_local = [](const Listener& listener) {
+    return auth::is_loopback_host(listener.address.host);
+  };
+  return !options.get(option::kAuthorizerEnabled) &&
+         !std::ranges::all_of(options.get(option::kBindListeners), is_local);
+}
+
+// A copy of a database table must take every update and delete as it is.
+Status check_mirror_options(const Pipeline& pipeline) {
+  for (const auto& [key, value] : pipeline.table_properties) {
+    if (key == "table.merge-engine" || (key == "table.delete.behavior" && to_lower(value) != "allow"))
+      return make_error(ErrorCode::kInvalidConfig,
+                        "{} would make the tables differ from their source; leave it out", key);
   }
   return {};
 }
@@ -66,11 +72,45 @@ Pipeline with_definition(Pipeline stored, const Pipeline& given) {
   return stored;
 }
 
+// Symbolic links below the directory are the operator's, so they are not resolved.
+Status check_files(const model::Properties& settings, const Options& options) {
+  const std::string& directory = options.get(option::kIngestSecretsDir);
+  const std::string prefix = std::filesystem::path(directory + "/").lexically_normal();
+  for (const auto& [key, value] : settings) {
+    if (!names_a_file(key)) continue;
+    if (directory.empty() && is_open_to_others(options)) {
+      return make_error(ErrorCode::kInvalidConfig,
+                        "{} names a file on a server that other machines can use without ACLs; set "
+                        "strom.ingest.secrets.dir to the file's directory and restart the server",
+                        excerpt(key));
+    }
+    if (directory.empty() || (value.starts_with(prefix) && !value.contains("/../"))) continue;
+    return make_error(ErrorCode::kInvalidConfig,
+                      "{} must be below {} (strom.ingest.secrets.dir); move the file", excerpt(key),
+                      directory);
+  }
+  return {};
+}
+
+Status check_checkpoint_fits(const Pipeline& pipeline, size_t tables, int32_t default_buckets) {
+  // These are typical sizes, so a pipeline of very wide tables can still outgrow its checkpoint.
+  constexpr size_t kBytesPerTable = 450;
+  constexpr size_t kBytesPerBucket = 40;
+  const auto buckets = static_cast<size_t>(pipeline.buckets.value_or(default_buckets));
+  const size_t most = model::kMaxPipelineCheckpointBytes / (kBytesPerTable + kBytesPerBucket * buckets);
+  if (tables <= most) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "a pipeline can have {} tables of {} buckets, but {} match; lower --buckets or split the "
+                    "tables among several pipelines",
+                    most, buckets, tables);
+}
+
 Status check_definition(const Coordinator& coordinator, const Pipeline& pipeline) {
   STROM_TRY(pipeline.validate());
-  const std::string& secrets = coordinator.settings().options.get(option::kIngestSecretsDir);
-  STROM_TRY(check_files(pipeline.settings, secrets));
-  STROM_TRY(check_files(STROM_TRY(model::SourceUrl::parse(pipeline.from)).parameters, secrets));
+  const Options& options = coordinator.settings().options;
+  STROM_TRY(check_files(pipeline.settings, options));
+  STROM_TRY(check_files(STROM_TRY(model::SourceUrl::parse(pipeline.from)).parameters, options));
+  if (!pipeline.reads_topics()) STROM_TRY(check_mirror_options(pipeline));
   return check_table_options(coordinator, pipeline);
 }
 

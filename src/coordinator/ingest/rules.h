@@ -9,7 +9,10 @@ namespace strom::coordinator {
 
 // Returns `stored` with the fields that a user gives taken from `given`.
 model::Pipeline with_definition(model::Pipeline stored, const model::Pipeline& given);
-// Checks the definition, its files against strom.ingest.secrets.dir, and that its tables could be created.
+// Checks that the server may read the files that the settings name.
+Status check_files(const model::Properties& settings, const Options& options);
+Status check_checkpoint_fits(const model::Pipeline& pipeline, size_t tables, int32_t default_buckets);
+// Checks the definition, its files, and that its tables could be created.
 Status check_definition(const Coordinator& coordinator, const model::Pipeline& pipeline);
 // Checks that `wanted` is based on `current`, and keeps what the existing tables depend on.
 Status check_alteration(const model::Pipeline& current, const model::Pipeline& wanted);

@@ -136,7 +136,8 @@ model::PipelineStatus PipelineRunner::status() const {
   if (!reported_ || !report.error.empty())
     report.lag = Millis(std::max<int64_t>(context_.now() - arrived_, 0));
   status.lagging = report.lag > context_.options().get(option::kIngestMaxLag) &&
-                   status.state() != model::PipelineState::kCopying;
+                   (status.state() != model::PipelineState::kCopying ||
+                    status.tables_in(model::IngestTableState::kStreaming) > 0);
   return status;
 }
 

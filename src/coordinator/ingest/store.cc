@@ -102,7 +102,8 @@ Task<Status> PipelineStore::commit(std::vector<Operation> writes) {
   writes.insert(writes.begin(), *fence_);
   const auto outcome = co_await coordinator_.store().commit(std::move(writes));
   if (outcome.ok() && outcome->committed()) co_return Status();
-  if (outcome.code() != ErrorCode::kRecordTooLarge)
+  // A write that is too large, or that a full store refuses, has certainly not applied.
+  if (outcome.code() != ErrorCode::kRecordTooLarge && outcome.code() != ErrorCode::kDiskWriteLocked)
     coordinator_.resign(outcome.ok() ? "the metadata store rejected a pipeline's write"
                                      : outcome.error().message);
   co_return outcome.ok() ? superseded() : outcome.error();

@@ -76,9 +76,11 @@ Result<SourceUrl::Host> parse_url_host(std::string_view text, uint16_t port) {
   }
   const bool bracketed = text.starts_with('[') && text.ends_with(']');
   if (bracketed) text = text.substr(1, text.size() - 2);
-  if (text.empty() || text.find_first_of(bracketed ? "[] " : "[]: ") != std::string_view::npos)
+  // libpq would take a slash for a Unix socket, an @ for an abstract one, and a comma for a list.
+  std::string host = STROM_TRY(unescape_url(text));
+  if (host.empty() || host.find_first_of(bracketed ? "[]/@, " : "[]/@,: ") != std::string::npos)
     return invalid_url("a host name or an IP address");
-  return SourceUrl::Host{STROM_TRY(unescape_url(text)), port};
+  return SourceUrl::Host{std::move(host), port};
 }
 
 Result<Properties> parse_url_parameters(std::string_view query) {

@@ -252,9 +252,10 @@ Status pause_pipelines(Nodes& nodes, Findings& findings) {
     pipeline.pause_reason = "the cluster was restored, and the original may still read the source";
     ++pipeline.revision;
     nodes[path] = pipeline.to_json();
-    findings.warnings.push_back(fmt::format(
-        "pipeline {0} is restored paused; once the original cluster is gone, run `strom ingest resume {0}`",
-        pipeline.name));
+    findings.warnings.push_back(
+        fmt::format("pipeline {0} is restored paused; once the original cluster is gone, run `strom ingest "
+                    "resume {0} --force`",
+                    pipeline.name));
   }
   // Tables may hold the source IDs of pipelines that were created after the checkpoint.
   if (const int64_t created = STROM_TRY(counter_of(nodes, coordinator::kPipelineCounterNode)); created > 0)
