@@ -114,6 +114,14 @@ def test_an_emptied_leader_is_replaced_during_ddl_with_mutual_tls(tmp_path):
         assert scan(tablet, "t") == [{"k": 1}]
 
 
+def test_a_member_refuses_the_directory_of_another(tmp_path):
+    with Members(tmp_path / "first", "a") as first, Members(tmp_path / "second", "b") as second:
+        first.start("--bootstrap").kill("a")
+        (first.directory / "a").rename(second.directory / "b")
+        second.launch("b")
+        assert "belongs to member a, not b" in second.refusal("b")
+
+
 @pytest.mark.full
 def test_two_emptied_members_do_not_create_a_store(tmp_path):
     with Members(tmp_path / "etcd") as members:

@@ -374,6 +374,8 @@ Status start_cluster(const LocalCluster& given) {
     if (!is_running) (void)stop_cluster(cluster);
     return done;
   }
+  if (started.empty() && cluster.metadata_only && !process_in(directory / "coordinator"))
+    started.emplace_back(process_in(directory / "etcd") ? "etcd" : "zookeeper");
   if (started.empty()) return already_running(cluster, directory, "");
   if (cluster.metadata_only) {
     fmt::print("{}://127.0.0.1:{}\n", started.front(), cluster.port + cluster.tablet_servers + 1);

@@ -52,6 +52,9 @@ Result<StoreLocation> import_target(const Arguments& arguments) {
   if (std::error_code ignored;
       !text.contains(':') || text.contains("://") || std::filesystem::is_directory(text, ignored))
     return locate_store(text, options, arguments.root);
+  if (!options.get(option::kEtcdEndpoints).empty() || text.starts_with("etcd:/"))
+    return make_error(ErrorCode::kInvalidConfig,
+                      "ambiguous store '{}'; expected etcd://HOST:PORT or zookeeper://HOST:PORT", text);
   return locate_store("zookeeper://" + text, options, arguments.root.empty() ? "/fluss" : arguments.root);
 }
 

@@ -5,6 +5,7 @@
 #include <netdb.h>
 #include <unistd.h>
 
+#include "async/posix_disk.h"
 #include "base/logging.h"
 #include "cli/session.h"
 #include "strom/metadata/commands.h"
@@ -92,6 +93,20 @@ Result<MemberLaunch> plan_member(const Options& options, bool bootstrap) {
   return launch;
 }
 
+// etcd would take the identity in the directory, and give it the configured name and address.
+Status record_member_name(const MemberLaunch& launch) {
+  constexpr size_t kMaxNameBytes = 4096;
+  const auto disk = async::make_posix_disk();
+  const std::string file = launch.data_dir / "member-name";
+  const auto recorded = disk->read_file(file, kMaxNameBytes);
+  if (!recorded.ok() || !STROM_TRY(has_member_data(launch.data_dir)))
+    return disk->replace_file(file, as_bytes(launch.member.name));
+  if (as_text(*recorded) == launch.member.name) return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "{} belongs to member {}, not {}; check strom.etcd.name and strom.etcd.data.dir",
+                    launch.data_dir.string(), as_text(*recorded), launch.member.name);
+}
+
 Status serve_member(const ServeArguments& arguments) {
   const Options options = STROM_TRY(read_store_options(arguments.settings));
   set_log_level(options.get(option::kLoggingLevel));
@@ -100,6 +115,7 @@ Status serve_member(const ServeArguments& arguments) {
   const MemberLaunch launch = STROM_TRY(plan_member(options, arguments.bootstrap));
   std::vector<std::string> command = STROM_TRY(member_command_line(options, launch));
   STROM_TRY(record_member_version(command[0], launch.data_dir));
+  STROM_TRY(record_member_name(launch));
   log_info("metadata", "starting etcd member={} url={} data={} new_store={} executable={}",
            launch.member.name, member_url(options, launch.member.client), launch.data_dir.string(),
            launch.is_new_store, command[0]);
