@@ -77,6 +77,7 @@ struct Home {
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()
   ServerList* servers = nullptr;                                     // of a pure coordinator
   Readiness* readiness = nullptr;                                    // null on a standalone server
+  std::map<std::string_view, std::pair<int64_t, int64_t>> spare_ids = {};  // see keep_spare_ids()
   LastLakeRegistrations lake_registrations = {};
 };
 

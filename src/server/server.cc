@@ -8,6 +8,7 @@
 #include "model/cluster_marker.h"
 #include "model/local_paths.h"
 #include "model/node_paths.h"
+#include "model/topic.h"
 #include "rpc/in_process_channel.h"
 #include "s3/s3_file_system.h"
 #include "server/access/server_access.h"
@@ -31,6 +32,7 @@
 #include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
 #include "server/tablet/accept_remote_loss.h"
+#include "server/tablet/id_ranges.h"
 
 namespace strom::server {
 
@@ -366,6 +368,13 @@ Task<Status> Server::refresh_remote_roots() {
 }
 
 void Server::watch_cluster() {
+  const auto keep_spare = [this](WriterIds::Counter counter) {
+    if (tablet_ != nullptr)
+      shards_[0]->scope.spawn(keep_spare_ids(*home_, runtime_.clock(), counter, shards_[0]->scope));
+  };
+  keep_spare({node_paths::kWriterIdCounter, kWriterIdsPerMillisecond});
+  if (options_.get(option::kKafkaEnabled))
+    keep_spare({node_paths::kProducerIdCounter, model::Producer::kIdsPerMillisecond});
   const std::string& listener = options_.get(option::kInternalListenerName);
   if (!roles_.tablet_server) {
     server_list_ = std::make_unique<ServerList>(*metastore_, shards_[0]->scope);

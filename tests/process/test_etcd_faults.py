@@ -168,7 +168,7 @@ def test_a_standby_that_loses_its_place_stands_again(tmp_path, ensemble):
 def test_leaders_serve_without_a_quorum_and_watches_return_with_it(tmp_path, ensemble):
     with running(tmp_path, ensemble, IMPATIENT) as cluster:
         tables = Tables(cluster)
-        tables.check_and_continue()
+        tables.check()  # No writer has asked for an ID yet.
         with killed(*ensemble.members[1:]):
             expect(failure(cluster, "database", "create", "early", "--timeout", "10s"), "etcd")
             await_issue(cluster.tablets[0], "metadata_store_unavailable")

@@ -12,6 +12,22 @@ using metastore::Operation;
 namespace {
 
 constexpr int kMaxAttempts = 10;
+constexpr int64_t kIdsPerRange = 1000;
+constexpr int64_t kSpareIds = 20'000;
+constexpr Millis kSpareIdsMaxAge = std::chrono::hours(1);
+
+// Returns a new range or, if the store cannot give one, a single spare ID.
+Task<Result<std::pair<int64_t, int64_t>>> take_writer_ids(Home& home, std::string_view counter,
+                                                          int64_t least) {
+  auto& [next, end] = home.spare_ids[counter];
+  if (next == end || home.metastore.connected()) {
+    const auto start = co_await reserve_range(home, std::string(counter), kIdsPerRange, least);
+    if (start.ok()) co_return std::pair(*start, *start + kIdsPerRange);
+    if (next == end) co_return start.error();
+  }
+  ++next;
+  co_return std::pair(next - 1, next);
+}
 
 }  // namespace
 
@@ -48,7 +64,6 @@ WriterIds::WriterIds(Services& services, Counter counter)
     : services_(services), counter_(counter), refilled_(services.loop()) {}
 
 Task<Result<int64_t>> WriterIds::next(async::Deadline deadline) {
-  constexpr int64_t kRange = 1000;
   if (services_.now().value - next_ / counter_.ids_per_ms > counter_.max_age.count()) next_ = end_;
   while (next_ == end_) {
     if (refilling_) {
@@ -57,16 +72,29 @@ Task<Result<int64_t>> WriterIds::next(async::Deadline deadline) {
     }
     refilling_ = true;
     const int64_t least = services_.now().value * counter_.ids_per_ms;
-    auto start = co_await services_.home([node = counter_.node, least](Home& home) {
-      return reserve_range(home, std::string(node), kRange, least);
-    });
+    auto range = co_await services_.home(
+        [node = counter_.node, least](Home& home) { return take_writer_ids(home, node, least); });
     refilling_ = false;
     refilled_.notify_all();
-    if (!start.ok()) co_return std::move(start).error();
-    next_ = *start;
-    end_ = *start + kRange;
+    if (!range.ok()) co_return std::move(range).error();
+    std::tie(next_, end_) = *range;
   }
   co_return next_++;
+}
+
+Task<void> keep_spare_ids(Home& home, const Clock& clock, WriterIds::Counter counter,
+                          async::TaskScope& scope) {
+  auto& spare = home.spare_ids[counter.node];
+  while (!scope.stopping()) {
+    const int64_t now = clock.wall_ms();
+    const bool is_old = now - spare.first / counter.ids_per_ms > kSpareIdsMaxAge.count();
+    if ((is_old || spare.second - spare.first < kSpareIds) && home.metastore.connected()) {
+      const auto start =
+          co_await reserve_range(home, std::string(counter.node), kSpareIds, now * counter.ids_per_ms);
+      if (start.ok()) spare = {*start, *start + kSpareIds};
+    }
+    co_await async::sleep_for(scope.loop(), std::chrono::seconds(10), &scope.stop_source());
+  }
 }
 
 Task<Result<kv::IdRange>> ColumnIds::reserve_ids(model::TablePath path, int32_t column_id, int64_t count) {

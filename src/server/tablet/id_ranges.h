@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "async/scope.h"
 #include "async/wait_list.h"
 #include "base/clock.h"
 #include "kv/ports.h"
@@ -44,6 +45,14 @@ class WriterIds {
   bool refilling_ = false;
   async::WaitList refilled_;
 };
+
+// With this rate, IDs stay below 2^53, which JSON tools read exactly.
+inline constexpr int64_t kWriterIdsPerMillisecond = 1000;
+
+// Keeps IDs in reserve, with which new writers can start while the metadata store takes no writes. It runs
+// until the scope stops. Lives on: the home shard.
+async::Task<void> keep_spare_ids(Home& home, const Clock& clock, WriterIds::Counter counter,
+                                 async::TaskScope& scope);
 
 // Ids for auto-increment columns: 1, 2, 3, … Lives on: one shard.
 class ColumnIds final : public kv::IdSource {

@@ -22,9 +22,8 @@ Task<Result<proto::InitWriterResponse>> init_writer(WriterIds& ids, async::Deadl
 }  // namespace
 
 void serve_init_writer(rpc::Dispatcher& dispatcher, Services& services) {
-  // IDs stay below 2^53, which JSON tools read exactly.
-  auto ids =
-      std::make_shared<WriterIds>(services, WriterIds::Counter{model::node_paths::kWriterIdCounter, 1000});
+  auto ids = std::make_shared<WriterIds>(
+      services, WriterIds::Counter{model::node_paths::kWriterIdCounter, kWriterIdsPerMillisecond});
   rpc::serve<rpc::ApiKey::kInitWriter>(dispatcher,
                                        [ids](const rpc::RequestContext& context, proto::InitWriterRequest) {
                                          return init_writer(*ids, context.deadline);
