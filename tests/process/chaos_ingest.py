@@ -37,7 +37,7 @@ class Ingest(contextlib.ExitStack):
         self.cluster.retry("ingest", "status", NAME)
         if json.loads(admin.strom("ingest", "status", NAME, "--output", "json"))["state"] != "paused":
             return
-        admin.strom("ingest", "resume", NAME)
+        admin.strom("ingest", "resume", NAME, "--force")
         if (done := admin.run("ingest", "sync", NAME)).returncode:
             assert f"strom ingest resync {NAME}" in done.stderr, done.stderr
             admin.strom("ingest", "resync", NAME)
