@@ -1,5 +1,8 @@
 #include "ingest/jobs.h"
 
+#include <algorithm>
+
+#include "client/admin.h"
 #include "ingest/database/check.h"
 #include "ingest/database/driver.h"
 #include "ingest/mysql/source.h"
@@ -7,6 +10,7 @@
 #include "ingest/postgres/source.h"
 #include "ingest/secrets.h"
 #include "ingest/topic/driver.h"
+#include "model/table_options.h"
 
 namespace strom::ingest {
 
@@ -25,14 +29,40 @@ Result<std::unique_ptr<Source>> open_database(const Worker& worker) {
   return make_error(ErrorCode::kInvalidConfig, "the source of pipeline {} is not supported", pipeline.name);
 }
 
-}  // namespace
-
-async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
+async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
   if (worker.pipeline().reads_topics()) return topic::check_topics(worker);
   return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
     const auto source = STROM_TRY(open_database(worker));
     return database::check_source(*source, worker.pipeline(), worker.checkpoint().tables);
   });
+}
+
+}  // namespace
+
+async::Task<Result<model::IngestJobResult>> check_pipeline(Worker& worker) {
+  model::IngestJobResult result = STROM_CO_TRY(co_await check_any_source(worker));
+  const model::Pipeline& pipeline = worker.pipeline();
+  const std::vector<model::PipelineTable>& known = worker.checkpoint().tables;
+  client::Admin admin(worker.connection());
+  const auto existing = co_await admin.list_tables(pipeline.database, worker.deadline());
+  const auto reused = std::ranges::count_if(result.tables, [&](const model::PipelineTable& table) {
+    return existing.ok() && std::ranges::count(*existing, table.table) > 0 &&
+           std::ranges::count(known, table) == 0;
+  });
+  if (reused > 0 && !pipeline.reads_topics()) {
+    result.warnings.push_back(
+        {"existing_targets",
+         fmt::format("{} of the target tables already exist, and those with rows will stop", reused),
+         fmt::format("`strom ingest resync {} [TABLE...]` replaces their content.", pipeline.name)});
+  }
+  for (const auto& [key, value] : pipeline.table_properties) {
+    if (model::is_table_property(key) || key.starts_with("strom.") || key.starts_with("paimon.") ||
+        key.starts_with("iceberg."))
+      continue;
+    result.warnings.push_back({"custom_property", fmt::format("--set {} only stores a custom property", key),
+                               "The names of table options begin with `table.`."});
+  }
+  co_return result;
 }
 
 async::Task<Result<model::IngestJobResult>> drop_pipeline(Worker& worker) {

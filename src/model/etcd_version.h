@@ -11,7 +11,7 @@ namespace strom::model {
 inline bool is_outdated_etcd(std::string_view version) {
   std::pair<int, int> line;
   const char* end = version.data() + version.size();
-  const auto major = std::from_chars(version.data(), end, line.first);
+  const auto major = std::from_chars(version.data(), end, line.first);  // NOLINT: `end` bounds it.
   if (major.ec != std::errc() || major.ptr == end || *major.ptr != '.') return false;
   return std::from_chars(major.ptr + 1, end, line.second).ec == std::errc() && line < std::pair(3, 5);
 }

@@ -20,7 +20,7 @@ struct StoreGeneration {
   static StoreGeneration parse(std::string_view text) {
     StoreGeneration found;
     const char* end = text.data() + text.size();
-    const auto first = std::from_chars(text.data(), end, found.number);
+    const auto first = std::from_chars(text.data(), end, found.number);  // NOLINT: `end` bounds it.
     if (first.ptr != end) std::from_chars(first.ptr + 1, end, found.nonce);
     return found.number > 0 && found.to_string() == text ? found : StoreGeneration();
   }

@@ -180,6 +180,21 @@ def is_allowed(client, row, request):
     return b"is not authorized" not in received[2]  # in the error of a bucket
 
 
+# This precedes the next test, which drops the table.
+def test_source_positions_need_all_on_the_cluster(world):
+    def put(user, condition):
+        batch = world.table.batch([(1, "a")], writer=1 << 61, sequence=1)
+        body = world.table.put_body({}) + blob(5, number(2, 0) + blob(3, batch) + condition)
+        with access.log_in(world.port, user) as client:
+            rows.end_of(client.call(wire.PUT_KV, body, 2))
+
+    follows_zero, out_of_order = number(1000, 0), 31
+    assert access.code_of(put, "root", b"") == NOT_AUTHORIZED
+    assert access.code_of(put, user_with("WRITE", "Table"), follows_zero) == NOT_AUTHORIZED
+    put(user_with("ALL", "Cluster"), follows_zero)
+    assert access.code_of(put, "root", follows_zero) == out_of_order
+
+
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row.name)
 def test_request_needs_its_permission(world, row):
     assert row.key in world.served
@@ -206,17 +221,3 @@ def test_request_needs_its_permission(world, row):
         assert allowed(user_with(row.operation, row.resource))
         assert allowed("root")
     assert allowed("peer", world.internal_port)
-
-
-def test_source_positions_need_all_on_the_cluster(world):
-    def put(user, condition):
-        batch = world.table.batch([(1, "a")], writer=1 << 61, sequence=1)
-        body = world.table.put_body({}) + blob(5, number(2, 0) + blob(3, batch) + condition)
-        with access.log_in(world.port, user) as client:
-            rows.end_of(client.call(wire.PUT_KV, body, 2))
-
-    follows_zero, out_of_order = number(1000, 0), 31
-    assert access.code_of(put, "root", b"") == NOT_AUTHORIZED
-    assert access.code_of(put, user_with("WRITE", "Table"), follows_zero) == NOT_AUTHORIZED
-    put(user_with("ALL", "Cluster"), follows_zero)
-    assert access.code_of(put, "root", follows_zero) == out_of_order

@@ -37,7 +37,8 @@ def test_the_statements_of_the_check_make_the_source_ready_and_a_drop_cleans_up(
         assert statements and not set(statements) & set(printed), done.stderr
         site.administer(*statements)
         printed += statements
-    expect(" ".join(printed), "REPLICATION", "GRANT CREATE", "OWNER TO", "BYPASSRLS", "SET LOGGED", "REPLICA IDENTITY DEFAULT")
+    expect(" ".join(printed), "REPLICATION", "GRANT CREATE", "BYPASSRLS", "SET LOGGED", "REPLICA IDENTITY DEFAULT")
+    assert site.execute("SELECT * FROM t") == [(1, 1)]  # The owner has kept its access.
     site.sync()
     assert site.rows("t") == [{"id": 1, "v": 1}]
 
@@ -47,6 +48,8 @@ def test_the_statements_of_the_check_make_the_source_ready_and_a_drop_cleans_up(
     site.run("drop")
     assert site.slot("count(*)") == 0 and site.execute("SELECT * FROM pg_publication") == []
     assert PASSWORD not in site.target.text()
+    warnings = site.run("create", *arguments, "--tables", "t", "--set", "datalake.enabled=true", "--dry-run")["warnings"]
+    assert {"existing_targets", "custom_property"} <= {warning["code"] for warning in warnings}
 
 
 def test_unusual_tables_and_settings(site):

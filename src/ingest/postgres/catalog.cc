@@ -16,7 +16,8 @@ constexpr std::string_view kCatalogQuery = R"(
 
     SELECT 'table' AS part, c.oid AS id, n.nspname, c.relname, c.oid::regclass AS sql_name,
            quote_ident(n.nspname) AS sql_schema, quote_ident(current_user) AS sql_user,
-           c.relowner::regrole AS sql_owner, c.relkind = 'p' AS partitioned, i.indnkeyatts, i.indimmediate,
+           c.relowner::regrole AS sql_owner, (SELECT rolsuper FROM pg_roles WHERE oid = c.relowner) AS super_owner,
+           c.relkind = 'p' AS partitioned, i.indnkeyatts, i.indimmediate,
            has_schema_privilege(n.oid, 'USAGE') AS may_use, has_table_privilege(c.oid, 'SELECT') AS may_read,
            pg_has_role(c.relowner, 'USAGE') AS owns, row_security_active(c.oid) AS row_security,
            coalesce(CASE WHEN p.puballtables THEN p.oid END, r.oid, {schema_membership}) AS membership,
@@ -71,10 +72,14 @@ std::string table_problem(const Record& table, const Publication& publication) {
            exclude;
   const bool published = !table.text("membership").empty();
   if (publication.own && !published && !table.flag("owns")) {
+    // An ordinary owner would lose its access with the table, and a superuser's role grants too much.
+    const std::string statement = table.flag("super_owner")
+                                      ? fmt::format("ALTER TABLE {} OWNER TO {};", name, user)
+                                      : fmt::format("GRANT {} TO {};", table.text("sql_owner"), user);
     return fmt::format(
-        "can be published only by its owner {}; run `ALTER TABLE {} OWNER TO {};`, or have the owner create "
+        "can be published only by its owner {}; run `{}`, or have the owner create "
         "a publication and add ?publication=NAME to --from",
-        table.text("sql_owner"), name, user);
+        table.text("sql_owner"), statement);
   }
   std::vector<std::string> statements;
   if (!table.flag("may_use"))
@@ -89,7 +94,7 @@ std::string table_problem(const Record& table, const Publication& publication) {
     statements.push_back(alter + " SET (publish_via_partition_root = true);");
   return statements.empty()
              ? ""
-             : fmt::format("is not readable and published in full; run `{}`", fmt::join(statements, " "));
+             : fmt::format("must be readable and fully published; run `{}`", fmt::join(statements, " "));
 }
 
 void note_problem(Relation& relation, const std::string& problem) {

@@ -59,7 +59,8 @@ bool take_quoted_element(std::string_view& text, std::string& element) {
       text.remove_prefix(i + 1);
       return true;
     }
-    if (text[i] == '\\' && ++i == text.size()) break;
+    if (text[i] == '\\') ++i;
+    if (i == text.size()) break;
     element += text[i];
   }
   return false;

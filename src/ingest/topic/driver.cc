@@ -56,8 +56,9 @@ std::vector<model::SourceWarning> warnings_of(const Worker& worker, const Mapper
                                               size_t topics) {
   std::vector<model::SourceWarning> warnings;
   if (topics == 0)
-    warnings.push_back(
-        {"no_topics", "no topic matches yet", "Create a topic, or check that --topics matches whole names."});
+    warnings.push_back({"no_topics", "no topic matches yet",
+                        "Create a topic, or check that --topics matches whole names. It is a regular "
+                        "expression, so separate names with |."});
   if (uses_registry(mapping) && !worker.pipeline().from.empty() &&
       worker.options().get(option::kRegistryUrl).empty()) {
     warnings.push_back({"builtin_registry",

@@ -16,9 +16,11 @@ Status check_own_sources(const client::SourceWriter& writer, int32_t first_sourc
     for (const auto& [source, position] : bucket.positions) {
       if (source.value >= first_source && source.value < first_source + model::kSourceIdsPerPipeline)
         continue;
-      return make_error(kTableStops,
-                        "{} has the rows of an earlier pipeline, which would be appended again; drop it",
-                        writer.table().path);
+      return make_error(
+          kTableStops,
+          "{} has the rows of an earlier pipeline, which would be appended again; drop that table and its "
+          "dead-letter table, or keep them and create the pipeline with another --database",
+          writer.table().path);
     }
   }
   return {};

@@ -83,8 +83,10 @@ Task<Status> WatchStreams::listen(Stream& stream, int64_t start_revision) {
       const Response response = STROM_CO_TRY(decode_response(std::string_view(body).substr(0, end)));
       body.erase(0, end + 1);
       if (response.watch_canceled) co_return Status();  // Its revisions were compacted.
-      if (response.watch_created && unconfirmed > 0 && --unconfirmed == 0 && start_revision == 0)
-        stream.watches->call_all();
+      if (response.watch_created && unconfirmed > 0) {
+        --unconfirmed;
+        if (unconfirmed == 0 && start_revision == 0) stream.watches->call_all();
+      }
       deliver(stream, response.keys);
     }
     if (parser.done()) co_return make_error(ErrorCode::kNetwork, "the member ended a watch");
