@@ -83,7 +83,8 @@ def check_every_route(api, user):
 
 
 def test_the_specification_has_every_route():
-    source = "".join(path.read_text() for path in (ROOT / "src/http").rglob("*.cc"))
+    """The schema registry has a port of its own, with Confluent's routes."""
+    source = "".join(path.read_text() for path in (ROOT / "src/http").rglob("*.cc") if path.parent.name != "schemas")
     routes = set(re.findall(r'(?:\{|"[A-Z]+",\s+)"(/[^"]+)",', source))
     assert routes == set(SPEC["paths"])
 
