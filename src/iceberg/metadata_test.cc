@@ -154,26 +154,28 @@ TEST(IcebergMetadata, AnyValueInAnyPlaceIsAnErrorOrUsable) {
 // A REST catalog that gives scripted responses.
 struct ScriptedCatalog {
   explicit ScriptedCatalog(const model::Properties& options)
-      : metastore(
-            open_rest_metastore(options, store, [this](const HttpRequest& request) -> Result<HttpResponse> {
-              requests.push_back(request);
-              if (responses.empty()) return make_error(ErrorCode::kNetwork, "timed out");
-              HttpResponse response = std::move(responses.front());
-              responses.pop_front();
-              return response;
-            }).value()) {}
+      : metastore(open_rest_metastore(options, store,
+                                      [this](const lake::HttpRequest& request) -> Result<lake::HttpResponse> {
+                                        requests.push_back(request);
+                                        if (responses.empty())
+                                          return make_error(ErrorCode::kNetwork, "timed out");
+                                        lake::HttpResponse response = std::move(responses.front());
+                                        responses.pop_front();
+                                        return response;
+                                      })
+                      .value()) {}
 
   lake::MemoryStore store;
-  std::deque<HttpResponse> responses;
-  std::vector<HttpRequest> requests;
+  std::deque<lake::HttpResponse> responses;
+  std::vector<lake::HttpRequest> requests;
   std::unique_ptr<Metastore> metastore;
 };
 
 TEST(IcebergRest, UsesThePrefixAndRenewsItsToken) {
   ScriptedCatalog catalog({{"uri", "http://localhost/api/"}, {"credential", "id:p&w"}, {"warehouse", "a b"}});
-  const HttpResponse table{200, dump_json({{"metadata", new_metadata()->document}})};
+  const lake::HttpResponse table{200, dump_json({{"metadata", new_metadata()->document}})};
   const auto token = [](int n) {
-    return HttpResponse{200, fmt::format(R"({{"access_token":"t{}","expires_in":100}})", n)};
+    return lake::HttpResponse{200, fmt::format(R"({{"access_token":"t{}","expires_in":100}})", n)};
   };
   catalog.responses = {token(1), {200, R"({"defaults":{"prefix":"no"},"overrides":{"prefix":"p"}})"},
                        table,    {401, ""},
@@ -216,7 +218,7 @@ TEST(IcebergRest, FilesAreDeletedAfterARejectionButNotAfterAnUnknownOutcome) {
     ScriptedCatalog catalog(model::Properties{{"uri", "http://localhost"}});
     const MetadataPtr base = new_metadata();
     catalog.store.write(base->current()->manifest_list, write_manifest_list({}, {}).value()).value();
-    const HttpResponse table{200, dump_json({{"metadata", base->document}})};
+    const lake::HttpResponse table{200, dump_json({{"metadata", base->document}})};
     catalog.responses = {{200, "{}"}, table, {status, ""}, table, {403, ""}, table};
     TableHandle handle(*catalog.metastore, catalog.store, {"db", "t"});
     {
