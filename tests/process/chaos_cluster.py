@@ -27,6 +27,7 @@ OPTIONS = {
     "client.security.sasl.password": password("peer"),
     SESSION_TIMEOUT: "4s",
     "default.replication.factor": 3,
+    "kafka.database": "fluss",
     "log.replica.min-in-sync-replicas-number": 2,
     "log.replica.max-lag-time": "5s",
     "log.segment.file-size": "4kb",
@@ -37,7 +38,7 @@ OPTIONS = {
     "strom.registry.listen": "localhost:0",
     "strom.shards": 1,
 }
-KAFKA_OPTIONS = {"kafka.database": "fluss", "security.protocol.map": "FLUSS:SASL,KAFKA:SASL"}
+KAFKA_OPTIONS = {"security.protocol.map": "FLUSS:SASL,KAFKA:SASL"}
 PATIENCE_S = 150
 
 

@@ -27,4 +27,5 @@ class Schemas:
 
     def verify(self):
         for role in self.cluster.roles:
-            assert {entry["id"]: entry["schema"] for entry in self.ask(role, "GET", "/schemas")} == self.issued
+            listed = self.ask(role, "GET", "/schemas")
+            assert {entry["id"]: entry["schema"] for entry in listed if entry["subject"] == "chaos-value"} == self.issued

@@ -16,6 +16,7 @@ from chaos_cluster import ChaosCluster
 from chaos_ingest import Ingest
 from chaos_load import Appender, Producer, Upserter
 from chaos_schemas import Schemas
+from chaos_topics import TypedTopic
 from harness import poll
 from lake import FORMATS
 from secured import password
@@ -54,6 +55,7 @@ class Run(contextlib.ExitStack):
             writer.start()
             self.callback(writer.close)
         self.ingest = self.enter_context(Ingest()).start(self.cluster, self.seed)
+        self.typed = TypedTopic(self.cluster)
         admin.strom("backup", "now")
         self.await_writes()
 
@@ -72,15 +74,18 @@ class Run(contextlib.ExitStack):
         self.step += 1
         print(f"step {self.step}: {fault.__name__}", flush=True)
         self.schemas.register()
+        self.typed.produce()
         fault(self)
         self.cluster.start_missing()
         self.await_writes()
         self.ingest.recover()
+        self.typed.recover()
         self.cluster.await_green()
 
     def verify(self):
         cluster = self.cluster
         self.schemas.verify()
+        self.typed.verify()
         with self.writers_paused():
             for writer in self.writers:
                 scanned = readers.scan(cluster, writer)
@@ -113,6 +118,7 @@ def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio):
         for writer in run.writers:
             writer.close()
         run.ingest.drop()
+        run.typed.drop()
         plant_loss(run)
         for writer in run.writers:
             with pytest.raises(AssertionError, match="acknowledged rows are lost"):
