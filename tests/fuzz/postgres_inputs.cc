@@ -1,5 +1,7 @@
 #include "tests/fuzz/postgres_inputs.h"
 
+#include <algorithm>
+
 #include "ingest/postgres/footprint.h"
 #include "ingest/postgres/history.h"
 #include "ingest/postgres/pgoutput_testing.h"

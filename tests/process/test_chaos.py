@@ -31,7 +31,7 @@ class Run(contextlib.ExitStack):
         self.directory, self.minio, self.seed = directory, minio, seed
         self.random, self.step, self.extra_tables = random.Random(seed), 0, []
 
-    def start(self, backup_lag):
+    def start(self, backup_lag, pipelines=True):
         """The writers log in as a user whom only the metadata knows."""
         print(f"STROM_SEED={self.seed}")
         lake_format = FORMATS[self.seed % len(FORMATS)]
@@ -54,8 +54,8 @@ class Run(contextlib.ExitStack):
             writer.create(admin)
             writer.start()
             self.callback(writer.close)
-        self.ingest = self.enter_context(Ingest()).start(self.cluster, self.seed)
-        self.typed = TypedTopic(self.cluster)
+        self.typed = TypedTopic(self.cluster) if pipelines else None
+        self.pipelines = [self.typed, self.enter_context(Ingest()).start(self.cluster, self.seed)] if pipelines else []
         admin.strom("backup", "now")
         self.await_writes()
 
@@ -74,18 +74,20 @@ class Run(contextlib.ExitStack):
         self.step += 1
         print(f"step {self.step}: {fault.__name__}", flush=True)
         self.schemas.register()
-        self.typed.produce()
+        if self.typed:
+            self.typed.produce()
         fault(self)
         self.cluster.start_missing()
         self.await_writes()
-        self.ingest.recover()
-        self.typed.recover()
+        for pipeline in self.pipelines:
+            pipeline.recover()
         self.cluster.await_green()
 
     def verify(self):
         cluster = self.cluster
         self.schemas.verify()
-        self.typed.verify()
+        for pipeline in self.pipelines:
+            pipeline.verify()
         with self.writers_paused():
             for writer in self.writers:
                 scanned = readers.scan(cluster, writer)
@@ -102,14 +104,14 @@ class Run(contextlib.ExitStack):
         assert set(re.findall(r"extra\d+", cluster.admin.strom("table", "list"))) == set(self.extra_tables)
         for table in self.extra_tables:
             assert [row["v"] for row in cluster.admin.rows("scan", table)] == [table]
-        self.ingest.verify()
         cluster.await_green()
 
 
 @pytest.mark.timeout(600)
-def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio):
+@pytest.mark.parametrize("pipelines", [False, pytest.param(True, marks=pytest.mark.full)])
+def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio, pipelines):
     with Run(tmp_path, minio, SEED) as run:
-        run.start(backup_lag="1h")
+        run.start(backup_lag="1h", pipelines=pipelines)
         for fault in run.random.sample([faults.wipe_disk, faults.exchange_addresses, faults.change_tables], 3):
             run.inject(fault)
         run.inject(faults.lose_metadata_while_degraded)
@@ -117,8 +119,8 @@ def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio):
 
         for writer in run.writers:
             writer.close()
-        run.ingest.drop()
-        run.typed.drop()
+        for pipeline in run.pipelines:
+            pipeline.drop()
         plant_loss(run)
         for writer in run.writers:
             with pytest.raises(AssertionError, match="acknowledged rows are lost"):

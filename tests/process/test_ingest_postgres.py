@@ -38,7 +38,7 @@ def test_the_statements_of_the_check_make_the_source_ready_and_a_drop_cleans_up(
         site.administer(*statements)
         printed += statements
     expect(" ".join(printed), "REPLICATION", "GRANT CREATE", "BYPASSRLS", "SET LOGGED", "REPLICA IDENTITY DEFAULT")
-    assert site.execute("SELECT * FROM t") == [(1, 1)]  # The owner has kept its access.
+    assert site.execute("SELECT has_table_privilege('t', 'INSERT')") == [(True,)]  # The owner has kept its access.
     site.sync()
     assert site.rows("t") == [{"id": 1, "v": 1}]
 

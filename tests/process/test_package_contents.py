@@ -120,7 +120,8 @@ def test_the_copyright_file_covers_every_bundled_library_and_says_where_its_sour
 
 
 def test_the_archive_has_the_libraries_and_plugins_of_ingest(trees):
-    patterns = ["libpq.so.*", "libmariadb.so.*", "libmariadb3/plugin/caching_sha2_password.so", "librdkafka.so.*", "libprotobuf.so.*"]
+    patterns = ["libpq.so.*", "libmariadb.so.*", "librdkafka.so.*", "libprotobuf.so.*"]
+    patterns.append("libmariadb3/plugin/caching_sha2_password.so")
     assert not [pattern for pattern in patterns if not list((trees["archive"] / "lib/strom").glob(pattern))]
 
 
