@@ -144,6 +144,9 @@ def test_old_copy_of_store(deployment, tmp_path, backup, cold_disks):
         shutil.rmtree(tablet.directory / "data")
         shutil.copytree(tmp_path / f"cold-{number}", tablet.directory / "data")
     deployment.start(0, 1, 2)
+    if cold_disks and not backup:  # A leader tries to replace the manifest that the copy names.
+        phrases = ("committed a repaired remote log", "older than remote storage")
+        poll(lambda: any(phrase in one.text() for one in deployment.tablets.values() for phrase in phrases), "no repair")
     deployment.kill()
     sessions = [f"{DEFAULT_ROOT}/coordinators/active", *(f"{DEFAULT_ROOT}/tabletservers/ids/{number}" for number in range(3))]
     poll(lambda: not any(map(deployment.store.exists, sessions)), "a session has not expired")
