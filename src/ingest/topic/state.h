@@ -21,7 +21,7 @@ struct HistoryMark {
 
 struct PartitionState {
   int64_t next = 0;   // Each earlier record is a row or a dead letter.
-  int64_t era = 0;    // of its source positions; it grows whenever offsets are read anew
+  int64_t era = 0;    // of its source positions; it grows whenever offsets are read again
   int64_t first = 0;  // the offset at which the era began
   HistoryMark mark = {};
   friend bool operator==(const PartitionState&, const PartitionState&) = default;
