@@ -47,6 +47,18 @@ std::vector<ServerId> follow(const std::vector<ServerId>& order, size_t first, s
   return replicas;
 }
 
+// The positions in `order` that get first replicas.
+std::vector<size_t> leader_positions(const std::vector<ServerId>& order, const Servers& servers,
+                                     std::string_view rack) {
+  std::vector<size_t> all;
+  std::vector<size_t> in_rack;
+  for (size_t i = 0; i < order.size(); ++i) {
+    all.push_back(i);
+    if (!rack.empty() && servers.at(order[i]).rack == rack) in_rack.push_back(i);
+  }
+  return in_rack.empty() ? all : in_rack;
+}
+
 // Servers that were part of the cluster and are expected back, those with the most replicas first.
 std::vector<ServerId> absent_servers(const State& state) {
   std::map<ServerId, int64_t> replicas;
@@ -85,7 +97,8 @@ Servers servers_for_replicas(const State& state, int32_t wanted, size_t min_in_s
 
 Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(int32_t bucket_count,
                                                                   int32_t replication_factor,
-                                                                  const Servers& servers, uint64_t random) {
+                                                                  const Servers& servers, uint64_t random,
+                                                                  std::string_view leader_rack) {
   if (replication_factor < 1) {
     return make_error(ErrorCode::kInvalidReplicationFactor,
                       "the replication factor is {}, expected 1 or more", replication_factor);
@@ -99,12 +112,13 @@ Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(int32_t bucket
   const bool rack_aware =
       std::ranges::all_of(servers, [](const auto& entry) { return entry.second.rack.has_value(); });
   const std::vector<ServerId> order = order_servers(servers, rack_aware);
-  const size_t start = random % order.size();
+  const std::vector<size_t> leaders = leader_positions(order, servers, leader_rack);
+  const size_t start = random % leaders.size();
   size_t shift = (random >> 32) % order.size();
   std::map<BucketId, std::vector<ServerId>> assignment;
   for (int32_t bucket = 0; bucket < bucket_count; ++bucket) {
-    if (bucket > 0 && static_cast<size_t>(bucket) % order.size() == 0) ++shift;
-    const size_t first = (static_cast<size_t>(bucket) + start) % order.size();
+    if (bucket > 0 && static_cast<size_t>(bucket) % leaders.size() == 0) ++shift;
+    const size_t first = leaders[(static_cast<size_t>(bucket) + start) % leaders.size()];
     assignment[BucketId(bucket)] =
         follow(order, first, shift, static_cast<size_t>(replication_factor), servers, rack_aware);
   }

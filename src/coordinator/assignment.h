@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
@@ -18,9 +19,10 @@ std::map<ServerId, model::TabletServerRegistration> servers_for_replicas(const S
 // Spreads `bucket_count` buckets over the servers: the first replicas take turns from a start that
 // `random` chooses, the others follow at a shift that grows with each turn. With racks on all servers,
 // replicas of one bucket are on different racks as long as there are some. kInvalidReplicationFactor when
-// there are fewer servers than replicas.
+// there are fewer servers than replicas. The first replicas are in `leader_rack` if any of the servers is.
 Result<std::map<BucketId, std::vector<ServerId>>> assign_replicas(
     int32_t bucket_count, int32_t replication_factor,
-    const std::map<ServerId, model::TabletServerRegistration>& servers, uint64_t random);
+    const std::map<ServerId, model::TabletServerRegistration>& servers, uint64_t random,
+    std::string_view leader_rack = {});
 
 }  // namespace strom::coordinator

@@ -34,7 +34,9 @@ void move_to_front(std::vector<ServerId>& servers, ServerId server) {
 // The replicas that may lead, the best first.
 std::vector<ServerId> candidates(const BucketState& bucket, const LeaderAndIsr& state,
                                  const Electorate& replicas) {
-  const std::vector<ServerId> usable = among(bucket.replicas, replicas.usable);
+  std::vector<ServerId> usable = among(bucket.replicas, replicas.usable);
+  for (size_t i = replicas.in_leader_rack.size(); i > 0; --i)
+    move_to_front(usable, replicas.in_leader_rack[i - 1]);
   std::vector<ServerId> in_sync = among(usable, state.isr);
   if (contains(in_sync, state.leader) && !contains(replicas.restarted, state.leader)) return {state.leader};
   if (in_sync.empty()) return among(usable, state.eligible);

@@ -40,12 +40,13 @@ struct Electorate {
   bool needs_store = false;          // a new leader must open a KV store first
   size_t min_in_sync = 1;
   CoordinatorEpoch epoch;
+  std::vector<ServerId> in_leader_rack = {};  // see table.leader.rack
 };
 
 // The bucket as it is to be from now on; the same as before when nothing has to change.
 //   in sync      without those that are unclean; then the usable ones, if there are any, else all
 //   leader       the one before, or the first in the order of preference that is usable and in sync
-//                (a standby first; those that just restarted last), else one
+//                (a standby first, then the leader rack; those that just restarted last), else one
 //                that is usable and eligible. Without any there is no leader until one comes back, but for
 //                one that is unfit: its server tells clients what is wrong.
 //   eligible     those that leave the ISR while no remaining member has proven its log, because they

@@ -199,6 +199,8 @@ struct GarbageDeleted {
 struct StartRebalance {
   using Answer = std::string;
   std::vector<Goal> goals;
+  // If there are any, only these buckets are brought into their leader rack.
+  std::set<TableBucket> misplaced = {};
 };
 struct CancelRebalance {
   std::optional<std::string> id;  // nothing: whichever runs

@@ -1,10 +1,12 @@
 #include "coordinator/leader_monitor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/contains.h"
 #include "base/logging.h"
 #include "coordinator/election.h"
+#include "coordinator/leader_rack.h"
 
 namespace strom::coordinator {
 
@@ -36,6 +38,7 @@ Task<void> LeaderMonitor::run() {
   while (co_await async::sleep_for(scope_.loop(), kLeaderCheckInterval, &scope_.stop_source()) ==
          async::WaitResult::kTimeout) {
     Survey found = survey();
+    find_misplaced(found);
     leaderless_rounds_ = found.leaderless.empty() ? 0 : leaderless_rounds_ + 1;
     if (found.idle) {
       co_await coordinator_.changed().wait(scope_.until_stopped());
@@ -47,7 +50,28 @@ Task<void> LeaderMonitor::run() {
     // What fails is found again in the next round.
     if (!found.event.moves.empty() && !scope_.stopping())
       (void)co_await coordinator_.submit(std::move(found.event));
+    if (!found.into_racks.misplaced.empty() && !scope_.stopping()) {
+      log_info("coordinator", "moving buckets into their leader rack buckets={}",
+               found.into_racks.misplaced.size());
+      (void)co_await coordinator_.submit(std::move(found.into_racks));
+      misplaced_since_.clear();
+    }
   }
+}
+
+void LeaderMonitor::find_misplaced(Survey& found) {
+  const State& state = coordinator_.state();
+  const auto before = std::exchange(misplaced_since_, {});
+  if (config_.preferred_delay == async::Duration(0) || state.is_rebalancing()) return;
+  const async::Instant now = scope_.loop().now();
+  state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
+    if (!needs_replica_in_leader_rack(state, place)) return;
+    const auto known = before.find(bucket);
+    const async::Instant since = known == before.end() ? now : known->second;
+    misplaced_since_.emplace(bucket, since);
+    if (now - since >= config_.preferred_delay) found.into_racks.misplaced.insert(bucket);
+    found.idle = false;
+  });
 }
 
 LeaderMonitor::Survey LeaderMonitor::survey() {
@@ -57,15 +81,16 @@ LeaderMonitor::Survey LeaderMonitor::survey() {
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     const BucketState& now = *place.bucket;
     const ServerId leader = now.leadership.leader;
-    const auto subject = [&] { return Subject{place.path(), {now.replicas, now.leadership}}; };
-    const bool displaced = config_.preferred_delay > async::Duration(0) && !now.replicas.empty() &&
-                           leader != now.replicas.front() && state.servers.contains(now.replicas.front());
+    const ServerId preferred = preferred_leader(state, place);
+    const auto subject = [&] { return Subject{place.path(), {now.replicas, now.leadership}, preferred}; };
+    const bool displaced = config_.preferred_delay > async::Duration(0) && leader != preferred &&
+                           state.servers.contains(preferred);
     if (!state.serves(leader, bucket)) {
       const auto is_usable = [&](ServerId server) { return state.is_usable(server, bucket); };
       if (std::ranges::any_of(now.replicas, is_usable)) found.leaderless.emplace(bucket, subject());
     } else if (coordinator_.is_activating(bucket)) {
       found.activating.emplace(bucket, subject());
-    } else if (displaced && is_due(bucket, now, timers)) {
+    } else if (displaced && is_due(bucket, now, preferred, timers)) {
       found.displaced.emplace(bucket, subject());
     } else if (!state.is_rebalancing() && has_additional_standby(place)) {
       found.event.moves[bucket] = {MoveLeaders::Kind::kPrepare, model::kNoServer,
@@ -81,10 +106,9 @@ LeaderMonitor::Survey LeaderMonitor::survey() {
 }
 
 // Carries the bucket's timer over to `timers`, unless the wait has to begin again.
-bool LeaderMonitor::is_due(const TableBucket& bucket, const BucketState& now,
+bool LeaderMonitor::is_due(const TableBucket& bucket, const BucketState& now, ServerId preferred,
                            std::map<TableBucket, InSyncSince>& timers) {
   const State& state = coordinator_.state();
-  const ServerId preferred = now.replicas.front();
   if (!contains(now.leadership.isr, preferred) || !state.is_usable(preferred, bucket) ||
       state.server_tags.tags.contains(preferred) || state.is_rebalancing())
     return false;
@@ -168,13 +192,12 @@ Task<void> LeaderMonitor::add_absent_witnesses(const Subjects& subjects, Reports
 
 Task<void> LeaderMonitor::check_displaced(Survey& found) {
   ReportQuestions questions;
-  for (const auto& [bucket, subject] : found.displaced)
-    questions[subject.bucket.replicas.front()].push_back(bucket);
+  for (const auto& [bucket, subject] : found.displaced) questions[subject.preferred].push_back(bucket);
   Reports reports = co_await ask(std::move(questions));
   size_t returns = 0;
   for (const auto& [bucket, subject] : found.displaced) {
     const LeaderAndIsr& now = subject.bucket.leadership;
-    const ServerId preferred = subject.bucket.replicas.front();
+    const ServerId preferred = subject.preferred;
     const ReplicaReport& report = reports[bucket][preferred];
     if (report.epoch != now.leader_epoch) continue;
     if (is_ready_to_lead(report)) {

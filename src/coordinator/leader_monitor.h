@@ -31,6 +31,7 @@ class LeaderMonitor {
   struct Subject {
     PhysicalTablePath path;
     BucketState bucket;
+    ServerId preferred;
   };
   using Subjects = std::map<TableBucket, Subject>;
   using Reports = std::map<TableBucket, BucketReports>;
@@ -39,7 +40,8 @@ class LeaderMonitor {
     Subjects leaderless;
     Subjects displaced;  // their preferred replica has been in sync for long enough
     MoveLeaders event;
-    bool idle = true;  // nothing can come up before Coordinator::changed()
+    StartRebalance into_racks;  // of buckets that have lacked a replica in their leader rack for long enough
+    bool idle = true;           // nothing can come up before Coordinator::changed()
   };
   struct InSyncSince {
     async::Instant time;
@@ -49,7 +51,9 @@ class LeaderMonitor {
 
   async::Task<void> run();
   Survey survey();
-  bool is_due(const TableBucket& bucket, const BucketState& now, std::map<TableBucket, InSyncSince>& timers);
+  bool is_due(const TableBucket& bucket, const BucketState& now, ServerId preferred,
+              std::map<TableBucket, InSyncSince>& timers);
+  void find_misplaced(Survey& found);
   async::Task<Reports> ask(ReportQuestions questions);
   async::Task<void> check_activating(Survey& found);
   async::Task<void> check_leaderless(Survey& found);
@@ -61,6 +65,7 @@ class LeaderMonitor {
   const Config config_;
   std::map<TableBucket, InSyncSince> timers_;  // of preferred replicas that do not lead
   int leaderless_rounds_ = 0;                  // in a row
+  std::map<TableBucket, async::Instant> misplaced_since_;
   async::TaskScope scope_;
 };
 

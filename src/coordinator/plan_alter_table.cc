@@ -5,6 +5,7 @@
 #include "coordinator/lake/historical.h"
 #include "coordinator/lake/locations.h"
 #include "coordinator/lake/rules.h"
+#include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/rebalance/resize.h"
 #include "coordinator/rescale.h"
@@ -96,7 +97,9 @@ Result<Plan> alter_properties(const State& state, const Settings& settings, cons
   STROM_TRY(check_options_after_rescale(table, options));
   STROM_TRY(check_historical_alteration(table, options));
   STROM_TRY(check_table_limits(table.path, descriptor, &previous, settings.max_partition_num));
-  if (options.replication_factor != current.options.replication_factor)
+  STROM_TRY(check_leader_rack(state, descriptor.properties));
+  const bool new_rack = !options.leader_rack.empty() && options.leader_rack != current.options.leader_rack;
+  if (new_rack || options.replication_factor != current.options.replication_factor)
     STROM_TRY(plan_resize(state, settings, altered, now, plan));
   auto ddl = STROM_TRY(required_lake_ddl(table.path, &previous, descriptor));
   if (ddl && ddl != event.applied) return Plan{.answer = *std::move(ddl)};

@@ -2,6 +2,7 @@
 #include "coordinator/admission.h"
 #include "coordinator/assignment.h"
 #include "coordinator/election.h"
+#include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "model/node_paths.h"
 
@@ -73,9 +74,10 @@ Result<NewPartition> check(const State& state, const Settings& settings, const T
   if (!event.historical) STROM_TRY(check_time(table, resolved, input.now));
   STROM_TRY(check_partition_directory(made.name, PartitionId(state.next_partition_id)));
   const int32_t replication_factor = table_info(table).options.replication_factor.value_or(1);
-  made.assignment = STROM_TRY(assign_replicas(
-      table.registration.bucket_count, replication_factor,
-      servers_for_replicas(state, replication_factor, min_in_sync(state, settings)), input.random));
+  made.assignment =
+      STROM_TRY(assign_replicas(table.registration.bucket_count, replication_factor,
+                                servers_for_replicas(state, replication_factor, min_in_sync(state, settings)),
+                                input.random, leader_rack_of(table)));
   STROM_TRY(check_limits(settings, table, made.name));
   STROM_TRY(check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",
                                 model::PartitionAssignment{table.id(), made.assignment}.to_json().size()));

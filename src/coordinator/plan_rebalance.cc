@@ -3,7 +3,9 @@
 
 #include "base/contains.h"
 #include "base/uuid.h"
+#include "coordinator/leader_rack.h"
 #include "coordinator/rebalance/moves.h"
+#include "coordinator/rebalance/rack_leaders.h"
 #include "coordinator/rebalance/resize.h"
 #include "coordinator/table_names.h"
 #include "model/node_paths.h"
@@ -22,6 +24,9 @@ constexpr int64_t kMoveTimeoutMs = 120'000;  // then others don't wait for it an
 
 Layout layout_of(const State& state) {
   Layout layout;
+  for (const auto& [path, table] : state.tables) {
+    if (const auto rack = leader_rack_of(table); !rack.empty()) layout.leader_racks[table.id()] = rack;
+  }
   for (const auto& [server, registration] : state.reachable_servers())
     layout.servers[server] = {registration.rack.value_or(""), state.server_tags.tags.contains(server)};
   for (const auto& [server, tag] : state.server_tags.tags) {
@@ -140,11 +145,16 @@ Progress advance(const State& state, const TableBucket& name, const BucketMove& 
 
 // Also corrects the number of replicas, which a cancelled or failed move may have left wrong.
 Result<std::map<TableBucket, Placement>> resize_and_balance(const State& state, Layout layout,
-                                                            const std::vector<Goal>& goals) {
+                                                            const StartRebalance& event) {
+  const std::vector<Goal>& goals = event.goals;
+  auto in_racks = place_leaders_in_racks(layout, [&event](const TableBucket& bucket) {
+    return event.misplaced.empty() || event.misplaced.contains(bucket);
+  });
   std::map<TableBucket, Placement> resized;
   if (contains(goals, Goal::kReplicas)) {
     for (const auto& [path, table] : state.tables) resized.merge(resize_replicas(table, layout));
   }
+  resized.merge(in_racks);
   auto placements = balance(layout, goals);
   if (placements.ok()) placements->merge(resized);
   for (const auto& [id, path] : state.paths) {
@@ -170,7 +180,7 @@ Status check_resizable(const State& state, const Settings& settings, const Table
   }
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     if (bucket.table != altered.id() || !obstacle.empty()) return;
-    if (!state.is_reachable(place.bucket->leadership.leader)) {
+    if (factor != before && !state.is_reachable(place.bucket->leadership.leader)) {
       obstacle =
           fmt::format("bucket {} of {} has no leader; retry when it has one", bucket.bucket, place.path());
     } else if (state.is_rebalancing() && state.rebalance->progress.contains(bucket) &&
@@ -179,8 +189,22 @@ Status check_resizable(const State& state, const Settings& settings, const Table
     }
   });
   if (obstacle.empty()) return {};
+  if (factor == before)
+    return make_error(ErrorCode::kInvalidAlterTable, "cannot change the leader rack of {}: {}", altered.path,
+                      obstacle);
   return make_error(ErrorCode::kInvalidAlterTable, "cannot change the replication factor of {} to {}: {}",
                     altered.path, factor, obstacle);
+}
+
+// The leaders are placed first, because a bucket that shrinks keeps its leader.
+std::map<TableBucket, Placement> placements_after_alter(const State& state, const TableState& altered) {
+  Layout layout = layout_of(state);
+  layout.leader_racks.clear();
+  if (const auto rack = leader_rack_of(altered); !rack.empty()) layout.leader_racks[altered.id()] = rack;
+  auto in_rack = place_leaders_in_racks(layout, [](const TableBucket&) { return true; });
+  auto placements = resize_replicas(altered, layout);
+  placements.merge(in_rack);
+  return placements;
 }
 
 }  // namespace
@@ -188,7 +212,6 @@ Status check_resizable(const State& state, const Settings& settings, const Table
 Status plan_resize(const State& state, const Settings& settings, const TableState& altered, Timestamp now,
                    Plan& plan) {
   STROM_TRY(check_resizable(state, settings, altered));
-  Layout layout = layout_of(state);
   model::Rebalance task{.status = RebalanceStatus::kRunning};
   if (state.is_rebalancing()) {
     task = state.rebalance->task;
@@ -197,9 +220,10 @@ Status plan_resize(const State& state, const Settings& settings, const TableStat
     task.id = make_uuid(std::hash<std::string>()(last), static_cast<uint64_t>(now.value));
   }
   std::vector<TableBucket> added;
-  for (auto& [bucket, placement] : resize_replicas(altered, layout)) {
+  for (auto& [bucket, placement] : placements_after_alter(state, altered)) {
     if (task.moves.size() >= kMaxMoves && !task.moves.contains(bucket)) continue;
-    task.moves[bucket] = {placement.leader, placement.leader, state.find_bucket(bucket)->bucket->replicas,
+    const BucketState& before = *state.find_bucket(bucket)->bucket;
+    task.moves[bucket] = {before.leadership.leader, placement.leader, before.replicas,
                           std::move(placement.replicas)};
     added.push_back(bucket);
   }
@@ -227,7 +251,7 @@ Plan plan_start_rebalance(const State& state, const StartRebalance& event, const
     return plan;
   }
   const Layout layout = layout_of(state);
-  auto placements = resize_and_balance(state, layout, event.goals);
+  auto placements = resize_and_balance(state, layout, event);
   if (!placements.ok()) {
     plan.reply = std::move(placements).error();
     return plan;

@@ -4,6 +4,7 @@
 #include "coordinator/election.h"
 #include "coordinator/lake/locations.h"
 #include "coordinator/lake/rules.h"
+#include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
@@ -41,6 +42,7 @@ Result<model::TableDescriptor> check_descriptor(const State& state, const Settin
   STROM_TRY(validate_table(descriptor, {.max_buckets = settings.max_bucket_num}));
   // A table that exists is not checked against limits that it may predate.
   if (state.find_table(event.path) != nullptr) return descriptor;
+  STROM_TRY(check_leader_rack(state, descriptor.properties));
   STROM_TRY(check_database_directory(event.path.database));
   STROM_TRY(check_table_limits(event.path, descriptor, nullptr, settings.max_partition_num));
   return descriptor;
@@ -94,9 +96,9 @@ Plan plan_create_table(const State& state, const Settings& settings, const Creat
     auto options = model::TableOptions::parse(descriptor->properties);
     if (!options.ok()) return refuse(options.error());
     const int32_t factor = options->replication_factor.value_or(1);
-    auto assigned =
-        assign_replicas(registration->bucket_count, factor,
-                        servers_for_replicas(state, factor, min_in_sync(state, settings)), input.random);
+    auto assigned = assign_replicas(registration->bucket_count, factor,
+                                    servers_for_replicas(state, factor, min_in_sync(state, settings)),
+                                    input.random, options->leader_rack);
     if (!assigned.ok()) return refuse(assigned.error());
     assignment = std::move(*assigned);
     const Status fits = check_document_size(ErrorCode::kBucketMaxNum, "the replica assignment",

@@ -3,6 +3,7 @@
 #include "coordinator/assignment.h"
 #include "coordinator/election.h"
 #include "coordinator/lake/rules.h"
+#include "coordinator/leader_rack.h"
 #include "coordinator/plan.h"
 #include "coordinator/validation.h"
 #include "model/node_paths.h"
@@ -33,7 +34,8 @@ Status assign_added_buckets(const State& state, const Settings& settings, int32_
   const int32_t first = table.registration.bucket_count;
   const int32_t factor = table_info(table).options.replication_factor.value_or(1);
   const auto servers = servers_for_replicas(state, factor, min_in_sync(state, settings));
-  const auto assigned = STROM_TRY(assign_replicas(count - first, factor, servers, random));
+  const auto assigned =
+      STROM_TRY(assign_replicas(count - first, factor, servers, random, leader_rack_of(table)));
   for (const auto& [index, replicas] : assigned) {
     const BucketId id(first + index.value);
     const BucketState bucket{replicas, elect_first(replicas, state.reachable_servers(), state.epoch)};

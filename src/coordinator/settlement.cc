@@ -1,6 +1,7 @@
 #include "coordinator/settlement.h"
 
 #include "base/contains.h"
+#include "coordinator/leader_rack.h"
 
 namespace strom::coordinator {
 
@@ -69,10 +70,12 @@ Electorate Settlement::electorate(const BucketPlace& place, const TableBucket& b
   Electorate replicas{.needs_store = place.table->schema.has_primary_key(),
                       .min_in_sync = min_in_sync_,
                       .epoch = state_.epoch};
+  const std::string_view rack = leader_rack_of(*place.table);
   for (ServerId server : place.bucket->replicas) {
     const Replica replica{server, bucket};
     if (is_usable(replica)) {
       replicas.usable.push_back(server);
+      if (!rack.empty() && live_.at(server).rack == rack) replicas.in_leader_rack.push_back(server);
     } else if (live_.contains(server)) {
       replicas.unfit.push_back(server);
     }

@@ -59,6 +59,10 @@ constexpr auto kDocumentedLogOptions = std::to_array<DocumentedOption>({
      "Number of [replicas](operations/durability.md#replication) per bucket, from 1 to the number of live "
      "tablet servers. The server option `default.replication.factor` sets the default. Altering it [adds or "
      "removes replicas](operations/scaling.md#change-the-replication-factor)."},
+    {kLeaderRackKey, table_member<&TableOptions::leader_rack>,
+     "The `tablet-server.rack` whose servers [lead the buckets](zones.md#keep-leaders-in-one-zone) while "
+     "they "
+     "are available. Altering it moves the leaders."},
     {kLogFormatKey, table_member<&TableOptions::log_format>,
      "Encoding of the log: `ARROW` is columnar and supports column projection; `INDEXED` and `COMPACTED` "
      "store rows."},

@@ -73,6 +73,12 @@ Status read_text(std::string_view, const std::string& value, std::optional<std::
   return {};
 }
 
+Status read_rack(std::string_view key, const std::string& value, std::string& to) {
+  if (value.empty()) return wrong(key, value, "the name of a rack; reset the option to allow any rack");
+  to = value;
+  return {};
+}
+
 template <class To>
 Status read_duration(std::string_view key, const std::string& value, To& to) {
   Result<Millis> parsed = parse_duration(value);
@@ -127,6 +133,7 @@ constexpr auto kOptions = std::to_array<Option>({
     {"table.log.arrow.compression.type", false,
      STROM_READ(read_enum(key, value, kCompressions, to.arrow_compression))},
     {kZstdLevelKey, false, STROM_READ(read_number(key, value, to.zstd_level))},
+    {kLeaderRackKey, true, STROM_READ(read_rack(key, value, to.leader_rack))},
     {kLogTtlKey, true, STROM_READ(read_duration(key, value, to.log_ttl))},
     {kLogLocalTtlKey, true, STROM_READ(read_duration(key, value, to.log_local_ttl))},
     {kTieredLocalSegmentsKey, true, STROM_READ(read_number(key, value, to.tiered_local_segments))},

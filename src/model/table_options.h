@@ -58,6 +58,7 @@ struct TableOptions {
   AutoPartitionOptions auto_partition;
   StatisticsColumns statistics;
   TopicOptions topic;
+  std::string leader_rack;  // empty: leaders may be in any rack
 
   KvFormat kv_format = KvFormat::kCompacted;
   std::optional<int32_t> kv_format_version;
@@ -91,6 +92,7 @@ struct TableOptions {
 inline constexpr std::string_view kTableOptionPrefix = "table.";
 inline constexpr std::string_view kReplicationFactorKey = "table.replication.factor";
 inline constexpr std::string_view kLogFormatKey = "table.log.format";
+inline constexpr std::string_view kLeaderRackKey = "table.leader.rack";
 inline constexpr std::string_view kZstdLevelKey = "table.log.arrow.compression.zstd.level";
 inline constexpr std::string_view kLogTtlKey = "table.log.ttl";
 inline constexpr std::string_view kLogLocalTtlKey = "table.log.local-ttl";

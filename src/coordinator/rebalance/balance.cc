@@ -87,10 +87,20 @@ class Balancer {
     for (ServerId replica : replicas) racks.insert(rack(replica));
     return racks.size();
   }
+  // Whether the server leads the bucket from its leader rack, and may go on doing so.
+  bool is_rack_leader(const TableBucket& bucket, ServerId server) const {
+    const auto wanted = layout_.leader_racks.find(bucket.table);
+    if (wanted == layout_.leader_racks.end() || layout_.buckets.at(bucket).leader != server) return false;
+    const auto found = layout_.servers.find(server);
+    return found != layout_.servers.end() && !found->second.leaves && found->second.rack == wanted->second;
+  }
+  bool leaves_leader_rack(const TableBucket& bucket, ServerId from, ServerId to) const {
+    return is_rack_leader(bucket, from) && rack(from) != rack(to);
+  }
   // A move never brings replicas of a bucket together that were on different racks.
   bool may_move(const TableBucket& bucket, ServerId from, ServerId to) const {
     const std::vector<ServerId>& replicas = layout_.buckets.at(bucket).replicas;
-    if (contains(replicas, to)) return false;
+    if (contains(replicas, to) || leaves_leader_rack(bucket, from, to)) return false;
     std::vector<ServerId> after = replicas;
     std::ranges::replace(after, from, to);
     return count_racks(after) >= count_racks(replicas);
@@ -126,7 +136,8 @@ class Balancer {
   }
   bool move_any_leader(ServerId from, ServerId to) {
     for (const TableBucket& bucket : loads_[from].led) {
-      if (!contains(layout_.buckets.at(bucket).replicas, to)) continue;
+      if (!contains(layout_.buckets.at(bucket).replicas, to) || leaves_leader_rack(bucket, from, to))
+        continue;
       move_leader(TableBucket(bucket), to);
       return true;
     }
@@ -206,7 +217,10 @@ class Balancer {
                         placement.replicas.size(), racks.size());
     }
     for (const auto& [bucket, placement] : layout_.buckets) {
-      const std::vector<ServerId> replicas = placement.replicas;
+      std::vector<ServerId> replicas = placement.replicas;
+      // The first replica of each rack stays.
+      if (is_rack_leader(bucket, placement.leader))
+        std::iter_swap(replicas.begin(), std::ranges::find(replicas, placement.leader));
       std::set<int> taken;
       for (ServerId replica : replicas) {
         if (!leaves(replica) && taken.insert(rack(replica)).second) continue;

@@ -33,6 +33,8 @@ struct Layout {
   };
   std::map<model::ServerId, Server> servers;  // replicas on others stay there
   std::map<model::TableBucket, Placement> buckets;
+  // A leader that is in its table's rack stays in that rack, unless its server leaves.
+  std::map<model::TableId, std::string> leader_racks = {};
 };
 
 // The buckets that are to change, each with its leader first. kRebalanceFailure when a goal can't be reached:

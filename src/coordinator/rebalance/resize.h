@@ -14,8 +14,8 @@ namespace strom::coordinator {
 // order of its replicas. It gets fewer than the factor if too few servers stay.
 std::map<TableBucket, Placement> resize_replicas(const TableState& table, Layout& layout);
 
-// Adds to `plan` the moves that `altered` needs for its new factor, as a new rebalance or as part of the
-// running one. kInvalidAlterTable if they cannot start now. In plan_rebalance.cc.
+// Adds to `plan` the moves that `altered` needs for its new factor or leader rack, as a new rebalance or as
+// part of the running one. kInvalidAlterTable if they cannot start now. In plan_rebalance.cc.
 Status plan_resize(const State& state, const Settings& settings, const TableState& altered, Timestamp now,
                    Plan& plan);
 

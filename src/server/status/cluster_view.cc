@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/options_value.h"
+#include "coordinator/leader_rack.h"
 #include "server/convert/names.h"
 #include "server/status/health.h"
 
@@ -190,6 +191,7 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
   AffectedBuckets leaderless;
   AffectedBuckets below_min_isr;
   AffectedBuckets under_replicated;
+  AffectedBuckets without_rack;
   const size_t min_isr = coordinator::min_in_sync(state, coordinator.settings());
   state.each_bucket([&](const BucketPlace& place, const model::TableBucket& id) {
     const BucketHealth health = bucket_health(coordinator, place, id);
@@ -200,6 +202,8 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
     if (health < BucketHealth::kActivating && place.bucket->leadership.isr.size() < min_isr)
       below_min_isr.add(place, id);
     if (health == BucketHealth::kUnderReplicated) under_replicated.add(place, id);
+    const std::string_view rack = coordinator::leader_rack_of(*place.table);
+    if (!rack.empty() && !coordinator::is_registered_rack(state, rack)) without_rack.add(place, id);
   });
   leaderless.report(Severity::kRed, "leaderless_buckets", "no active leader", response);
   below_min_isr.report(
@@ -208,6 +212,8 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
       response);
   under_replicated.report(Severity::kYellow, "under_replicated_buckets", "replicas outside the ISR",
                           response);
+  without_rack.report(Severity::kYellow, "leader_rack_unavailable",
+                      "a table.leader.rack without a live server", response);
   for (const auto& [id, load] : loads) write_cluster_server(coordinator, id, load, *response.add_servers());
   size_t partitions = 0;
   for (const auto& [path, table] : state.tables) partitions += table.partitions.size();
