@@ -265,6 +265,19 @@ void MetricRegistry::add_collector(const std::shared_ptr<const MetricCollector>&
   store_->collectors.push_back(collector);
 }
 
+std::map<MetricLabels, double> MetricRegistry::values(const std::string& name) const {
+  std::map<MetricLabels, double> found;
+  const std::scoped_lock lock(store_->mutex);
+  const auto family = store_->families.find(name);
+  if (family == store_->families.end()) return found;
+  for (const auto& entry : family->second.entries) {
+    const auto* weak = std::get_if<std::weak_ptr<NumberCell>>(&entry.cell);
+    if (weak == nullptr) continue;
+    if (const auto cell = weak->lock()) found[entry.labels] = cell->base.load(kRelaxed) + cell->added.sum();
+  }
+  return found;
+}
+
 std::string MetricRegistry::render() const {
   std::vector<prometheus::MetricFamily> collected;
   std::unique_lock lock(store_->mutex);

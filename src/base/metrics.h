@@ -118,6 +118,9 @@ class MetricRegistry {
   // The registry calls the collector for as long as somebody else holds it.
   void add_collector(const std::shared_ptr<const MetricCollector>& collector);
 
+  // Returns the series of one counter or gauge by their labels. Those of collectors are not included.
+  std::map<MetricLabels, double> values(const std::string& name) const;
+
   // All metrics in Prometheus's text format: families in the order of their names, then the collectors'.
   std::string render() const;
 

@@ -51,8 +51,8 @@ struct FetchWaits::Known {
 
 FetchWaits::FetchWaits(async::EventLoop& loop) : known_(std::make_shared<Known>(loop)) {}
 
-void FetchWaits::Address::watch(Replica& replica, Replica::Reader reader) const {
-  if (!replica.is_leader()) return;
+void FetchWaits::Address::watch(Replica& replica, Replica::Reader reader, bool has_served) const {
+  if (!replica.is_leader() && !(has_served && replica.next_copy())) return;
   const model::TableBucket bucket = replica.bucket();
   auto changed = [known = known_, reader, bucket] {
     known->run([known, reader, bucket] { known->forget(reader, bucket); });

@@ -29,7 +29,8 @@ class FetchWaits {
    public:
     // On the replica's shard: keeps the waits informed about a leader until its next change. What is posted
     // to their loop afterwards arrives later.
-    void watch(Replica& replica, Replica::Reader reader) const;
+    // A follower is watched only if it `has_served` the reader.
+    void watch(Replica& replica, Replica::Reader reader, bool has_served = false) const;
 
    private:
     friend class FetchWaits;

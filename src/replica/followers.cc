@@ -104,6 +104,11 @@ std::optional<std::vector<Followers::Member>> Followers::change(const std::vecto
   return wanted;
 }
 
+bool Followers::is_active_at(ServerId server, Offset offset, async::Instant now) const {
+  const Follower* follower = find(server);
+  return follower != nullptr && follower->position >= offset && now - follower->fetched <= rules_.silence;
+}
+
 void Followers::ask(const std::vector<Member>& isr) {
   asked_.clear();
   for (const Member& member : isr) asked_.push_back(member.server);

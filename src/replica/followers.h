@@ -63,6 +63,9 @@ class Followers {
   // already, in a later epoch.
   bool is_followed(const model::LeaderAndIsr& state, async::Instant now) const;
 
+  // Whether the follower has the log up to `offset`, and has fetched recently.
+  bool is_active_at(model::ServerId server, model::Offset offset, async::Instant now) const;
+
   // The in-sync set that the coordinator should be asked for: without those that were not caught up for too
   // long, and with those that are. Nothing when `state` is as it should be.
   std::optional<std::vector<Member>> change(const std::vector<model::ServerId>& replicas,

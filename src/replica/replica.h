@@ -25,6 +25,7 @@
 #include "replica/leadership.h"
 #include "replica/metrics.h"
 #include "replica/ports.h"
+#include "replica/rack_reader.h"
 #include "replica/table_schemas.h"
 #include "replica/traffic.h"
 #include "rpc/payload.h"
@@ -63,6 +64,9 @@ struct FetchSpec {
   std::optional<model::SchemaId> schema = std::nullopt;
   bool accepts_file_ranges = false;  // in FetchAnswer::records
   bool kafka_batches = false;        // a topic's records come in Kafka's format instead of Arrow
+  // With this, a follower in the reader's rack serves the fetch, and a leader elsewhere may name that
+  // follower.
+  std::shared_ptr<const RackReader> rack_reader = nullptr;
 };
 struct FetchAnswer {
   model::Offset high_watermark;
@@ -73,6 +77,7 @@ struct FetchAnswer {
   std::optional<model::Offset> last_left_out = std::nullopt;
   size_t too_large = 0;        // see log::ReadResult
   model::Offset log_start{0};  // Fluss clients are told 0, as by all Fluss servers; they ask LIST_OFFSETS
+  std::optional<model::ServerId> read_replica = std::nullopt;  // where to fetch instead; there are no records
 };
 
 class Replica : public std::enable_shared_from_this<Replica> {
@@ -275,6 +280,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Status hear(const Follower& follower, model::Offset position);
   async::Task<Status> wait_for_replicas(model::Offset end, async::Instant deadline);
   async::Task<Result<log::ReadResult>> read_projected(log::ReadRequest request, ReadSchema target);
+  // replica_rack_reads.cc
+  bool is_local_read(model::Offset from) const;
+  bool serves_as_follower(const FetchSpec& spec) const;
+  std::optional<model::ServerId> redirect(const FetchSpec& spec);
   // replica_isr.cc
   async::Task<void> change_in_sync();
   std::optional<model::IsrChange> next_isr_change();
@@ -334,6 +343,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool copying_ = false;                // follow() runs
   bool changes_role_ = false;           // lead_or_follow() runs
   async::WaitList copied_;              // copying_ has ended
+  // When its log last reached the high watermark in a leader's response.
+  std::optional<async::Instant> had_all_committed_;
+  RecentRedirects redirects_;
   bool ahead_of_leader_ = false;
   bool closed_ = false;
   model::Offset leader_start_;

@@ -49,8 +49,11 @@ Task<Status> Replica::take(CopyAnswer answer) {
   }
   const Offset certain = std::min(answer.high_watermark, log_->end_offset());
   if (!trusts_watermark()) STROM_CO_TRY(co_await discard_state_above(certain));
+  const Offset before = high_watermark_;
   high_watermark_ = trusts_watermark() ? std::max(high_watermark_, certain) : certain;
   watermark_epoch_ = leader_epoch();
+  if (certain == answer.high_watermark) had_all_committed_ = loop_.now();
+  if (high_watermark_ != before) wake();
   set_min_retain_offset(answer.min_retain);
   update_standby();
   co_return Status();

@@ -48,7 +48,7 @@ Task<Status> Replica::catch_up() {
 
 Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   auto self = shared_from_this();
-  STROM_CO_TRY(check_leads());
+  if (!serves_as_follower(spec)) STROM_CO_TRY(check_leads());
   const bool arrow = table_->options.log_format == model::LogFormat::kArrow;
   if (spec.project && !arrow) {
     co_return no_projection(bucket(), model::to_string(table_->options.log_format));
@@ -68,6 +68,8 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
                                  log_->end_offset(), spec.from));
   }
   FetchAnswer answer{.high_watermark = watermark, .records = {}, .next = spec.from, .first = spec.from};
+  answer.read_replica = redirect(spec);
+  if (answer.read_replica) co_return answer;
   if (spec.from >= watermark || (spec.max_bytes == 0 && !spec.at_least_one_batch)) co_return answer;
   log::ReadRequest request{.from = spec.from,
                            .upper_bound = watermark,

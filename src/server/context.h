@@ -108,13 +108,15 @@ struct ServerFacts {
   model::ServerLife life;                  // of a tablet server
   std::vector<model::Endpoint> endpoints;  // as clients reach them
   std::string remote_data_dir;
-  const ServerTls* tls = nullptr;         // never null in a started server
-  fs::FileSystem* remote = nullptr;       // that directory; any shard
-  bool standalone = false;                // it plays both roles
-  coordinator::LakePort* lake = nullptr;  // home shard; may be null
-  auth::AccessControl* access = nullptr;  // any thread
-  Identity* identity = nullptr;           // any thread
-  s3::S3FileSystem* s3 = nullptr;         // what `remote` wraps, if the server uses S3
+  std::string rack = {};                            // tablet-server.rack
+  const MetricRegistry* metric_registry = nullptr;  // never null in a started server
+  const ServerTls* tls = nullptr;                   // never null in a started server
+  fs::FileSystem* remote = nullptr;                 // that directory; any shard
+  bool standalone = false;                          // it plays both roles
+  coordinator::LakePort* lake = nullptr;            // home shard; may be null
+  auth::AccessControl* access = nullptr;            // any thread
+  Identity* identity = nullptr;                     // any thread
+  s3::S3FileSystem* s3 = nullptr;                   // what `remote` wraps, if the server uses S3
   // With strom.backup.dir: that directory, and `remote` as what it then is.
   std::string backup_dir = {};
   backup::DeferredDeletions* deletions = nullptr;

@@ -28,6 +28,7 @@
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
 #include "server/schemas/apis.h"
+#include "server/status/costs.h"
 #include "server/status/status_service.h"
 #include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
@@ -126,6 +127,8 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.lake = backends.lake;
+  facts_.rack = options_.get(option::kTabletServerRack);
+  facts_.metric_registry = &metrics_;
   facts_.ingest = backends.ingest;
   facts_.identity = &identity_;
   facts_.writes_descriptors = backends.writes_descriptors;
@@ -149,7 +152,7 @@ Task<Status> Server::start(Backends backends) {
 
 Task<Status> Server::open_storage(Backends backends) {
   remote_ =
-      STROM_CO_TRY(uses_s3(options_) ? open_s3(runtime_, options_)
+      STROM_CO_TRY(uses_s3(options_) ? open_s3(runtime_, options_, cost_metrics(facts_))
                                      : backends.open_remote(runtime_, options_.get(option::kRemoteDataDir)));
   facts_.remote_data_dir = remote_->root();
   const Handles handles = share_out(runtime_.disk().max_handles());

@@ -1,4 +1,4 @@
-// GET /api/v1/session, /api/v1/cluster, /api/v1/traffic and /api/v1/config
+// GET /api/v1/session, /api/v1/cluster, /api/v1/traffic, /api/v1/costs and /api/v1/config
 #include <nlohmann/json.hpp>
 
 #include "auth/access_control.h"
@@ -113,6 +113,30 @@ Json request_json(std::string_view name, const proto::PbLatencyHistogram& latenc
           {"count", count},
           {"errors", std::move(errors)},
           {"latency", {{"bounds_ms", std::move(bounds)}, {"counts", number_array(latency.counts())}}}};
+}
+
+Json costs_json(const proto::PbServerStatus& status) {
+  const proto::PbCosts& costs = status.costs();
+  Json racks = Json::array();
+  for (const proto::PbRackBytes& pair : costs.rack_bytes()) {
+    racks.push_back({{"kind", pair.kind()},
+                     {"from_rack", pair.from_rack()},
+                     {"to_rack", pair.to_rack()},
+                     {"bytes", pair.sent_bytes()}});
+  }
+  Json requests = Json::array();
+  for (const proto::PbStoreRequests& sent : costs.store_requests())
+    requests.push_back({{"operation", sent.operation()}, {"count", sent.count()}});
+  const Json wal = {{"puts", costs.wal_puts()},
+                    {"bytes", costs.wal_bytes()},
+                    {"seal_checks", costs.wal_seal_checks()},
+                    {"buffered_bytes", costs.wal_buffered_bytes()},
+                    {"backlog_bytes", costs.wal_backlog_bytes()}};
+  return {{"id", status.id()},
+          {"uptime_ms", status.uptime_ms()},
+          {"racks", std::move(racks)},
+          {"store_requests", std::move(requests)},
+          {"wal", wal}};
 }
 
 Json option_json(const proto::PbEffectiveOption& option) {
@@ -234,6 +258,17 @@ ApiTask get_traffic(ApiCall& call) {
   co_return Json{{"time", call.host.runtime.clock().wall_ms()},
                  {"servers", std::move(servers)},
                  {"missing", call.missing}};
+}
+
+ApiTask get_costs(ApiCall& call) {
+  const auto cluster = STROM_CO_TRY(co_await read_cluster(call));
+  Json servers = Json::array();
+  const proto::PbServerStatus& coordinator = cluster.coordinator().status();
+  if (coordinator.has_costs() && !coordinator.is_tablet_server()) servers.push_back(costs_json(coordinator));
+  for (const proto::PbClusterServer& server : cluster.servers()) {
+    if (server.status().has_costs()) servers.push_back(costs_json(server.status()));
+  }
+  co_return Json{{"servers", std::move(servers)}, {"missing", call.missing}};
 }
 
 ApiTask get_config(ApiCall& call) {

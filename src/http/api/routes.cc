@@ -43,6 +43,7 @@ constexpr ApiRoute kApiRoutes[] = {
     {"GET", "/api/v1/session", kLogin, get_session},
     {"GET", "/api/v1/cluster", kDescribeCluster, get_cluster},
     {"GET", "/api/v1/traffic", kDescribeCluster, get_traffic},
+    {"GET", "/api/v1/costs", kDescribeCluster, get_costs},
     {"GET", "/api/v1/config", kDescribeCluster, get_config},
     {"GET", "/api/v1/rebalance", kDescribeCluster, get_rebalance},
     {"GET", "/api/v1/pipelines", kDescribeCluster, list_pipelines},

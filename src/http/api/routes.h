@@ -16,6 +16,7 @@ using ApiTask = async::Task<Result<Json>>;
 ApiTask get_session(ApiCall& call);
 ApiTask get_cluster(ApiCall& call);
 ApiTask get_traffic(ApiCall& call);
+ApiTask get_costs(ApiCall& call);
 ApiTask get_config(ApiCall& call);
 // pipelines.cc
 ApiTask list_pipelines(ApiCall& call);

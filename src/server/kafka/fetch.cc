@@ -7,7 +7,9 @@
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/partition_errors.h"
 #include "server/kafka/partition_reader.h"
+#include "server/kafka/read_replicas.h"
 #include "server/kafka/requests.h"
+#include "server/status/costs.h"
 #include "server/tablet/fetch_reader.h"
 
 namespace strom::server {
@@ -28,6 +30,7 @@ struct KafkaFetch {
   std::vector<std::vector<size_t>> places;  // in the response's topic, by table and bucket of `read`
   size_t buckets = 0;                       // of `read`
   bool has_errors = false;
+  std::string rack = {};  // of the consumer
 };
 
 // Whether more data may come soon enough to be worth waiting for.
@@ -35,11 +38,21 @@ bool should_wait(const KafkaFetch& fetch, const FetchPartAnswers& answers, size_
   size_t bytes = 0;
   bool can_grow = false;
   for (const FetchPartAnswer& part : answers) {
-    if (part.answer.error || part.answer_full) return false;
+    if (part.answer.error || part.answer_full || part.read_replica) return false;
     bytes += part.bytes();
     can_grow = can_grow || !part.held_back;
   }
   return bytes < min_bytes && can_grow && answers.size() == fetch.buckets;
+}
+
+// Whatever keeps a follower from serving, the leader may not have that problem. The Java consumer returns to
+// it because of the error, but librdkafka stays with a follower until it is given another read replica.
+void send_back_to_leader(const KafkaCall& call, const FetchPart& part, FetchResponse::Partition& partition) {
+  if (part.rack_reader == nullptr) return;
+  if (const auto leader = other_leading_broker(call, part.key)) {
+    partition.error = kafka::Code::kNotLeaderOrFollower;
+    partition.preferred_replica = leader->value;
+  }
 }
 
 // `records` has those of the response's partitions, in order.
@@ -79,11 +92,12 @@ class KafkaFetchHandler {
         context.deadline.earlier(services_.loop().now() + Millis(std::max(request.max_wait_ms, 0)));
     const auto min_bytes = static_cast<size_t>(std::clamp(request.min_bytes, 0, fetch.read.max_bytes));
     const std::vector<FetchFilters::Filter> no_filters(fetch.read.tables.size());
+    const auto rack_reader = rack_reader_of(call, request.rack);
     bool is_last = fetch.has_errors || min_bytes == 0;
     while (true) {
       // The last read asks every shard, so a response that is short of min_bytes is never out of date.
       is_last = is_last || until.passed(services_.loop());
-      auto answers = co_await reader_.read(context, fetch.read, no_filters, 0, !is_last);
+      auto answers = co_await reader_.read(context, fetch.read, no_filters, 0, !is_last, rack_reader);
       if (!answers.ok()) co_return std::move(answers).error();
       if (is_last || !should_wait(fetch, *answers, min_bytes)) co_return respond(call, fetch, *answers);
       std::vector<replica::FetchPosition> positions;
@@ -99,7 +113,8 @@ class KafkaFetchHandler {
  private:
   KafkaFetch plan(const KafkaCall& call, const FetchRequest& request) {
     KafkaFetch fetch{
-        .read = {.max_bytes = std::clamp(request.max_bytes, 1, kMaxFetchBytes), .read_through = true}};
+        .read = {.max_bytes = std::clamp(request.max_bytes, 1, kMaxFetchBytes), .read_through = true},
+        .rack = request.rack};
     for (const FetchRequest::Topic& asked : request.topics) {
       const Result<Topic> topic = call.topic(asked.name);
       auto& partitions = fetch.response.topics.emplace_back(FetchResponse::Topic{asked.name}).partitions;
@@ -136,17 +151,20 @@ class KafkaFetchHandler {
       FetchResponse::Partition& partition = topic.partitions[fetch.places[done.part.table][done.part.bucket]];
       if (done.answer.error) {
         partition.error = errors_.report(call, topic.name, partition.index, *done.answer.error);
+        send_back_to_leader(call, done.part, partition);
         continue;
       }
       partition.error = kafka::Code::kNone;
       // Without transactions, all that is replicated is stable.
       partition.high_watermark = partition.last_stable_offset = done.answer.high_watermark->value;
       partition.log_start_offset = done.answer.log_start_offset.value_or(model::Offset(-1)).value;
+      if (done.read_replica) partition.preferred_replica = done.read_replica->value;
       partition.records.external = done.bytes();
       if (done.bytes() == 0) continue;
       replica::Traffic& traffic = *services_.tablet().replicas.traffic().of(done.part.key.table);
       traffic.bytes_out += static_cast<int64_t>(done.bytes());
       traffic.rows_out += done.rows;
+      racks_.sent_to_client(fetch.rack, done.bytes());
       records.push_back(*std::move(done.answer.records));
     }
     return fetch_frame(call.header, fetch.response, records);
@@ -155,6 +173,7 @@ class KafkaFetchHandler {
   Services& services_;
   FetchReader reader_;
   PartitionErrors errors_;
+  RackTraffic racks_{services_};
 };
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "server/access/server_tls.h"
 #include "server/cluster/identity.h"
 #include "server/metadata/dynamic_options.h"
+#include "server/status/costs.h"
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
 #include "server/status/store_health.h"
@@ -199,6 +200,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
   status.set_internal_listener(options.get(option::kInternalListenerName));
   *status.mutable_metadata_store() = describe_store(home_.metastore);
   clients_.write_to(status);
+  write_costs(*services_.facts().metric_registry, *status.mutable_costs());
   write_identity_issues(services_, status);
   if (with_config) write_effective_config(options, status);
   co_return status;

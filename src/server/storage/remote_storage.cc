@@ -8,6 +8,7 @@
 #include "model/node_paths.h"
 #include "model/registration.h"
 #include "s3/aws_transport.h"
+#include "s3/counting_transport.h"
 #include "s3/s3_file_system.h"
 #include "server/cluster/cluster_id.h"
 #include "server/metadata/dynamic_options.h"
@@ -69,10 +70,12 @@ Task<Result<std::optional<std::string>>> recorded_remote_root(metastore::Metasto
 
 bool uses_s3(const Options& options) { return s3::Config::is_enabled(options); }
 
-Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options) {
+Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options,
+                                                const std::optional<MetricScope>& metrics) {
   s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment));
   auto transport = s3::make_aws_transport(config);
   if (!transport.ok()) return Error{ErrorCode::kInvalidConfig, transport.error().message};
+  if (metrics) *transport = s3::count_requests(*transport, *metrics);
   return s3::S3FileSystem::open(runtime, options.get(option::kRemoteDataDir), std::move(config),
                                 *std::move(transport));
 }

@@ -9,8 +9,9 @@ namespace strom::server {
 
 // Whether the configuration asks for S3. Without that, no S3 client is created.
 bool uses_s3(const Options& options);
-// Contacts nothing. kInvalidConfig.
-Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options);
+// Contacts nothing. Its requests are counted in `metrics`. kInvalidConfig.
+Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options,
+                                                const std::optional<MetricScope>& metrics = std::nullopt);
 
 // Checks the roots of `files`, if it uses S3. A root that is unreachable or rejects requests fails
 // only if this cluster has never used that endpoint or root: a full bucket must not keep servers down.

@@ -8,6 +8,7 @@
 #include "rpc/typed.h"
 #include "server/access/client_tokens.h"
 #include "server/handlers.h"
+#include "server/status/costs.h"
 #include "server/tablet/client_errors.h"
 #include "server/tablet/fetch_reader.h"
 #include "server/tablet/fetch_turns.h"
@@ -73,6 +74,7 @@ class FetchLogHandler {
       if (bytes >= min_bytes || !can_wait || !can_grow || late) {
         STROM_CO_TRY(co_await reader_.add_last_batches(context, answers, static_cast<size_t>(at_most)));
         if (request.follower == model::kNoServer) count_traffic(answers);
+        count_rack_traffic(request.follower, answers);
         co_return assemble(request, std::move(answers));
       }
       if (unread) continue;
@@ -90,6 +92,16 @@ class FetchLogHandler {
       replica::Traffic& traffic = *services_.tablet().replicas.traffic().of(part.part.key.table);
       traffic.bytes_out += static_cast<int64_t>(part.bytes());
       traffic.rows_out += part.rows;
+    }
+  }
+
+  void count_rack_traffic(model::ServerId follower, const FetchPartAnswers& answers) {
+    size_t bytes = 0;
+    for (const FetchPartAnswer& part : answers) bytes += part.bytes();
+    if (follower == model::kNoServer) {
+      racks_.sent_to_client("", bytes);
+    } else {
+      racks_.sent_to_follower(follower, bytes);
     }
   }
 
@@ -158,6 +170,7 @@ class FetchLogHandler {
   LayoutVerifier layouts_;
   FetchReader reader_;
   FetchTurns turns_;
+  RackTraffic racks_{services_};
 };
 
 void serve_fetch_log(rpc::Dispatcher& dispatcher, Services& services) {

@@ -119,7 +119,8 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
                           .project = part.project,
                           .filter = part.filter,
                           .schema = schema,
-                          .accepts_file_ranges = part.accepts_file_ranges};
+                          .accepts_file_ranges = part.accepts_file_ranges,
+                          .rack_reader = part.rack_reader};
   auto reading =
       part.read != nullptr ? part.read(shard, *replica, std::move(spec)) : (*replica)->fetch(std::move(spec));
   auto read = co_await std::move(reading);
@@ -127,6 +128,7 @@ Task<FetchPartAnswer> read_part(TabletShard& shard, FetchPart part, size_t budge
   done.answer.high_watermark = read->high_watermark;
   done.answer.log_start_offset = read->log_start;
   done.too_large = read->too_large;
+  done.read_replica = read->read_replica;
   done.rows = read->next - read->first;
   const bool more = read->next < read->high_watermark;
   done.unread = more && read->records.empty() && read->next > done.next;
@@ -178,7 +180,8 @@ Task<FetchPartAnswers> read_parts(TabletShard& shard, std::vector<FetchPart> par
   for (const FetchPartAnswer& done : answers) {
     using Reader = replica::Replica::Reader;
     if (const auto replica = shard.replicas.find(done.part.key); replica.ok())
-      limits.watcher->watch(**replica, done.part.follower ? Reader::kFollower : Reader::kClient);
+      limits.watcher->watch(**replica, done.part.follower ? Reader::kFollower : Reader::kClient,
+                            done.part.rack_reader != nullptr && !done.answer.error);
   }
   co_return answers;
 }
@@ -227,6 +230,9 @@ std::vector<FetchPart> parts_in_turn(const rpc::RequestContext& context, const F
 // A bucket whose turn it is gets its batch, and so does one when there is nothing else to answer with.
 const FetchPartAnswer* short_of_memory(const FetchPartAnswers& answers) {
   if (answers.empty()) return nullptr;
+  // A leader redirects a reader only once, so its answer must not be dropped.
+  if (std::ranges::any_of(answers, [](const auto& part) { return part.read_replica.has_value(); }))
+    return nullptr;
   if (answers.front().too_large > 0) return &answers.front();
   if (std::ranges::any_of(answers, [](const auto& part) { return part.bytes() > 0; })) return nullptr;
   auto large = std::ranges::find_if(answers, [](const auto& part) { return part.too_large > 0; });
@@ -262,7 +268,8 @@ FetchLimits divide(size_t memory, size_t max_bytes, const FetchPart& lead, size_
 Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& context,
                                                  const FetchLogRequest& request,
                                                  const std::vector<FetchFilters::Filter>& filters,
-                                                 size_t first, bool may_wait) {
+                                                 size_t first, bool may_wait,
+                                                 std::shared_ptr<const replica::RackReader> rack_reader) {
   const size_t max_bytes = static_cast<size_t>(std::max(0, request.max_bytes));
   const replica::FetchWaits& waits = services_.tablet().waits;
   std::optional<FetchPart> lead;
@@ -273,6 +280,7 @@ Task<Result<FetchPartAnswers>> FetchReader::read(const rpc::RequestContext& cont
     size_t asked = 0;
     for (FetchPart& part : parts_in_turn(context, request, filters, first)) {
       part.read = read_;
+      part.rack_reader = rack_reader;
       // A follower's fetch is also its heartbeat for each bucket.
       if (may_wait && !part.follower && waits.is_idle_at(part.key, part.from)) {
         idle.push_back(idle_answer(std::move(part)));

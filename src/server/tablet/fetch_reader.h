@@ -36,6 +36,7 @@ struct FetchPart {
   FetchOrigin origin = {};
   bool accepts_file_ranges = false;  // see rpc::RequestContext
   ReadBucket read = nullptr;
+  std::shared_ptr<const replica::RackReader> rack_reader = nullptr;
 };
 
 struct FetchPartAnswer {
@@ -48,9 +49,10 @@ struct FetchPartAnswer {
   bool held_back = false;    // there are more records than the bucket's limit lets through
   bool answer_full = false;  // there are more than the limit of the whole answer lets through
   bool unread = false;       // the filter left out all that was looked at, and there is more
-  std::optional<model::Offset> last_left_out;  // see replica::FetchAnswer
-  size_t too_large = 0;                        // likewise
-  int64_t rows = 0;                            // the offsets that a client's records span
+  std::optional<model::Offset> last_left_out;                  // see replica::FetchAnswer
+  size_t too_large = 0;                                        // likewise
+  int64_t rows = 0;                                            // the offsets that a client's records span
+  std::optional<model::ServerId> read_replica = std::nullopt;  // see replica::FetchAnswer
 };
 using FetchPartAnswers = std::vector<FetchPartAnswer>;
 
@@ -63,10 +65,10 @@ class FetchReader {
   // Reads as much as there is memory for, and waits when that is not enough for a batch. The buckets have
   // their turn from the `first` on; those of shards that stop are missing. If the fetch `may_wait`, the
   // buckets are watched from then on, and a client's idle ones are not read.
-  async::Task<Result<FetchPartAnswers>> read(const rpc::RequestContext& context,
-                                             const rpc::FetchLogRequest& request,
-                                             const std::vector<FetchFilters::Filter>& filters, size_t first,
-                                             bool may_wait);
+  async::Task<Result<FetchPartAnswers>> read(
+      const rpc::RequestContext& context, const rpc::FetchLogRequest& request,
+      const std::vector<FetchFilters::Filter>& filters, size_t first, bool may_wait,
+      std::shared_ptr<const replica::RackReader> rack_reader = nullptr);
 
   // Some readers know that they have reached an offset only by a batch that does: `to_arrow` of the Python
   // client would wait for ever. So a log's last batch comes with the answer, whether it can match or not.

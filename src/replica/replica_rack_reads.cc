@@ -1,0 +1,40 @@
+// Decides which replica serves a reader that has named its rack.
+#include "base/contains.h"
+#include "replica/replica.h"
+
+namespace strom::replica {
+
+namespace {
+
+// A follower that has not had all committed records for this long sends its readers back to the leader.
+constexpr async::Duration kMaxFollowerStaleness = std::chrono::seconds(5);
+
+}  // namespace
+
+// Only the leader is sure to know the current remote manifest, which also names a compacted base.
+bool Replica::is_local_read(model::Offset from) const {
+  return from >= log_->start_offset() && tiers_.kind() != remote::TieredLog::Kind::kCompactedTopic &&
+         from >= tiers_.base_end();
+}
+
+// INV-3: no leader makes a follower truncate below a high watermark that it trusts.
+bool Replica::serves_as_follower(const FetchSpec& spec) const {
+  if (spec.rack_reader == nullptr || !contains(spec.rack_reader->servers, config_.server)) return false;
+  return !closed_ && !leads_ && trusts_watermark() && had_all_committed_.has_value() &&
+         loop_.now() - *had_all_committed_ <= kMaxFollowerStaleness && is_local_read(spec.from);
+}
+
+std::optional<model::ServerId> Replica::redirect(const FetchSpec& spec) {
+  if (spec.rack_reader == nullptr || !is_leader() || contains(spec.rack_reader->servers, config_.server) ||
+      spec.from > high_watermark_ || !is_local_read(spec.from))
+    return std::nullopt;
+  std::vector<model::ServerId> able;
+  for (const model::ServerId server : spec.rack_reader->servers) {
+    if (contains(state_.isr, server) && followers_->is_active_at(server, high_watermark_, loop_.now()))
+      able.push_back(server);
+  }
+  if (able.empty() || !redirects_.admit(spec.rack_reader->peer, loop_.now())) return std::nullopt;
+  return able[static_cast<size_t>(bucket().bucket.value) % able.size()];
+}
+
+}  // namespace strom::replica
