@@ -33,6 +33,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"under_replicated_buckets",
      "Start the missing servers. If all are running, look for `replica fetch failed` in the followers' "
      "logs."},
+    {"leader_rack_unavailable",
+     "Start a server in that rack, or change or reset table.leader.rack with `strom table alter`."},
     {"client_tokens_unavailable",
      "Correct the role or the STS endpoint, or set strom.s3.client-tokens to false."},
     {"server_missing",
