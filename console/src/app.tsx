@@ -14,6 +14,7 @@ import { href, useRoute } from "./lib/router";
 import { type Theme, useTheme } from "./lib/theme";
 import { ClientsPage } from "./pages/clients";
 import { ConfigPage } from "./pages/config";
+import { CostsPage } from "./pages/costs";
 import { GroupsPage } from "./pages/groups";
 import { IngestPage } from "./pages/ingest";
 import { LoginRequiredPage } from "./pages/login_required";
@@ -36,6 +37,7 @@ const SECTIONS: [path: string, title: string, icon: IconName][] = [
   ["clients", "Clients", "clients"],
   ["security", "Security", "lock"],
   ["rebalance", "Rebalance", "rebalance"],
+  ["costs", "Costs", "costs"],
   ["config", "Configuration", "config"],
 ];
 
@@ -182,6 +184,7 @@ function Console() {
     if (section === "tables") return <TablesPage query={query} restricted={restricted} />;
     if (section === "sql") return <SqlPage query={query} session={session.data} theme={theme} />;
     if (section === "clients") return <ClientsPage query={query} />;
+    if (section === "costs") return <CostsPage />;
     if (section === "security") return <SecurityPage query={query} session={session.data} />;
     if (section === "ingest") return <IngestPage query={query} />;
     if (section === "groups") return <GroupsPage query={query} />;
