@@ -26,7 +26,7 @@ STROM_OPTION(
     "localhost:9092.")
 STROM_OPTION(kKafkaListenerNames, "kafka.listener.names", std::string, "KAFKA", kServer, {},
              "Comma-separated list of the listeners that speak the Kafka protocol if kafka.enabled is true.")
-STROM_OPTION(kKafkaDatabase, "kafka.database", std::string, "kafka", kTablet, {},
+STROM_OPTION(kKafkaDatabase, "kafka.database", std::string, "kafka", kServer, {},
              "Database that holds the tables of Kafka topics. It must be the same on all servers.")
 STROM_OPTION(
     kKafkaAutoCreateTopics, "strom.kafka.auto-create-topics", bool, "true", kTablet, {},
@@ -580,3 +580,18 @@ STROM_OPTION(kBackupInterval, "strom.backup.interval", Duration, "1 min", kServe
 STROM_OPTION(kBackupMaxLag, "strom.backup.max-lag", Duration, "5 min", kServer, at_least(10),
              "Interval at which active log segments are rolled and uploaded, which advances the recovery "
              "point of the backup.")
+
+// Diskless tables.
+STROM_OPTION(
+    kWalFlushInterval, "strom.wal.flush-interval", Duration, "250 ms", kTablet, between(1, 10000),
+    "Shortest interval between two write-ahead objects of diskless tables, unless 8 MiB are waiting. A "
+    "shorter one lowers the latency of writes and costs more requests.")
+STROM_OPTION(
+    kWalConsolidationInterval, "strom.wal.consolidation-interval", Duration, "15 min", kServer,
+    between(100, 86400000),
+    "Age at which the rows in the write-ahead log are uploaded as remote log segments. A shorter one "
+    "speeds up failovers and costs more requests.")
+STROM_OPTION(
+    kWalMaxBacklog, "strom.wal.max-backlog", MemorySize, "4gb", kTablet, at_least(1024),
+    "Intended maximum size of a server's write-ahead log. Its rows are uploaded as remote log segments "
+    "whenever half of this has been written.")

@@ -44,13 +44,13 @@ bool is_one_of(const Event& event) {
 // Snapshots come all the time, and in-sync replicas come and go; whoever asks for it logs it.
 bool is_routine(const Event& event) {
   return is_one_of<CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, AdjustIsr, GarbageDeleted,
-                   DeleteRecords>(event);
+                   DeleteRecords, AttachSpans>(event);
 }
 
 // Whoever asks relies on what there is, also when nothing has to be done, or can be.
 bool asks_for_metadata(const Event& event) {
   return is_one_of<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
-                   CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords>(event);
+                   CreatePartition, DropPartition, AlterClusterConfigs, DeleteRecords, AttachSpans>(event);
 }
 
 // A leader that has not heard of a new layout would apply projections to the wrong columns.

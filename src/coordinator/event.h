@@ -243,6 +243,19 @@ struct ReplicasStopped {
   ServerId server;
   std::vector<TableBucket> stopped;
 };
+// New leaders of diskless buckets have recovered their logs. An outdated or repeated span is skipped. Even
+// without any, success shows that this coordinator is still active.
+struct AttachSpans {
+  struct Attachment {
+    model::WalSpan span;
+    std::optional<model::Offset> salvaged_from = std::nullopt;  // the log's start, after an accepted loss
+  };
+  std::map<TableBucket, Attachment> buckets;
+};
+// These servers have been sound for long enough to get their diskless buckets back.
+struct ReturnBuckets {
+  std::set<ServerId> servers;
+};
 
 using Event =
     std::variant<CreateDatabase, AlterDatabase, DropDatabase, CreateTable, AlterTable, DropTable,
@@ -250,7 +263,7 @@ using Event =
                  CommitKvSnapshot, CommitRemoteLog, CommitLakeSnapshot, EndKvSnapshots, SaveLease, DropLease,
                  RegisterProducer, DropProducer, GarbageDeleted, ServersChanged, StartRebalance,
                  CancelRebalance, ContinueRebalance, TagServers, StopServer, CrashVerdict, MoveLeaders,
-                 ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords>;
+                 ReplicasFailed, RetryReplicas, ReplicasStopped, DeleteRecords, AttachSpans, ReturnBuckets>;
 
 // What an event that has an `Answer` is answered with, besides that it took place.
 using Answer =

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -63,6 +64,8 @@ struct Planner {
   }
   Plan operator()(const RetryReplicas&) const { return plan_retry_replicas(state, settings, input.now); }
   Plan operator()(const ReplicasStopped& event) const { return plan_replicas_stopped(state, event); }
+  Plan operator()(const AttachSpans& event) const { return plan_attach_spans(state, event); }
+  Plan operator()(const ReturnBuckets& event) const { return plan_return_buckets(state, event); }
 };
 
 struct Name {
@@ -98,6 +101,8 @@ struct Name {
   std::string_view operator()(const ReplicasFailed&) const { return "replicas failed"; }
   std::string_view operator()(const RetryReplicas&) const { return "retry replicas"; }
   std::string_view operator()(const ReplicasStopped&) const { return "replicas stopped"; }
+  std::string_view operator()(const AttachSpans&) const { return "attach write-ahead spans"; }
+  std::string_view operator()(const ReturnBuckets&) const { return "return diskless buckets"; }
 };
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "coordinator/rebalance/rack_leaders.h"
 #include "coordinator/rebalance/resize.h"
 #include "coordinator/table_names.h"
+#include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -123,7 +124,10 @@ Progress advance(const State& state, const TableBucket& name, const BucketMove& 
   const BucketState& bucket = *place->bucket;
   if (is_done(state, name, bucket, move)) return {RebalanceStatus::kCompleted, now};
   if (progress.status == RebalanceStatus::kNotStarted) progress = {RebalanceStatus::kRunning, now};
-  if (!has_all(bucket.replicas, move.new_replicas)) {
+  if (is_diskless(*place->table)) {
+    if (!state.is_usable(move.new_leader, name)) return {RebalanceStatus::kFailed, now};
+    moves.hand_over(*place, name, move.new_leader);
+  } else if (!has_all(bucket.replicas, move.new_replicas)) {
     moves.add(*place, name, move.new_replicas);
   } else if (is_ready(state, name, bucket, move)) {
     if (has_store || !place->table->schema.has_primary_key() || bucket.leadership.leader == move.new_leader) {

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "coordinator/plan.h"
+#include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 #include "model/remote_log_paths.h"
 
@@ -51,6 +52,7 @@ Plan plan_commit_remote_log(const State& state, const CommitRemoteLog& event) {
                                                   to_buffer(event.node.to_json())));
   plan.changes.push_back(
       PutRemoteLog{place->table->path, place->partition_name(), event.bucket.bucket, event.node});
+  consolidate_tail(*place, event.bucket, event.node.end, plan);
   return plan;
 }
 

@@ -20,6 +20,7 @@ struct BucketLeadership {
   model::Offset snapshot_offset{0};  // of the newest KV snapshot; set by the Sender
   bool accept_loss = false;          // the operator elected this leader, whatever its log lacks
   int32_t bucket_count = 0;          // of its table or partition; set by the Sender
+  bool diskless = false;             // set by the Sender
   friend bool operator==(const BucketLeadership&, const BucketLeadership&) = default;
 };
 

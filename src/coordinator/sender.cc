@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/logging.h"
+#include "coordinator/wal/rules.h"
 
 namespace strom::coordinator {
 
@@ -43,6 +44,7 @@ bool merge_isr_changes(Send& queued, const Send& next) {
 void add_snapshot_offsets(const State& state, NotifyLeaders& notice) {
   for (BucketLeadership& told : notice.buckets) {
     const auto place = state.find_bucket(told.bucket);
+    told.diskless = place && is_diskless(*place->table);
     if (place && !place->bucket->snapshots.empty())
       told.snapshot_offset = place->bucket->snapshots.back().log_offset;
     if (place && place->partition != nullptr)

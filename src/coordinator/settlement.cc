@@ -2,6 +2,8 @@
 
 #include "base/contains.h"
 #include "coordinator/leader_rack.h"
+#include "coordinator/rebalance/moves.h"
+#include "coordinator/wal/rules.h"
 
 namespace strom::coordinator {
 
@@ -90,8 +92,10 @@ Electorate Settlement::electorate(const BucketPlace& place, const TableBucket& b
 
 ServerId Settlement::decide(const BucketPlace& place, const TableBucket& bucket) {
   const LeaderAndIsr& before = place.bucket->leadership;
-  BucketLeadership now{place.path(), bucket, place.bucket->replicas,
-                       settle(*place.bucket, electorate(place, bucket))};
+  BucketLeadership now = is_diskless(*place.table)
+                             ? settle_diskless(place, bucket)
+                             : BucketLeadership{place.path(), bucket, place.bucket->replicas,
+                                                settle(*place.bucket, electorate(place, bucket))};
   const bool changed = now.leadership != before;
   const bool new_epoch = now.leadership.leader_epoch != before.leader_epoch;
   if (changed) {
@@ -114,6 +118,7 @@ ServerId Settlement::decide(const BucketPlace& place, const TableBucket& bucket)
 }
 
 void Settlement::tell_servers() {
+  for (const auto& [key, changed] : reassigned_) write_assignment(state_, key, changed, plan_);
   for (auto& [server, buckets] : notices_) plan_.sends.push_back(NotifyLeaders{server, std::move(buckets)});
   std::vector<ServerId> others;
   for (const auto& [server, registration] : live_) {
@@ -128,6 +133,7 @@ void Settlement::tell_servers() {
   MetadataUpdate news;
   news.buckets = std::move(new_ones_);
   send_update(std::move(others), std::move(news), plan_);
+  for (auto& [server, replicas] : stops_) plan_.sends.push_back(StopReplicas{server, std::move(replicas)});
 }
 
 }  // namespace strom::coordinator

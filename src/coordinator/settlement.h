@@ -41,6 +41,10 @@ class Settlement {
  private:
   bool is_usable(const Replica& replica) const;
   Electorate electorate(const BucketPlace& place, const TableBucket& bucket) const;
+  // wal/failover.cc
+  BucketLeadership settle_diskless(const BucketPlace& place, const TableBucket& bucket);
+  bool must_leave(const Replica& replica) const;
+  ServerId choose_successor(const BucketPlace& place, const TableBucket& bucket);
 
   const State& state_;
   Plan& plan_;
@@ -59,6 +63,10 @@ class Settlement {
   std::map<ServerId, std::vector<BucketLeadership>> notices_;
   std::vector<BucketLeadership> all_;       // for the uninformed
   std::vector<BucketLeadership> new_ones_;  // buckets in a new leader epoch
+  // Of diskless buckets that change their server.
+  std::map<ServerId, size_t> diskless_load_;
+  std::map<DeletionKey, model::BucketAssignments> reassigned_;
+  std::map<ServerId, std::vector<ReplicaStop>> stops_;
 };
 
 }  // namespace strom::coordinator

@@ -8,6 +8,7 @@
 #include "coordinator/lake/rules.h"
 #include "coordinator/validation_kv.h"
 #include "coordinator/validation_rules.h"
+#include "coordinator/wal/rules.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"
 
@@ -77,7 +78,8 @@ Result<TableDescriptor> apply_system_defaults(TableDescriptor table, const Clust
   if (!table.distribution) table.distribution.emplace();
   if (!table.distribution->bucket_count) table.distribution->bucket_count = defaults.bucket_count;
   if (!table.properties.contains(model::kReplicationFactorKey)) {
-    table.properties.set(model::kReplicationFactorKey, fmt::to_string(defaults.replication_factor));
+    table.properties.set(model::kReplicationFactorKey,
+                         fmt::to_string(is_diskless(table.properties) ? 1 : defaults.replication_factor));
   }
   // Partitions of several keys can't be foreseen, so none are created in advance.
   if (table.partition_keys.size() > 1 && is_true(table.properties, model::kAutoPartitionEnabledKey) &&
@@ -98,6 +100,7 @@ Status validate_table(const TableDescriptor& table, const TableLimits& limits) {
   STROM_TRY(check_merge_options(options, table.schema));
   STROM_TRY(check_kv_options(options, table));
   STROM_TRY(check_tiering_options(options));
+  STROM_TRY(check_storage_options(options));
   STROM_TRY(check_topic_options(options, table));
   STROM_TRY(check_partitioning(options, table));
   STROM_TRY(check_column_names(table.schema));

@@ -65,6 +65,7 @@ Json own_json(const LeaderAndIsr& state) {
   if (!state.unclean.empty()) own["unclean"] = json_of(state.unclean);
   if (!state.strays.empty()) own["strays"] = json_of(state.strays);
   if (state.loss_epoch != LeaderAndIsr().loss_epoch) own["loss_epoch"] = state.loss_epoch.value;
+  if (state.wal != WalTail()) own["wal"] = Json::parse(state.wal.to_json());
   return own;
 }
 
@@ -75,6 +76,7 @@ Status read_own(const Json& json, LeaderAndIsr& state) {
   state.unclean = STROM_TRY(own.servers_or_none("unclean"));
   state.strays = STROM_TRY(own.servers_or_none("strays"));
   if (auto epoch = STROM_TRY(own.optional_int32("loss_epoch"))) state.loss_epoch = LeaderEpoch(*epoch);
+  if (const Json* wal = own.find("wal")) state.wal = STROM_TRY(WalTail::parse_json(dump_json(*wal)));
   return {};
 }
 

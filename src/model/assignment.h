@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "model/ids.h"
+#include "model/wal_tail.h"
 
 namespace strom::model {
 
@@ -54,6 +55,7 @@ struct LeaderAndIsr {
   std::vector<ServerId> strays = {};
   // The last epoch that began with rows lost: watermarks from before it promise nothing. -1: none did.
   LeaderEpoch loss_epoch{-1};
+  WalTail wal = {};  // of a diskless bucket; control requests do not carry it
 
   std::string to_json() const;
   static Result<LeaderAndIsr> parse_json(std::string_view json);

@@ -10,9 +10,8 @@ namespace strom::model {
 
 const Features& supported_features() {
   static const Features features{
-      std::string(feature::kConsumerGroups),
-      std::string(feature::kIngest),
-      std::string(feature::kKafkaTopics),
+      std::string(feature::kConsumerGroups), std::string(feature::kDisklessTables),
+      std::string(feature::kIngest),         std::string(feature::kKafkaTopics),
       std::string(feature::kPeerIdentity),
   };
   return features;

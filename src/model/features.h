@@ -23,6 +23,8 @@ inline constexpr std::string_view kKafkaTopics = "kafka-topics";
 inline constexpr std::string_view kConsumerGroups = "consumer-groups";
 // Logs may hold the source positions of ingest pipelines, which must never expire.
 inline constexpr std::string_view kIngest = "ingest";
+// A table may have table.storage=object, whose writes an older server would acknowledge from its disk.
+inline constexpr std::string_view kDisklessTables = "diskless-tables";
 }  // namespace feature
 
 inline constexpr std::string_view kFeaturesNode = "/strom/features";

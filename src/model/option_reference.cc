@@ -59,6 +59,9 @@ constexpr auto kDocumentedLogOptions = std::to_array<DocumentedOption>({
      "Number of [replicas](operations/durability.md#replication) per bucket, from 1 to the number of live "
      "tablet servers. The server option `default.replication.factor` sets the default. Altering it [adds or "
      "removes replicas](operations/scaling.md#change-the-replication-factor)."},
+    {kStorageKey, table_member<&TableOptions::storage>,
+     "Where a row is when it is acknowledged: on the disks of its replicas (`replicated`), or in object "
+     "storage (`object`), which makes the table [diskless](diskless.md)."},
     {kLeaderRackKey, table_member<&TableOptions::leader_rack>,
      "The `tablet-server.rack` whose servers [lead the buckets](zones.md#keep-leaders-in-one-zone) while "
      "they "

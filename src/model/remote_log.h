@@ -51,6 +51,7 @@ struct RemoteLogManifest {
   TableBucket bucket;
   std::vector<RemoteSegment> segments = {};  // sorted by logical range
   Offset copied_end = kNoEnd;                // where uploads resume; at least end(), even after expiry
+  std::string writers = {};                  // of a diskless bucket: the writer snapshot at `copied_end`
 
   Offset start() const { return segments.empty() ? kNoStart : segments.front().logical_start; }
   Offset end() const { return segments.empty() ? kNoEnd : segments.back().logical_end; }

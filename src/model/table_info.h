@@ -40,6 +40,7 @@ struct TableInfo {
   bool has_bucket_key() const { return !bucket_keys.empty(); }
   bool is_partitioned() const { return !partition_keys.empty(); }
   bool is_topic() const { return !options.topic.name.empty(); }
+  bool is_diskless() const { return options.storage == TableStorage::kObject; }
   bool is_auto_partitioned() const { return is_partitioned() && options.auto_partition.enabled; }
   // Whether a partition may have another bucket count than the table.
   bool is_rescaled() const { return bucket_count_epoch > 0; }

@@ -22,6 +22,7 @@ constexpr auto kMergeEngines = std::to_array<std::string_view>({"FIRST_ROW", "VE
 constexpr auto kDeleteBehaviors = std::to_array<std::string_view>({"ALLOW", "IGNORE", "DISABLE"});
 constexpr auto kChangelogImages = std::to_array<std::string_view>({"FULL", "WAL"});
 constexpr auto kLakeFormats = std::to_array<std::string_view>({"paimon", "lance", "iceberg", "hudi"});
+constexpr auto kStorages = std::to_array<std::string_view>({"replicated", "object"});
 constexpr auto kTimeUnits = std::to_array<std::string_view>({"YEAR", "QUARTER", "MONTH", "DAY", "HOUR"});
 constexpr auto kBooleans = std::to_array<std::string_view>({"false", "true"});
 
@@ -133,6 +134,7 @@ constexpr auto kOptions = std::to_array<Option>({
     {"table.log.arrow.compression.type", false,
      STROM_READ(read_enum(key, value, kCompressions, to.arrow_compression))},
     {kZstdLevelKey, false, STROM_READ(read_number(key, value, to.zstd_level))},
+    {kStorageKey, false, STROM_READ(read_enum(key, value, kStorages, to.storage))},
     {kLeaderRackKey, true, STROM_READ(read_rack(key, value, to.leader_rack))},
     {kLogTtlKey, true, STROM_READ(read_duration(key, value, to.log_ttl))},
     {kLogLocalTtlKey, true, STROM_READ(read_duration(key, value, to.log_local_ttl))},
@@ -188,6 +190,7 @@ std::string_view to_string(MergeEngine value) { return name_of(kMergeEngines, va
 std::string_view to_string(DeleteBehavior value) { return name_of(kDeleteBehaviors, value); }
 std::string_view to_string(ChangelogImage value) { return name_of(kChangelogImages, value); }
 std::string_view to_string(LakeFormat value) { return name_of(kLakeFormats, value); }
+std::string_view to_string(TableStorage value) { return name_of(kStorages, value); }
 
 Result<TableOptions> TableOptions::parse(const Properties& properties) {
   TableOptions options;

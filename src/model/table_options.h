@@ -24,6 +24,7 @@ enum class MergeEngine : uint8_t { kFirstRow, kVersioned, kAggregation };
 enum class DeleteBehavior : uint8_t { kAllow, kIgnore, kDisable };
 enum class ChangelogImage : uint8_t { kFull, kWal };
 enum class LakeFormat : uint8_t { kPaimon, kLance, kIceberg, kHudi };
+enum class TableStorage : uint8_t { kReplicated, kObject };
 
 // As the values are written in properties: "ARROW", "LZ4_FRAME", "FIRST_ROW", "paimon".
 std::string_view to_string(LogFormat value);
@@ -33,6 +34,7 @@ std::string_view to_string(MergeEngine value);
 std::string_view to_string(DeleteBehavior value);
 std::string_view to_string(ChangelogImage value);
 std::string_view to_string(LakeFormat value);
+std::string_view to_string(TableStorage value);
 
 // Which columns a client writes statistics for, per batch.
 struct StatisticsColumns {
@@ -59,6 +61,7 @@ struct TableOptions {
   StatisticsColumns statistics;
   TopicOptions topic;
   std::string leader_rack;  // empty: leaders may be in any rack
+  TableStorage storage = TableStorage::kReplicated;
 
   KvFormat kv_format = KvFormat::kCompacted;
   std::optional<int32_t> kv_format_version;
@@ -93,6 +96,7 @@ inline constexpr std::string_view kTableOptionPrefix = "table.";
 inline constexpr std::string_view kReplicationFactorKey = "table.replication.factor";
 inline constexpr std::string_view kLogFormatKey = "table.log.format";
 inline constexpr std::string_view kLeaderRackKey = "table.leader.rack";
+inline constexpr std::string_view kStorageKey = "table.storage";
 inline constexpr std::string_view kZstdLevelKey = "table.log.arrow.compression.zstd.level";
 inline constexpr std::string_view kLogTtlKey = "table.log.ttl";
 inline constexpr std::string_view kLogLocalTtlKey = "table.log.local-ttl";

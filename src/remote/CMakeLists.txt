@@ -1,1 +1,1 @@
-strom_module(remote DEPS base async model format kafka fs log kv)
+strom_module(remote DEPS base async model format kafka fs log kv UNITS wal TEST_UNITS wal)

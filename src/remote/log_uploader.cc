@@ -78,6 +78,8 @@ Task<Status> LogUploader::run(bool remove_orphans) {
     }
   }
   if (added.empty() && expired == 0) co_return uploaded;
+  if (round_.keeps_writers && !added.empty())
+    next.writers = STROM_CO_TRY(co_await read_writers(next.copied_end));
   Listing obsolete;
   for (size_t i = 0; i < expired; ++i) obsolete.segments.push_back(next.segments[i].id);
   next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(expired));
@@ -208,6 +210,15 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
   ++log_.activity().uploaded_segments;
   log_.activity().upload_time += elapsed;
   co_return copy;
+}
+
+Task<Result<std::string>> LogUploader::read_writers(Offset end) {
+  auto read = [&disk = runtime_.disk(), path = log::snapshot_path(log_.local().path(), end)] {
+    return disk.read_file(path);
+  };
+  std::string writers = to_string(STROM_CO_TRY(co_await async::run_on(runtime_.pool(), store_.loop(), read)));
+  STROM_CO_TRY(log::parse_writer_snapshot(writers, end));
+  co_return writers;
 }
 
 Task<Status> LogUploader::commit(RemoteLogManifest manifest, std::vector<std::string> added) {

@@ -47,6 +47,7 @@ class LogUploader {
     size_t max_segments = 1;
     std::function<bool()> cancelled;  // the leader epoch has ended, or the server is stopping
     std::function<async::Task<CommitResult>(ManifestCommit)> commit;
+    bool keeps_writers = false;  // in the manifest, where they outlive expiry and compaction
   };
   // `log` has a store. All references outlive the uploader.
   LogUploader(async::Runtime& runtime, TieredLog& log, const UploadMetrics& metrics, Round round)
@@ -85,6 +86,7 @@ class LogUploader {
   async::Task<Result<std::optional<model::SchemaId>>> check_segment(log::SegmentInfo segment);
   async::Task<Status> upload_files(const model::RemoteSegment& segment);
   async::Task<Result<model::RemoteSegment>> upload(log::SegmentInfo segment);
+  async::Task<Result<std::string>> read_writers(model::Offset end);
   // On rejection, deletes the manifest and the segments in `added`.
   async::Task<Status> commit(model::RemoteLogManifest manifest, std::vector<std::string> added);
   async::Task<Status> remove(Listing files);

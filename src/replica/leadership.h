@@ -17,6 +17,7 @@ struct Leadership {
   model::Offset snapshot_offset{0};  // of the newest committed KV snapshot
   bool accept_loss = false;          // the operator lets the leader of this epoch lead with what it has
   int32_t bucket_count = 0;          // of its partition; 0: that of the table
+  bool diskless = false;
 };
 
 }  // namespace strom::replica

@@ -5,6 +5,7 @@
 #include "base/logging.h"
 #include "model/historical.h"
 #include "replica/standby.h"
+#include "replica/wal_port.h"
 
 namespace strom::replica {
 
@@ -64,8 +65,9 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   const bool leads = next.leader == config_.server;
   if (next.leader_epoch > state_.leader_epoch) {
     tiers_.invalidate();
-    if (leads) STROM_CO_TRY(co_await recover_from_remote_log(next));
+    if (leads && !is_diskless()) STROM_CO_TRY(co_await recover_from_remote_log(next));
     if (leads) STROM_CO_TRY(co_await skip_deleted_offsets());
+    if (leads && is_diskless()) STROM_CO_TRY(co_await attach_to_wal(next.leader_epoch, stop));
   }
   if (leads) STROM_CO_TRY(co_await open_state(next, stop));
   // A leader that opened its state again may have heard meanwhile who is in sync now.
@@ -112,6 +114,7 @@ Status Replica::check_leads() const {
 }
 
 Status Replica::check_in_sync(Acks acks) const {
+  if (is_diskless()) return check_wal_has_room();
   if (acks != Acks::kAll || state_.isr.size() >= min_in_sync()) return {};
   return make_error(ErrorCode::kNotEnoughReplicas,
                     "bucket {} has {} in-sync replicas, fewer than the {} that {} requires", bucket(),
@@ -128,6 +131,7 @@ Status Replica::check_source(const model::SourceCondition& source) const {
 }
 
 size_t Replica::min_in_sync() const {
+  if (is_diskless()) return 1;
   const auto of_topic = static_cast<size_t>(table_->options.topic.min_in_sync);
   return std::max(config_.in_sync.min_in_sync, std::min(of_topic, replicas_.size()));
 }
@@ -185,14 +189,15 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
         log_->next_offset(), deleted_before_);
   }
   const RunningWrite running(running_writes_);
+  const WalRequest waiting(wal_load(), records.size());
   auto append = log_->append_as_leader(std::move(records),
                                        {.check_crc = !max_record_time,
                                         .min_timestamp = max_record_time.value_or(model::kNoTimestamp),
                                         .follows = source ? std::optional(source->follows) : std::nullopt});
   auto appended = co_await std::move(append);
-  if (!appended.ok()) co_return refusal(std::move(appended).error());
+  if (!appended.ok()) co_return co_await refusal(std::move(appended).error());
   note_append();
-  if (acks == Acks::kAll && high_watermark_ < appended->next_offset) {
+  if (awaits_commit(acks) && high_watermark_ < appended->next_offset) {
     Status replicated = co_await wait_for_replicas(appended->next_offset, deadline);
     if (!replicated.ok()) co_return replicated.error();
   }
@@ -211,6 +216,7 @@ Task<Status> Replica::close(bool remove_data) {
   auto self = shared_from_this();
   if (closed_) co_return Status();
   closed_ = true;
+  leave_wal();
   wake();
   co_await scope_.stop();
   // The state first: its calls use the log.

@@ -28,6 +28,7 @@
 #include "replica/rack_reader.h"
 #include "replica/table_schemas.h"
 #include "replica/traffic.h"
+#include "replica/wal_term.h"
 #include "rpc/payload.h"
 
 namespace strom::replica {
@@ -98,6 +99,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
     remote::LogStore* remote_logs = nullptr;  // null: the log is only local
     std::shared_ptr<Traffic> table_traffic = std::make_shared<Traffic>();
     const IngestHolds* ingest_holds = nullptr;  // of the shard; may be null
+    // Of a diskless bucket, whose log has been recovered for one leader epoch.
+    WalPort* wal = nullptr;
+    bool is_salvaged = false;  // the log is what an accepted loss has left
+    std::function<void(Error)> on_term_ended = [](const Error&) {};
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.
   Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath path, std::unique_ptr<log::Log> log,
@@ -243,6 +248,18 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // seal.
   bool seal_for(async::Duration duration);
 
+  // --- of a diskless table
+  bool is_diskless() const { return config_.wal != nullptr; }
+  // Null unless it leads.
+  const WalTerm* wal_term() const { return is_leader() ? wal_.get() : nullptr; }
+  bool has_batches_for_wal() const {
+    return wal_term() != nullptr && !wal_->awaits_schema && wal_->sent < log_->end_offset();
+  }
+  // Returns the next batches, which the caller must bring into the term's stream. One call at a time.
+  async::Task<Result<std::optional<remote::wal::Chunk>>> read_for_wal(size_t max_bytes);
+  // Those batches are durable, and no successor can miss them.
+  void commit_from_wal(const remote::wal::Entry& entry);
+
   // See ReplicaSet::expire_segments.
   async::Task<Status> expire_segments(model::Timestamp now, bool roll_active);
 
@@ -276,7 +293,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool decides_alone(const model::LeaderAndIsr& role) const;
   void advance_high_watermark();
   void note_append();
-  Error refusal(Error error) const;
+  async::Task<Error> refusal(Error error) const;
+  std::optional<model::Offset> durable_end() const;
   Status hear(const Follower& follower, model::Offset position);
   async::Task<Status> wait_for_replicas(model::Offset end, async::Instant deadline);
   async::Task<Result<log::ReadResult>> read_projected(log::ReadRequest request, ReadSchema target);
@@ -315,6 +333,14 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> close_state(bool remove_data);
   async::Task<Status> close_tablet();
   model::Offset apply_until(model::Offset end);
+  // replica_wal.cc
+  async::Task<Status> attach_to_wal(model::LeaderEpoch epoch, async::StopSource& stop);
+  bool awaits_commit(Acks acks) const { return acks == Acks::kAll || is_diskless(); }
+  Status check_wal_has_room() const;
+  WalLoad* wal_load() const;
+  void announce_to_wal();
+  async::Task<void> persist_schemas();
+  void leave_wal();
   // replica_standby.cc
   bool is_standby() const;
   void update_standby();
@@ -365,6 +391,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset deleted_before_{0};   // by DeleteRecords
   // The active segment of a topic, as it was when a retention check first found records in it.
   std::optional<log::SegmentInfo> first_seen_active_;
+  std::unique_ptr<WalTerm> wal_;
   WriteTraffic writes_;
   LakeProgress lake_;
   model::Offset lake_cleared_{0};

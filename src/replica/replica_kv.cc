@@ -5,6 +5,7 @@
 #include "format/kv_batch.h"
 #include "replica/replica.h"
 #include "replica/standby.h"
+#include "replica/wal_port.h"
 
 namespace strom::replica {
 
@@ -62,7 +63,7 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
   auto table = STROM_CO_TRY(co_await schemas_->state_table(table_));
   // The watermark moves before the state is there: who comes in sync meanwhile must have what the state gets.
   if (followers_) {
-    const auto common = followers_->common_end(state_, log_->end_offset());
+    const auto common = durable_end();
     high_watermark_ = std::max(high_watermark_, common.value_or(high_watermark_));
   } else if (decides_alone(role)) {
     high_watermark_ = log_->end_offset();
@@ -138,11 +139,12 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   STROM_CO_TRY(check_not_sealed());
   if (request.source) STROM_CO_TRY(check_source(*request.source));
   const RunningWrite running(running_writes_);
+  const WalRequest waiting(wal_load(), request.records.size());
   request.routing = key_routing_of(*this);
   auto put = co_await kv->put(std::move(request));
-  if (!put.ok()) co_return refusal(std::move(put).error());
+  if (!put.ok()) co_return co_await refusal(std::move(put).error());
   note_append();
-  if (acks == Acks::kAll) STROM_CO_TRY(co_await wait_for_replicas(put->end, deadline));
+  if (awaits_commit(acks)) STROM_CO_TRY(co_await wait_for_replicas(put->end, deadline));
   timer.succeed(rows);
   co_return put;
 }
@@ -156,7 +158,7 @@ Task<Result<kv::StoredValues>> Replica::lookup_or_insert(std::vector<Slice> keys
   const RunningWrite running(running_writes_);
   auto found = STROM_CO_TRY(co_await kv->lookup_or_insert(std::move(keys), key_routing_of(*this)));
   note_append();
-  if (acks == Acks::kAll && found.end) STROM_CO_TRY(co_await wait_for_replicas(*found.end, deadline));
+  if (awaits_commit(acks) && found.end) STROM_CO_TRY(co_await wait_for_replicas(*found.end, deadline));
   co_return std::move(found.values);
 }
 

@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "replica/replica.h"
+#include "replica/wal_port.h"
 
 namespace strom::replica {
 
@@ -35,8 +36,12 @@ bool Replica::decides_alone(const model::LeaderAndIsr& role) const {
          role.eligible.empty();
 }
 
+std::optional<Offset> Replica::durable_end() const {
+  return is_diskless() ? wal_->committed : followers_->common_end(state_, log_->end_offset());
+}
+
 void Replica::advance_high_watermark() {
-  const std::optional<Offset> common = followers_->common_end(state_, log_->end_offset());
+  const std::optional<Offset> common = durable_end();
   if (!common || *common <= high_watermark_) return;
   const Offset end = apply_until(*common);
   if (end <= high_watermark_) return;
@@ -49,6 +54,7 @@ void Replica::advance_high_watermark() {
 
 void Replica::note_append() {
   if (!is_leader()) return;
+  if (is_diskless()) return announce_to_wal();
   for (Watcher& watcher : watchers_) {
     if (watcher.reader == Reader::kFollower) watcher.changed();
   }
@@ -58,14 +64,19 @@ void Replica::note_append() {
 
 // A leader that was replaced and has not heard of it lacks what its clients have from the next one. That they
 // are wrong is final for them: it is said only where nobody else can lead.
-Error Replica::refusal(Error error) const {
+Task<Error> Replica::refusal(Error error) const {
   const bool may_lack_it = error.code == ErrorCode::kOutOfOrderSequence ||
                            error.code == ErrorCode::kUnknownWriterId ||
                            error.code == ErrorCode::kLogOffsetOutOfRange;
-  if (!may_lack_it || (is_leader() && followers_->is_followed(state_, loop_.now()))) return error;
-  return make_error(ErrorCode::kNotLeaderOrFollower,
-                    "the leader of bucket {} may have changed; refresh the metadata: {}", bucket(),
-                    error.message);
+  if (!may_lack_it) co_return error;
+  if (is_leader() && is_diskless()) {
+    if (co_await config_.wal->is_current({bucket(), leader_epoch()})) co_return error;
+  } else if (is_leader() && followers_->is_followed(state_, loop_.now())) {
+    co_return error;
+  }
+  co_return make_error(ErrorCode::kNotLeaderOrFollower,
+                       "the leader of bucket {} may have changed; refresh the metadata: {}", bucket(),
+                       error.message);
 }
 
 Status Replica::hear(const Follower& follower, Offset position) {
@@ -118,9 +129,9 @@ Task<Status> Replica::wait_for_replicas(Offset end, async::Instant deadline) {
     STROM_CO_TRY(check_leads());
     if (co_await moved_.wait(async::Deadline{deadline}) == async::WaitResult::kTimeout) {
       co_return make_error(ErrorCode::kRequestTimeOut,
-                           "bucket {}: timed out waiting for replication; the batch is in the leader's log, "
+                           "bucket {}: timed out waiting for {}; the batch is in the leader's log, "
                            "the high watermark is {}, the batch ends at {}",
-                           bucket(), high_watermark_, end);
+                           bucket(), is_diskless() ? "object storage" : "replication", high_watermark_, end);
     }
   }
   co_return Status();

@@ -48,10 +48,11 @@ Task<Status> close_one(Closing closing) { co_return co_await closing.replica->cl
 
 // The errors of the orders that failed; `carry_out` makes the task of one.
 template <class Order, class F>
-Task<BucketErrors> carry_out_all(async::EventLoop& loop, std::vector<Order> orders, F carry_out) {
+Task<BucketErrors> carry_out_all(async::EventLoop& loop, std::vector<Order> orders, F carry_out,
+                                 size_t at_once = kAtOnce) {
   std::vector<TableBucket> buckets;
   for (const Order& order : orders) buckets.push_back(order.bucket);
-  const auto results = co_await async::for_each(loop, std::move(orders), kAtOnce, std::move(carry_out));
+  const auto results = co_await async::for_each(loop, std::move(orders), at_once, std::move(carry_out));
   BucketErrors errors;
   for (size_t i = 0; i < results.size(); ++i) {
     if (!results[i].ok()) errors.emplace_back(buckets[i], results[i].error());
@@ -81,6 +82,7 @@ ReplicaSet::ReplicaSet(async::EventLoop& loop, Surroundings around, Config confi
       knows_(std::move(around.knows)),
       remote_logs_(around.remote_logs),
       lake_(around.lake),
+      wal_(around.wal),
       config_(std::move(config)),
       server_(config_.fetch.server),
       idle_(loop),
@@ -107,9 +109,16 @@ Error ReplicaSet::stopping() const {
 }
 
 Task<BucketErrors> ReplicaSet::lead_or_follow(std::vector<Leadership> orders) {
-  auto errors = co_await carry_out_all(
-      loop_, std::move(orders), [this](Leadership order) { return lead_or_follow_one(std::move(order)); });
+  const auto one = [this](Leadership order) { return lead_or_follow_one(std::move(order)); };
+  // Diskless buckets recover all at once, to share their requests, and no other waits for their store.
+  std::vector<Leadership> diskless;
+  std::ranges::copy_if(orders, std::back_inserter(diskless), &Leadership::diskless);
+  std::erase_if(orders, [](const Leadership& order) { return order.diskless; });
+  const size_t count = diskless.size();
+  auto recovering = async::start(loop_, carry_out_all(loop_, std::move(diskless), one, count));
+  auto errors = co_await carry_out_all(loop_, std::move(orders), one);
   fetcher_.ask_now();  // D-21
+  std::ranges::move(co_await recovering.join(), std::back_inserter(errors));
   co_return errors;
 }
 
@@ -119,9 +128,14 @@ Task<Status> ReplicaSet::carry_out(Leadership order, async::StopSource& stop) {
                          order.bucket);
   }
   co_await close_for_repair(order);
+  if (order.diskless && order.state.leader != server_) {
+    offline_.erase(order.bucket);
+    co_return Status();
+  }
   auto found = replicas_.find(order.bucket);
   if (found == replicas_.end()) {
-    Status opened = co_await open_unless_refused(order);
+    Status opened = co_await open_unless_refused(order, stop);
+    if (is_old_order(opened.code())) co_return opened;
     if (!opened.ok()) {
       take_offline(order.bucket, order.path, order.state.leader, opened.error());
       co_return std::move(opened).error();
@@ -150,10 +164,11 @@ Task<Status> ReplicaSet::carry_out(Leadership order, async::StopSource& stop) {
   co_return done;
 }
 
-Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order) {
+Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order, async::StopSource& stop) {
   auto table = STROM_CO_TRY(co_await tables_.table(order.path.path, order.bucket.table));
   table = model::table_as_stored(order.path, std::move(table));
-  auto log = STROM_CO_TRY(co_await open_log(order, table));
+  auto opening = table->is_diskless() ? recover_log(order, table, stop) : open_log(order, table);
+  auto log = STROM_CO_TRY(co_await std::move(opening));
   log::LogDirectory& directory = log->directory();
   const std::string state = directory.state_path(order.path, order.bucket);
   if (table->has_primary_key()) {
@@ -177,7 +192,10 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order)
       .standby_limits = standby_limits_,
       .remote_logs = remote_logs_,
       .table_traffic = traffic_.of(order.bucket.table),
-      .ingest_holds = &ingest_holds_};
+      .ingest_holds = &ingest_holds_,
+      .wal = table->is_diskless() ? wal_ : nullptr,
+      .is_salvaged = is_salvaged(order.bucket),
+      .on_term_ended = std::bind_front(&ReplicaSet::end_term, this, order.bucket)};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
   if (const auto updated = updated_tables_.find(order.bucket.table); updated != updated_tables_.end())
@@ -228,6 +246,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
     if (!stop.delete_data) co_return Status();
     incomplete_.erase(stop.bucket);
     refusals_.erase(stop.bucket);
+    caches_.erase(stop.bucket);
     config_.inventory->erase(stop.bucket);
     co_return co_await remove_left_over(stop.bucket);
   }
@@ -238,6 +257,7 @@ Task<Status> ReplicaSet::carry_out(ReplicaStop stop) {
                          replica->leader_epoch(), stop.leader_epoch);
   }
   replicas_.erase(found);
+  caches_.erase(stop.bucket);
   log::LogDirectory& directory = replica->log().directory();
   if (stop.delete_data) directory.high_watermarks().erase(stop.bucket);
   if (stop.delete_data) config_.inventory->erase(stop.bucket);

@@ -86,6 +86,7 @@ class ReplicaSet {
     std::function<bool(const model::TableBucket&)> knows;
     remote::LogStore* remote_logs = nullptr;
     LakeSource* lake = nullptr;
+    WalPort* wal = nullptr;
   };
   ReplicaSet(async::EventLoop& loop, Surroundings around, Config config);
 
@@ -151,6 +152,8 @@ class ReplicaSet {
 
   // Retention and compaction of topics stop at these offsets.
   void set_ingest_holds(IngestHolds holds) { ingest_holds_ = std::move(holds); }
+  // Closes a diskless leader soon. The coordinator then starts a new leader epoch, unless it already has.
+  void end_term(const model::TableBucket& bucket, Error reason);
 
  private:
   // Orders of one bucket are carried out one after the other: a coordinator that got no answer sends an order
@@ -158,7 +161,7 @@ class ReplicaSet {
   async::Task<void> begin(model::TableBucket bucket);
   void end(const model::TableBucket& bucket);
   async::Task<Status> carry_out(Leadership order, async::StopSource& stop);
-  async::Task<Result<std::shared_ptr<Replica>>> open(const Leadership& order);
+  async::Task<Result<std::shared_ptr<Replica>>> open(const Leadership& order, async::StopSource& stop);
   async::Task<Status> stop_one(ReplicaStop stop);
   async::Task<Status> carry_out(ReplicaStop stop);
   Error stopping() const;
@@ -182,7 +185,7 @@ class ReplicaSet {
   };
   async::Task<Status> lead_or_follow_one(Leadership order);
   async::Task<Status> activate(Leadership order, Activation& activation);
-  async::Task<Status> open_unless_refused(const Leadership& order);
+  async::Task<Status> open_unless_refused(const Leadership& order, async::StopSource& stop);
   Error deposed(const model::TableBucket& bucket) const;
   // replica_set_failures.cc
   // The bucket answers with this reason until the next order. `leader`: who should lead it now.
@@ -205,6 +208,7 @@ class ReplicaSet {
   };
   async::Task<Result<std::unique_ptr<log::Log>>> open_log(const Leadership& order,
                                                           std::shared_ptr<const model::TableInfo> table);
+  log::LogSpec log_spec(const model::TableBucket& bucket);
   // Closes an open replica whose log must be checked or repaired for its next role.
   async::Task<void> close_for_repair(const Leadership& order);
   // Brings the metadata in line with the log before the replica takes the role.
@@ -218,6 +222,17 @@ class ReplicaSet {
   async::Task<Result<std::shared_ptr<Replica>>> reach_lake_end(std::shared_ptr<Replica> replica,
                                                                Leadership order, async::StopSource& stop);
   async::Task<Status> continue_at_lake(const Leadership& order, const LakeEnd& lake, async::StopSource& stop);
+  // replica_set_wal.cc
+  // What this process knows of the closed log of a diskless bucket, while its tail ends with that epoch.
+  struct KnownCache {
+    model::LeaderEpoch epoch;
+    std::optional<model::Offset> end;  // of its committed rows; nothing after an accepted loss
+  };
+  async::Task<Result<std::unique_ptr<log::Log>>> recover_log(const Leadership& order,
+                                                             std::shared_ptr<const model::TableInfo> table,
+                                                             async::StopSource& stop);
+  bool is_salvaged(const model::TableBucket& bucket) const;
+  async::Task<void> close_term(std::shared_ptr<Replica> replica, Error reason);
 
   async::EventLoop& loop_;
   log::DataDirectories& directories_;
@@ -227,6 +242,7 @@ class ReplicaSet {
   std::function<bool(const model::TableBucket&)> knows_;
   remote::LogStore* remote_logs_;
   LakeSource* lake_;
+  WalPort* wal_;
   Config config_;
   const model::ServerId server_;
   std::unordered_map<model::TableBucket, std::shared_ptr<Replica>> replicas_;
@@ -234,6 +250,7 @@ class ReplicaSet {
   std::map<model::TableBucket, IncompleteLog> incomplete_;
   std::map<model::TableBucket, Activation> activations_;
   std::map<model::TableBucket, Refusal> refusals_;
+  std::map<model::TableBucket, KnownCache> caches_;
   std::set<model::TableBucket> unrecorded_;           // their inventory record is not durable yet
   std::map<model::TableBucket, LeftOver> left_over_;  // logs whose deletion failed
   std::set<std::pair<model::TableId, std::optional<model::PartitionId>>> dropped_;  // the newest kMaxDropped

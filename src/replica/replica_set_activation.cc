@@ -48,11 +48,11 @@ Task<Status> ReplicaSet::activate(Leadership order, Activation& activation) {
 
 // The coordinator may elect a replica outside the ISR on the strength of a refusal. A repeated order of the
 // same epoch must then fail too, even if the log's files are back by then (INV-2).
-Task<Status> ReplicaSet::open_unless_refused(const Leadership& order) {
+Task<Status> ReplicaSet::open_unless_refused(const Leadership& order, async::StopSource& stop) {
   const bool leads = order.state.leader == server_;
   if (leads && refused_epoch(order.bucket) >= order.state.leader_epoch)
     co_return refusals_.at(order.bucket).reason;
-  const auto opened = co_await open(order);
+  const auto opened = co_await open(order, stop);
   if (opened.ok()) {
     refusals_.erase(order.bucket);
     co_return Status();

@@ -26,6 +26,8 @@ Task<void> ReplicaSet::close_replica(std::shared_ptr<Replica> replica) {
   replicas_.erase(replica->bucket());
   // INV-3: reopened with an older watermark, it would truncate committed rows.
   log.directory().high_watermarks().set(replica->bucket(), replica->high_watermark());
+  if (const WalTerm* term = replica->wal_term())
+    caches_[replica->bucket()] = {term->span.epoch, replica->high_watermark()};
   if (log.damaged_segments() > 0) incomplete_[replica->bucket()] = {log.end_offset(), log.error()->message};
   (void)co_await replica->close(false);  // it logs what goes wrong
 }
@@ -55,7 +57,7 @@ void ReplicaSet::report(const Replica& replica, const Error& reason) {
   config_.failed({.bucket = replica.bucket(),
                   .leader_epoch = replica.leader_epoch(),
                   .reason = reason.message,
-                  .incomplete = replica.log().damaged_segments() > 0,
+                  .incomplete = replica.log().damaged_segments() > 0 && !replica.is_diskless(),
                   .ahead_of_leader = replica.is_ahead_of_leader()});
 }
 
@@ -69,7 +71,7 @@ void ReplicaSet::check_logs() {
 void ReplicaSet::check_log(const std::shared_ptr<Replica>& replica) {
   const auto reason = replica->log().write_error();
   if (!reason) return;
-  if (!replica->is_leader()) {
+  if (!replica->is_leader() || replica->is_diskless()) {
     scope_.spawn(fail_later(replica, *reason));
   } else if (replica->replicas().size() > 1) {
     report(*replica, *reason);

@@ -9,15 +9,19 @@ namespace strom::replica {
 using async::Task;
 using model::TableBucket;
 
+log::LogSpec ReplicaSet::log_spec(const TableBucket& bucket) {
+  return {.bucket = bucket, .config = config_.log, .on_damage = [this, bucket] {
+            scope_.spawn(report_damage(bucket));
+          }};
+}
+
 Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& order,
                                                              std::shared_ptr<const model::TableInfo> table) {
   const TableBucket bucket = order.bucket;
   LogOpener::Request request{.order = order,
                              .table = std::move(table),
                              .server = server_,
-                             .spec = {.bucket = bucket,
-                                      .config = config_.log,
-                                      .on_damage = [this, bucket] { scope_.spawn(report_damage(bucket)); }},
+                             .spec = log_spec(bucket),
                              .record = config_.inventory->find(bucket),
                              .remote_logs = remote_logs_};
   if (const auto known = incomplete_.find(bucket); known != incomplete_.end())
@@ -27,6 +31,7 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::open_log(const Leadership& o
   if (log.code() == ErrorCode::kIneligibleReplica) incomplete_[bucket].end = opener.found_end();
   if (!log.ok()) co_return log;
   incomplete_.erase(bucket);
+  if (order.diskless) co_return log;
   if (opener.was_incomplete()) config_.inventory->reset(bucket);
   if (config_.inventory->confirm(bucket) || opener.was_incomplete()) unrecorded_.insert(bucket);
   co_return log;
@@ -42,7 +47,7 @@ Task<void> ReplicaSet::close_for_repair(const Leadership& order) {
                         order.state.leader_epoch == found->second->leader_epoch().next();
   const bool wanted = leads ? (order.accept_loss && !is_whole) || log.end_offset() < order.snapshot_offset
                             : log.damaged_segments() > 0;
-  if (wanted) co_await close_replica(found->second);
+  if (wanted || found->second->is_diskless()) co_await close_replica(found->second);
 }
 
 Task<Status> ReplicaSet::prepare_role(Replica& replica, const Leadership& order) {
@@ -83,13 +88,14 @@ Task<void> ReplicaSet::report_damage(TableBucket bucket) {
   if (found == replicas_.end() || found->second->log().damaged_segments() == 0) co_return;
   const auto replica = found->second;
   const Error reason = *replica->log().error();
-  if (!replica->is_leader()) co_return co_await fail_later(replica, reason);
+  if (!replica->is_leader() || replica->is_diskless()) co_return co_await fail_later(replica, reason);
   report(*replica, reason);
   // New rows must not go into a segment that is not served. A failure takes the directory offline.
   (void)co_await replica->log().roll();
 }
 
 void ReplicaSet::record(const Replica& replica, bool closed_cleanly) {
+  if (replica.is_diskless()) return;
   if (replica.leader_epoch() < model::LeaderEpoch(0) || !replica.trusts_watermark()) return;
   const log::Log& log = replica.log();
   // A truncation that is under way has not lowered the watermark yet.

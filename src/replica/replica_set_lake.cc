@@ -15,6 +15,7 @@ using async::Task;
 bool ReplicaSet::may_end_before_lake(const Replica& replica, const Leadership& order) const {
   const model::LeaderAndIsr& next = order.state;
   if (lake_ == nullptr || next.leader != server_ || next.leader_epoch <= replica.leader_epoch()) return false;
+  if (replica.is_diskless()) return is_salvaged(order.bucket);
   const bool is_new = next.leader_epoch == model::LeaderEpoch(0) && next.loss_epoch < next.leader_epoch;
   model::LeaderEpoch served = config_.inventory->find(order.bucket).value_or(LogRecord()).served_in;
   // An earlier release may have reused offsets since its last loss. A repair keeps those rows; a restart
@@ -47,7 +48,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
     co_return refusal;
   }
   order.accept_loss = false;  // the new log is whole
-  auto opened = co_await open(order);
+  auto opened = co_await open(order, stop);
   if (!opened.ok()) take_offline(order.bucket, order.path, server_, opened.error());
   co_return opened;
 }

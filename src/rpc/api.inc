@@ -160,3 +160,5 @@ STROM_API(kSourcePositions, 20104, "STROM_SOURCE_POSITIONS", 0, 0, kTablet, kAdm
 STROM_API(kReadRegistry, 20110, "STROM_READ_REGISTRY", 0, 0, kBoth, kAdmin, kDescribe, kTable, ReadRegistry)
 STROM_API(kAlterRegistry, 20111, "STROM_ALTER_REGISTRY", 0, 0, kCoordinator, kAdmin, kWrite, kTable,
           AlterRegistry)
+STROM_API(kUpdateWalTails, 20120, "STROM_UPDATE_WAL_TAILS", 0, 0, kCoordinator, kControl, kInternal, kCluster,
+          UpdateWalTails)

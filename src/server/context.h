@@ -61,6 +61,7 @@ class Readiness;
 class Scanners;
 class ServerList;
 class ServerTls;
+class WalKeeper;
 
 struct Home {
   metastore::Metastore& metastore;
@@ -72,6 +73,7 @@ struct Home {
   std::shared_ptr<coordinator::Lake> lake = nullptr;
   std::shared_ptr<backup::Backup> backup = nullptr;
   std::shared_ptr<coordinator::Pipelines> pipelines = nullptr;
+  std::shared_ptr<WalKeeper> wal = nullptr;
   DynamicOptions* options = nullptr;                                 // set before requests come
   AccessStore* access = nullptr;                                     // likewise
   std::map<std::string, std::weak_ptr<async::Turns>> counters = {};  // being advanced; see reserve_range()

@@ -17,6 +17,7 @@
 #include "server/cluster/peers.h"
 #include "server/coordinator/control_client.h"
 #include "server/storage/sealed_logs.h"
+#include "server/wal/keeper.h"
 
 namespace strom::server {
 
@@ -104,7 +105,8 @@ struct CoordinatorRole::Term {
             },
             metrics),
         pipelines({home.runtime(), home.loop(), coordinator, home.facts().ingest,
-                   own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); }}) {}
+                   own_address(options, address.endpoints), metrics, [this] { backup.checkpoint_soon(); }}),
+        wal(home, coordinator, backup) {}
 
   std::vector<model::Endpoint> endpoints_of(model::ServerId server) const {
     const auto found = coordinator.state().servers.find(server);
@@ -117,6 +119,7 @@ struct CoordinatorRole::Term {
     co_await lake.stop();
     co_await pipelines.stop();
     co_await backup.stop();
+    co_await wal.stop();
     co_await salvage.stop();
     co_await leaders.stop();
     co_await remote.stop();
@@ -135,6 +138,7 @@ struct CoordinatorRole::Term {
   coordinator::Lake lake;
   server::backup::Backup backup;
   coordinator::Pipelines pipelines;
+  WalKeeper wal;
 };
 
 CoordinatorRole::CoordinatorRole(const Services& home, Home& place, const Options& options,
@@ -237,6 +241,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.lake = {term, &term->lake};
   place_.backup = {term, &term->backup};
   place_.pipelines = {term, &term->pipelines};
+  place_.wal = {term, &term->wal};
   term->backup.start_descriptors();
   if (own_ == nullptr && options_.get(option::kFastFailover)) term->crashes.start();
   const Status began = co_await term->coordinator.start();
@@ -250,6 +255,7 @@ Task<Status> CoordinatorRole::lead() {
     term->lake.start();
     term->backup.start();
     term->pipelines.start();
+    term->wal.start();
     settle(Status());
     co_await term->coordinator.until_resigned(scope_.stop_source());
   }
@@ -265,6 +271,7 @@ Task<Status> CoordinatorRole::lead() {
   place_.lake = nullptr;
   place_.backup = nullptr;
   place_.pipelines = nullptr;
+  place_.wal = nullptr;
   metrics_.take(term->coordinator);
   co_return began;
 }

@@ -34,6 +34,7 @@
 #include "server/storage/remote_storage.h"
 #include "server/tablet/accept_remote_loss.h"
 #include "server/tablet/id_ranges.h"
+#include "server/wal/keeper.h"
 
 namespace strom::server {
 
@@ -150,10 +151,14 @@ Task<Status> Server::start(Backends backends) {
   co_return co_await start_roles();
 }
 
+Result<std::unique_ptr<fs::FileSystem>> Server::open_remote(std::optional<size_t> connections) {
+  return uses_s3(options_) ? open_s3(runtime_, options_, cost_metrics(facts_), connections)
+                           : open_other_remote_(runtime_, options_.get(option::kRemoteDataDir));
+}
+
 Task<Status> Server::open_storage(Backends backends) {
-  remote_ =
-      STROM_CO_TRY(uses_s3(options_) ? open_s3(runtime_, options_, cost_metrics(facts_))
-                                     : backends.open_remote(runtime_, options_.get(option::kRemoteDataDir)));
+  open_other_remote_ = std::move(backends.open_remote);
+  remote_ = STROM_CO_TRY(open_remote(std::nullopt));
   facts_.remote_data_dir = remote_->root();
   const Handles handles = share_out(runtime_.disk().max_handles());
   max_connections_ = handles.connections;
@@ -295,6 +300,7 @@ void Server::make_shards() {
     serve_identity(shard.dispatcher, *shard.services, roles_.coordinator);
     if (roles_.coordinator) backup::serve_operator_apis(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_pipeline_apis(shard.dispatcher, *shard.services);
+    if (roles_.coordinator) serve_wal_tails(shard.dispatcher, *shard.services);
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
     hosts.push_back(shard.host.get());
     host_scopes.push_back(&shard.scope);
@@ -331,15 +337,15 @@ Task<Status> Server::start_roles() {
   if (!roles_.coordinator)
     follow(node_paths::kActiveCoordinator, [&home] { return learn_coordinator(home); });
   if (!roles_.both()) watch_cluster();
+  rpc::Channel& coordinator = roles_.coordinator ? *own_channel_ : shards_[0]->peers.coordinator();
+  if (tablet_ != nullptr)
+    tablet_->add_wal(shards_, *metastore_, coordinator, std::bind_front(&Server::open_remote, this));
   // Orders of a coordinator elsewhere come through the door; alone, it opens when the replicas have their
   // roles.
   if (!roles_.both()) accept();
   if (tablet_ != nullptr) STROM_CO_TRY(co_await tablet_->enter_cluster(*metastore_, facts_));
   if (coordinator_ != nullptr) STROM_CO_TRY(co_await coordinator_->start());
-  if (tablet_ != nullptr) {
-    rpc::Channel& coordinator = roles_.coordinator ? *own_channel_ : shards_[0]->peers.coordinator();
-    tablet_->start_work(home, coordinator, dynamic_options_->current());
-  }
+  if (tablet_ != nullptr) tablet_->start_work(home, coordinator, dynamic_options_->current());
   if (const int32_t port = options_.get(option::kTestControlPort); port != 0) {
     test_port_ =
         STROM_CO_TRY(TestPort::open(home, tablet_ != nullptr ? &tablet_->kv_snapshots() : nullptr, port));

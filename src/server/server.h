@@ -86,6 +86,7 @@ class Server {
   async::Task<Result<std::unique_ptr<metastore::Metastore>>> admit_session(
       async::Task<Result<std::unique_ptr<metastore::Metastore>>> opening, const ClusterStorage* first);
   async::Task<Status> join_cluster(const ClusterStorage& storage, metastore::Metastore& store);
+  Result<std::unique_ptr<fs::FileSystem>> open_remote(std::optional<size_t> connections);
   Status prepare_backup();
   void watch_identity();
   async::Task<Status> refresh_remote_roots();
@@ -112,6 +113,7 @@ class Server {
   std::unique_ptr<ServerTls> tls_;
   std::unique_ptr<ServerAccess> access_;
   size_t max_connections_ = 0;
+  OpenRemote open_other_remote_;  // unless the server uses S3
   std::unique_ptr<fs::FileSystem> remote_;
   VerifiedRemote* verified_remote_ = nullptr;  // remote_, once the cluster ID is known
   std::unique_ptr<metastore::Metastore> metastore_;

@@ -9,6 +9,7 @@
 #include "server/kafka/lifecycle.h"
 #include "server/server.h"
 #include "server/status/status_service.h"
+#include "server/wal/service.h"
 
 namespace strom::server {
 
@@ -96,6 +97,7 @@ Task<Status> Server::stop() {
   for (auto& acceptor : acceptors_) co_await acceptor->stop();
   for (auto& [name, listener] : listeners_) listener->close();
   co_await on_each_shard(stop_opening);
+  if (tablet_ != nullptr && tablet_->wal() != nullptr) tablet_->wal()->stop_recoveries();
   async::EventLoop& home = runtime_.loop(0);
   async::WaitList stopped(home);
   auto work = async::start(

@@ -32,7 +32,7 @@ TabletParts::TabletParts(async::Runtime& runtime, size_t index, Shard& home, Sto
           home.loop,
           {storage.directories, tables, states, home.peers, isr,
            [&metadata = home.metadata](const model::TableBucket& bucket) { return metadata.knows(bucket); },
-           &remote_logs, &lake},
+           &remote_logs, &lake, &wal},
           config),
       waits(home.loop),
       scanners(runtime, index),

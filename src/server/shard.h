@@ -14,6 +14,7 @@
 #include "server/storage/stored_snapshots.h"
 #include "server/tablet/id_ranges.h"
 #include "server/tablet/scanners.h"
+#include "server/wal/shard_port.h"
 
 namespace strom::server {
 
@@ -36,6 +37,7 @@ struct TabletParts {
   StoredSnapshots snapshots;
   StoredLogs remote_logs;
   StoredLake lake;
+  ShardWalPort wal;
   kv::BufferBudget buffers;
   kv::RowCache rows;
   kv::TabletSurroundings states;

@@ -6,6 +6,7 @@
 #include "rpc/proto/replication.pb.h"
 #include "rpc/typed.h"
 #include "server/storage/orphans.h"
+#include "server/wal/service.h"
 
 namespace strom::server {
 
@@ -127,6 +128,17 @@ void TabletRole::connect(Shard& shard, const MetricScope& server) {
   if (shard.services->shard() == 0) home_peers_ = &shard.peers;
 }
 
+void TabletRole::add_wal(std::span<const std::unique_ptr<Shard>> shards, metastore::Metastore& metastore,
+                         rpc::Channel& coordinator,
+                         std::function<Result<std::unique_ptr<fs::FileSystem>>(size_t)> open_files) {
+  const auto upload_soon = [this] {
+    if (tiering_ != nullptr) tiering_->consolidate_soon();
+  };
+  wal_ = std::make_shared<WalService>(WalService::Surroundings{
+      *shards.front()->services, options_, metastore, coordinator, std::move(open_files), upload_soon});
+  for (const auto& shard : shards) shard->tablet->wal.connect(*shard->services, *wal_);
+}
+
 Task<Status> TabletRole::enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts) {
   model::TabletServerRegistration registration{.endpoints = facts.endpoints, .life = facts.life};
   if (options_.is_set(option::kTabletServerRack)) registration.rack = options_.get(option::kTabletServerRack);
@@ -172,6 +184,7 @@ Task<void> TabletRole::hand_over() {
 }
 
 Task<void> TabletRole::stop_work() {
+  if (wal_ != nullptr) co_await wal_->stop();
   if (table_metrics_ != nullptr) co_await table_metrics_->stop();
   if (tiering_ != nullptr) co_await tiering_->stop();
   if (kv_snapshots_ != nullptr) co_await kv_snapshots_->stop();

@@ -20,6 +20,8 @@
 
 namespace strom::server {
 
+class WalService;
+
 // Makes what holds the states of primary-key tables, with the open files of the process. Both outlive it.
 using MakeStores = std::function<std::unique_ptr<kv::Stores>(async::Runtime& runtime, log::FileCache& files)>;
 
@@ -37,6 +39,13 @@ class TabletRole {
   // To be called for each shard before the first request.
   void add_parts(Shard& shard, size_t index, model::ServerId server);
   void connect(Shard& shard, const MetricScope& server);
+
+  // To be called before enter_cluster(). `open_files` opens the remote directory with that many connections.
+  void add_wal(std::span<const std::unique_ptr<Shard>> shards, metastore::Metastore& metastore,
+               rpc::Channel& coordinator,
+               std::function<Result<std::unique_ptr<fs::FileSystem>>(size_t)> open_files);
+  // Null before that.
+  WalService* wal() const { return wal_.get(); }
 
   // From here on the coordinator knows the server, and gives it replicas.
   async::Task<Status> enter_cluster(metastore::Metastore& metastore, const ServerFacts& facts);
@@ -90,6 +99,7 @@ class TabletRole {
   std::unique_ptr<Maintenance> maintenance_;
   std::unique_ptr<KvSnapshots> kv_snapshots_;
   std::unique_ptr<LogTiering> tiering_;
+  std::shared_ptr<WalService> wal_;
   std::unique_ptr<TableMetrics> table_metrics_;
   Peers* home_peers_ = nullptr;
   rpc::Channel* coordinator_ = nullptr;  // since start_work()

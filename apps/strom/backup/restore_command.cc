@@ -224,8 +224,9 @@ Status restore_from_backup(const RestoreArguments& arguments) {
   report.begin_list("tables", {"table", "buckets", "recovery_point", "remote_offsets"});
   for (const backup::RestoredTable& table : plan.tables) {
     const bool is_known = table.recovery_point != model::kNoTimestamp;
-    report.entry({fmt::format("{}", table.path), table.buckets,
-                  is_known ? Json(time_text(table.recovery_point)) : Json(), table.remote_offsets});
+    const Json point = is_known ? Json(time_text(table.recovery_point)) : Json();
+    report.entry({fmt::format("{}", table.path), table.buckets, table.is_whole ? Json("all rows") : point,
+                  table.remote_offsets});
   }
   report.end_list();
   report.finish();

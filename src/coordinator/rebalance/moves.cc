@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "coordinator/election.h"
+#include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -45,6 +46,12 @@ void Moves::assign(const BucketPlace& place, const TableBucket& bucket, const st
   put(place, bucket, replicas, with_standby(*place.table, replicas, std::move(next)));
 }
 
+void Moves::hand_over(const BucketPlace& place, const TableBucket& bucket, ServerId server) {
+  LeaderAndIsr next = hand_to(*place.bucket, server, state_.epoch);
+  next.wal.home = model::kNoServer;
+  put(place, bucket, {server}, std::move(next));
+}
+
 void Moves::put(const BucketPlace& place, const TableBucket& bucket, std::vector<ServerId> replicas,
                 LeaderAndIsr leadership) {
   std::erase_if(leadership.strays, [&replicas](ServerId server) { return contains(replicas, server); });
@@ -70,25 +77,25 @@ void Moves::put(const BucketPlace& place, const TableBucket& bucket, std::vector
   put_leadership(place, bucket, std::move(leadership), plan_);
 }
 
-void Moves::write_assignment(const DeletionKey& key,
-                             const std::map<BucketId, std::vector<ServerId>>& changed) {
-  const auto place = state_.find_bucket({key.first, key.second, changed.begin()->first});
+void write_assignment(const State& state, const DeletionKey& key, const model::BucketAssignments& changed,
+                      Plan& plan) {
+  const auto place = state.find_bucket({key.first, key.second, changed.begin()->first});
   const Buckets& buckets = place->partition == nullptr ? place->table->buckets : place->partition->buckets;
   model::BucketAssignments all;
   for (const auto& [id, bucket] : buckets) all[id] = bucket.replicas;
   for (const auto& [id, replicas] : changed) all[id] = replicas;
   if (key.second) {
-    plan_.writes.push_back(
+    plan.writes.push_back(
         Operation::put(node_paths::partition_assignment(*key.second),
                        to_buffer(model::PartitionAssignment{key.first, std::move(all)}.to_json())));
   } else {
-    plan_.writes.push_back(Operation::put(node_paths::table_assignment(key.first),
-                                          to_buffer(model::TableAssignment{std::move(all)}.to_json())));
+    plan.writes.push_back(Operation::put(node_paths::table_assignment(key.first),
+                                         to_buffer(model::TableAssignment{std::move(all)}.to_json())));
   }
 }
 
 void Moves::finish() {
-  for (const auto& [key, changed] : assignments_) write_assignment(key, changed);
+  for (const auto& [key, changed] : assignments_) write_assignment(state_, key, changed, plan_);
   for (auto& [server, notice] : notices_) plan_.sends.push_back(std::move(notice));
   if (!news_.empty()) {
     UpdateMetadata update;

@@ -9,6 +9,10 @@
 
 namespace strom::coordinator {
 
+// Adds to `plan` the assignment node of a table or partition, with these buckets changed.
+void write_assignment(const State& state, const DeletionKey& key, const model::BucketAssignments& changed,
+                      Plan& plan);
+
 class Moves {
  public:
   // What is decided goes into `plan`. Both outlive it. Each bucket once.
@@ -20,6 +24,8 @@ class Moves {
   // The bucket's replicas from now on; the others are deleted. `leader` is one of them, and in sync.
   void assign(const BucketPlace& place, const TableBucket& bucket, const std::vector<ServerId>& replicas,
               ServerId leader);
+  // Moves a diskless bucket, which takes one step and copies nothing.
+  void hand_over(const BucketPlace& place, const TableBucket& bucket, ServerId server);
   // Lets the next leader of a primary-key bucket build its KV store, as a standby.
   void prepare(const BucketPlace& place, const TableBucket& bucket, ServerId leader) {
     add_standby(state_, place, bucket, leader, plan_);
@@ -30,7 +36,6 @@ class Moves {
  private:
   void put(const BucketPlace& place, const TableBucket& bucket, std::vector<ServerId> replicas,
            LeaderAndIsr leadership);
-  void write_assignment(const DeletionKey& key, const std::map<BucketId, std::vector<ServerId>>& changed);
 
   const State& state_;
   const size_t min_in_sync_;

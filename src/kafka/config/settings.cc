@@ -57,6 +57,8 @@ constexpr auto all_topic_settings() {
       {"segment.index.bytes", kInt, kTuning},
       {"segment.jitter.ms", kLong, kTuning, "0"},
       {"segment.ms", kLong, kTopicOption},
+      {model::kLeaderRackKey, kString, kTableOption},
+      {model::kStorageKey, kString, kTableOption, "replicated"},
       {"unclean.leader.election.enable", kBoolean, kFixed, "false",
        "an operator can accept a loss with `strom cluster elect`"},
   });
@@ -68,6 +70,7 @@ static_assert(std::ranges::is_sorted(kTopicSettings, {}, &Setting::name));
 }  // namespace
 
 std::string Setting::property() const {
+  if (kind == Kind::kTableOption) return std::string(name);
   if (kind == Kind::kTtl) return std::string(model::kLogTtlKey);
   if (kind == Kind::kLocalTtl) return std::string(model::kLogLocalTtlKey);
   return fmt::format("{}{}", kind == Kind::kTopicOption ? model::kTopicOptionPrefix : "kafka.config.", name);

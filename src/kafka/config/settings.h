@@ -28,6 +28,7 @@ struct Setting {
     kTopicOption,  // the table property `table.kafka.NAME`
     kTtl,          // table.log.ttl
     kLocalTtl,     // table.log.local-ttl
+    kTableOption,  // the table property NAME, which Kafka lacks; it is described only where it is set
     kFixed,        // any value but Strom's is refused, because clients would notice the difference
     kTuning,       // any value is accepted and reported as without effect; no client can notice it
   };

@@ -69,6 +69,12 @@ Result<std::optional<std::string>> property_value(const Setting& setting, const 
     return error(Code::kInvalidConfig, "{}={} is not supported, only {}; {}", setting.name, excerpt(value),
                  setting.default_value(broker), setting.advice);
   }
+  if (setting.kind == kTableOption) {
+    model::Properties alone;
+    alone.set(setting.name, value);
+    if (const auto parsed = model::TableOptions::parse(alone); !parsed.ok())
+      return error(Code::kInvalidConfig, "{}", parsed.error().message);
+  }
   if (setting.kind == kTopicOption) STROM_TRY(check_topic_option(setting, value));
   return std::optional(value);
 }
@@ -147,6 +153,8 @@ Result<PropertyChanges> translate_changes(const model::TableDescriptor& table,
       stored = STROM_TRY(property_value(*setting, wanted, broker));
       if (lacks_effect(*setting, wanted, broker)) result.without_effect.push_back(setting->name);
     }
+    // A tool that writes back what it has read must not fail on an option that cannot be altered.
+    if (setting->kind == Setting::Kind::kTableOption && current != nullptr && stored == *current) continue;
     if (stored) {
       result.set.set(key, *stored);
     } else if (setting->kind != Setting::Kind::kTuning) {
@@ -159,8 +167,10 @@ Result<PropertyChanges> translate_changes(const model::TableDescriptor& table,
 
 std::vector<ConfigChange> delete_all_settings() {
   std::vector<ConfigChange> changes;
-  for (const Setting& setting : topic_settings())
-    changes.push_back({.name = std::string(setting.name), .operation = ConfigChange::Operation::kDelete});
+  for (const Setting& setting : topic_settings()) {
+    if (setting.kind != Setting::Kind::kTableOption)
+      changes.push_back({.name = std::string(setting.name), .operation = ConfigChange::Operation::kDelete});
+  }
   return changes;
 }
 
@@ -173,6 +183,7 @@ std::vector<DescribedSetting> describe_settings(const model::TableDescriptor& ta
   std::vector<DescribedSetting> described;
   for (const Setting& setting : topic_settings()) {
     const std::string* own = stored_setting(setting, table, broker);
+    if (own == nullptr && setting.kind == Setting::Kind::kTableOption) continue;
     std::string value = own != nullptr ? *own : setting.default_value(broker);
     if (setting.kind == Setting::Kind::kTtl) value = fmt::to_string(expires ? options.log_ttl.count() : -1);
     if (setting.kind == Setting::Kind::kLocalTtl && own != nullptr)

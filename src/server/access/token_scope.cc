@@ -23,7 +23,8 @@ bool overlaps_other_data(const std::string& directory, const std::string& wareho
                          const StorageLayout& layout) {
   std::vector<std::string> others;
   for (const std::string& root : layout.roots) {
-    for (const char* name : {"/log", "/kv", "/lake", "/lease", "/producers"}) others.push_back(root + name);
+    for (const char* name : {"/log", "/kv", "/lake", "/lease", "/producers", "/wal"})
+      others.push_back(root + name);
   }
   others.insert(others.end(), {layout.paimon_warehouse, layout.iceberg_warehouse});
   return std::ranges::any_of(others, [&](const std::string& other) {

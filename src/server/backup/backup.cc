@@ -4,6 +4,7 @@
 
 #include "async/join.h"
 #include "base/logging.h"
+#include "coordinator/wal/rules.h"
 #include "rpc/proto/backup.pb.h"
 #include "rpc/proto/status.pb.h"
 #include "rpc/typed.h"
@@ -83,6 +84,16 @@ Task<void> Backup::await_descriptors() {
   if (descriptors_) co_await descriptors_->until_written();
 }
 
+Task<Status> Backup::persist_descriptors(std::vector<TableBucket> buckets) {
+  return descriptors_ ? descriptors_->persist(std::move(buckets)) : async::ready(Status());
+}
+
+Status Backup::check_not_outdated() const {
+  const Status described = descriptors_ ? descriptors_->health() : Status();
+  if (described.code() != Descriptors::kOutdated) return {};
+  return Error{ErrorCode::kStorage, described.error().message};
+}
+
 // A round with failed buckets keeps retrying those alone, since each new round rolls every segment.
 Task<void> Backup::run() {
   const async::Duration max_lag = coordinator_.settings().options.get(option::kBackupMaxLag);
@@ -115,8 +126,9 @@ void Backup::begin_round() {
   round_time_ = home_.now();
   round_began_ = scope_.loop().now();
   std::map<TableBucket, Upload> uploads;
-  coordinator_.state().each_bucket(
-      [&](const coordinator::BucketPlace&, const TableBucket& bucket) { uploads[bucket] = {}; });
+  coordinator_.state().each_bucket([&](const coordinator::BucketPlace& place, const TableBucket& bucket) {
+    if (!coordinator::is_diskless(*place.table)) uploads[bucket] = {};
+  });
   uploads_ = std::move(uploads);
 }
 

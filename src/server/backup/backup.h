@@ -36,6 +36,10 @@ class Backup {
   // These two are the coordinator's Config::on_commit and Config::await_copies.
   bool on_commit(const std::vector<metastore::Operation>& writes);
   async::Task<void> await_descriptors();
+  // See Descriptors::persist().
+  async::Task<Status> persist_descriptors(std::vector<model::TableBucket> buckets);
+  // Fails with kStorage if remote storage is known to be newer than the metadata.
+  Status check_not_outdated() const;
   // Brings the next checkpoint forward, after a change that was no event of the coordinator.
   void checkpoint_soon();
 

@@ -67,7 +67,12 @@ bool has_later_bucket(const Nodes& file, const Nodes& own) {
     if (!node.first.ends_with("/leader_isr")) return false;
     const auto known = model::LeaderAndIsr::parse_json(node.second);
     const auto described = model::LeaderAndIsr::parse_json(data_of(file, node.first));
-    return known.ok() && described.ok() && described->bucket_epoch > known->bucket_epoch;
+    if (!known.ok() || !described.ok()) return false;
+    // Restarts raise the epochs of old metadata, but no tail advances before this comparison.
+    const auto progress = [](const model::WalTail& tail) {
+      return std::pair(tail.last_epoch(), tail.consolidated);
+    };
+    return described->bucket_epoch > known->bucket_epoch || progress(described->wal) > progress(known->wal);
   });
 }
 
@@ -126,6 +131,23 @@ Task<void> Descriptors::until_written() {
   while (attempted_ < wanted && !stalled_) {
     if (co_await attempt_ended_.wait(deadline) != async::WaitResult::kReady) stalled_ = true;
   }
+}
+
+Task<Status> Descriptors::persist(std::vector<model::TableBucket> buckets) {
+  if (buckets.empty() && compared_) co_return Status();
+  for (const model::TableBucket& bucket : buckets) {
+    mark({.id = bucket.table.value}, true);
+    if (bucket.partition) mark({.is_partition = true, .id = bucket.partition->value}, true);
+  }
+  const uint64_t wanted = ++requested_;
+  wake_.notify_all();
+  const async::Deadline deadline = scope_.deadline_after(kDescriptorTimeout / 2);
+  while (attempted_ < wanted) {
+    if (co_await attempt_ended_.wait(deadline) != async::WaitResult::kReady)
+      co_return make_error(ErrorCode::kRequestTimeOut, "timed out writing the descriptors in {}",
+                           path_of(""));
+  }
+  co_return last_attempt_;
 }
 
 Status Descriptors::health() const {

@@ -28,6 +28,9 @@ class Descriptors {
   // Returns when the files have those changes, or the attempt has failed or is slow: an outage of remote
   // storage must not stop DDL.
   async::Task<void> until_written();
+  // Succeeds only when the files are no newer than the metadata, and have the present state of the tables and
+  // partitions of `buckets`.
+  async::Task<Status> persist(std::vector<model::TableBucket> buckets);
   // Returns kOutdated, or why writes have failed for a minute.
   Status health() const;
 

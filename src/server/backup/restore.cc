@@ -7,6 +7,7 @@
 
 #include "base/contains.h"
 #include "coordinator/ingest/store.h"
+#include "coordinator/wal/rules.h"
 #include "metastore/tree.h"
 #include "model/bucket_numbers.h"
 #include "model/cluster_marker.h"
@@ -16,6 +17,7 @@
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_tables.h"
+#include "server/backup/restore_wal.h"
 #include "server/schemas/restore.h"
 
 namespace strom::server::backup {
@@ -234,6 +236,8 @@ Status restore_features(Nodes& nodes, const std::string& cluster) {
   for (const auto& [path, table] : STROM_TRY(tables_in(nodes))) {
     if (table.properties.contains(model::kKafkaTopicKey))
       nodes.try_emplace(prefix + std::string(model::feature::kKafkaTopics));
+    if (coordinator::is_diskless(table.properties))
+      nodes.try_emplace(prefix + std::string(model::feature::kDisklessTables));
     if (path.database == model::kSystemDatabase)
       nodes.try_emplace(prefix + std::string(model::feature::kConsumerGroups));
   }
@@ -329,7 +333,10 @@ Task<Result<RestorePlan>> Planner::run() {
   const int32_t epoch = coordinator_epoch_of(nodes);
   if (epoch > INT32_MAX - 2 * kEpochMargin)
     co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);
-  nodes[std::string(node_paths::kCoordinatorEpoch)] = fmt::to_string(epoch + kEpochMargin);
+  const remote::wal::Store wal{files_, loop_};
+  const model::CoordinatorEpoch last_restore = STROM_CO_TRY(co_await wal.last_restore());
+  nodes[std::string(node_paths::kCoordinatorEpoch)] =
+      fmt::to_string(std::max(epoch + kEpochMargin, last_restore.value));
   STROM_CO_TRY(co_await schemas::merge_remote_copies(files_, loop_, root, nodes, findings_));
   STROM_CO_TRY(co_await raise_store_generation());
   STROM_CO_TRY(co_await add_recorded_roots());
@@ -337,7 +344,14 @@ Task<Result<RestorePlan>> Planner::run() {
     for (const std::string_view kind : {"log", "kv", "lake"})
       STROM_CO_TRY(co_await check_directories(async::join_path(remote, kind)));
   }
-  plan_.tables = STROM_CO_TRY(co_await restore_tables(files_, loop_, request_, nodes, findings_));
+  WalSurvey survey;
+  STROM_CO_TRY(co_await survey.read(wal, nodes));
+  for (const model::TableBucket& bucket : survey.buckets()) {
+    const std::string where = fmt::format("bucket {} in {}", bucket, wal.directory());
+    STROM_CO_TRY(note_id({.id = bucket.table.value}, where));
+    if (bucket.partition) STROM_CO_TRY(note_id({true, bucket.partition->value}, where));
+  }
+  plan_.tables = STROM_CO_TRY(co_await restore_tables(files_, loop_, request_, survey, nodes, findings_));
   STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kLease, node_paths::kKvSnapshotLeases));
   STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kProducer, node_paths::kProducers));
   STROM_CO_TRY(finish_nodes());
@@ -355,6 +369,9 @@ Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& 
 
 Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLoop& loop,
                                            RestoreRequest request, const Nodes& existing, RestorePlan plan) {
+  const model::CoordinatorEpoch epoch(coordinator_epoch_of(plan.nodes));
+  if (STROM_CO_TRY(co_await seal_all_streams({files, loop}, epoch)))
+    plan = STROM_CO_TRY(co_await plan_restore(files, loop, request, existing));
   if (!plan.checkpoint) co_return plan;
   const Directory directory(files, loop, request.backup_root);
   STROM_CO_TRY(co_await directory.fence(plan.checkpoint->generation));

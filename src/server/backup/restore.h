@@ -26,6 +26,7 @@ struct RestoredTable {
   int64_t buckets = 0;
   model::Timestamp recovery_point = model::kNoTimestamp;  // unknown without a checkpoint of the table
   int64_t remote_offsets = 0;  // the sum of the offsets at which its buckets end in remote storage
+  bool is_whole = false;       // it is diskless, and has every acknowledged row
 };
 
 struct RestorePlan {
@@ -41,8 +42,8 @@ struct RestorePlan {
 // or belongs to another cluster, kCorruptRecord if a file is missing or corrupt, and those of `files`.
 async::Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& loop,
                                               RestoreRequest request, const Nodes& existing);
-// Fences the old cluster's checkpoints, and stores the plan as the first one of a new generation. Returns the
-// plan, which is made again if the old cluster has written a checkpoint meanwhile.
+// Fences the old cluster's write-ahead logs and checkpoints, and stores the plan as the first checkpoint of a
+// new generation. Returns the plan, which is made again if the old cluster may have written meanwhile.
 async::Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLoop& loop,
                                                   RestoreRequest request, const Nodes& existing,
                                                   RestorePlan plan);

@@ -58,9 +58,9 @@ bool disown_unfinished_round(model::LakeTableNode& node) {
 
 class TableRestore {
  public:
-  TableRestore(fs::FileSystem& files, async::EventLoop& loop, const RestoreRequest& request, Nodes& nodes,
-               Findings& findings)
-      : files_(files), loop_(loop), request_(request), nodes_(nodes), findings_(findings) {}
+  TableRestore(fs::FileSystem& files, async::EventLoop& loop, const RestoreRequest& request,
+               const WalSurvey& wal, Nodes& nodes, Findings& findings)
+      : files_(files), loop_(loop), request_(request), wal_(wal), nodes_(nodes), findings_(findings) {}
 
   Task<Result<std::vector<RestoredTable>>> run();
 
@@ -73,16 +73,19 @@ class TableRestore {
   Status add_query(BucketQuery query);
   Status raise_auto_increment(const model::TableInfo& table, int64_t buckets);
   Status adopt(const TableBucket& bucket, BucketFiles found);
+  Status adopt_tail(const BucketQuery& query, const BucketFiles& found);
 
   fs::FileSystem& files_;
   async::EventLoop& loop_;
   const RestoreRequest& request_;
+  const WalSurvey& wal_;
   Nodes& nodes_;
   Findings& findings_;
   Nodes old_;  // the assignments and all below them
   std::map<TableBucket, std::set<int64_t>> ended_snapshots_;
   std::map<ServerId, int64_t> load_;
   std::vector<BucketQuery> queries_;
+  std::map<TableBucket, LeaderAndIsr> diskless_;  // their old states
   std::map<model::TableId, RestoredTable> tables_;
 };
 
@@ -106,7 +109,8 @@ Task<Result<model::LakeOffsets>> TableRestore::restore_lake_node(const model::Ta
   if (text.empty()) co_return model::LakeOffsets();
   nodes_[path] = text;
   auto node = model::LakeTableNode::parse_json(text);
-  if (node.ok() && disown_unfinished_round(*node)) {
+  const bool may_lose_rows = !table.is_diskless() || request_.accept_loss;
+  if (node.ok() && may_lose_rows && disown_unfinished_round(*node)) {
     nodes_[path] = node->to_json();
     findings_.warnings.push_back(fmt::format(
         "a tiering round of table {0} was interrupted; if health reports lake_unverified after the "
@@ -166,6 +170,7 @@ Status TableRestore::add_buckets(const model::TableInfo& table, const model::Phy
     if (std::max(old.leader_epoch.value, old.bucket_epoch.value) > INT32_MAX - 2 * kEpochMargin)
       return make_error(ErrorCode::kCorruptRecord, "the epochs of bucket {} of {} would overflow", id, path);
     nodes_[node] = restored_state(old, replicas, epoch).to_json();
+    if (table.is_diskless()) diskless_[query.bucket] = old;
     const auto tiered = lake.find(query.bucket);
     if (table.options.lake_enabled) query.lake_end = tiered != lake.end() ? tiered->second : model::Offset(0);
     STROM_TRY(add_query(std::move(query)));
@@ -197,6 +202,7 @@ Task<Status> TableRestore::add_table(TablePath path, model::TableRegistration re
   const model::TableInfo table =
       STROM_CO_TRY(model::make_table_info(path, registration, {schema_id, *std::move(schema)}));
   tables_[table.table_id].path = path;
+  tables_[table.table_id].is_whole = table.is_diskless();
   const model::LakeOffsets lake = STROM_CO_TRY(co_await restore_lake_node(table));
   if (!table.is_partitioned())
     STROM_CO_TRY(add_buckets(table, {path, std::nullopt}, {.id = table.table_id.value}, lake));
@@ -219,6 +225,35 @@ Status TableRestore::adopt(const TableBucket& bucket, BucketFiles found) {
   return {};
 }
 
+// A diskless bucket needs no election by log length, and starts a loss epoch only if rows may be lost.
+Status TableRestore::adopt_tail(const BucketQuery& query, const BucketFiles& found) {
+  const LeaderAndIsr& old = diskless_.at(query.bucket);
+  std::string& node = nodes_[node_paths::leader_and_isr(query.bucket)];
+  LeaderAndIsr state = STROM_TRY(LeaderAndIsr::parse_json(node));
+  const model::Offset remote_end = std::max(model::Offset(0), found.log ? found.log->end : model::Offset(0));
+  auto [tail, damage] = wal_.restore(query.bucket, old, remote_end, state.leader_epoch);
+  const model::Offset end = tail.spans.back().start;
+  const model::Offset known = std::max(found.end(), query.lake_end.value_or(end));
+  if (damage.empty() && end < known)
+    damage = fmt::format("its log ends at offset {}, but its KV snapshot or lake copy at {}", end, known);
+  // The leader then finds the gap too, and the operator's election continues the log after it.
+  tail.spans.back().start = std::max(end, known);
+  state.wal = std::move(tail);
+  state.isr = std::exchange(state.unclean, {});
+  state.leader = state.isr.front();
+  RestoredTable& table = tables_.at(query.bucket.table);
+  table.remote_offsets += std::max(end, found.end()) - found.end();
+  if (damage.empty() && found.damage.empty()) {
+    state.loss_epoch = old.loss_epoch;
+  } else {
+    table.is_whole = false;
+  }
+  if (!damage.empty())
+    findings_.damage.push_back(fmt::format("bucket {} of {}: {}", query.bucket.bucket, query.path, damage));
+  node = state.to_json();
+  return {};
+}
+
 Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
   STROM_CO_TRY(take_old_nodes());
   for (auto& [path, registration] : STROM_CO_TRY(tables_in(nodes_)))
@@ -229,6 +264,7 @@ Task<Result<std::vector<RestoredTable>>> TableRestore::run() {
       });
   for (size_t i = 0; i < queries_.size(); ++i) {
     BucketFiles files = STROM_CO_TRY(std::move(found[i]));
+    if (diskless_.contains(queries_[i].bucket)) STROM_CO_TRY(adopt_tail(queries_[i], files));
     STROM_CO_TRY(adopt(queries_[i].bucket, std::move(files)));
   }
   std::vector<RestoredTable> tables;
@@ -260,9 +296,9 @@ model::BucketAssignments reassign(model::BucketAssignments buckets, const std::v
 }
 
 Task<Result<std::vector<RestoredTable>>> restore_tables(fs::FileSystem& files, async::EventLoop& loop,
-                                                        const RestoreRequest& request, Nodes& nodes,
-                                                        Findings& findings) {
-  TableRestore restore(files, loop, request, nodes, findings);
+                                                        const RestoreRequest& request, const WalSurvey& wal,
+                                                        Nodes& nodes, Findings& findings) {
+  TableRestore restore(files, loop, request, wal, nodes, findings);
   co_return co_await restore.run();
 }
 

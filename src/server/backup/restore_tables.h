@@ -3,6 +3,7 @@
 
 #include "model/assignment.h"
 #include "server/backup/restore.h"
+#include "server/backup/restore_wal.h"
 
 namespace strom::server::backup {
 
@@ -18,7 +19,8 @@ model::BucketAssignments reassign(model::BucketAssignments buckets,
 // Gives each bucket of `nodes` the newest remote files and a leaderless state, raises the counters that
 // tablet servers may have advanced, and removes the assignments of dropped tables.
 async::Task<Result<std::vector<RestoredTable>>> restore_tables(fs::FileSystem& files, async::EventLoop& loop,
-                                                               const RestoreRequest& request, Nodes& nodes,
+                                                               const RestoreRequest& request,
+                                                               const WalSurvey& wal, Nodes& nodes,
                                                                Findings& findings);
 
 }  // namespace strom::server::backup

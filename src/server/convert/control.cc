@@ -26,6 +26,7 @@ Result<std::vector<replica::Leadership>> leaderships(const proto::NotifyLeaderAn
     if (message.has_loss_epoch()) one.state.loss_epoch = model::LeaderEpoch(message.loss_epoch());
     one.snapshot_offset = model::Offset(message.snapshot_offset());
     one.accept_loss = message.accept_loss();
+    one.diskless = message.diskless();
     one.bucket_count = message.bucket_count();
     all.push_back(std::move(one));
   }

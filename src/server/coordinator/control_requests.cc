@@ -101,6 +101,7 @@ proto::NotifyLeaderAndIsrRequest notify_leaders_request(model::CoordinatorEpoch 
     if (bucket.leadership.loss_epoch.value >= 0) message.set_loss_epoch(bucket.leadership.loss_epoch.value);
     if (bucket.snapshot_offset.value > 0) message.set_snapshot_offset(bucket.snapshot_offset.value);
     if (bucket.accept_loss) message.set_accept_loss(true);
+    if (bucket.diskless) message.set_diskless(true);
     if (bucket.bucket_count > 0) message.set_bucket_count(bucket.bucket_count);
   }
   return request;

@@ -3,7 +3,6 @@
 // the committed manifests of a table or partition.
 #include "model/remote_log_paths.h"
 #include "rpc/proto/remote_log.pb.h"
-#include "rpc/proto/status.pb.h"
 #include "rpc/typed.h"
 #include "server/backup/backup.h"
 #include "server/convert/names.h"
@@ -22,12 +21,7 @@ async::Task<Status> check_metadata_is_current(Home& home) {
   const auto backup = home.backup;
   if (backup == nullptr) co_return no_coordinator();
   co_await backup->await_descriptors();
-  proto::GetClusterStatusResponse health;
-  backup->report(health);
-  for (const proto::PbHealthIssue& issue : health.issues()) {
-    if (issue.code() == "metadata_outdated") co_return Error{ErrorCode::kStorage, issue.message()};
-  }
-  co_return Status();
+  co_return backup->check_not_outdated();
 }
 
 async::Task<Result<proto::CommitRemoteLogManifestResponse>> commit_log_manifest(

@@ -5,8 +5,10 @@
 #include "coordinator/lake/historical.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/rescale.h"
+#include "coordinator/wal/rules.h"
 #include "model/topic.h"
 #include "server/coordinator/system_database.h"
+#include "server/wal/keeper.h"
 
 namespace strom::server {
 
@@ -44,6 +46,11 @@ Error why_no_coordinator(const metastore::Metastore& store) {
 async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::string client) {
   const auto coordinator = home.coordinator;
   if (coordinator == nullptr) co_return why_no_coordinator(home.metastore);
+  if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
+      create != nullptr && coordinator::is_diskless(create->descriptor.properties)) {
+    const auto keeper = home.wal;
+    STROM_CO_TRY(co_await keeper->admit(*create));
+  }
   if (const auto* create = std::get_if<coordinator::CreateTable>(&event);
       create != nullptr && create->descriptor.properties.contains(model::kKafkaTopicKey)) {
     STROM_CO_TRY(co_await enable_topics(*coordinator, *create));

@@ -1,6 +1,7 @@
 // CreateTopics. The coordinator places the replicas, so a request cannot.
 #include "kafka/messages/create_topics.h"
 
+#include "coordinator/wal/rules.h"
 #include "rpc/yield.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/requests.h"
@@ -64,8 +65,12 @@ Task<Status> create_requested_topic(const KafkaCall& call, const CreateTopicsReq
   const kafka::PropertyChanges changes =
       STROM_CO_TRY(kafka::translate_changes(descriptor, settings, defaults.broker));
   changes.apply_to(descriptor);
-  const int32_t factor =
-      topic.replication_factor > 0 ? topic.replication_factor : defaults.replication_factor;
+  int32_t factor = topic.replication_factor > 0 ? topic.replication_factor : defaults.replication_factor;
+  // Kafka's tools send a replication factor for every topic.
+  if (coordinator::is_diskless(descriptor.properties)) {
+    descriptor.properties.erase(model::kReplicationFactorKey);
+    factor = 1;
+  }
   if (validate_only) {
     STROM_CO_TRY(validate_topic_descriptor(descriptor, defaults));
     if (const auto servers = std::ssize(call.services().metadata().servers()); factor > servers) {

@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/options_value.h"
 #include "coordinator/leader_rack.h"
+#include "coordinator/wal/rules.h"
 #include "server/convert/names.h"
 #include "server/status/health.h"
 
@@ -199,7 +200,8 @@ proto::GetClusterStatusResponse view_cluster(const Coordinator& coordinator) {
     for (const model::ServerId server : place.bucket->replicas) ++loads[server].replicas;
     if (health <= BucketHealth::kActivating) ++loads[place.bucket->leadership.leader].leaders;
     if (health >= BucketHealth::kActivating) leaderless.add(place, id);
-    if (health < BucketHealth::kActivating && place.bucket->leadership.isr.size() < min_isr)
+    if (health < BucketHealth::kActivating && place.bucket->leadership.isr.size() < min_isr &&
+        !coordinator::is_diskless(*place.table))
       below_min_isr.add(place, id);
     if (health == BucketHealth::kUnderReplicated) under_replicated.add(place, id);
     const std::string_view rack = coordinator::leader_rack_of(*place.table);

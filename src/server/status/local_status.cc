@@ -15,6 +15,7 @@
 #include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
 #include "server/tablet_role.h"
+#include "server/wal/service.h"
 #include "tls/context.h"
 
 namespace strom::server {
@@ -239,6 +240,7 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
   if (uploads_log_segments(home_.options->current()))
     write_remote_status(tablet_->remote_health(), sample.totals, *status.mutable_remote());
   co_await add_remote_loss_issues(services_, tablet_->lost_kv_snapshots(), status);
+  if (const WalService* wal = tablet_->wal()) wal->report(status);
   co_return Status();
 }
 

@@ -22,6 +22,8 @@ namespace {
 
 // With a directory as the store, each upload occupies an I/O thread.
 constexpr size_t kTieredBucketsAtOnce = 2;
+// Diskless tables upload many small segments, whose time is the latency of the store.
+constexpr size_t kConsolidatedBucketsAtOnce = 8;
 constexpr async::Duration kManifestCommitTimeout = std::chrono::seconds(30);
 constexpr async::Duration kRemoteNotifyTimeout = std::chrono::seconds(10);
 
@@ -156,7 +158,10 @@ Task<bool> LogTiering::run_round() {
         [this, bucket, roots](TabletShard& shard) { return tier(shard, bucket, roots); },
         Bucket{.id = bucket.id});
   };
-  buckets = co_await async::for_each(scope_.loop(), std::move(buckets), kTieredBucketsAtOnce, on_owner);
+  const bool consolidates = consolidates_ && services_.facts().s3 != nullptr;
+  buckets =
+      co_await async::for_each(scope_.loop(), std::move(buckets),
+                               consolidates ? kConsolidatedBucketsAtOnce : kTieredBucketsAtOnce, on_owner);
   buckets_.clear();
   uint64_t backlog = 0;
   uint64_t size = 0;
@@ -261,7 +266,8 @@ remote::LogUploader::Round LogTiering::round_of(replica::Replica& replica) {
                       return home.commit(manifest, leader);
                     },
                     CommitResult{CommitResult::Outcome::kRejected, "the server is shutting down"});
-              }};
+              },
+          .keeps_writers = replica.is_diskless()};
 }
 
 Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucket& bucket) {

@@ -77,6 +77,11 @@ class LogTiering {
   void start();
   // Starts a round now, or when the running one has ended.
   void run_soon();
+  // The same for the segments of diskless tables.
+  void consolidate_soon() {
+    consolidates_ = true;
+    run_soon();
+  }
   // An upload ends before its next file.
   async::Task<void> stop();
 
@@ -161,6 +166,7 @@ class LogTiering {
   RootHealth root_health_;
   std::atomic<bool> stopping_ = false;
   bool wanted_ = false;
+  bool consolidates_ = false;
   bool watching_ = false;
   bool compacting_ = false;
   async::WaitList wake_{services_.loop()};

@@ -71,8 +71,10 @@ Task<Result<std::optional<std::string>>> recorded_remote_root(metastore::Metasto
 bool uses_s3(const Options& options) { return s3::Config::is_enabled(options); }
 
 Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options,
-                                                const std::optional<MetricScope>& metrics) {
+                                                const std::optional<MetricScope>& metrics,
+                                                std::optional<size_t> connections) {
   s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment));
+  config.max_connections = connections.value_or(config.max_connections);
   auto transport = s3::make_aws_transport(config);
   if (!transport.ok()) return Error{ErrorCode::kInvalidConfig, transport.error().message};
   if (metrics) *transport = s3::count_requests(*transport, *metrics);

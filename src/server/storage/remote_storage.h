@@ -11,7 +11,8 @@ namespace strom::server {
 bool uses_s3(const Options& options);
 // Contacts nothing. Its requests are counted in `metrics`. kInvalidConfig.
 Result<std::unique_ptr<fs::FileSystem>> open_s3(async::Runtime& runtime, const Options& options,
-                                                const std::optional<MetricScope>& metrics = std::nullopt);
+                                                const std::optional<MetricScope>& metrics = std::nullopt,
+                                                std::optional<size_t> connections = std::nullopt);
 
 // Checks the roots of `files`, if it uses S3. A root that is unreachable or rejects requests fails
 // only if this cluster has never used that endpoint or root: a full bucket must not keep servers down.

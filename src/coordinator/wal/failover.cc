@@ -1,0 +1,70 @@
+// The part of a Settlement that fails diskless buckets over to servers that have no replica of them.
+#include <tuple>
+
+#include "coordinator/leader_rack.h"
+#include "coordinator/settlement.h"
+#include "coordinator/wal/rules.h"
+
+namespace strom::coordinator {
+
+// A replica that fails gets one more try, and one whose remote files are lost stays: its server's cache may
+// be the only copy.
+bool Settlement::must_leave(const Replica& replica) const {
+  if (is_usable(replica)) return false;
+  const ServerId server = replica.first;
+  if (!live_.contains(server) || crashed_.contains(server) || stopping_.contains(server) ||
+      state_.stopping.contains(server))
+    return true;
+  return failed_.contains(replica) && state_.failures.contains(replica) && !incomplete_.contains(replica);
+}
+
+// Prefers an untagged server, then the leader rack, then the bucket's home, then the fewest diskless buckets.
+ServerId Settlement::choose_successor(const BucketPlace& place, const TableBucket& bucket) {
+  if (diskless_load_.empty()) {
+    state_.each_bucket([this](const BucketPlace& other, const TableBucket&) {
+      if (is_diskless(*other.table)) ++diskless_load_[other.bucket->replicas.front()];
+    });
+  }
+  const std::string_view rack = leader_rack_of(*place.table);
+  const auto rank = [&](ServerId server) {
+    return std::tuple(state_.server_tags.tags.contains(server),
+                      !rack.empty() && live_.at(server).rack != rack,
+                      server != place.bucket->leadership.wal.home, diskless_load_[server]);
+  };
+  ServerId best = model::kNoServer;
+  for (const auto& [server, registration] : live_) {
+    if (is_usable({server, bucket}) && (best == model::kNoServer || rank(server) < rank(best))) best = server;
+  }
+  if (best != model::kNoServer) ++diskless_load_[best];
+  return best;
+}
+
+BucketLeadership Settlement::settle_diskless(const BucketPlace& place, const TableBucket& bucket) {
+  const LeaderAndIsr& before = place.bucket->leadership;
+  const ServerId owner = place.bucket->replicas.front();
+  const ServerId successor = must_leave({owner, bucket}) ? choose_successor(place, bucket) : model::kNoServer;
+  BucketLeadership now{place.path(), bucket, {owner}, before};
+  if (successor == model::kNoServer) {
+    const ServerId leader = live_.contains(owner) ? owner : model::kNoServer;
+    if (leader != before.leader || restarted_.contains(owner) || retried_.contains({owner, bucket})) {
+      now.leadership = hand_to(*place.bucket, owner, state_.epoch);
+      now.leadership.leader = leader;
+    }
+    return now;
+  }
+  now.leadership = hand_to(*place.bucket, successor, state_.epoch);
+  ServerId& home = now.leadership.wal.home;
+  if (home == model::kNoServer) home = owner;
+  if (home == successor) home = model::kNoServer;
+  if (live_.contains(owner) && !crashed_.contains(owner)) {
+    notices_[owner].push_back(now);
+    stops_[owner].push_back({bucket, true, now.leadership.leader_epoch});
+  }
+  now.replicas = {successor};
+  reassigned_[{bucket.table, bucket.partition}][bucket.bucket] = now.replicas;
+  plan_.changes.emplace_back(
+      PutReplicas{place.table->path, place.partition_name(), bucket.bucket, now.replicas});
+  return now;
+}
+
+}  // namespace strom::coordinator

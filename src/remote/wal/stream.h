@@ -1,0 +1,69 @@
+// Stream: the directory of one write-ahead stream. No file in it ever changes. Lives on: one loop. Format:
+// docs/formats/wal.md.
+//     wal/STREAM/N          objects, numbered from 0
+//     wal/STREAM/seal-N     seals, numbered without gaps; the writer creates the empty seal 0
+//     wal/STREAM/start-N    objects before the highest N are no longer needed
+//     wal/restores/EPOCH    the coordinator epoch of each restore
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "fs/file_system.h"
+#include "remote/wal/object.h"
+
+namespace strom::remote::wal {
+
+struct StreamListing {
+  std::map<uint64_t, uint64_t> objects;  // the size of each; they may include some before `start`
+  uint64_t seals = 0;                    // the number of the next seal; 0 if the stream does not exist
+  uint64_t start = 0;
+  std::vector<uint64_t> start_markers;
+
+  // Returns the lowest number from `start` on that has no object.
+  uint64_t first_gap() const;
+};
+
+// Where streams are. The references outlive it, and `deadline` applies to all calls.
+struct Store {
+  fs::FileSystem& files;
+  async::EventLoop& loop;
+  async::Deadline deadline = {};
+
+  std::string directory() const { return files.root() + "/wal"; }
+  async::Task<Result<std::vector<std::string>>> streams() const;
+  // Returns the coordinator epoch of the latest restore, or -1.
+  async::Task<Result<model::CoordinatorEpoch>> last_restore() const;
+  async::Task<Status> record_restore(model::CoordinatorEpoch epoch) const;
+  // Fails with kInvalidConfig unless the store has conditional writes, and shows a write at once.
+  async::Task<Status> check_guarantees(uint64_t random) const;
+};
+
+class Stream {
+ public:
+  Stream(Store store, std::string name) : store_(store), name_(std::move(name)) {}
+
+  const Store& store() const { return store_; }
+  const std::string& name() const { return name_; }
+  std::string directory() const { return fmt::format("{}/{}", store_.directory(), name_); }
+  std::string object_path(uint64_t number) const { return path("", number); }
+  std::string seal_path(uint64_t number) const;
+
+  async::Task<Status> create() const;
+  async::Task<Result<StreamListing>> list() const;
+  // Returns nothing if that seal does not exist, and kCorruptRecord if it is corrupt.
+  async::Task<Result<std::optional<Seal>>> read_seal(uint64_t number) const;
+  // Adds a seal. A later listing has every object for which the writer acknowledges a covered batch. Does
+  // nothing if the stream does not exist, since its writer then acknowledges nothing.
+  async::Task<Status> seal(Seal seal) const;
+  // Deletes the objects before `start`.
+  async::Task<Status> trim(uint64_t start) const;
+
+ private:
+  std::string path(std::string_view prefix, uint64_t number) const;
+
+  Store store_;
+  std::string name_;
+};
+
+}  // namespace strom::remote::wal

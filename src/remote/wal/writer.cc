@@ -1,0 +1,167 @@
+#include "remote/wal/writer.h"
+
+#include <algorithm>
+
+#include "async/join.h"
+#include "base/logging.h"
+
+namespace strom::remote::wal {
+
+using async::Task;
+
+namespace {
+
+constexpr ptrdiff_t kConcurrentPuts = 4;
+constexpr size_t kMaxUncommittedObjects = 16;
+constexpr async::Duration kPauseAfterFailure = std::chrono::milliseconds(250);
+
+}  // namespace
+
+Writer::Writer(async::Runtime& runtime, async::EventLoop& loop, fs::FileSystem& files, Source& source,
+               Config config)
+    : runtime_(runtime),
+      source_(source),
+      config_(std::move(config)),
+      scope_(loop),
+      stream_({files, loop, scope_.until_stopped()}, config_.stream),
+      changed_(loop) {
+  scope_.spawn(make_objects());
+  scope_.spawn(commit_objects());
+}
+
+// The interval counts from the previous object, so the first write after a pause does not wait for it.
+Task<void> Writer::make_objects() {
+  async::Instant due = scope_.loop().now();
+  while (!scope_.stopping()) {
+    const size_t waiting = source_.waiting_bytes();
+    if (waiting == 0 || uploads_.size() >= kMaxUncommittedObjects ||
+        std::ranges::count(uploads_, false, &Upload::stored) >= kConcurrentPuts) {
+      co_await changed_.wait(scope_.until_stopped());
+    } else if (waiting < kObjectBytes && scope_.loop().now() < due) {
+      co_await changed_.wait(scope_.until_stopped().earlier(due));
+    } else {
+      Upload next{.entries = {}, .began = scope_.loop().now()};
+      std::vector<Chunk> chunks = co_await source_.collect(stream_.name());
+      if (chunks.empty()) continue;
+      due = next.began + config_.interval;
+      for (const Chunk& chunk : chunks) next.entries.push_back(chunk.entry);
+      uploads_.push_back(std::move(next));
+      scope_.spawn(upload(committed_ + uploads_.size() - 1, std::move(chunks)));
+    }
+  }
+}
+
+// Every attempt writes the same bytes, because a failed one may still take effect.
+Task<void> Writer::upload(uint64_t number, std::vector<Chunk> chunks) {
+  const uint64_t stored_before = committed_ + stored_prefix();
+  const auto& [files, loop, deadline] = stream_.store();
+  const auto encode = [&] { return encode_object({stream_.name(), number}, stored_before, chunks); };
+  while (!scope_.stopping()) {
+    Buffer object = co_await async::run_on(runtime_.pool(), loop, encode);
+    const size_t bytes = object.size();
+    const Status written =
+        co_await files.write(loop, stream_.object_path(number), std::move(object), deadline);
+    if (!written.ok()) {
+      co_await pause_after(written.error());
+      continue;
+    }
+    config_.metrics.puts.add();
+    config_.metrics.bytes.add(static_cast<double>(bytes));
+    uploads_[number - committed_].bytes = bytes;
+    uploads_[number - committed_].stored = true;
+    changed_.notify_all();
+    co_return;
+  }
+}
+
+size_t Writer::stored_prefix() const {
+  return static_cast<size_t>(std::ranges::find(uploads_, false, &Upload::stored) - uploads_.begin());
+}
+
+Task<void> Writer::commit_objects() {
+  Seal news;
+  while (!scope_.stopping()) {
+    const size_t stored = stored_prefix();
+    const uint64_t requested = requested_checks_;
+    if (stored == 0 && requested == finished_checks_) {
+      co_await changed_.wait(scope_.until_stopped());
+      continue;
+    }
+    const Status checked = co_await read_seals(news);
+    if (checked.code() == ErrorCode::kCorruptRecord) end(checked.error().message);
+    if (sealed_.whole_stream) end("`strom cluster restore` has sealed it");
+    if (!checked.ok()) co_await pause_after(checked.error());
+    if (!checked.ok() || scope_.stopping()) continue;
+    std::vector<Entry> entries;
+    for (size_t i = 0; i < stored; ++i) {
+      backlog_.add(uploads_.front().entries, uploads_.front().bytes, scope_.loop().now());
+      std::ranges::copy_if(uploads_.front().entries, std::back_inserter(entries),
+                           [this](const Entry& entry) { return !sealed_.covers(entry.term); });
+      uploads_.pop_front();
+      ++committed_;
+    }
+    if (stored > 0 && !std::exchange(last_error_, {}).empty())
+      log_info("wal", "write-ahead log resumed stream={}", stream_.name());
+    finished_checks_ = requested;
+    changed_.notify_all();
+    co_await source_.commit(std::move(entries), std::exchange(news, {}));
+  }
+}
+
+// An emptied or replaced store also lacks the next seal, so the previous one must be there.
+Task<Status> Writer::read_seals(Seal& news) {
+  while (true) {
+    config_.metrics.seal_checks.add();
+    auto reading = async::start(scope_.loop(), stream_.read_seal(next_seal_ - 1));
+    const auto next = co_await stream_.read_seal(next_seal_);
+    if (!STROM_CO_TRY(co_await reading.join()))
+      co_return make_error(ErrorCode::kCorruptRecord, "{} is missing", stream_.seal_path(next_seal_ - 1));
+    const std::optional<Seal> seal = STROM_CO_TRY(next);
+    if (!seal) co_return Status();
+    sealed_.merge(*seal);
+    news.merge(*seal);
+    ++next_seal_;
+  }
+}
+
+Task<void> Writer::pause_after(Error failure) {
+  if (last_error_.empty() && !scope_.stopping())
+    log_warn("wal", "write-ahead log request failed, retrying reason={}", failure.message);
+  last_error_ = std::move(failure.message);
+  co_await async::sleep_for(scope_.loop(), kPauseAfterFailure, &scope_.stop_source());
+}
+
+Task<bool> Writer::is_current(Term term, async::Instant until) {
+  const uint64_t check = ++requested_checks_;
+  changed_.notify_all();
+  while (finished_checks_ < check) {
+    if (co_await changed_.wait(scope_.until_stopped().earlier(until)) != async::WaitResult::kReady)
+      co_return false;
+  }
+  co_return !sealed_.covers(term);
+}
+
+Task<Status> Writer::audit() {
+  const uint64_t objects = committed_;
+  const uint64_t seals = next_seal_;
+  const StreamListing listing = STROM_CO_TRY(co_await stream_.list());
+  if (listing.seals < seals) end(fmt::format("{} is missing", stream_.seal_path(seals - 1)));
+  if (listing.first_gap() < objects)
+    end(fmt::format("{} is missing", stream_.object_path(listing.first_gap())));
+  // An idle leader learns here that it was deposed.
+  if (listing.seals > next_seal_) ++requested_checks_;
+  changed_.notify_all();
+  co_return Status();
+}
+
+void Writer::end(std::string reason) {
+  if (end_reason_.empty()) end_reason_ = std::move(reason);
+  scope_.request_stop();
+}
+
+Status Writer::check_progress(async::Duration patience) const {
+  if (uploads_.empty() || scope_.loop().now() < uploads_.front().began + patience) return {};
+  return Error{ErrorCode::kRequestTimeOut, last_error_.empty() ? "the store does not respond" : last_error_};
+}
+
+}  // namespace strom::remote::wal

@@ -1,0 +1,154 @@
+#include "replica/wal_recovery.h"
+
+#include <algorithm>
+
+#include "remote/log_audit.h"
+#include "remote/segment_reader.h"
+#include "remote/tiered_log.h"
+
+namespace strom::replica {
+
+using async::Task;
+using model::Offset;
+
+Task<Result<std::unique_ptr<log::Log>>> WalRecovery::run() {
+  const Status recovered = co_await recover();
+  if (recovered.ok()) co_return std::move(log_);
+  if (log_ != nullptr) {
+    found_end_ = log_->end_offset();
+    (void)co_await log_->close();  // A log that fails to close is recovered when it opens.
+  }
+  co_return recovered.error();
+}
+
+Task<Status> WalRecovery::recover() {
+  const Offset consolidated = request_.tail.consolidated;
+  if (!co_await open_cache()) {
+    request_.own_end.reset();
+    STROM_CO_TRY(co_await discard_cache());
+    STROM_CO_TRY(co_await open_log());
+    verified_ = consolidated;
+    if (consolidated > Offset(0)) {
+      const auto writers = co_await outlast_outage(remote_.loop(), stop_, [this] { return read_writers(); });
+      // After a loss, writers and sources have been told to start again.
+      if (!writers.ok() && (writers.code() != ErrorCode::kCorruptRecord || !has_had_loss()))
+        co_return writers.error();
+      STROM_CO_TRY(co_await log_->truncate_fully_and_start_at(consolidated, writers.ok() ? *writers : ""));
+    }
+  }
+  // A leader knows what it has acknowledged, so it succeeds itself without reading the store.
+  if (request_.own_end != verified_) STROM_CO_TRY(co_await replay_spans());
+  if (verified_ < request_.order.snapshot_offset) {
+    co_return make_error(ErrorCode::kCorruptRecord,
+                         "the write-ahead log ends at offset {}, before the KV snapshot at {}", verified_,
+                         request_.order.snapshot_offset);
+  }
+  co_return co_await log_->truncate_to(verified_);
+}
+
+Task<Status> WalRecovery::open_log() {
+  const Leadership& order = request_.order;
+  log::LogDirectory& directory = *STROM_CO_TRY(directories_.place(
+      {.table = order.path, .bucket = order.bucket, .has_state = request_.has_state, .is_new = true}));
+  log::LogSpec spec = request_.spec;
+  spec.path = directory.bucket_path(order.path, order.bucket);
+  log_ = STROM_CO_TRY(co_await log::Log::open(directory, remote_.loop(), std::move(spec)));
+  co_return Status();
+}
+
+// Rows below a high watermark belong to the bucket's history for good, unless a loss has rewritten that.
+Task<bool> WalRecovery::open_cache() {
+  const Leadership& order = request_.order;
+  const model::WalTail& tail = request_.tail;
+  if (request_.is_cache_damaged || tail.spans.empty() || directories_.find(order.bucket) == nullptr ||
+      model::wal_stream_owner(tail.spans.back().stream) != order.state.leader)
+    co_return false;
+  if (has_had_loss() && order.state.loss_epoch <= tail.last_epoch() && !request_.own_end) co_return false;
+  if (!(co_await open_log()).ok()) co_return false;
+  const Offset checkpoint = log_->directory().high_watermarks().get(order.bucket).value_or(Offset(0));
+  verified_ = std::min(log_->end_offset(), request_.own_end.value_or(checkpoint));
+  if (log_->start_offset() > tail.consolidated || verified_ < tail.consolidated) co_return false;
+  // A crash right after a roll leaves no writer snapshot, without which a segment cannot be consolidated.
+  async::Runtime& runtime = log_->directory().runtime();
+  co_return co_await async::run_on(runtime.pool(), remote_.loop(), [&, segments = log_->segments()] {
+    return std::ranges::all_of(segments, [&](const log::SegmentInfo& segment) {
+      return segment.base_offset <= tail.consolidated ||
+             runtime.disk().exists(log::snapshot_path(log_->path(), segment.base_offset));
+    });
+  });
+}
+
+Task<Status> WalRecovery::discard_cache() {
+  if (log_ != nullptr) (void)co_await log_->close();  // Its files are about to go.
+  log_.reset();
+  const Leadership& order = request_.order;
+  for (const auto& directory : directories_.all()) directory->high_watermarks().erase(order.bucket);
+  log::LogDirectory* directory = directories_.find(order.bucket);
+  if (directory == nullptr) co_return Status();
+  co_return co_await directory->remove_bucket(remote_.loop(), order.bucket,
+                                              directory->bucket_path(order.path, order.bucket));
+}
+
+// Without the state of the writers, a batch that a client repeats would be appended twice (INV-5).
+Task<Result<std::string>> WalRecovery::read_writers() {
+  remote::TieredLog tiers(remote_.loop(), &remote_, request_.order.path, *log_);
+  const auto remote = co_await tiers.remote();
+  if (!remote.ok()) {
+    co_return Error{tiers.audit().is_manifest_lost() ? ErrorCode::kCorruptRecord : ErrorCode::kRequestTimeOut,
+                    remote.error().message};
+  }
+  const model::RemoteLogManifest& manifest = (*remote)->manifest;
+  const Offset end = request_.tail.consolidated;
+  std::string writers = manifest.writers;
+  // A rebuilt manifest has none.
+  if (const model::RemoteSegment* last = manifest.find(end - 1); last != nullptr && writers.empty()) {
+    const auto text = STROM_CO_TRY(co_await remote_.files().read(
+        remote_.loop(),
+        remote::segment_file((*remote)->directory, *last, model::local_paths::LogFileKind::kWriterSnapshot)));
+    if (text) writers = to_string(*text);
+  }
+  if (manifest.copied_end == end && log::parse_writer_snapshot(writers, end).ok()) co_return writers;
+  co_return make_error(ErrorCode::kCorruptRecord, "the remote log in {} lacks the writer state at offset {}",
+                       (*remote)->directory, end);
+}
+
+Task<Status> WalRecovery::replay_spans() {
+  const std::vector<model::WalSpan>& spans = request_.tail.spans;
+  for (size_t i = 0; i < spans.size(); ++i) {
+    const model::WalSpan& span = spans[i];
+    const auto until = i + 1 < spans.size() ? std::optional(spans[i + 1].start) : std::nullopt;
+    if (verified_ < span.start) {
+      co_return make_error(ErrorCode::kCorruptRecord, "remote storage lacks the offsets {} to {}", verified_,
+                           span.start - 1);
+    }
+    if (span.stream.empty() || (until && verified_ >= *until)) continue;
+    STROM_CO_TRY(co_await outlast_outage(remote_.loop(), stop_, [&] {
+      return wal_.replay(span.stream, {.term = {request_.order.bucket, span.epoch},
+                                       .from = verified_,
+                                       .until = until,
+                                       .sink = [this](Slice batches) { return take(std::move(batches)); }});
+    }));
+  }
+  co_return Status();
+}
+
+// Cached batches stay as long as they match: if the stream turns out to be damaged, they are the only copy.
+Task<Status> WalRecovery::take(Slice batches) {
+  if (stop_.stop_requested())
+    co_return make_error(ErrorCode::kFencedLeaderEpoch, "the recovery was interrupted");
+  while (!batches.empty() && verified_ < log_->end_offset()) {
+    const auto cached = co_await log_->read(
+        {.from = verified_, .upper_bound = log_->end_offset(), .max_bytes = batches.size()});
+    if (!cached.ok() || cached->records.empty() ||
+        !as_text(batches.view()).starts_with(as_text(cached->records.view()))) {
+      STROM_CO_TRY(co_await log_->truncate_to(verified_));
+      break;
+    }
+    batches = batches.sub(cached->records.size(), batches.size() - cached->records.size());
+    verified_ = cached->next_offset;
+  }
+  if (!batches.empty()) verified_ = STROM_CO_TRY(co_await log_->append_as_follower(batches)).next_offset;
+  co_return Status();
+}
+
+}  // namespace strom::replica

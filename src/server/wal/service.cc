@@ -1,0 +1,272 @@
+#include "server/wal/service.h"
+
+#include <algorithm>
+
+#include "base/logging.h"
+#include "model/server_registration.h"
+#include "remote/wal/scanner.h"
+#include "rpc/proto/status.pb.h"
+#include "server/status/costs.h"
+
+namespace strom::server {
+
+using async::Task;
+using remote::wal::Term;
+
+namespace {
+
+constexpr size_t kWalConnections = remote::wal::kConcurrentScans + 20;
+constexpr async::Duration kUpdateLinger = std::chrono::milliseconds(5);
+constexpr async::Duration kReplayLinger = std::chrono::milliseconds(40);
+constexpr async::Duration kTailRequestTimeout = std::chrono::seconds(30);
+constexpr async::Duration kSealCheckTimeout = std::chrono::seconds(5);
+constexpr async::Duration kStreamWatchInterval = std::chrono::milliseconds(250);
+constexpr async::Duration kFloorInterval = std::chrono::seconds(5);
+// Health reports a failure once it has lasted this long, and a replaced stream for that long.
+constexpr async::Duration kWalPatience = std::chrono::seconds(5);
+constexpr async::Duration kTroubleMemory = std::chrono::minutes(1);
+// A new leader rolls its segment soon after it has attached, and may take longer to open its KV store.
+constexpr int kUploadReminders = 8;
+
+remote::wal::WriterMetrics writer_metrics(const MetricScope& scope) {
+  return {scope.counter("wal_puts_total", "Number of objects written to the write-ahead log."),
+          scope.counter("wal_bytes_total", "Bytes written to the write-ahead log."),
+          scope.counter("wal_seal_checks_total",
+                        "Number of checks for a seal of the write-ahead log; each takes two GET requests.")};
+}
+
+std::string floor_node(std::string_view stream) {
+  return fmt::format("{}/{}", model::kWalFloorsNode, stream);
+}
+
+Status check_term(const Term& term, const TailState& state) {
+  if (state.leader_epoch == term.epoch) return {};
+  return make_error(ErrorCode::kFencedLeaderEpoch, "leader epoch {} of bucket {} has ended", term.epoch,
+                    term.bucket);
+}
+
+}  // namespace
+
+WalService::WalService(Surroundings around)
+    : around_(std::move(around)),
+      metrics_(writer_metrics(cost_metrics(around_.home.facts()))),
+      buffered_(
+          cost_metrics(around_.home.facts())
+              .gauge("wal_buffered_bytes", "Bytes of diskless tables that wait for the write-ahead log.")),
+      backlog_(cost_metrics(around_.home.facts())
+                   .gauge("wal_backlog_bytes", "Size of the write-ahead log, which a failover has to read.")),
+      logs_(around_.home),
+      updates_(around_.home.loop(), kUpdateLinger, std::bind_front(&WalService::send_updates, this)),
+      replays_(around_.home.loop(), kReplayLinger, std::bind_front(&WalService::run_replays, this)),
+      scope_(around_.home.loop()) {
+  // Waiting writes hold request memory, of which replicated tables keep the larger part.
+  load_.limit = static_cast<size_t>(around_.options.get(option::kRequestMemory).bytes) / 8 * 3;
+}
+
+Task<void> WalService::stop() {
+  stop_recoveries();
+  co_await scope_.stop();
+  co_await close_stream();
+  if (files_ != nullptr) files_->shutdown();
+}
+
+void WalService::announce(size_t bytes) {
+  if (!logs_.announce(bytes)) return;
+  loop().post([this] {
+    if (writer_ != nullptr) writer_->wake();
+  });
+}
+
+Status WalService::open_files() {
+  if (recoveries_.stop_requested()) return Services::stopping();
+  if (files_ != nullptr) return {};
+  files_ = STROM_TRY(around_.open_files(kWalConnections));
+  scope_.spawn(watch_stream());
+  scope_.spawn(record_floors());
+  return {};
+}
+
+// The server's main file system checks the cluster marker. From then on, the stream's own seals show that the
+// store is still the same.
+Task<Status> WalService::open_stream() {
+  STROM_CO_TRY(open_files());
+  if (writer_ != nullptr) co_return Status();
+  const ServerFacts& facts = around_.home.facts();
+  const remote::wal::Stream stream({*facts.remote, loop(), async::Deadline::until_stopped(recoveries_)},
+                                   model::wal_stream_name(facts.server, around_.home.runtime().random()));
+  STROM_CO_TRY(co_await stream.create());
+  if (recoveries_.stop_requested()) co_return Services::stopping();
+  log_info("wal", "opened a write-ahead stream path={}", stream.directory());
+  writer_ = std::make_shared<remote::wal::Writer>(
+      around_.home.runtime(), loop(), *files_, logs_,
+      remote::wal::Writer::Config{stream.name(), around_.options.get(option::kWalFlushInterval), metrics_});
+  consolidation_ = std::make_unique<Consolidation>(*writer_, logs_, around_.coordinator, around_.options,
+                                                   around_.upload_soon);
+  co_return Status();
+}
+
+Task<void> WalService::close_stream() {
+  const auto writer = std::exchange(writer_, nullptr);
+  const auto consolidation = std::exchange(consolidation_, nullptr);
+  if (writer == nullptr) co_return;
+  co_await writer->stop();
+  co_await consolidation->stop();
+}
+
+// The leaders of a stream that has ended succeed themselves on a new one, and upload their caches.
+Task<void> WalService::watch_stream() {
+  while (co_await async::sleep_for(loop(), kStreamWatchInterval, &scope_.stop_source()) ==
+         async::WaitResult::kTimeout) {
+    if (writer_ != nullptr && !writer_->end_reason().empty()) {
+      log_error("wal", "write-ahead stream ended, replacing it stream={} reason={}", writer_->stream().name(),
+                writer_->end_reason());
+      lost_stream_ = Trouble{writer_->end_reason(), loop().now(), loop().now()};
+      ended_streams_.insert(writer_->stream().name());
+      co_await close_stream();
+    }
+    // A bucket that was attached to such a stream may begin to lead much later.
+    if (!ended_streams_.empty()) co_await logs_.end_terms(ended_streams_);
+    if (upload_reminders_ > 0 && --upload_reminders_ % (kUploadReminders - 2) == 0) around_.upload_soon();
+    buffered_.set(static_cast<double>(load_.uncommitted));
+    backlog_.set(writer_ != nullptr ? static_cast<double>(writer_->backlog().bytes()) : 0);
+  }
+}
+
+// Nothing in the store shows that its last objects are gone, as after a rollback.
+Task<void> WalService::record_floors() {
+  std::pair<std::string, uint64_t> recorded;
+  while (!scope_.stopping()) {
+    co_await async::sleep_for(loop(), kFloorInterval, &scope_.stop_source());
+    if (writer_ == nullptr || !around_.metastore.connected()) continue;
+    const std::pair now(writer_->stream().name(), writer_->committed_objects());
+    if (now == recorded || now.second == 0) continue;
+    std::vector<metastore::Operation> writes{metastore::Operation::put(
+        floor_node(now.first), model::encode_counter(static_cast<int64_t>(now.second)))};
+    const auto outcome = co_await around_.metastore.commit(std::move(writes));
+    if (outcome.ok() && outcome->committed()) recorded = now;
+  }
+}
+
+Task<Result<uint64_t>> WalService::read_floor(std::string stream) {
+  STROM_CO_TRY(open_files());
+  const auto node = STROM_CO_TRY(co_await around_.metastore.get(floor_node(stream)));
+  if (!node) co_return uint64_t{0};
+  co_return static_cast<uint64_t>(STROM_CO_TRY(model::decode_counter(node->data)));
+}
+
+Error WalService::delay_recovery(const Error& failure) {
+  if (recoveries_.stop_requested()) return Services::stopping();
+  if (!delayed_recovery_) {
+    log_warn("wal", "recovery of diskless buckets failed, retrying reason={}", failure.message);
+    delayed_recovery_ = Trouble{"", loop().now(), loop().now()};
+  }
+  delayed_recovery_->reason = failure.message;
+  delayed_recovery_->last = loop().now();
+  return {ErrorCode::kRequestTimeOut, failure.message};
+}
+
+Task<std::vector<Result<TailState>>> WalService::send_updates(std::vector<TailUpdate> updates) {
+  using Outcomes = std::vector<Result<TailState>>;
+  const size_t count = updates.size();
+  for (TailUpdate& update : updates) {
+    if (!update.attach) continue;
+    if (const Status opened = co_await open_stream(); !opened.ok())
+      co_return Outcomes(count, delay_recovery(opened.error()));
+    update.attach->stream = writer_->stream().name();
+  }
+  const auto states =
+      co_await update_tails(around_.coordinator, std::move(updates),
+                            async::Deadline::after(loop(), kTailRequestTimeout, &recoveries_));
+  if (!states.ok()) co_return Outcomes(count, delay_recovery(states.error()));
+  delayed_recovery_.reset();
+  co_return Outcomes(states->begin(), states->end());
+}
+
+Task<Result<model::WalTail>> WalService::read_tail(Term term) {
+  TailState state = STROM_CO_TRY(co_await updates_.submit({.bucket = term.bucket}));
+  STROM_CO_TRY(check_term(term, state));
+  co_return std::move(state.tail);
+}
+
+Task<Result<replica::AttachedTerm>> WalService::attach(replica::WalAttachment attachment) {
+  const Term& term = attachment.term;
+  TailState state =
+      STROM_CO_TRY(co_await updates_.submit({.bucket = term.bucket,
+                                             .attach = model::WalSpan{"", term.epoch, attachment.start},
+                                             .salvaged_from = attachment.salvaged_from,
+                                             .persist = true}));
+  STROM_CO_TRY(check_term(term, state));
+  if (state.tail.last_epoch() != term.epoch || state.tail.spans.back().start != attachment.start) {
+    co_return make_error(ErrorCode::kStorage,
+                         "the coordinator refused to start epoch {} at offset {}; its tail is {}", term.epoch,
+                         attachment.start, state.tail.to_json());
+  }
+  if (attachment.start > state.tail.consolidated) upload_reminders_ = kUploadReminders;
+  co_return replica::AttachedTerm{std::move(state.tail), state.schema};
+}
+
+Task<std::vector<Status>> WalService::run_replays(std::vector<StreamReplay> replays) {
+  std::map<std::string, std::vector<size_t>> by_stream;
+  for (size_t i = 0; i < replays.size(); ++i) by_stream[replays[i].first].push_back(i);
+  std::vector<Status> outcomes(replays.size());
+  for (const auto& [name, members] : by_stream) {
+    const auto floor = co_await read_floor(name);
+    if (!floor.ok()) {
+      for (const size_t member : members) outcomes[member] = delay_recovery(floor.error());
+      continue;
+    }
+    std::vector<remote::wal::Replay> of_stream;
+    of_stream.reserve(members.size());
+    for (const size_t member : members) of_stream.push_back(std::move(replays[member].second));
+    const remote::wal::Stream stream({*files_, loop(), async::Deadline::until_stopped(recoveries_)}, name);
+    const auto done = co_await remote::wal::replay_stream(stream, *floor, std::move(of_stream));
+    for (size_t i = 0; i < members.size(); ++i) {
+      const bool is_of_store =
+          done[i].code() == ErrorCode::kStorage || done[i].code() == ErrorCode::kRequestTimeOut;
+      outcomes[members[i]] = is_of_store ? delay_recovery(done[i].error()) : done[i];
+    }
+  }
+  co_return outcomes;
+}
+
+Task<Status> WalService::replay(std::string stream, remote::wal::Replay replay) {
+  const Services& home = around_.home;
+  replay.sink = [&home, shard = home.owner(replay.term.bucket), sink = replay.sink](Slice batches) {
+    return home.tablet(
+        shard, [sink, batches = std::move(batches)](TabletShard&) { return sink(batches); },
+        Services::stopping);
+  };
+  return replays_.submit({std::move(stream), std::move(replay)});
+}
+
+Task<bool> WalService::is_current(Term term) {
+  const auto writer = writer_;
+  if (writer == nullptr) co_return false;
+  co_return co_await writer->is_current(term, loop().now() + kSealCheckTimeout);
+}
+
+void WalService::report(proto::PbServerStatus& status) const {
+  const model::ServerId server = around_.home.facts().server;
+  const auto add = [&](const char* code, const char* severity, std::string_view what,
+                       std::string_view reason) {
+    proto::PbHealthIssue& issue = *status.add_issues();
+    issue.set_code(code);
+    issue.set_severity(severity);
+    issue.set_server_id(server.value);
+    issue.set_message(fmt::format("tablet server {} {}: {}", server, what, reason));
+  };
+  const async::Instant now = loop().now();
+  const Status progress = writer_ != nullptr ? writer_->check_progress(kWalPatience) : Status();
+  if (!progress.ok()) {
+    add("wal_failing", "red", "cannot commit writes to diskless tables", progress.error().message);
+  } else if (delayed_recovery_ && now < delayed_recovery_->last + kTroubleMemory &&
+             delayed_recovery_->last >= delayed_recovery_->first + kWalPatience) {
+    add("wal_failing", "red", "cannot open diskless buckets", delayed_recovery_->reason);
+  }
+  if (lost_stream_ && now < lost_stream_->last + kTroubleMemory)
+    add("wal_replaced", "yellow", "had to give up its write-ahead stream", lost_stream_->reason);
+  if (const Status trimmed = consolidation_ != nullptr ? consolidation_->health() : Status(); !trimmed.ok())
+    add("wal_backlog", "yellow", "cannot shorten its write-ahead log", trimmed.error().message);
+}
+
+}  // namespace strom::server
