@@ -2,6 +2,7 @@
 #include "base/contains.h"
 #include "coordinator/plan.h"
 #include "coordinator/settlement.h"
+#include "coordinator/wal/rules.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -24,7 +25,8 @@ void stop_left_over(const State& state, ServerId server, Plan& plan) {
   StopReplicas stop{server, {}};
   state.each_bucket([&](const BucketPlace& place, const TableBucket& bucket) {
     const LeaderAndIsr& now = place.bucket->leadership;
-    if (contains(now.strays, server)) stop.replicas.push_back({bucket, true, now.leader_epoch});
+    if (contains(now.strays, server) && !awaits_recovery(*place.table, now))
+      stop.replicas.push_back({bucket, true, now.leader_epoch});
   });
   for (const auto& [key, deletion] : state.deletions) {
     for (const auto& [bucket, replica] : deletion.remaining) {

@@ -52,6 +52,20 @@ void add_snapshot_offsets(const State& state, NotifyLeaders& notice) {
   }
 }
 
+// A notice is answered as a whole, and diskless buckets wait for object storage, so they get their own.
+NotifyLeaders take_diskless(NotifyLeaders& notice) {
+  NotifyLeaders diskless{notice.server, {}};
+  std::ranges::copy_if(notice.buckets, std::back_inserter(diskless.buckets), &BucketLeadership::diskless);
+  std::erase_if(notice.buckets, [](const BucketLeadership& told) { return told.diskless; });
+  return diskless;
+}
+
+// No stop has to wait for such a notice, because a diskless replica checks its epoch before it opens.
+bool is_diskless_notice(const Send& send) {
+  const std::vector<BucketLeadership>& buckets = std::get<NotifyLeaders>(send).buckets;
+  return !buckets.empty() && buckets.front().diskless;
+}
+
 void add_bucket_counts(const State& state, MetadataUpdate& update) {
   for (MetadataUpdate::Partition& told : update.partitions) {
     const TableState* table = state.find_table(told.table);
@@ -101,9 +115,16 @@ std::shared_ptr<Delivery> Sender::send(const State& state, std::vector<Send> sen
       }
       continue;
     }
-    if (auto* notice = std::get_if<NotifyLeaders>(&send)) add_snapshot_offsets(state, *notice);
     const Receiver to = receiver(std::visit(ReceiverOf(), send));
-    if (!state.crashed.contains(to.server)) enqueue(to, {std::move(send), state.epoch, {}, delivery});
+    if (state.crashed.contains(to.server)) continue;
+    if (auto* notice = std::get_if<NotifyLeaders>(&send)) {
+      add_snapshot_offsets(state, *notice);
+      if (NotifyLeaders diskless = take_diskless(*notice); !diskless.buckets.empty()) {
+        enqueue(to, {std::move(diskless), state.epoch, {}, delivery});
+        if (notice->buckets.empty()) continue;
+      }
+    }
+    enqueue(to, {std::move(send), state.epoch, {}, delivery});
   }
   return delivery;
 }
@@ -172,10 +193,11 @@ async::Task<void> Sender::run(std::shared_ptr<Queue> queue) {
 async::Task<void> Sender::send_notice(std::shared_ptr<Queue> queue) {
   const auto notice = std::make_shared<Order>(std::move(queue->orders.front()));
   queue->orders.pop_front();
-  ++queue->notices;
+  const bool holds_queue = !is_diskless_notice(notice->send);
+  if (holds_queue) ++queue->notices;
   scope_.spawn(insist(queue, notice));
   const async::Deadline patience = scope_.deadline_after(kNoticePatience);
-  while (!notice->done && !queue->gone) {
+  while (holds_queue && !notice->done && !queue->gone) {
     if (co_await queue->changed.wait(patience) != async::WaitResult::kReady) break;
   }
 }
@@ -187,7 +209,7 @@ async::Task<void> Sender::insist(std::shared_ptr<Queue> queue, std::shared_ptr<O
   }
   notice->delivery->finish();
   notice->done = true;
-  --queue->notices;
+  if (!is_diskless_notice(notice->send)) --queue->notices;
   queue->changed.notify_all();
 }
 

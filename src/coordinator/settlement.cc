@@ -133,7 +133,6 @@ void Settlement::tell_servers() {
   MetadataUpdate news;
   news.buckets = std::move(new_ones_);
   send_update(std::move(others), std::move(news), plan_);
-  for (auto& [server, replicas] : stops_) plan_.sends.push_back(StopReplicas{server, std::move(replicas)});
 }
 
 }  // namespace strom::coordinator

@@ -43,6 +43,7 @@ class Settlement {
   Electorate electorate(const BucketPlace& place, const TableBucket& bucket) const;
   // wal/failover.cc
   BucketLeadership settle_diskless(const BucketPlace& place, const TableBucket& bucket);
+  ServerId last_cache(const BucketPlace& place, const TableBucket& bucket) const;
   bool must_leave(const Replica& replica) const;
   ServerId choose_successor(const BucketPlace& place, const TableBucket& bucket);
 
@@ -66,7 +67,6 @@ class Settlement {
   // Of diskless buckets that change their server.
   std::map<ServerId, size_t> diskless_load_;
   std::map<DeletionKey, model::BucketAssignments> reassigned_;
-  std::map<ServerId, std::vector<ReplicaStop>> stops_;
 };
 
 }  // namespace strom::coordinator

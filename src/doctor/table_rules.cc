@@ -38,6 +38,11 @@ void report_tables(const Evidence& evidence, Finding finding, Predicate holds, F
   findings.push_back(std::move(finding));
 }
 
+bool is_diskless(const Evidence& evidence, const TableStatus& table) {
+  const auto options = evidence.table_options.find(table.path);
+  return options != evidence.table_options.end() && options->second.storage == model::TableStorage::kObject;
+}
+
 void check_min_isr(const Evidence& evidence, int32_t lowest, int32_t highest, Findings& findings) {
   if (lowest == 1) {
     report_tables(
@@ -56,7 +61,10 @@ void check_min_isr(const Evidence& evidence, int32_t lowest, int32_t highest, Fi
                    highest),
        "Lower log.replica.min-in-sync-replicas-number, or raise table.replication.factor with `strom table "
        "alter`."},
-      [&](const TableStatus& table) { return table.replication_factor < highest; }, findings);
+      [&](const TableStatus& table) {
+        return table.replication_factor < highest && !is_diskless(evidence, table);
+      },
+      findings);
   if (highest <= 1) return;
   report_tables(
       evidence,
@@ -125,7 +133,9 @@ void check_replication(const Evidence& evidence, Findings& findings) {
   }
   if (!min_isrs.empty())
     check_min_isr(evidence, std::ranges::min(min_isrs), std::ranges::max(min_isrs), findings);
-  const auto unreplicated = [](const TableStatus& table) { return table.replication_factor == 1; };
+  const auto unreplicated = [&](const TableStatus& table) {
+    return table.replication_factor == 1 && !is_diskless(evidence, table);
+  };
   if (evidence.cluster.tablet_servers.size() > 1) {
     report_tables(evidence,
                   {Level::kWarning, "replication", "tables with one replica lose their rows with one disk",
@@ -226,6 +236,7 @@ void check_tiering_lag(const Evidence& evidence, const Thresholds& limits, Findi
 }
 
 bool needs_table_options(const Evidence& evidence, const TableStatus& table) {
+  if (table.replication_factor == 1) return true;  // It may be diskless.
   if (table.misrouted_keys > 0) return true;
   const auto saw_rust = [](const client::ClusterMember* member) {
     return std::ranges::any_of(member->status->clients, is_rust_1_0);

@@ -101,7 +101,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
     const IngestHolds* ingest_holds = nullptr;  // of the shard; may be null
     // Of a diskless bucket, whose log has been recovered for one leader epoch.
     WalPort* wal = nullptr;
-    bool is_salvaged = false;  // the log is what an accepted loss has left
+    bool is_salvaged = false;    // the log is what an accepted loss has left
+    bool has_only_copy = false;  // of some of its rows
     std::function<void(Error)> on_term_ended = [](const Error&) {};
   };
   // `high_watermark` is what the checkpoint says; it is bounded by the log's end.

@@ -110,15 +110,10 @@ Error ReplicaSet::stopping() const {
 
 Task<BucketErrors> ReplicaSet::lead_or_follow(std::vector<Leadership> orders) {
   const auto one = [this](Leadership order) { return lead_or_follow_one(std::move(order)); };
-  // Diskless buckets recover all at once, to share their requests, and no other waits for their store.
-  std::vector<Leadership> diskless;
-  std::ranges::copy_if(orders, std::back_inserter(diskless), &Leadership::diskless);
-  std::erase_if(orders, [](const Leadership& order) { return order.diskless; });
-  const size_t count = diskless.size();
-  auto recovering = async::start(loop_, carry_out_all(loop_, std::move(diskless), one, count));
-  auto errors = co_await carry_out_all(loop_, std::move(orders), one);
+  // Diskless buckets come in a request of their own, and recover all at once to share their reads.
+  const size_t at_once = std::ranges::all_of(orders, &Leadership::diskless) ? orders.size() : kAtOnce;
+  auto errors = co_await carry_out_all(loop_, std::move(orders), one, at_once);
   fetcher_.ask_now();  // D-21
-  std::ranges::move(co_await recovering.join(), std::back_inserter(errors));
   co_return errors;
 }
 
@@ -135,7 +130,8 @@ Task<Status> ReplicaSet::carry_out(Leadership order, async::StopSource& stop) {
   auto found = replicas_.find(order.bucket);
   if (found == replicas_.end()) {
     Status opened = co_await open_unless_refused(order, stop);
-    if (is_old_order(opened.code())) co_return opened;
+    if (is_old_order(opened.code()) || (order.diskless && opened.code() == ErrorCode::kTableNotExist))
+      co_return opened;
     if (!opened.ok()) {
       take_offline(order.bucket, order.path, order.state.leader, opened.error());
       co_return std::move(opened).error();
@@ -195,6 +191,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::open(const Leadership& order,
       .ingest_holds = &ingest_holds_,
       .wal = table->is_diskless() ? wal_ : nullptr,
       .is_salvaged = is_salvaged(order.bucket),
+      .has_only_copy = caches_.contains(order.bucket) && caches_.at(order.bucket).is_only_copy,
       .on_term_ended = std::bind_front(&ReplicaSet::end_term, this, order.bucket)};
   auto replica = std::make_shared<Replica>(loop_, config, order.path, std::move(log), std::move(table),
                                            std::move(schemas), watermark);
@@ -224,6 +221,7 @@ Task<BucketErrors> ReplicaSet::stop_replicas(std::vector<ReplicaStop> stops) {
 
 Task<Status> ReplicaSet::stop_one(ReplicaStop stop) {
   const TableBucket bucket = stop.bucket;
+  STROM_CO_TRY(interrupt_recovery(stop));
   co_await begin(bucket);
   Status done;
   if (closed_) {

@@ -178,6 +178,7 @@ class ReplicaSet {
     model::LeaderEpoch deposed_in{-1};  // the newest epoch in which one of them names another leader
     model::LeaderEpoch running{-1};
     async::StopSource* stop = nullptr;  // of the one that runs
+    bool diskless = false;
   };
   struct Refusal {
     model::LeaderEpoch epoch;
@@ -227,10 +228,12 @@ class ReplicaSet {
   struct KnownCache {
     model::LeaderEpoch epoch;
     std::optional<model::Offset> end;  // of its committed rows; nothing after an accepted loss
+    bool is_only_copy = false;         // the store may have lost some of its rows
   };
   async::Task<Result<std::unique_ptr<log::Log>>> recover_log(const Leadership& order,
                                                              std::shared_ptr<const model::TableInfo> table,
                                                              async::StopSource& stop);
+  Status interrupt_recovery(const ReplicaStop& stop);
   bool is_salvaged(const model::TableBucket& bucket) const;
   async::Task<void> close_term(std::shared_ptr<Replica> replica, Error reason);
 

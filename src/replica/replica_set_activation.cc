@@ -19,6 +19,7 @@ Task<Status> ReplicaSet::lead_or_follow_one(Leadership order) {
   const TableBucket bucket = order.bucket;
   Activation& activation = activations_[bucket];
   ++activation.orders;
+  activation.diskless = order.diskless;
   if (order.state.leader != server_ && order.state.leader != model::kNoServer) {
     activation.deposed_in = std::max(activation.deposed_in, order.state.leader_epoch);
     if (activation.stop != nullptr && activation.running < activation.deposed_in)

@@ -38,17 +38,28 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::recover_log(const Leadership
        .own_end = caches_.contains(bucket) ? caches_.at(bucket).end : std::nullopt});
   auto log = co_await recovery.run();
   incomplete_.erase(bucket);
+  if (recovery.has_only_copy()) caches_.at(bucket).is_only_copy = true;
   if (log.code() != ErrorCode::kCorruptRecord) co_return log;
   if (order.accept_loss) {
     log_warn("replica", "accepting the loss of write-ahead files bucket={} table={} end={} reason={}", bucket,
              order.path, recovery.found_end(), log.error().message);
-    caches_[bucket] = {.epoch = tail.last_epoch(), .end = std::nullopt};
+    caches_[bucket] = {.epoch = tail.last_epoch(), .end = std::nullopt, .is_only_copy = true};
     co_return co_await open_log(order, table);
   }
   incomplete_[bucket].end = recovery.found_end();
   co_return make_error(ErrorCode::kIneligibleReplica,
                        "the log is incomplete: {}. Put the files back, or accept the loss with `{}`",
                        log.error().message, elect_command(order.path, bucket.bucket, *table));
+}
+
+// The coordinator repeats a stop that fails, and sends nothing else while it waits for one.
+Status ReplicaSet::interrupt_recovery(const ReplicaStop& stop) {
+  const auto found = activations_.find(stop.bucket);
+  if (found == activations_.end() || !found->second.diskless || found->second.stop == nullptr) return {};
+  if (stop.leader_epoch < found->second.running)
+    return make_error(ErrorCode::kFencedLeaderEpoch, "bucket {} is opening in a later epoch", stop.bucket);
+  found->second.stop->request_stop();
+  return make_error(ErrorCode::kStorage, "bucket {} is still opening; retry", stop.bucket);
 }
 
 bool ReplicaSet::is_salvaged(const TableBucket& bucket) const {

@@ -30,7 +30,7 @@ remote::Retention Replica::retention(model::Timestamp now) const {
   // A pipeline holds back a topic as the lake does, except for records that a user has deleted.
   if (table_->is_topic() && config_.ingest_holds != nullptr)
     retention.lake_end = std::max(config_.ingest_holds->needed_from(bucket()), deleted_before_);
-  // INV-14: a successor continues at the remote log's end, so even expired rows must get there.
+  // INV-15: a successor continues at the remote log's end, so even expired rows must get there.
   if (is_diskless()) {
     const auto& copy = tiers_.last_remote();
     retention.lake_end =

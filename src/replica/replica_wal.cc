@@ -12,25 +12,36 @@ using model::Offset;
 using remote::wal::Chunk;
 
 // Recovery may have found batches that were never acknowledged. No reader sees them before the tail says
-// where this term starts, so every later leader has them too (INV-14).
+// where this term starts, so every later leader has them too (INV-15).
 Task<Status> Replica::attach_to_wal(model::LeaderEpoch epoch, async::StopSource& stop) {
-  STROM_CHECK(wal_ == nullptr, "INV-14: bucket {} starts a term without recovery", bucket());
+  STROM_CHECK(wal_ == nullptr, "INV-15: bucket {} starts a term without recovery", bucket());
   WalAttachment attachment{.term = {bucket(), epoch}, .start = log_->end_offset()};
-  if (config_.is_salvaged) attachment.salvaged_from = log_->start_offset();
+  const bool may_have_skipped = deleted_before_ > Offset(0) && log_->start_offset() == deleted_before_ &&
+                                attachment.start == deleted_before_;
+  if (config_.is_salvaged || may_have_skipped) attachment.salvaged_from = log_->start_offset();
   const AttachedTerm attached =
       STROM_CO_TRY(co_await outlast_outage(loop_, stop, [&] { return config_.wal->attach(attachment); }));
+  const model::WalTail& tail = attached.tail;
   high_watermark_ = attachment.start;
-  wal_ = std::make_unique<WalTerm>(WalTerm{.span = attached.tail.spans.back(),
+  wal_ = std::make_unique<WalTerm>(WalTerm{.span = tail.spans.back(),
                                            .sent = attachment.start,
                                            .committed = attachment.start,
                                            .schema = attached.schema,
                                            .counted_bytes = log_->counters().appended_bytes});
+  if ((config_.has_only_copy || tail.consolidated < tail.spans.front().start) &&
+      tail.consolidated < attachment.start)
+    wal_->upload_first = attachment.start;
   // The streams of earlier terms can be deleted once their rows are in remote segments.
   co_return co_await log_->roll();
 }
 
-// KV stores buffer uncommitted rows in a budget that replicated tables need too.
 Status Replica::check_wal_has_room() const {
+  const auto& copy = tiers_.last_remote();
+  if (wal_->upload_first > Offset(0) && (copy == nullptr || copy->manifest.copied_end < wal_->upload_first)) {
+    return make_error(ErrorCode::kNotEnoughReplicas,
+                      "bucket {} is uploading rows that object storage has lost; retry", bucket());
+  }
+  // KV stores buffer uncommitted rows in a budget that replicated tables need too.
   const bool buffers_are_full =
       kv_ != nullptr && config_.states->buffers.used_bytes > config_.states->buffers.max_bytes / 2;
   if (!config_.wal->load().is_full() && !buffers_are_full) return {};
@@ -62,7 +73,7 @@ Task<Result<std::optional<Chunk>>> Replica::read_for_wal(size_t max_bytes) {
   if (!is_leader()) co_return std::optional<Chunk>();
   STROM_CHECK(
       read.base_offset == wal_->sent && !read.records.empty() && read.records.size() <= wal_->unsent_bytes,
-      "INV-14: bucket {} read {} bytes at offset {} for the write-ahead log, which is at {}", bucket(),
+      "INV-15: bucket {} read {} bytes at offset {} for the write-ahead log, which is at {}", bucket(),
       read.records.size(), read.base_offset, wal_->sent);
   format::LogBatchIterator batches(read.records.view(), format::PartialTail::kError);
   while (STROM_CO_TRY(batches.next())) {
@@ -101,7 +112,7 @@ Task<void> Replica::persist_schemas() {
 void Replica::commit_from_wal(const remote::wal::Entry& entry) {
   if (!is_leader() || wal_ == nullptr || wal_->span.epoch != entry.term.epoch) return;
   STROM_CHECK(entry.base == wal_->committed && entry.end <= wal_->sent,
-              "INV-14: bucket {} is committed up to offset {}, but the write-ahead log continues at {}",
+              "INV-15: bucket {} is committed up to offset {}, but the write-ahead log continues at {}",
               bucket(), wal_->committed, entry.base);
   wal_->committed = entry.end;
   wal_->uncommitted_bytes -= entry.bytes;

@@ -23,21 +23,27 @@ Task<Result<std::unique_ptr<log::Log>>> WalRecovery::run() {
 
 Task<Status> WalRecovery::recover() {
   const Offset consolidated = request_.tail.consolidated;
+  if (request_.order.accept_loss) STROM_CO_TRY(co_await seal_last_span());
   if (!co_await open_cache()) {
     request_.own_end.reset();
     STROM_CO_TRY(co_await discard_cache());
     STROM_CO_TRY(co_await open_log());
     verified_ = consolidated;
     if (consolidated > Offset(0)) {
-      const auto writers = co_await outlast_outage(remote_.loop(), stop_, [this] { return read_writers(); });
-      // After a loss, writers and sources have been told to start again.
-      if (!writers.ok() && (writers.code() != ErrorCode::kCorruptRecord || !has_had_loss()))
-        co_return writers.error();
-      STROM_CO_TRY(co_await log_->truncate_fully_and_start_at(consolidated, writers.ok() ? *writers : ""));
+      auto writers = co_await outlast_outage(remote_.loop(), stop_, [this] { return read_writers(); });
+      // A new loss epoch tells writers and sources to start again.
+      if (writers.code() == ErrorCode::kCorruptRecord &&
+          request_.order.state.loss_epoch >= request_.tail.last_epoch())
+        writers = std::string();
+      if (!writers.ok()) co_return writers.error();
+      STROM_CO_TRY(co_await log_->truncate_fully_and_start_at(consolidated, *std::move(writers)));
     }
   }
-  // A leader knows what it has acknowledged, so it succeeds itself without reading the store.
-  if (request_.own_end != verified_) STROM_CO_TRY(co_await replay_spans());
+  // A leader knows what it has acknowledged, so it can succeed itself whatever the store has lost.
+  const Status replayed = co_await replay_spans();
+  has_only_copy_ =
+      replayed.code() == ErrorCode::kCorruptRecord && request_.own_end && verified_ >= *request_.own_end;
+  if (!has_only_copy_) STROM_CO_TRY(replayed);
   if (verified_ < request_.order.snapshot_offset) {
     co_return make_error(ErrorCode::kCorruptRecord,
                          "the write-ahead log ends at offset {}, before the KV snapshot at {}", verified_,
@@ -63,7 +69,8 @@ Task<bool> WalRecovery::open_cache() {
   if (request_.is_cache_damaged || tail.spans.empty() || directories_.find(order.bucket) == nullptr ||
       model::wal_stream_owner(tail.spans.back().stream) != order.state.leader)
     co_return false;
-  if (has_had_loss() && order.state.loss_epoch <= tail.last_epoch() && !request_.own_end) co_return false;
+  const bool is_needed = request_.own_end || tail.consolidated < tail.spans.front().start;
+  if (has_had_loss() && order.state.loss_epoch <= tail.last_epoch() && !is_needed) co_return false;
   if (!(co_await open_log()).ok()) co_return false;
   const Offset checkpoint = log_->directory().high_watermarks().get(order.bucket).value_or(Offset(0));
   verified_ = std::min(log_->end_offset(), request_.own_end.value_or(checkpoint));
@@ -99,6 +106,7 @@ Task<Result<std::string>> WalRecovery::read_writers() {
   }
   const model::RemoteLogManifest& manifest = (*remote)->manifest;
   const Offset end = request_.tail.consolidated;
+  if (has_had_loss() && manifest.copied_end < end) co_return std::string();  // The log continued past a gap.
   std::string writers = manifest.writers;
   // A rebuilt manifest has none.
   if (const model::RemoteSegment* last = manifest.find(end - 1); last != nullptr && writers.empty()) {
@@ -110,6 +118,19 @@ Task<Result<std::string>> WalRecovery::read_writers() {
   if (manifest.copied_end == end && log::parse_writer_snapshot(writers, end).ok()) co_return writers;
   co_return make_error(ErrorCode::kCorruptRecord, "the remote log in {} lacks the writer state at offset {}",
                        (*remote)->directory, end);
+}
+
+// Damage in an earlier span ends the replay before it has sealed the last.
+Task<Status> WalRecovery::seal_last_span() {
+  const std::vector<model::WalSpan>& spans = request_.tail.spans;
+  if (spans.empty() || spans.back().stream.empty()) co_return Status();
+  const remote::wal::Replay nothing{.term = {request_.order.bucket, spans.back().epoch},
+                                    .from = Offset(INT64_MAX),
+                                    .until = std::nullopt,
+                                    .sink = nullptr};
+  const Status sealed = co_await outlast_outage(remote_.loop(), stop_,
+                                                [&] { return wal_.replay(spans.back().stream, nothing); });
+  co_return sealed.code() == ErrorCode::kCorruptRecord ? Status() : sealed;
 }
 
 Task<Status> WalRecovery::replay_spans() {

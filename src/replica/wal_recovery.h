@@ -1,4 +1,4 @@
-// WalRecovery: gives the new leader of a diskless bucket a local log with every acknowledged row (INV-14).
+// WalRecovery: gives the new leader of a diskless bucket a local log with every acknowledged row (INV-15).
 //     keep the committed part of the cache, or start at the remote log's end -> replay each span
 // One object per attempt. Lives on: the bucket's shard. Rationale: docs/decisions/0075-diskless-tables.md.
 #pragma once
@@ -31,6 +31,8 @@ class WalRecovery {
   // are or may be lost. The closed log then has what is left, up to found_end().
   async::Task<Result<std::unique_ptr<log::Log>>> run();
   model::Offset found_end() const { return found_end_; }
+  // Whether `own_end` has made up for damaged streams.
+  bool has_only_copy() const { return has_only_copy_; }
 
  private:
   async::Task<Status> recover();
@@ -38,6 +40,7 @@ class WalRecovery {
   async::Task<bool> open_cache();
   async::Task<Status> discard_cache();
   async::Task<Result<std::string>> read_writers();
+  async::Task<Status> seal_last_span();
   async::Task<Status> replay_spans();
   async::Task<Status> take(Slice batches);
   bool has_had_loss() const { return request_.order.state.loss_epoch >= model::LeaderEpoch(0); }
@@ -50,6 +53,7 @@ class WalRecovery {
   std::unique_ptr<log::Log> log_;
   model::Offset verified_{0};  // the log is the bucket's history up to here
   model::Offset found_end_{0};
+  bool has_only_copy_ = false;
 };
 
 }  // namespace strom::replica

@@ -23,6 +23,9 @@ struct WalTerm {
   // Remote storage has this schema, and all schemas that existed when the log ended at `schemas_checked`.
   model::SchemaId schema;
   model::Offset schemas_checked{0};
+  // No write is accepted before the remote log reaches this offset, because a successor would stop short of
+  // it.
+  model::Offset upload_first{0};
   bool awaits_schema = false;
   uint64_t counted_bytes = 0;  // of log::LogCounters::appended_bytes
   uint64_t unsent_bytes = 0;

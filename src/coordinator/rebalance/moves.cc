@@ -66,6 +66,7 @@ void Moves::put(const BucketPlace& place, const TableBucket& bucket, std::vector
     if (!goes) continue;
     // Who led until now must hear at once that it does no more; only then its replica is deleted.
     notice.buckets.back().replicas = before;
+    if (awaits_recovery(*place.table, leadership)) continue;
     StopReplicas& stop = stops_[server];
     stop.server = server;
     stop.replicas.push_back({bucket, true, leadership.leader_epoch});

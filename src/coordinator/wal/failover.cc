@@ -7,8 +7,19 @@
 
 namespace strom::coordinator {
 
-// A replica that fails gets one more try, and one whose remote files are lost stays: its server's cache may
-// be the only copy.
+// If the store has lost files of the bucket, returns the other server that led it last, whose cache may have
+// their rows.
+ServerId Settlement::last_cache(const BucketPlace& place, const TableBucket& bucket) const {
+  const ServerId owner = place.bucket->replicas.front();
+  const LeaderAndIsr& now = place.bucket->leadership;
+  const bool is_incomplete = incomplete_.contains({owner, bucket}) || state_.is_incomplete(owner, bucket);
+  if (!is_incomplete || now.wal.spans.empty() || now.loss_epoch > now.wal.last_epoch())
+    return model::kNoServer;
+  const ServerId last = model::wal_stream_owner(now.wal.spans.back().stream).value_or(owner);
+  return last != owner && is_usable({last, bucket}) ? last : model::kNoServer;
+}
+
+// A replica that fails gets one more try. If remote files are lost, another server would fail too.
 bool Settlement::must_leave(const Replica& replica) const {
   if (is_usable(replica)) return false;
   const ServerId server = replica.first;
@@ -42,7 +53,9 @@ ServerId Settlement::choose_successor(const BucketPlace& place, const TableBucke
 BucketLeadership Settlement::settle_diskless(const BucketPlace& place, const TableBucket& bucket) {
   const LeaderAndIsr& before = place.bucket->leadership;
   const ServerId owner = place.bucket->replicas.front();
-  const ServerId successor = must_leave({owner, bucket}) ? choose_successor(place, bucket) : model::kNoServer;
+  ServerId successor = last_cache(place, bucket);
+  if (successor == model::kNoServer && must_leave({owner, bucket}))
+    successor = choose_successor(place, bucket);
   BucketLeadership now{place.path(), bucket, {owner}, before};
   if (successor == model::kNoServer) {
     const ServerId leader = live_.contains(owner) ? owner : model::kNoServer;
@@ -56,10 +69,7 @@ BucketLeadership Settlement::settle_diskless(const BucketPlace& place, const Tab
   ServerId& home = now.leadership.wal.home;
   if (home == model::kNoServer) home = owner;
   if (home == successor) home = model::kNoServer;
-  if (live_.contains(owner) && !crashed_.contains(owner)) {
-    notices_[owner].push_back(now);
-    stops_[owner].push_back({bucket, true, now.leadership.leader_epoch});
-  }
+  if (live_.contains(owner) && !crashed_.contains(owner)) notices_[owner].push_back(now);
   now.replicas = {successor};
   reassigned_[{bucket.table, bucket.partition}][bucket.bucket] = now.replicas;
   plan_.changes.emplace_back(

@@ -46,6 +46,7 @@ void consolidate_tail(const BucketPlace& place, const TableBucket& bucket, model
 
 Plan plan_attach_spans(const State& state, const AttachSpans& event) {
   Plan plan{.in_parts = true};
+  std::map<ServerId, std::vector<ReplicaStop>> stops;
   for (const auto& [bucket, attachment] : event.buckets) {
     const auto place = state.find_bucket(bucket);
     if (!place || !is_diskless(*place->table)) continue;
@@ -54,15 +55,19 @@ Plan plan_attach_spans(const State& state, const AttachSpans& event) {
     if (span.epoch != next.leader_epoch || span.epoch <= next.wal.last_epoch() ||
         model::wal_stream_owner(span.stream) != next.leader || span.start < next.wal.consolidated)
       continue;
-    // INV-14: only the operator's acceptance gives up rows of earlier spans.
-    if (attachment.salvaged_from && next.loss_epoch > next.wal.last_epoch()) {
+    // INV-15: only the operator's acceptance gives up rows of earlier spans.
+    if (attachment.salvaged_from && next.loss_epoch >= next.wal.last_epoch()) {
       next.wal.spans.clear();
       next.wal.consolidate(std::min(*attachment.salvaged_from, span.start));
     }
     if (!next.wal.spans.empty() && span.start < next.wal.spans.back().start) continue;
     next.wal.attach(span);
+    for (const ServerId stray : next.strays) {
+      if (state.servers.contains(stray)) stops[stray].push_back({bucket, true, next.leader_epoch});
+    }
     put_leadership(*place, bucket, std::move(next), plan);
   }
+  for (auto& [server, replicas] : stops) plan.sends.emplace_back(StopReplicas{server, std::move(replicas)});
   return plan;
 }
 

@@ -16,6 +16,12 @@ Status check_storage_options(const model::TableOptions& options);
 // Returns the state of a bucket that `server` alone holds and leads, in a new epoch.
 LeaderAndIsr hand_to(const BucketState& bucket, ServerId server, CoordinatorEpoch epoch);
 
+// Whether the bucket is diskless and its leader has not recovered it yet. Former leaders keep their caches
+// until then, since the store may turn out to have lost rows.
+inline bool awaits_recovery(const TableState& table, const LeaderAndIsr& state) {
+  return state.wal.last_epoch() < state.leader_epoch && is_diskless(table);
+}
+
 // Adds to `plan` that the remote log of a diskless bucket has reached `end`.
 void consolidate_tail(const BucketPlace& place, const TableBucket& bucket, model::Offset end, Plan& plan);
 

@@ -1,6 +1,6 @@
 // Writer: appends the batches of all diskless buckets of a server to one stream.
 //     collect -> PUT (several at once) -> all earlier objects stored -> read the next seal -> commit
-// A batch commits only if no seal covered its term after its object was stored (INV-14). Failed requests are
+// A batch commits only if no seal covered its term after its object was stored (INV-15). Failed requests are
 // repeated without a time limit. Lives on: one loop. Rationale: docs/decisions/0075-diskless-tables.md.
 #pragma once
 

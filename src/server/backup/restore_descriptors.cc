@@ -187,7 +187,11 @@ Status Merge::add_buckets(Subject subject, model::TableId table, const Nodes& fi
     const std::string node = node_paths::leader_and_isr({table, partition, id});
     const auto described = STROM_TRY(model::LeaderAndIsr::parse_json(data_of(file, node)));
     const auto known = model::LeaderAndIsr::parse_json(data_of(nodes_, node));
-    if (!known.ok() || known->bucket_epoch <= described.bucket_epoch) {
+    // Restarts raise the epochs of old metadata, but not its tails. Those of replicated buckets are empty.
+    const auto age = [](const model::LeaderAndIsr& state) {
+      return std::tuple(state.wal.last_epoch(), state.wal.consolidated, state.bucket_epoch);
+    };
+    if (!known.ok() || age(*known) <= age(described)) {
       nodes_[node] = data_of(file, node);
       confirmed_isrs_.insert(node);
       continue;

@@ -154,6 +154,9 @@ Status TableRestore::add_buckets(const model::TableInfo& table, const model::Phy
   } else {
     buckets = STROM_TRY(model::TableAssignment::parse_json(text)).buckets;
   }
+  for (auto& [id, replicas] : buckets) {
+    if (table.is_diskless()) replicas.resize(1);
+  }
   if (!request_.servers.empty()) buckets = reassign(std::move(buckets), request_.servers, load_);
   nodes_[subject.assignment_node()] = partition
                                           ? model::PartitionAssignment{table.table_id, buckets}.to_json()

@@ -192,7 +192,10 @@ Task<Status> WalKeeper::sweep_stream(std::string name) {
   const remote::wal::Stream stream({files_, scope_.loop(), scope_.until_stopped()}, name);
   const remote::wal::StreamListing listing = STROM_CO_TRY(co_await stream.list());
   STROM_CO_TRY(co_await coordinator_.submit(coordinator::AttachSpans()));
-  if (used_streams(coordinator_.state()).contains(name)) co_return Status();
+  if (used_streams(coordinator_.state()).contains(name)) {
+    swept_.erase(name);
+    co_return Status();
+  }
   if (!listing.objects.empty()) {
     STROM_CO_TRY(co_await backup_.persist_descriptors({}));
     STROM_CO_TRY(co_await check_not_restored());
