@@ -1,12 +1,13 @@
 """Measures a PostgreSQL pipeline beside Flink CDC, which writes the same table of Strom through Fluss's connector.
 
 CPU time and peak memory are those of the worker process or of Flink's JVM, without the two servers. The copy includes the start
-of the worker or the job, but not that of Flink itself. Prints a Markdown table, and exits with 1 if a target is missed.
+of the worker or the job, but not that of the JVM. Takes several minutes, prints Markdown tables, and exits with 1 if a target
+is missed.
 """
 
 import argparse
 import contextlib
-import os
+import ctypes
 import pathlib
 import random
 import re
@@ -17,30 +18,44 @@ import time
 
 import search_path  # noqa: F401
 
+import comparison
+import page
+import paired
+
+import cli
 import sql
 import wire
 from flink_lake import FlinkLake
 from harness import poll
 from ingest_fixtures import Pipeline, worker_pids
-from postgres import PASSWORD, USER, Postgres
+from postgres import PASSWORD, USER, Database, Postgres
 from server import Server
 
 COLUMNS = ["id BIGINT", "customer INT", "total DECIMAL(12, 2)", "placed TIMESTAMP(6)", "status STRING", "note STRING"]
-TABLE, TRANSACTION_ROWS, LIMIT_S = "fluss.orders", 100, 1800
-P99, TARGET_MS, TARGET_RATIO, FLAT_RATIO = "Commit to lookup, p99 (ms)", 200, 5, 1.5
+TABLE, TRANSACTION_ROWS, LIMIT_S = "fluss.orders", 100, 120
+TARGET_MS, TARGET_RATIO, FLAT_RATIO = 200, 5, 1.5
+FIGURES = [
+    (f"{phase}_{figure}", f"{title}, {what}", unit, False)
+    for phase, title in [("copy", "Initial copy"), ("stream", "Change stream")]
+    for figure, what, unit in [("cpu", "CPU time", "s"), ("memory", "peak memory", "MiB")]
+]
 
 
-@contextlib.contextmanager
-def with_pipeline(server, database):
-    with Pipeline(server, "bench").create(*database.arguments, "--database", "fluss", "--buckets", 1):
-        poll(lambda: worker_pids(server.process.pid), "no worker starts")
-        yield worker_pids(server.process.pid)[0], 0
+def cpu_s(pid: int) -> float:
+    """The process's clock includes threads that have ended, and is finer than the ticks of /proc."""
+    clock = ctypes.c_int()
+    assert ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) == 0, f"process {pid} has ended"
+    return time.clock_gettime(clock.value)
 
 
-@contextlib.contextmanager
-def with_flink(server, database):
-    sql.create(server, TABLE, COLUMNS, "--primary-key", "id")
-    database.execute("CREATE PUBLICATION dbz_publication FOR TABLE orders")
+def take_peak_mib(pid: int) -> float:
+    """Returns the highest resident memory since the last call."""
+    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
+    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
+    return peak
+
+
+def cdc_options(database: Database, slot: str) -> str:
     options = {
         "connector": "postgres-cdc",
         "hostname": "127.0.0.1",
@@ -50,46 +65,44 @@ def with_flink(server, database):
         "database-name": database.name,
         "schema-name": "public",
         "table-name": "orders",
-        "slot.name": "flink",
+        "slot.name": slot,
         "decoding.plugin.name": "pgoutput",
         "changelog-mode": "upsert",
         "scan.incremental.snapshot.enabled": "true",
         "scan.incremental.snapshot.backfill.skip": "true",
     }
-    listed = ", ".join(f"'{key}' = '{value}'" for key, value in options.items())
-    with FlinkLake(server.directory, formats=["cdc"], jvm=["-Xmx1g"], parallelism=1) as flink:
-        flink.connect(server.port, "streaming", "execution.checkpointing.interval=10s")
-        flink.query(f"CREATE TEMPORARY TABLE origin ({', '.join(COLUMNS)}, PRIMARY KEY (id) NOT ENFORCED) WITH ({listed})")
-        startup = cpu_s(flink.process.pid)
-        flink.call("execute", "INSERT INTO orders SELECT * FROM origin")
-        yield flink.process.pid, startup
+    return ", ".join(f"'{key}' = '{value}'" for key, value in options.items())
 
 
-def cpu_s(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+class Side:
+    """A source table of `rows` ascending keys, a server, and the pipeline between them."""
 
+    def __init__(self, stack: contextlib.ExitStack, rows: int) -> None:
+        self.database = stack.enter_context(Postgres(shared_buffers="256MB", autovacuum="off")).start().database("shop")
+        self.server = stack.enter_context(Server(stack.enter_context(tempfile.TemporaryDirectory()))).start()
+        self.source = stack.enter_context(self.database.connect())
+        self.client = stack.enter_context(self.server.client(timeout=120))
+        self.rows, self.last, self.pid, self.table_id = rows, 0, 0, None
+        self.source.execute(f"CREATE TABLE orders ({', '.join(COLUMNS).replace('STRING', 'text')}, PRIMARY KEY (id))")
+        self.insert(rows)
+        self.source.execute("VACUUM ANALYZE orders")
 
-def take_peak_mib(pid):
-    """Returns the highest resident memory since the last call."""
-    peak = int(re.search(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text())[1]) / 1024
-    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
-    return peak
+    def start(self) -> float:
+        """Starts to ingest, and returns the CPU time that the process had used before."""
+        Pipeline(self.server, "bench").create(*self.database.arguments, "--database", "fluss", "--buckets", 1)
+        poll(lambda: worker_pids(self.server.process.pid), "no worker starts")
+        [self.pid] = worker_pids(self.server.process.pid)
+        return 0
 
+    def stop(self) -> None:
+        Pipeline(self.server, "bench").run("drop")
 
-class Orders:
-    """Inserts rows with ascending keys into the source, and looks them up in Strom."""
-
-    def __init__(self, source, client):
-        self.source, self.client, self.last, self.table_id = source, client, 0, None
-        source.execute(f"CREATE TABLE orders ({', '.join(COLUMNS).replace('STRING', 'text')}, PRIMARY KEY (id))")
-
-    def insert(self, rows):
+    def insert(self, rows: int) -> None:
         values = "n, n % 9973, n / 7.0, now() + n * interval '1 ms', 'paid', md5(n::text) || md5((-n)::text)"
         self.source.execute(f"INSERT INTO orders SELECT {values} FROM generate_series({self.last + 1}, {self.last + rows}) n")
         self.last += rows
 
-    def is_visible(self, key):
+    def is_visible(self, key: int) -> bool:
         try:
             if self.table_id is None:
                 self.table_id = self.client.table_id(TABLE)
@@ -98,75 +111,143 @@ class Orders:
         except wire.ServerError:
             return False  # The table is being created.
 
-    def await_key(self, key, pause_s=0.02):
+    def await_key(self, key: int, pause_s: float = 0.02) -> None:
         poll(lambda: self.is_visible(key), f"row {key} does not arrive", LIMIT_S, pause_s)
 
-    def latency_ms(self):
+    def costs(self, phase: str, cpu_before: float) -> dict[str, float]:
+        self.await_key(self.last)
+        return {f"{phase}_cpu": cpu_s(self.pid) - cpu_before, f"{phase}_memory": take_peak_mib(self.pid)}
+
+    def copy(self) -> dict[str, float]:
+        before = self.start()
+        for key in range(1, self.last, 1000):  # Flink may copy its chunks in any order.
+            self.await_key(key)
+        return self.costs("copy", before)
+
+    def copy_and_drop(self) -> dict[str, float]:
+        figures = self.copy()
+        self.stop()
+        cli.strom(self.server, "table", "drop", TABLE)
+        self.table_id = None
+        return figures
+
+    def follow(self) -> None:
+        self.copy()
+        self.latency_ms()  # Flink starts its stream after a checkpoint.
+
+    def stream(self, transaction_rows: int = TRANSACTION_ROWS) -> dict[str, float]:
+        take_peak_mib(self.pid)
+        before = cpu_s(self.pid)
+        for done in range(0, self.rows, transaction_rows):
+            self.insert(min(transaction_rows, self.rows - done))
+        return self.costs("stream", before)
+
+    def latency_ms(self) -> float:
         self.insert(1)
         committed = time.monotonic()
         self.await_key(self.last, 0.002)
         return 1000 * (time.monotonic() - committed)
 
-
-def measure(engine, rows, commits):
-    figures = {}
-    with contextlib.ExitStack() as stack:
-        database = stack.enter_context(Postgres(shared_buffers="256MB")).start().database("shop")
-        server = stack.enter_context(Server(stack.enter_context(tempfile.TemporaryDirectory()))).start()
-        orders = Orders(stack.enter_context(database.connect()), stack.enter_context(server.client(timeout=120)))
-        orders.insert(rows)
-        database.execute("VACUUM ANALYZE orders")
-        pid, startup = stack.enter_context(engine(server, database))
-
-        @contextlib.contextmanager
-        def phase(name, cpu_before):
-            began = time.monotonic()
-            yield
-            orders.await_key(orders.last)
-            figures[f"{name}, elapsed (s)"] = time.monotonic() - began
-            figures[f"{name}, CPU time (s)"] = cpu_s(pid) - cpu_before
-            figures[f"{name}, peak memory (MiB)"] = take_peak_mib(pid)
-
-        with phase("Copy", startup):
-            for key in range(1, rows, 1000):  # Flink may copy its chunks in any order.
-                orders.await_key(key)
-        orders.latency_ms()  # Flink starts its stream after a checkpoint.
-        with phase(f"Stream of {TRANSACTION_ROWS}-row transactions", cpu_s(pid)):
-            for _ in range(rows // TRANSACTION_ROWS):
-                orders.insert(TRANSACTION_ROWS)
-        with phase("One transaction", cpu_s(pid)):
-            orders.insert(rows)
-        chance, latencies = random.Random(1), []
-        for _ in range(commits):
-            time.sleep(chance.uniform(0, 0.1))  # so that commits do not fall in step with a timer
-            latencies.append(orders.latency_ms())
-        assert sql.values(server, f"SELECT count(*), sum(customer)::bigint FROM {TABLE}") == database.execute(
-            "SELECT count(*), sum(customer) FROM orders"
-        )
-    figures["Commit to lookup, p50 (ms)"] = statistics.median(latencies)
-    figures[P99] = statistics.quantiles(latencies, n=100, method="inclusive")[-1]
-    return figures
+    def verify(self) -> None:
+        query = "SELECT count(*), sum(customer)::bigint FROM "
+        assert sql.values(self.server, query + TABLE) == self.database.execute(query + "orders")
 
 
-def main():
+class FlinkSide(Side):
+    """A job takes the place of the pipeline. All jobs run in one JVM."""
+
+    def __init__(self, stack: contextlib.ExitStack, rows: int) -> None:
+        super().__init__(stack, rows)
+        self.source.execute("CREATE PUBLICATION dbz_publication FOR TABLE orders")
+        jvm = ["-Xmx1g", "-Dorg.slf4j.simpleLogger.log.org.apache.flink.runtime=warn"]
+        self.flink = stack.enter_context(FlinkLake(self.server.directory, formats=["cdc"], jvm=jvm, parallelism=1))
+        # With Flink's in-memory checkpoint storage, a checkpoint during the copy fails the job.
+        checkpoints = ["interval=10s", f"dir=file://{self.server.directory}/checkpoints"]
+        self.flink.connect(self.server.port, "streaming", *(f"execution.checkpointing.{setting}" for setting in checkpoints))
+        self.pid, self.jobs = self.flink.process.pid, 0
+
+    def start(self) -> float:
+        self.jobs += 1
+        name, columns = f"origin{self.jobs}", ", ".join([*COLUMNS, "PRIMARY KEY (id) NOT ENFORCED"])
+        sql.create(self.server, TABLE, COLUMNS, "--primary-key", "id")
+        self.flink.query(f"CREATE TEMPORARY TABLE {name} ({columns}) WITH ({cdc_options(self.database, name)})")
+        take_peak_mib(self.pid)
+        before = cpu_s(self.pid)
+        self.flink.call("execute", f"INSERT INTO orders SELECT * FROM {name}")
+        return before
+
+    def stop(self) -> None:
+        self.flink.call("close")  # This cancels the job.
+        poll(self.is_idle, "Flink does not become idle", LIMIT_S)
+
+    def await_key(self, key: int, pause_s: float = 0.02) -> None:
+        try:
+            super().await_key(key, pause_s)
+        except AssertionError as error:
+            error.add_note(f"Flink's log ends with:\n{self.flink.log.read_text(errors='replace')[-8000:]}")
+            raise
+
+    def is_idle(self) -> bool:
+        before = cpu_s(self.pid)
+        time.sleep(0.2)
+        return cpu_s(self.pid) - before < 0.02
+
+
+def latency_is_met(sides: dict[str, Side], commits: int) -> bool:
+    comparison.log(f"measuring the latency of {commits} commits")
+    chance, samples = random.Random(1), {name: [] for name in sides}
+    for _ in range(commits):
+        for name, side in sides.items():
+            time.sleep(chance.uniform(0, 0.05))  # Commits must not fall in step with a timer.
+            samples[name].append(side.latency_ms())
+    percentiles = {name: statistics.quantiles(values, n=100, method="inclusive") for name, values in samples.items()}
+    print("\n| Commit to lookup | p50 | p99 |\n|---|---:|---:|")
+    for name, values in percentiles.items():
+        print(page.line([name, f"{values[49]:.0f} ms", f"{values[98]:.0f} ms"]), flush=True)
+    return percentiles["Strom"][98] <= TARGET_MS
+
+
+def memory_is_flat(rows: int) -> bool:
+    print("\n| Rows | Peak memory of the copy | Of one transaction |\n|---|---:|---:|", flush=True)
+    peaks = []
+    for size in (rows, 10 * rows):
+        with contextlib.ExitStack() as stack:
+            side = Side(stack, size)
+            peaks.append([side.copy()["copy_memory"], side.stream(size)["stream_memory"]])
+            side.verify()
+        print(page.line([f"{size:,}", *(f"{peak:.0f} MiB" for peak in peaks[-1])]), flush=True)
+    return all(large <= FLAT_RATIO * small for small, large in zip(*peaks, strict=True))
+
+
+def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rows", type=int, default=1_000_000, help="rows of each phase (default: %(default)s)")
-    parser.add_argument("--commits", type=int, default=300, help="samples of the latency (default: %(default)s)")
-    parser.add_argument("--no-flink", action="store_true")
+    parser.add_argument("--rows", type=comparison.positive, default=100_000, help="rows per slice (default: %(default)s)")
+    parser.add_argument("--commits", type=comparison.positive, default=200, help="latency samples (default: %(default)s)")
+    parser.add_argument("--no-flink", action="store_true", help="measure only Strom's latency and memory")
+    comparison.add_options(parser, baseline=None)
     arguments = parser.parse_args()
-    strom = measure(with_pipeline, arguments.rows, arguments.commits)
-    larger = measure(with_pipeline, 10 * arguments.rows, arguments.commits)
-    flink = {} if arguments.no_flink else measure(with_flink, arguments.rows, arguments.commits)
-    print(f"{arguments.rows:,} rows per phase. Load average {os.getloadavg()[0]:.1f} on {os.cpu_count()} CPU cores.\n")
-    print("| | Strom | Strom, 10 × the rows | Flink CDC |\n|---|---|---|---|")
-    missed = [P99] if strom[P99] > TARGET_MS else []
-    for name, value in strom.items():
-        print(f"| {name} | {value:.2f} | {larger[name]:.2f} | {f'{flink[name]:.2f}' if flink else ''} |")
-        costs_more = flink and ("CPU" in name or "memory" in name) and flink[name] < TARGET_RATIO * value
-        if costs_more or ("memory" in name and larger[name] > FLAT_RATIO * value):
-            missed.append(name)
-    for name in missed:
-        print(f"missed: {name}", file=sys.stderr)
+    run, groups, met = comparison.Run("ingest", arguments), {page.INGEST: FIGURES}, {}
+    with contextlib.ExitStack() as stack:
+        engines = {"Strom": Side(stack, arguments.rows)}
+        if arguments.no_flink:
+            engines["Strom"].follow()
+        else:
+            engines["Flink CDC"] = FlinkSide(stack, arguments.rows)
+            sides = dict(zip(paired.SIDES, [engines["Flink CDC"], engines["Strom"], Side(stack, arguments.rows)], strict=True))
+            comparison.log("measuring the copy and the stream")
+            run.measure(comparison.Workload("copy", Side.copy_and_drop, warm_up_by="copy_cpu"), sides, jvm=True)
+            run.measure(comparison.Workload("stream", Side.stream, Side.follow, "stream_cpu"), sides, jvm=True)
+            run.report(groups, {name: TARGET_RATIO for name, *_ in FIGURES})
+            for row in page.rows_of(groups, run.results):
+                met[row.title] = row.comparison.estimate.verdict(TARGET_RATIO) != "missed"
+        met[f"p99 of {TARGET_MS} ms"] = latency_is_met(engines, arguments.commits)
+        for side in engines.values():
+            side.verify()
+    met["flat memory"] = memory_is_flat(arguments.rows)
+    if missed := [name for name in met if not met[name]]:
+        comparison.log(f"missed: {'; '.join(missed)}")
+    if not arguments.no_flink:
+        run.finish("./dev bench ingest", groups, f"with {arguments.rows:,} rows")
     return int(bool(missed))
 
 

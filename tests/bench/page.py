@@ -17,6 +17,7 @@ LOG, KEYED, SERVER = "Log tables, against Fluss", "Primary-key tables, against F
 CLUSTER, REMOTE = "Three servers, against Fluss", "Uploads to S3, against Fluss"
 KAFKA, TOPICS = "Log tables, against Kafka", "Topics with Kafka's clients, against Kafka"
 TLS = "TLS, against a plaintext listener"
+INGEST = "Ingest from PostgreSQL, against Flink CDC"
 LAKE, QUERY = "Lake tiering, against the Flink job", "SQL and loading, against DuckDB, Flink and pyarrow"
 
 SERVER_GROUPS = {LOG: figures.LOG_FIGURES, KEYED: figures.KEYED_FIGURES, SERVER: figures.SERVER_FIGURES}

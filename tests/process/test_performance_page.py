@@ -22,6 +22,7 @@ WORK = [("work", "Work", "s", False)]
 OTHERS = {
     "./dev bench remote": page.REMOTE,
     "./dev bench lake": page.LAKE,
+    "./dev bench ingest": page.INGEST,
     "./dev bench query": page.QUERY,
     "./dev bench kafka --only tables": page.KAFKA,
     "./dev bench kafka --only topics": page.TOPICS,
