@@ -33,7 +33,7 @@ async::Task<Result<model::IngestJobResult>> check_any_source(Worker& worker) {
   if (worker.pipeline().reads_topics()) return topic::check_topics(worker);
   return worker.blocking([&worker]() -> Result<model::IngestJobResult> {
     const auto source = STROM_TRY(open_database(worker));
-    return database::check_source(*source, worker.pipeline(), worker.checkpoint().tables);
+    return database::check_source(*source, worker.pipeline(), worker.checkpoint());
   });
 }
 

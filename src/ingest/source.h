@@ -92,6 +92,7 @@ struct SourceEvent {
   std::optional<SourceRow> before = std::nullopt;  // of an update; only its key matters, if that changed
   std::string reason = {};                         // kBreak: "the source table was truncated"
   int64_t commit_ms = 0;                           // kBoundary: since the epoch, or 0 if unknown
+  uint32_t partition = 0;  // of the row, at least in the stream's first change there; see has_partition()
 };
 
 struct TableStart {
@@ -104,6 +105,8 @@ struct CopyPage {
   std::vector<std::string> last_key;  // of the last row, in any form and any bytes; unused without rows
   bool last = false;                  // an empty page that is not the last is requested again
 };
+
+using KeyValues = std::vector<format::RowValue>;
 
 struct SourceFindings {
   std::vector<std::string> problems;  // each with the exact statement or setting that is missing
@@ -133,8 +136,13 @@ class Source {
   // Returns the selected tables. The driver calls this every few seconds, and adds and widens columns by it.
   virtual Result<std::vector<SourceTable>> describe() = 0;
   // Called when a table's marker differs from the one that was last accepted. Returns kTableBroken if rows
-  // may have changed in a way that neither the log nor the columns show.
-  virtual Status verify(const SourceTable& /*table*/, const std::string& /*earlier_marker*/) { return {}; }
+  // may have changed in a way that neither the log nor the columns show. A source with missing_keys() may
+  // instead return what happened, and the driver then compares the rows.
+  virtual Result<std::string> verify(const SourceTable& table, const std::string& earlier_marker) = 0;
+  // Whether the last describe() found this partition. It does not block.
+  virtual bool has_partition(const SourceTable& /*table*/, uint32_t /*partition*/) const { return true; }
+  // Returns kHistoryLost if resume() would, and changes nothing in the source.
+  virtual Status check_resumable(const std::string& state) = 0;
 
   // One of these two precedes the calls below. create() starts a new history, and discards an earlier one.
   virtual Status create() = 0;
@@ -143,6 +151,8 @@ class Source {
   // Returns what identifies the server and the history delivered so far, as non-empty UTF-8 text. Each
   // checkpoint stores it.
   virtual std::string state() const = 0;
+  // Whether resume() could not rule out a rollback of changes that a copy has read, but the stream has not.
+  virtual bool may_have_lost_copied_rows() const { return false; }
 
   // Fixes the start of a table's changes, before its copy. Other tables wait meanwhile, so instead of waiting
   // long for a lock or a transaction it returns nothing, and is called again.
@@ -151,6 +161,10 @@ class Source {
   // earlier last_key. After kTableBroken or an invalid value the driver retries if the columns have changed.
   virtual Result<CopyPage> copy_page(const SourceTable& table, const std::vector<std::string>& after,
                                      size_t max_bytes) = 0;
+  // Returns the keys that have no row, or nothing if it must be called again. The table has only key columns.
+  virtual Result<std::optional<KeyValues>> missing_keys(const SourceTable&, const KeyValues&) {
+    return make_error(kTableBroken, "the source does not support a comparison of its rows");
+  }
 
   // Starts the stream, or moves it back. `from` is a boundary, a table's start or a current_position(), and
   // not before a confirmed one. The other calls remain usable, so the stream needs its own connection.
@@ -159,6 +173,8 @@ class Source {
   // the first. Only committed changes appear, and a table's upserts and deletes are the same in every replay.
   // The driver ignores the events of unknown tables, and those before a table's own position.
   virtual Result<std::vector<SourceEvent>> next_events(Millis wait, size_t max_bytes) = 0;
+  // Waits until queries see the transactions that the stream has delivered.
+  virtual Status await_visible() { return {}; }
   // Returns a position after every commit so far. A boundary must reach it even if the source stays idle.
   virtual Result<LogPosition> current_position() = 0;
   // Lets the source release its log before `position`. Called only while the stream runs.
@@ -168,6 +184,9 @@ class Source {
   // Returns a position as the source's own tools print it.
   virtual std::string position_text(LogPosition position) const = 0;
 
+  // Called every few seconds while the pipeline has no history. The source stops retaining log for a lost
+  // one.
+  virtual Status release_log() { return {}; }
   // Removes what create() and start_table() left in the source, if anything. Needs no resume().
   virtual Status clean_up() = 0;
 };

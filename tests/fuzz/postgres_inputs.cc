@@ -69,8 +69,8 @@ std::vector<Buffer> postgres_input_seeds() {
       {{pg::oid::kTime, 3}, "12:00:00.5"},
       {{pg::oid::kTimestampTz}, "2024-02-29 13:45:07.123456+00"},
       {{pg::oid::kText | kArrayBit}, R"({a,NULL,"b\"c"})"}};
-  std::vector<Buffer> seeds{seed({1}, "1\t\\N\ta\\tb\n"), seed({1}, "9 c1 7 23 t4 v3 l5 f6 7 p6 8 g2"),
-                            seed({1}, "a 1 b 2 3 4 5")};
+  std::vector<Buffer> seeds{seed({1}, "1\t\\N\ta\\tb\n"), seed({1}, "9 c1 7 23 t4 v3 l5 f6 7 p6 8 g2 o4"),
+                            seed({1}, "a 1 b 2 3 4 5 6")};
   for (const auto& [type, value] : values) {
     Buffer& input = seeds.emplace_back(1, 0);
     for (const std::string& message :

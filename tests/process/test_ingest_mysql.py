@@ -242,6 +242,15 @@ def test_values_that_have_no_equivalent_stop_the_table_or_become_null(site):
     assert [site.rows(name)[0]["v"] for name in values] == [None] * 4 + ["24:00:00", "-00:00:00.01"]
 
 
+def test_alter_refuses_another_database(site):
+    other = f"{site.name}_other"
+    site.source.create_database(other)
+    site.add_table("t")
+    site.add_table(f"{other}.t")
+    site.start()
+    expect(site.failure("alter", *site.source.arguments(other)), f"its tables are in database {site.name}", "resync")
+
+
 def test_compressed_events_and_columns_that_the_server_computes(site):
     index = "UNIQUE (v)" if site.source.is_mariadb else "INDEX ((id + 1))"
     site.execute(
@@ -310,6 +319,7 @@ def test_a_lost_history_stops_the_pipeline_until_a_resync(site, source, restarte
         site.pause()
         site.execute("UPDATE t SET v = v + 1")
         fault()
+        expect(site.failure("alter", "--exclude", "none"), "cannot continue", reason)
         site.run("resume")
         expect(site.errors()["t"], reason, "resync")
         site.run("resync")

@@ -99,10 +99,10 @@ BREAKS = {
     "defaulted": ("ALTER TABLE {0} ADD w int DEFAULT 7; ALTER TABLE {0} ALTER w DROP DEFAULT", "'w' was added with a default"),
     "hidden": (
         "ALTER TABLE {0} ADD w int DEFAULT 7; ALTER TABLE {0} ALTER w DROP DEFAULT, ALTER v TYPE bigint",
-        "with a default",
+        "'w'",
     ),
     "retyped": ("ALTER TABLE {0} ALTER v TYPE text", "'v' changed from INT to STRING"),
-    "rewritten": ("ALTER TABLE {0} ALTER v TYPE int USING v + 1", "may have changed column 'v'"),
+    "rewritten": ("ALTER TABLE {0} ALTER v TYPE int USING v + 1", "changed column 'v' of the row with id=1"),
     "renamed": ("ALTER TABLE {0} RENAME v TO w", "'v' was dropped or renamed"),
     "readded": ("ALTER TABLE {0} DROP v, ADD v int", "another has taken its name"),
     "replaced": ("DROP TABLE {0}; " + table("{0}"), "replaced by another"),
@@ -148,6 +148,20 @@ def test_changes_that_the_stream_lacks_stop_their_table_until_a_resync(site):
     site.assert_mirrors(*BREAKS, "other")
     assert len(cli.scan(site.target, f"{site.name}.other", "--changelog")) == 4
     assert "dropped" not in site.tables() and site.rows("dropped") == [{"id": 1, "v": 1}]
+
+
+def test_alter_takes_another_database_only_after_a_resync(site, shared_postgres):
+    other = shared_postgres.database(f"{site.name}_other")
+    other.execute(table("t"), "INSERT INTO t VALUES (2, 2)")
+    site.execute(table("t"), "INSERT INTO t VALUES (1, 1)")
+    site.start()
+    expect(site.failure("alter", "--from", other.url), f"its slot is in database {site.name}", f"ingest resync {site.name}")
+    site.run("pause")
+    site.run("resync")
+    site.run("alter", "--from", other.url)
+    site.run("resume")
+    site.sync()
+    assert site.rows("t") == [{"id": 2, "v": 2}] and site.slot("count(*)") == 0
 
 
 def test_a_bad_value_stops_a_copy_or_a_stream_which_then_continues_where_it_was(site):

@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from harness import expect
+from harness import expect, poll
+from ingest_fixtures import LIMIT_S
 from postgres import Postgres
 from postgres_site import Site, table
 
@@ -85,9 +86,34 @@ def test_a_lost_history_is_reported(ingest_server, fault, reason):
         site.run("resume")
         expect(site.errors()["t"], reason, f"`strom ingest resync {site.name}`")
         assert len(site.rows("t")) == 2000
+        if fault in (drop_publication, fail_over):
+            poll(lambda: site.slot("count(*)") == 0, "the slot retains WAL that no table needs", LIMIT_S, 0.2)
         site.run("resync")
         site.sync()
         site.execute("INSERT INTO t VALUES (0, 0)")
+        site.sync()
+        site.assert_mirrors("t")
+
+
+def test_rows_that_were_copied_from_a_state_that_a_restore_undid_are_removed(ingest_server):
+    """A bad value holds the copy. The snapshot is from after the last streamed commit, so the stream shows no rollback."""
+    with Postgres() as postgres, Site(ingest_server, postgres.start()) as site:
+        site.execute(table("t", "d date"), "INSERT INTO t VALUES (5000, 'infinity')")
+        site.create(*site.database.arguments).errors()
+        site.run("pause")
+        postgres.stop()
+        subprocess.run(["cp", "-a", postgres.data, postgres.directory / "snapshot"], check=True)
+        postgres.settings["max_wal_senders"] = 0
+        postgres.start()
+        site.execute("INSERT INTO t SELECT generate_series(1, 1000)")
+        site.run("resume")
+        site.wait_for(lambda status: "max_wal_senders" in str(status) and site.rows("t"))
+        site.run("pause")
+        postgres.settings["max_wal_senders"] = 4
+        roll_back(site, postgres)
+        site.execute("UPDATE t SET d = NULL")
+        site.administer("SELECT pg_switch_wal()")
+        site.run("resume")
         site.sync()
         site.assert_mirrors("t")
 

@@ -105,7 +105,7 @@ class Postgres:
             return subprocess.Popen(
                 [self.programs / program, "-D", self.data, *arguments],
                 cwd=self.directory,
-                env={"LC_ALL": "C.UTF-8"},
+                env={"LC_ALL": "C.UTF-8", "LOCPATH": str(self.directory)},
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,

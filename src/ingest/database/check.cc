@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "ingest/database/state.h"
 #include "ingest/names.h"
 
 namespace strom::ingest::database {
@@ -16,10 +17,32 @@ Error list_problems(const std::vector<std::string>& problems) {
   return {ErrorCode::kInvalidConfig, std::move(text)};
 }
 
+// A mistaken URL would cost the pipeline its history, so the user must ask for the resync first.
+// `schema` is set if the URL confines the pipeline to it: all databases of a MySQL server share its history.
+Status check_same_source(Source& source, const model::Pipeline& pipeline, const std::string& schema,
+                         State stored) {
+  std::erase_if(stored.tables, [&](const TableState& table) {
+    return !table.needs_log() || pipeline.resync_revision(table.target) > table.resync;
+  });
+  if (stored.source.empty() || stored.tables.empty()) return {};
+  Status same = source.check_resumable(stored.source);
+  const auto in_schema = [&](const TableState& table) { return table.name.schema == schema; };
+  if (same.ok() && !schema.empty() && std::ranges::none_of(stored.tables, in_schema))
+    same = make_error(kHistoryLost, "its tables are in database {}", stored.tables.front().name.schema);
+  if (same.code() != kHistoryLost) return same;
+  return make_error(
+      ErrorCode::kInvalidConfig,
+      "pipeline {0} cannot continue from this source: {1}\nCheck --from. To copy all tables from "
+      "it again, run `strom ingest pause {0}` and `strom ingest resync {0}`, repeat this command, "
+      "and run `strom ingest resume {0}`",
+      pipeline.name, same.error().message);
+}
+
 }  // namespace
 
 Result<model::IngestJobResult> check_source(Source& source, const model::Pipeline& pipeline,
-                                            const std::vector<model::PipelineTable>& known) {
+                                            const model::PipelineCheckpoint& checkpoint) {
+  const std::vector<model::PipelineTable>& known = checkpoint.tables;
   const model::SourceUrl url = STROM_TRY(model::SourceUrl::parse(pipeline.from));
   SourceFindings findings = STROM_TRY(source.check());
   const Result<std::vector<SourceTable>> tables = source.describe();
@@ -44,6 +67,10 @@ Result<model::IngestJobResult> check_source(Source& source, const model::Pipelin
     if (!table.problem.empty()) findings.problems.push_back(table.problem);
   }
   if (!findings.problems.empty()) return list_problems(findings.problems);
+  State stored = STROM_TRY(State::parse_json(checkpoint.state));
+  const bool confined = url.kind == model::PipelineSource::kMySql && !url.database.empty();
+  STROM_TRY(
+      check_same_source(source, pipeline, confined ? tables->front().name.schema : "", std::move(stored)));
   for (const std::string& pattern : pipeline.include) {
     if (std::ranges::any_of(*tables,
                             [&](const SourceTable& table) { return matches_pattern(pattern, table.name); }))

@@ -5,9 +5,9 @@
 
 namespace strom::ingest::database {
 
-// Returns the selected tables, or all problems at once. `known` are the tables that the pipeline has already;
-// their problems are in its status, and do not prevent a change.
+// Returns the selected tables, or all problems at once. The problems of tables that the checkpoint has are
+// in the pipeline's status, and do not prevent a change. A source that does not continue the checkpoint does.
 Result<model::IngestJobResult> check_source(Source& source, const model::Pipeline& pipeline,
-                                            const std::vector<model::PipelineTable>& known);
+                                            const model::PipelineCheckpoint& checkpoint);
 
 }  // namespace strom::ingest::database

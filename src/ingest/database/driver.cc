@@ -38,11 +38,8 @@ async::Task<Status> Driver::load() {
     if (!selects_table(worker_.pipeline(), state.name)) continue;
     Table& table = tables_.emplace_back(worker_, state);
     if (const int64_t revision = worker_.pipeline().resync_revision(state.target); revision > state.resync) {
-      table.state = {.name = state.name,
-                     .target = state.target,
-                     .resync = revision,
-                     .replace = true,
-                     .count = state.count};
+      table.state = state.restarted();
+      table.state.resync = revision;
       resyncs = true;
     }
     needs_log = needs_log || table.state.needs_log();
@@ -58,6 +55,11 @@ async::Task<Status> Driver::load() {
     }
   }
   for (Table& table : tables_) {
+    if (table.state.needs_log() && !table.state.is_consistent() && source_.may_have_lost_copied_rows()) {
+      log_warn("ingest", "source restarted during a copy, copying again pipeline={} table={}",
+               worker_.pipeline().name, table.state.target);
+      table.state = table.state.restarted();
+    }
     if (table.state.needs_log()) STROM_CO_TRY(absorb(table, co_await table.mirror.open(table.state)));
   }
   co_return Status();
@@ -76,16 +78,16 @@ async::Task<Status> Driver::step() {
   if (Table* table = next_to_copy()) STROM_CO_TRY(co_await copy_some(*table));
   // Tables that are copied together join together, so that the log is replayed once.
   const bool copying = next_to_copy() != nullptr;
-  const bool interrupted = std::ranges::any_of(tables_, [](const Table& table) {
-    return table.active() && table.state.phase == Phase::kCopied &&
-           table.state.position >= table.state.consistent_at;
-  });
+  const bool interrupted = std::ranges::any_of(
+      tables_, [](const Table& table) { return table.active() && table.state.is_consistent(); });
   if (has_history_ && (streaming_ ? !copying && has_joining_table() : !copying || interrupted))
     STROM_CO_TRY(co_await start_stream());
+  if (Table* table = next_to_compare()) STROM_CO_TRY(co_await compare_some(*table));
   STROM_CO_TRY(co_await send_probe());
   if (streaming_) {
     const bool arrived = probe_ && reached_ >= probe_->position;
-    STROM_CO_TRY(co_await stream_some(copying || arrived ? Millis(0) : kIdleWait));
+    const bool busy = copying || arrived || next_to_compare() != nullptr;
+    STROM_CO_TRY(co_await stream_some(busy ? Millis(0) : kIdleWait));
   } else if (!copying) {
     co_await worker_.pause(kIdleWait);
   }
@@ -104,8 +106,9 @@ async::Task<Status> Driver::step() {
 async::Task<Status> Driver::send_probe() {
   if (probe_) co_return Status();
   const auto all_follow = [this] {
-    return std::ranges::all_of(tables_,
-                               [](const Table& table) { return table.following || !table.active(); });
+    return std::ranges::all_of(tables_, [](const Table& table) {
+      return (table.following && table.state.unverified.empty()) || !table.active();
+    });
   };
   Probe probe{.wall_ms = worker_.wall_ms(), .sync = worker_.pending_sync()};
   if (probe.sync && all_follow()) STROM_CO_TRY(co_await read_catalog());
@@ -152,8 +155,8 @@ void Driver::publish() {
                                  .nulled_values = table.mirror.nulled_values()};
     if (state.phase == Phase::kCopied) {
       row.estimated_rows = state.copied_rows;
-      row.state = table.following && std::max(reached_, state.position) >= state.consistent_at ? kStreaming
-                                                                                               : kCatchingUp;
+      const bool caught_up = table.following && std::max(reached_, state.position) >= state.consistent_at;
+      row.state = caught_up && state.unverified.empty() ? kStreaming : kCatchingUp;
     } else {
       if (table.described.estimated_rows > 0)
         row.estimated_rows = std::max(table.described.estimated_rows, state.copied_rows);

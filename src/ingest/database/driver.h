@@ -18,6 +18,14 @@
 
 namespace strom::ingest::database {
 
+// The progress of a table's comparison with its source.
+struct RowComparison {
+  LogPosition position = 0;                // the next step waits until the stream has reached it
+  std::vector<std::string> last_key = {};  // of the last page, whose differences may still be open
+  bool scans_target = false;               // all rows of the source were read
+  KeyValues keys = {};                     // of the target, yet to be found in the source
+};
+
 class Driver {
  public:
   Driver(Worker& worker, Source& source) : worker_(worker), source_(source) {}
@@ -41,6 +49,7 @@ class Driver {
     bool following = false;
     int64_t open_changes = 0;  // since the last boundary
     int64_t changes = 0;
+    std::optional<RowComparison> comparison;
   };
   // The end of the source's log at some time.
   struct Probe {
@@ -79,6 +88,15 @@ class Driver {
   Table* next_to_copy();
   async::Task<Status> copy_some(Table& table);
   async::Task<Status> copy_page(Table& table);
+  // Returns nothing if the table has stopped or changed.
+  async::Task<Result<std::optional<CopyPage>>> read_page(Table& table);
+
+  // driver_compare.cc
+  static void require_comparison(Table& table, std::string reason);
+  Table* next_to_compare();
+  async::Task<Status> compare_some(Table& table);
+  async::Task<Status> compare_page(Table& table);
+  async::Task<Status> compare_keys(Table& table);
 
   // driver_stream.cc
   bool has_joining_table() const;
@@ -86,6 +104,7 @@ class Driver {
   async::Task<Status> stream_some(Millis wait);
   Table* table_of(const SourceEvent& event);
   async::Task<Status> adopt(Table& table, std::shared_ptr<const SourceTable> definition);
+  async::Task<Status> check_partition(Table& table, uint32_t partition);
   Status apply(Table& table, SourceEvent& event);
   void pass_boundary(const SourceEvent& event);
 

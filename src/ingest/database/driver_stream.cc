@@ -65,6 +65,7 @@ async::Task<Status> Driver::stream_some(Millis wait) {
           stop_until_resync(*table, event.reason);
       }
     } else if (Table* table = table_of(event)) {
+      if (event.partition != 0) STROM_CO_TRY(co_await check_partition(*table, event.partition));
       if (!table->mirror.has_adopted(*event.table)) STROM_CO_TRY(co_await adopt(*table, event.table));
       if (table->mirror.writer().full())
         STROM_CO_TRY(absorb(*table, co_await table->mirror.writer().wait_for_room(worker_.deadline())));
@@ -95,6 +96,16 @@ async::Task<Status> Driver::adopt(Table& table, std::shared_ptr<const SourceTabl
     if (attempt > 0) co_await async::sleep_for(worker_.loop(), kCatalogPause);
     STROM_CO_TRY(co_await read_catalog());
   }
+  co_return Status();
+}
+
+// A partition's rows are written only once the table's marker lists it, so that its removal is noticed.
+async::Task<Status> Driver::check_partition(Table& table, uint32_t partition) {
+  if (source_.has_partition(table.described, partition)) co_return Status();
+  STROM_CO_TRY(co_await ask(&Source::await_visible));
+  STROM_CO_TRY(co_await read_catalog());
+  if (!source_.has_partition(table.described, partition))
+    stop_until_resync(table, "a partition was removed from the source table");
   co_return Status();
 }
 

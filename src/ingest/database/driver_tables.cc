@@ -37,6 +37,8 @@ async::Task<Status> Driver::read_catalog() {
     table->error.clear();
     table->state.broken.clear();
   }
+  if (!has_history_ && std::ranges::none_of(tables_, &TableState::needs_log, &Table::saved))
+    STROM_CO_TRY(co_await ask(&Source::release_log));
   LogRetention retention = STROM_CO_TRY(co_await ask(&Source::retention));
   if (surplus > 0) {
     retention.warnings.push_back(
@@ -83,8 +85,9 @@ async::Task<Status> Driver::follow_catalog(Table& table) {
   }
   Result<model::ColumnChanges> changes = changes_to_follow(table.mirror.schema(), now);
   if (changes.ok() && now.marker != table.state.marker) {
-    const Status verified = co_await ask(&Source::verify, now, table.state.marker);
+    const Result<std::string> verified = co_await ask(&Source::verify, now, table.state.marker);
     if (!verified.ok()) changes = verified.error();
+    if (verified.ok() && !verified->empty()) require_comparison(table, *verified);
   }
   if (!changes.ok()) {
     if (changes.code() != kTableBroken) co_return changes.error();
@@ -161,23 +164,31 @@ async::Task<Status> Driver::copy_some(Table& table) {
   co_return Status();
 }
 
-async::Task<Status> Driver::copy_page(Table& table) {
-  TableState& state = table.state;
+async::Task<Result<std::optional<CopyPage>>> Driver::read_page(Table& table) {
   const SourceTable described = table.described;
-  Result<CopyPage> page = co_await ask(&Source::copy_page, described, state.last_key, kPageBytes);
+  Result<CopyPage> page = co_await ask(&Source::copy_page, described, table.state.last_key, kPageBytes);
   if (!page.ok() && page.code() != kTableBroken) co_return page.error();
   if (!page.ok() ||
       std::ranges::any_of(page->rows, [](const SourceRow& row) { return !row.invalid.empty(); })) {
     // A column may have been widened since the catalog was read.
     STROM_CO_TRY(co_await read_catalog());
-    if (!table.active() || table.described.columns != described.columns) co_return Status();
+    if (!table.active() || table.described.columns != described.columns ||
+        table.described.marker != described.marker)
+      co_return std::optional<CopyPage>();
   }
   if (!page.ok()) {
     stop_until_resync(table, page.error().message);
-    co_return Status();
+    co_return std::optional<CopyPage>();
   }
+  co_return std::optional(*std::move(page));
+}
+
+async::Task<Status> Driver::copy_page(Table& table) {
+  TableState& state = table.state;
+  std::optional<CopyPage> page = STROM_CO_TRY(co_await read_page(table));
+  if (!page) co_return Status();
   const int64_t rows = std::ssize(page->rows);
-  const Status written = co_await table.mirror.copy(state.count, described, std::move(page->rows));
+  const Status written = co_await table.mirror.copy(state.count, table.described, std::move(page->rows));
   if (!written.ok()) co_return absorb(table, written);
   if (rows > 0) state.last_key = std::move(page->last_key);
   state.copied_rows += rows;

@@ -2,6 +2,7 @@
 
 #include "base/display_text.h"
 #include "client/admin.h"
+#include "client/lookuper.h"
 
 namespace strom::ingest::database {
 
@@ -82,6 +83,7 @@ async::Task<Status> Mirror::open(TableState state) {
 
 async::Task<void> Mirror::close() {
   co_await eraser_.close();
+  if (key_scanner_) co_await key_scanner_->close();
   if (writer_) co_await writer_->close();
 }
 
@@ -113,6 +115,64 @@ async::Task<Status> Mirror::copy(model::SourcePosition count, const SourceTable&
   co_return Status();
 }
 
+async::Task<Status> Mirror::compare(const SourceTable& table, std::vector<SourceRow> rows) {
+  if (key_scanner_) co_await key_scanner_->close();
+  key_scanner_.reset();
+  const RowMapper mapper = STROM_CO_TRY(RowMapper::make(table, schema()));
+  std::vector<format::RowValue> keys;
+  keys.reserve(rows.size());
+  const int64_t nulled = nulled_values_;
+  for (SourceRow& row : rows) {
+    STROM_CO_TRY(convert(row, table, mapper, Needed::kAllColumns));
+    nulled_values_ = nulled;  // They were counted when they were written.
+    keys.push_back(key_values(row.values, schema()));
+  }
+  const auto found = STROM_CO_TRY(co_await look_up(std::move(keys)));
+  for (size_t i = 0; i < rows.size(); ++i) differences_.compare(rows[i].values, found[i], schema());
+  co_return Status();
+}
+
+async::Task<Result<std::optional<KeyValues>>> Mirror::next_keys() {
+  if (!key_scanner_) {
+    STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
+    client::KvScanOptions options{.columns = schema().primary_key(), .page_bytes = 64 << 10, .at_once = 1};
+    key_scanner_ = STROM_CO_TRY(co_await client::KvScanner::open(worker_.connection(), writer_->table().path,
+                                                                 std::move(options), worker_.deadline()));
+  }
+  if (key_scanner_->finished()) co_return std::optional<KeyValues>();
+  const auto pages =
+      STROM_CO_TRY(co_await key_scanner_->poll(async::Deadline::after(worker_.loop(), Millis(50))));
+  KeyValues keys;
+  for (const client::KvRows& page : pages) {
+    KeyValues decoded = STROM_CO_TRY(page.decode());
+    std::ranges::move(decoded, std::back_inserter(keys));
+  }
+  co_return std::optional(std::move(keys));
+}
+
+async::Task<Status> Mirror::expect_absent(KeyValues keys) {
+  // The stream may have deleted them since the scan began.
+  const auto found = STROM_CO_TRY(co_await look_up(std::move(keys)));
+  for (const std::optional<format::RowValue>& row : found) {
+    if (row) differences_.compare(*row, std::nullopt, schema());
+  }
+  co_return Status();
+}
+
+async::Task<Result<std::vector<std::optional<format::RowValue>>>> Mirror::look_up(KeyValues keys) {
+  if (keys.empty()) co_return std::vector<std::optional<format::RowValue>>();
+  STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
+  const model::TableInfo& target = writer_->table();
+  const auto lookuper = STROM_CO_TRY(
+      co_await client::Lookuper::open(worker_.connection(), target.path, {}, worker_.deadline()));
+  auto found = co_await lookuper->lookup_all(std::move(keys), worker_.deadline());
+  co_await lookuper->close();
+  if (lookuper->table().schema_id != target.schema_id ||
+      lookuper->columns().size() != schema().columns().size())
+    co_return make_error(client::kSourceMustReplay, "table {} was altered concurrently", target.path);
+  co_return found;
+}
+
 Status Mirror::adopt(std::shared_ptr<const SourceTable> definition) {
   if (definition_) STROM_TRY(check_succession(*definition_, *definition));
   mapper_ = STROM_TRY(RowMapper::make(*definition, schema()));
@@ -139,6 +199,12 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
     written = writer_->update(point(count), row.values, mapper_->changed_columns(row));
   }
   STROM_TRY(name_row(std::move(written), row.values));
+  if (!differences_.empty()) {
+    if (deletes) row.unchanged.clear();
+    const std::vector<int32_t> columns = mapper_->changed_columns(row);
+    differences_.overwrite(row.values, columns, schema());
+    if (moves) differences_.overwrite(event.before->values, columns, schema());
+  }
   applied_ = count;
   return true;
 }

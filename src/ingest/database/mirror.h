@@ -4,6 +4,7 @@
 #pragma once
 
 #include "ingest/database/columns.h"
+#include "ingest/database/differences.h"
 #include "ingest/database/state.h"
 #include "ingest/target.h"
 
@@ -33,6 +34,14 @@ class Mirror {
   async::Task<Result<bool>> empty_some(model::SourcePosition count);
   async::Task<Status> copy(model::SourcePosition count, const SourceTable& table,
                            std::vector<SourceRow> rows);
+  // Adds to differences() those from these rows. apply() then removes the ones that it overwrites.
+  async::Task<Status> compare(const SourceTable& table, std::vector<SourceRow> rows);
+  // Returns some keys of the target, and nothing after the last. The scan starts again after compare().
+  async::Task<Result<std::optional<KeyValues>>> next_keys();
+  // Adds the target's rows with these keys, which the source lacks, to differences().
+  async::Task<Status> expect_absent(KeyValues keys);
+  const Differences& differences() const { return differences_; }
+  void forget_differences() { differences_ = {}; }
 
   // Whether apply() takes the events of this definition. If not, adopt() it.
   bool has_adopted(const SourceTable& definition) const {
@@ -50,12 +59,15 @@ class Mirror {
   model::SourcePoint point(model::SourcePosition count) const;
   async::Task<Result<model::TableInfo>> clear_columns(model::TableInfo target, const SourceTable& table,
                                                       bool replace);
+  async::Task<Result<std::vector<std::optional<format::RowValue>>>> look_up(KeyValues keys);
   Status convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed);
   Status name_row(Status written, const format::RowValue& row) const;
 
   Worker& worker_;
   std::unique_ptr<client::SourceWriter> writer_;
   Eraser eraser_;
+  Differences differences_;
+  std::unique_ptr<client::KvScanner> key_scanner_;
   bool fenced_ = false;
   std::shared_ptr<const SourceTable> definition_;
   std::optional<RowMapper> mapper_;

@@ -20,6 +20,7 @@ model::Json table_json(const TableState& table) {
   if (table.replace) json["replace"] = true;
   json["phase"] = static_cast<int>(table.phase);
   if (!table.broken.empty()) json["broken"] = table.broken;
+  if (!table.unverified.empty()) json["unverified"] = table.unverified;
   json["id"] = table.id;
   json["marker"] = table.marker;
   json["position"] = static_cast<int64_t>(table.position);
@@ -46,6 +47,7 @@ Result<TableState> parse_table_state(const model::Json& json) {
                       table.target);
   table.phase = static_cast<Phase>(phase);
   table.broken = STROM_TRY(object.optional_text("broken")).value_or("");
+  table.unverified = STROM_TRY(object.optional_text("unverified")).value_or("");
   table.id = STROM_TRY(object.text("id"));
   table.marker = STROM_TRY(object.text("marker"));
   table.position = static_cast<LogPosition>(STROM_TRY(object.int64("position")));

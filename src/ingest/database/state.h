@@ -24,13 +24,20 @@ struct TableState {
   // The target has the table's changes before `position`, the last of which had the number `count`.
   LogPosition position = 0;
   model::SourcePosition count{0};
-  std::vector<std::string> last_key = {};
+  std::vector<std::string> last_key = {};  // of the copy, and after it of the comparison
   int64_t copied_rows = 0;
   LogPosition consistent_at = 0;  // the end of the source's log when the copy ended
   std::optional<client::TablePositions> buckets = {};
+  std::string unverified = {};  // why the rows must be compared with the source
 
   // Whether the source must keep its log from `position` on.
   bool needs_log() const { return phase != Phase::kNew && broken.empty(); }
+  // Whether the stream has passed every change that the copy has read.
+  bool is_consistent() const { return phase == Phase::kCopied && position >= consistent_at; }
+  // Returns the state from which the target is emptied and copied again.
+  TableState restarted() const {
+    return {.name = name, .target = target, .resync = resync, .replace = true, .count = count};
+  }
   friend bool operator==(const TableState&, const TableState&) = default;
 };
 

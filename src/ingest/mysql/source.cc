@@ -40,9 +40,15 @@ class MySqlSource final : public Source {
     return tables;
   }
 
-  Status verify(const SourceTable& table, const std::string& earlier_marker) override {
+  Result<std::string> verify(const SourceTable& table, const std::string& earlier_marker) override {
     STROM_TRY(expect_logged(table.name));
-    return verify_shapes(STROM_TRY(catalog_.columns(table.name)), earlier_marker);
+    const auto columns = STROM_TRY(catalog_.columns(table.name));
+    STROM_TRY(verify_shapes(columns, earlier_marker));
+    return std::string();
+  }
+
+  Status check_resumable(const std::string& state) override {
+    return History(connection_, settings_).resume(state);
   }
 
   Status create() override { return history_.create(); }

@@ -31,7 +31,7 @@ constexpr std::string_view kCatalogQuery = R"(
 
     SELECT 'label' AS part, enumtypid, enumlabel FROM pg_enum ORDER BY oid;
 
-    SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod, a.xmin,
+    SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod,
            a.attgenerated <> '' AS generated,
            a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
            k AS key_index, format_type(a.atttypid, a.atttypmod) AS sql_type,
@@ -44,6 +44,22 @@ constexpr std::string_view kCatalogQuery = R"(
     LEFT JOIN pg_opclass o ON o.oid = i.indclass[k]
     WHERE a.attrelid IN ({ids}) AND a.attnum > 0 AND NOT a.attisdropped
     ORDER BY a.attnum;
+
+    WITH RECURSIVE used(id, type) AS (
+        SELECT attrelid, atttypid FROM pg_attribute WHERE attrelid IN ({ids}) AND attnum > 0
+        UNION
+        SELECT id, nested.type FROM used JOIN pg_type t ON t.oid = used.type, LATERAL (
+            VALUES (t.typbasetype), (t.typelem)
+            UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0
+            UNION ALL SELECT rngsubtype FROM pg_range r WHERE t.typtype IN ('r', 'm')
+                AND t.oid IN (rngtypid, (to_jsonb(r) ->> 'rngmultitypid')::oid)) nested(type))
+    SELECT 'format' AS part, id, CASE t.typtype
+        WHEN 'e' THEN (SELECT array_agg(e.xmin::text ORDER BY e.oid)::text FROM pg_enum e WHERE enumtypid = t.oid)
+        WHEN 'c' THEN (SELECT array_agg(atttypid ORDER BY attnum)::text FROM pg_attribute WHERE attrelid = t.typrelid)
+        ELSE concat(1234567::money, (-1)::money) END AS format
+    FROM used JOIN pg_type t ON t.oid = used.type
+    WHERE t.typtype IN ('e', 'c') OR t.oid = 'money'::regtype
+    ORDER BY t.oid;
 
     WITH RECURSIVE tree(id, member, link) AS (
         SELECT oid, oid, 0::bigint FROM pg_class WHERE oid IN ({ids})
@@ -199,6 +215,10 @@ Status Catalog::load(const std::vector<std::string>& ids) {
     if (part == "table") loaded[record.text("id")] = make_relation(record, publication);
     if (part == "column") STROM_TRY(add_column(loaded[record.text("id")], record, labels));
     if (part == "storage") add_storage(loaded[record.text("id")], record);
+    if (part == "format") {
+      uint32_t& formats = loaded[record.text("id")].footprint.formats;
+      formats = crc32c(as_bytes(record.text("format")), formats);
+    }
     if (part == "label") {
       std::vector<uint32_t>& hashes = labels[record.number<uint32_t>("enumtypid")];
       hashes.push_back(crc32c(as_bytes(record.text("enumlabel") + '\0'), hashes.empty() ? 0 : hashes.back()));
@@ -235,7 +255,6 @@ Status Catalog::add_column(Relation& relation, const Record& column, const Label
   const auto hashes = labels.find(type.scalar.oid);
   relation.footprint.columns[column.number<int32_t>("attnum")] = {
       .type = type.scalar,
-      .version = column.number<uint32_t>("xmin"),
       .label_hashes = hashes == labels.end() ? std::vector<uint32_t>() : hashes->second,
       .name_hash = static_cast<uint16_t>(crc32c(as_bytes(name))),
       .name = name};
@@ -264,44 +283,34 @@ Result<Catalog::ResolvedType> Catalog::resolve(TypeId type, int depth) {
   return types_[type] = resolved;
 }
 
-// After a rewrite the catalog no longer shows a default that was dropped again, but the rewritten rows do.
-Status Catalog::check_added_empty(const Relation& relation, const std::string& column) {
-  constexpr std::string_view kQuery = R"(
-      SELECT bool_and(num_nulls(value) = 0) AS filled FROM (
-          SELECT t.{} AS value FROM {} t WHERE age(t.xmin) >= (
-              SELECT min(age(xmin)) FROM pg_class WHERE oid IN ({}))
-          LIMIT 1000) sample)";
-  const Record rows = STROM_TRY(
-      session_.query_one(fmt::format(kQuery, quote_name(column), relation.scope(), relation.member_ids())));
-  if (!rows.flag("filled")) return {};
-  return make_error(
-      kTableBroken,
-      "column '{}' may have been added with a default, whose values the source's log does not have", column);
+Result<bool> Catalog::check_new_partition(const Relation& relation, uint32_t partition) {
+  // A table's first file is named by its OID, and attaching the table writes its row of pg_class.
+  const Record added = STROM_TRY(session_.query_one(fmt::format(R"(
+      SELECT {0}::regclass AS sql_name, has_table_privilege({0}, 'SELECT') AS may_read, EXISTS (
+          SELECT FROM pg_class c JOIN pg_inherits h ON h.inhrelid = c.oid
+          WHERE c.oid = {0} AND c.relfilenode <> c.oid AND c.xmin <> h.xmin) AS rewritten)",
+                                                                partition)));
+  const std::string name = added.text("sql_name");
+  // The stream lacks the rows that are as old as the newest link between the partition and the table.
+  const std::vector<Record> older =
+      STROM_TRY(session_.query(fmt::format(R"(
+      SELECT FROM {0} WHERE tableoid = {1} AND age(xmin) >= (
+          SELECT min(age(h.xmin)) FROM pg_inherits h JOIN pg_partition_ancestors({1}) a ON a = h.inhrelid)
+      LIMIT 1)",
+                                           added.flag("may_read") ? name : relation.sql_name, partition)));
+  if (!older.empty()) return make_error(kTableBroken, "partition {} was attached with rows", name);
+  return added.flag("rewritten");
 }
 
-Status Catalog::verify(const std::string& id, const std::string& earlier_marker) {
+Result<std::string> Catalog::verify(const std::string& id, const std::string& earlier_marker) {
   const Relation* relation = STROM_TRY(find(id));
   const Footprint earlier = STROM_TRY(Footprint::parse(earlier_marker));
-  STROM_TRY(relation->footprint.check_follows(earlier));
-  for (const auto& [number, column] : relation->footprint.columns) {
-    if (!earlier.columns.contains(number) && relation->footprint.rewritten_since(earlier))
-      STROM_TRY(check_added_empty(*relation, column.name));
-  }
+  std::string reason = STROM_TRY(relation->footprint.check_follows(earlier));
   for (const auto& [partition, file] : relation->footprint.files) {
-    if (earlier.files.contains(partition)) continue;
-    const Record added = STROM_TRY(session_.query_one(fmt::format(
-        "SELECT {0}::regclass AS sql_name, has_table_privilege({0}, 'SELECT') AS may_read", partition)));
-    // The stream lacks the rows that are as old as the newest link between the partition and the table.
-    const std::vector<Record> older = STROM_TRY(session_.query(
-        fmt::format(R"(
-        SELECT FROM {0} WHERE tableoid = {1} AND age(xmin) >= (
-            SELECT min(age(h.xmin)) FROM pg_inherits h JOIN pg_partition_ancestors({1}) a ON a = h.inhrelid)
-        LIMIT 1)",
-                    added.flag("may_read") ? added.text("sql_name") : relation->sql_name, partition)));
-    if (!older.empty())
-      return make_error(kTableBroken, "partition {} was attached with rows", added.text("sql_name"));
+    if (!earlier.files.contains(partition) && STROM_TRY(check_new_partition(*relation, partition)))
+      reason = "a new partition of the source table was truncated or rewritten";
   }
-  return {};
+  return reason;
 }
 
 }  // namespace strom::ingest::postgres

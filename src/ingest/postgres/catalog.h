@@ -50,7 +50,7 @@ class Catalog {
 
   Result<model::DataType> map_type(TypeId type);
   // Implements Source::verify().
-  Status verify(const std::string& id, const std::string& earlier_marker);
+  Result<std::string> verify(const std::string& id, const std::string& earlier_marker);
 
  private:
   struct ResolvedType {
@@ -60,7 +60,8 @@ class Catalog {
   using LabelHashes = std::map<uint32_t, std::vector<uint32_t>>;
 
   Result<ResolvedType> resolve(TypeId type, int depth = 0);
-  Status check_added_empty(const Relation& relation, const std::string& column);
+  // Returns whether it may have been truncated or rewritten since it was attached.
+  Result<bool> check_new_partition(const Relation& relation, uint32_t partition);
   Status load(const std::vector<std::string>& ids);
   Status add_column(Relation& relation, const Record& column, const LabelHashes& labels);
 

@@ -7,59 +7,36 @@ namespace strom::ingest::postgres {
 
 namespace {
 
-// Whether PostgreSQL rewrites the table for this change, although every value stays the same.
-bool widens_by_rewrite(TypeId from, TypeId to) {
-  return (from.oid == oid::kInt2 && to.oid == oid::kInt4) ||
-         ((from.oid == oid::kInt2 || from.oid == oid::kInt4) && to.oid == oid::kInt8) ||
-         (from.oid == oid::kFloat4 && to.oid == oid::kFloat8);
-}
-
-bool widens_in_place(TypeId from, TypeId to) {
-  if (from.oid == oid::kVarchar && to.oid == oid::kText) return true;
-  if (from.oid != to.oid || from.modifier < 0 || (to.modifier >= 0 && to.modifier <= from.modifier))
-    return false;
-  return from.oid == oid::kVarchar ||
-         (from.oid == oid::kNumeric && (from.modifier & 0xffff) == (to.modifier & 0xffff));
-}
-
-// A rewrite is harmless if it only widens columns, or changes none, as VACUUM FULL does.
-Status check_rewrite(const Footprint& earlier, const Footprint& now) {
-  const bool widened = std::ranges::any_of(earlier.columns, [&](const auto& entry) {
-    return widens_by_rewrite(entry.second.type, now.columns.at(entry.first).type);
-  });
-  if (now.partitioned && !widened)
-    return make_error(kTableBroken, "a partition of the source table was truncated or rewritten");
-  bool after_new_type = false;
+// Returns why values may differ, or an empty string. The catalog does not show whether a rewrite had a USING
+// clause, or filled a column with a default that was dropped since.
+std::string reason_to_compare(const Footprint& earlier, const Footprint& now) {
+  if (now.rewritten_since(earlier))
+    return now.partitioned ? "a partition of the source table was truncated or rewritten"
+                           : "the source table was rewritten";
   for (const auto& [number, before] : earlier.columns) {
     const Footprint::Column& column = now.columns.at(number);
-    // A new type also alters all later columns.
-    bool harmless = column.version == before.version || after_new_type;
-    if (before.type != column.type) {
-      harmless = widens_by_rewrite(before.type, column.type) ||
-                 (widened && widens_in_place(before.type, column.type));
-      after_new_type = true;
-    }
-    if (!harmless)
-      return make_error(kTableBroken, "the source table was rewritten, which may have changed column '{}'",
-                        column.name);
+    if (before.type.oid != column.type.oid &&
+        (before.type.oid != oid::kVarchar || column.type.oid != oid::kText))
+      return fmt::format("column '{}' got another type in the source", column.name);
   }
-  return {};
+  return earlier.formats == now.formats
+             ? ""
+             : "a composite type, an enum or lc_monetary was altered in the source";
 }
 
 }  // namespace
 
 std::string Footprint::to_text() const {
   std::string text = membership;
-  uint32_t version = 0;  // Most columns have that of the previous one.
   for (const auto& [number, column] : columns) {
     text += fmt::format(" c{} {} {}", number, column.name_hash, column.type.oid);
     if (column.type.modifier != -1) text += fmt::format(" t{}", column.type.modifier);
-    if (std::exchange(version, column.version) != column.version) text += fmt::format(" v{}", version);
     if (!column.label_hashes.empty()) text += fmt::format(" l{}", column.label_hashes.back());
   }
   for (const auto& [table, file] : files) text += fmt::format(" f{} {}", table, file);
   for (const auto& [partition, link] : links) text += fmt::format(" p{} {}", partition, link);
   for (const int32_t number : generated) text += fmt::format(" g{}", number);
+  if (formats != 0) text += fmt::format(" o{}", formats);
   return text;
 }
 
@@ -70,16 +47,16 @@ Result<Footprint> Footprint::parse(const std::string& text) {
   Column* column = nullptr;
   for (char tag = 0; in >> tag;) {
     if (int32_t number = 0; tag == 'c' && in >> number) {
-      const uint32_t version = column != nullptr ? column->version : 0;
       column = &footprint.columns[number];
-      column->version = version;
       in >> column->name_hash >> column->type.oid;
     } else if (uint32_t table = 0; tag == 'f' && in >> table) {
       in >> footprint.files[table];
     } else if (tag == 't' && column != nullptr) {
       in >> column->type.modifier;
-    } else if (tag == 'v' && column != nullptr) {
-      in >> column->version;
+    } else if (uint32_t unused = 0; tag == 'v') {  // Older checkpoints have it.
+      in >> unused;
+    } else if (tag == 'o') {
+      in >> footprint.formats;
     } else if (tag == 'p' && in >> table) {
       in >> footprint.links[table];
     } else if (tag == 'g') {
@@ -94,7 +71,7 @@ Result<Footprint> Footprint::parse(const std::string& text) {
   return footprint;
 }
 
-Status Footprint::check_follows(const Footprint& earlier) const {
+Result<std::string> Footprint::check_follows(const Footprint& earlier) const {
   if (membership != earlier.membership)
     return make_error(kTableBroken, "the source table was removed from the publication");
   for (const auto& [number, before] : earlier.columns) {
@@ -116,7 +93,7 @@ Status Footprint::check_follows(const Footprint& earlier) const {
     if (!links.contains(partition) || links.at(partition) != link)
       return make_error(kTableBroken, "a partition was removed from the source table");
   }
-  return rewritten_since(earlier) ? check_rewrite(earlier, *this) : Status();
+  return reason_to_compare(earlier, *this);
 }
 
 bool Footprint::rewritten_since(const Footprint& earlier) const {

@@ -11,7 +11,6 @@ namespace strom::ingest::postgres {
 struct Footprint {
   struct Column {
     TypeId type;
-    uint32_t version = 0;  // the transaction that last changed its row of pg_attribute
     // Of an enum: a hash of each prefix of its labels, in the order of their creation. Only the last is
     // stored.
     std::vector<uint32_t> label_hashes = {};
@@ -24,14 +23,15 @@ struct Footprint {
   std::map<uint32_t, uint32_t> files;  // the file node of the table, or of each partition, by OID
   std::map<uint32_t, uint64_t> links;  // by partition: the sum of the transactions that attached it
   std::vector<int32_t> generated;      // attribute numbers
-  bool partitioned = false;            // not stored
+  uint32_t formats = 0;      // a hash of the enums, composite types and locale that values are printed by
+  bool partitioned = false;  // not stored
 
   bool rewritten_since(const Footprint& earlier) const;
   std::string to_text() const;
   // These fail with kTableBroken.
   static Result<Footprint> parse(const std::string& text);
-  // Checks that the rows are as they were. It does not judge new partitions and columns.
-  Status check_follows(const Footprint& earlier) const;
+  // Implements Source::verify(), except that it does not judge new partitions.
+  Result<std::string> check_follows(const Footprint& earlier) const;
 };
 
 }  // namespace strom::ingest::postgres

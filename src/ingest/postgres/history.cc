@@ -26,12 +26,13 @@ Result<History> History::parse(const std::string& text) {
   if (!in)
     return make_error(ErrorCode::kInvalidConfig,
                       "the checkpoint is not of a PostgreSQL source; resync the pipeline");
+  in >> history.started_;  // Older checkpoints lack it.
   return history;
 }
 
 std::string History::to_text() const {
-  return fmt::format("{} {} {} {} {} {} {}", identity_.system, identity_.timeline, identity_.publication,
-                     flushed_, streamed_, last_commit_, last_commit_time_);
+  return fmt::format("{} {} {} {} {} {} {} {}", identity_.system, identity_.timeline, identity_.publication,
+                     flushed_, streamed_, last_commit_, last_commit_time_, started_);
 }
 
 Status History::check_server(const Identity& identity, LogPosition flushed) const {

@@ -25,6 +25,8 @@ class History {
   static Result<History> parse(const std::string& text);
   std::string to_text() const;
 
+  // Records when the server was started, and returns whether that has changed.
+  bool note_started(int64_t time) { return std::exchange(started_, time) != time; }
   // Records that the server's log was flushed up to here.
   void note_flushed(LogPosition position) { flushed_ = std::max(flushed_, position); }
   // The stream must start here or earlier, unless the slot has confirmed more.
@@ -44,6 +46,7 @@ class History {
   LogPosition streamed_ = 0;  // the stream has no transaction between the last commit and this
   LogPosition last_commit_ = 0;
   int64_t last_commit_time_ = 0;
+  int64_t started_ = 0;
   bool awaits_last_commit_ = false;
 };
 

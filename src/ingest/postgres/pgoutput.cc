@@ -60,6 +60,7 @@ Status Decoder::decode(ByteView message, std::vector<SourceEvent>& events) {
       if (end <= transaction_->commit) return invalid_message("a commit that ends before its start");
       events.push_back({.position = end, .commit_ms = transaction_->time / 1000 + kMillisUntil2000});
       transaction_.reset();
+      described_ = 0;
       return {};
     }
     case 'R':
@@ -102,14 +103,21 @@ Status Decoder::read_relation(format::ByteReader& in) {
     const uint8_t* type = STROM_TRY(in.bytes(8)).data();
     column.type = STROM_TRY(resolve_({load_be<uint32_t>(type), load_be<int32_t>(type + 4)}));
   }
+  described_ = id;
   relations_[id] = std::move(table);
   return {};
 }
 
-Result<SourceEvent> Decoder::start_event(format::ByteReader& in, SourceEvent::Kind kind) const {
+Result<SourceEvent> Decoder::start_event(format::ByteReader& in, SourceEvent::Kind kind) {
   const auto relation = relations_.find(STROM_TRY(read_number<uint32_t>(in)));
   if (relation == relations_.end()) return invalid_message("a change of a table that was not described");
-  return SourceEvent{.kind = kind, .position = transaction_->commit, .table = relation->second};
+  // A change names the partitioned table, but the first in a partition follows that partition's description.
+  const uint32_t described = std::exchange(described_, 0);
+  const bool in_partition = kind != SourceEvent::Kind::kBreak && described != relation->first;
+  return SourceEvent{.kind = kind,
+                     .position = transaction_->commit,
+                     .table = relation->second,
+                     .partition = in_partition ? described : 0};
 }
 
 Status Decoder::read_change(format::ByteReader& in, SourceEvent::Kind kind,

@@ -31,11 +31,12 @@ class Decoder {
 
  private:
   Status read_relation(format::ByteReader& in);
-  Result<SourceEvent> start_event(format::ByteReader& in, SourceEvent::Kind kind) const;
+  Result<SourceEvent> start_event(format::ByteReader& in, SourceEvent::Kind kind);
   Status read_change(format::ByteReader& in, SourceEvent::Kind kind, std::vector<SourceEvent>& events);
 
   TypeResolver resolve_;
   std::unordered_map<uint32_t, std::shared_ptr<const SourceTable>> relations_;
+  uint32_t described_ = 0;  // the last relation that was described since the last change
   std::optional<Transaction> transaction_;
   std::vector<Cell> cells_;
   std::vector<Cell> old_cells_;

@@ -7,6 +7,7 @@ namespace strom::ingest::postgres {
 namespace {
 
 constexpr int64_t kLargeRetainedBytes = int64_t{1} << 30;
+constexpr std::chrono::seconds kAbandonedAfter{8};
 
 std::string raise_setting(std::string_view setting, int value) {
   return fmt::format(
@@ -157,6 +158,28 @@ Status Slot::drop() {
   return {};
 }
 
+Status Slot::drop_if_abandoned() {
+  const std::string idle =
+      " FROM pg_replication_slots WHERE NOT active AND database = current_database() AND slot_name = " +
+      quote_text(name_);
+  const std::vector<Record> found = STROM_TRY(session_.query("SELECT confirmed_flush_lsn AS lsn" + idle));
+  const std::string position = found.empty() ? "" : found.front().text("lsn");
+  const auto now = std::chrono::steady_clock::now();
+  if (std::exchange(idle_position_, position) != position) idle_since_ = now;
+  if (position.empty() || now - idle_since_ < kAbandonedAfter) return {};
+  if (!STROM_TRY(session_.query("SELECT pg_drop_replication_slot(slot_name)" + idle)).empty())
+    log_info("ingest", "dropped the slot of a lost history slot={}", name_);
+  return {};
+}
+
+Status Slot::check_database() {
+  const std::vector<Record> found = STROM_TRY(session_.query(
+      "SELECT database FROM pg_replication_slots WHERE database <> current_database() AND slot_name = " +
+      quote_text(name_)));
+  if (found.empty()) return {};
+  return make_error(kHistoryLost, "its slot is in database {}", found.front().text("database"));
+}
+
 Result<bool> Slot::publish(const Relation& relation) {
   // The first lock blocks no writer, and waits long enough to cancel an autovacuum. The second ensures that
   // no transaction is published in part.
@@ -203,6 +226,8 @@ Result<LogPosition> Slot::confirmed() {
 Result<Session> Slot::start_stream(LogPosition from) {
   STROM_TRY(release());
   Session stream = STROM_TRY(Session::open(options_, Session::Mode::kReplication));
+  const Record locale = STROM_TRY(session_.query_one("SHOW lc_monetary"));
+  STROM_TRY(stream.query("SET lc_monetary = " + quote_text(locale.text("lc_monetary"))));
   // Replication commands have no escape strings.
   std::string publication;
   for (const char c : quote_name(publication_.name)) publication.append(c == '\'' ? 2 : 1, c);

@@ -23,6 +23,11 @@ class Slot {
   // Replaces both, and publishes the tables that have no problem. It waits for running transactions.
   Status create(const Catalog& catalog);
   Status drop();
+  // Drops the slot once calls have found it unused for some seconds. If this cluster is a copy of another, or
+  // this worker was replaced, the slot has another reader.
+  Status drop_if_abandoned();
+  // kHistoryLost if the slot is in another database of the server.
+  Status check_database();
   // Returns false if the table's lock was not free.
   Result<bool> publish(const Relation& relation);
   Status unpublish_unselected();
@@ -40,6 +45,8 @@ class Slot {
   const SourceOptions& options_;
   const std::string name_;
   const Publication publication_;
+  std::string idle_position_;  // of the slot when it was found unused, or empty
+  std::chrono::steady_clock::time_point idle_since_;
 };
 
 }  // namespace strom::ingest::postgres

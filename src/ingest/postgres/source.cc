@@ -13,6 +13,17 @@ namespace {
 constexpr int kOldestVersion = 13;
 constexpr std::chrono::seconds kPublishPause{3};
 
+// Returns a text that changes with the lc_monetary of new sessions. It also pins that of this session, so
+// that all values are printed in the format that the tables' markers record.
+Result<std::string> monetary_settings(Session& session) {
+  const Record found = STROM_TRY(session.query_one(R"(
+      SELECT set_config(name, setting, false), concat(reset_val, ARRAY(
+          SELECT (setdatabase, setrole, entry)::text FROM pg_db_role_setting, unnest(setconfig) entry
+          WHERE entry LIKE 'lc_monetary=%' ORDER BY 1)) AS settings
+      FROM pg_settings WHERE name = 'lc_monetary')"));
+  return found.text("settings");
+}
+
 class PostgresSource final : public Source {
  public:
   PostgresSource(SourceOptions options, Session session)
@@ -20,23 +31,39 @@ class PostgresSource final : public Source {
 
   Result<SourceFindings> check() override;
   Result<std::vector<SourceTable>> describe() override;
-  Status verify(const SourceTable& table, const std::string& earlier_marker) override {
+  Result<std::string> verify(const SourceTable& table, const std::string& earlier_marker) override {
     return catalog_.verify(table.id, earlier_marker);
+  }
+  bool has_partition(const SourceTable& table, uint32_t partition) const override {
+    const Result<const Relation*> relation = catalog_.find(table.id);
+    return relation.ok() && (*relation)->footprint.links.contains(partition);
+  }
+  Status check_resumable(const std::string& state) override {
+    STROM_TRY(slot_.check_database());
+    return check_history(STROM_TRY(History::parse(state)));
   }
   Status create() override;
   Status resume(const std::string& state) override;
   std::string state() const override { return history_->to_text(); }
+  // A server that starts from a disk snapshot looks like one that has crashed.
+  bool may_have_lost_copied_rows() const override { return restarted_; }
   Result<std::optional<TableStart>> start_table(const SourceTable& table) override;
   Result<CopyPage> copy_page(const SourceTable& table, const std::vector<std::string>& after,
                              size_t max_bytes) override;
+  Result<std::optional<KeyValues>> missing_keys(const SourceTable& table, const KeyValues& keys) override {
+    const Relation* relation = STROM_TRY(catalog_.find(table.id));
+    return reader_.missing_keys(*relation, table, keys);
+  }
   Status start_stream(LogPosition from) override;
   Result<std::vector<SourceEvent>> next_events(Millis wait, size_t max_bytes) override {
     return stream_->next_events(wait, max_bytes);
   }
+  Status await_visible() override { return stream_->await_visible(); }
   Result<LogPosition> current_position() override;
   Status confirm(LogPosition position) override;
   Result<LogRetention> retention() override;
   std::string position_text(LogPosition position) const override { return lsn_text(position); }
+  Status release_log() override { return slot_.drop_if_abandoned(); }
   Status clean_up() override { return slot_.drop(); }
 
  private:
@@ -47,6 +74,7 @@ class PostgresSource final : public Source {
   };
 
   Status check_history(const History& history);
+  Result<int64_t> start_time();
   Result<const Relation*> read_for_start(const std::string& id);
   Result<std::set<std::string>> writers_of(const Relation& relation);
 
@@ -56,6 +84,8 @@ class PostgresSource final : public Source {
   Slot slot_{session_, options_};
   TableReader reader_{session_};
   std::optional<History> history_;
+  bool restarted_ = false;
+  std::optional<std::string> monetary_settings_;
   std::optional<Stream> stream_;
   std::map<std::string, PendingStart> pending_starts_;                         // by table ID
   std::map<std::string, std::chrono::steady_clock::time_point> next_publish_;  // likewise
@@ -88,6 +118,9 @@ Result<LogRetention> PostgresSource::retention() {
 
 Result<std::vector<SourceTable>> PostgresSource::describe() {
   if (history_) STROM_TRY(check_history(*history_));
+  const std::string monetary = STROM_TRY(monetary_settings(session_));
+  if (std::exchange(monetary_settings_, monetary).value_or(monetary) != monetary)
+    return make_error(ErrorCode::kNetwork, "lc_monetary has changed in the source; reconnecting");
   std::vector<SourceTable> tables = STROM_TRY(catalog_.read_all());
   std::erase_if(pending_starts_, [&](const auto& entry) {
     const Result<const Relation*> now = catalog_.find(entry.first);
@@ -105,15 +138,23 @@ Status PostgresSource::check_history(const History& history) {
   return {};
 }
 
+Result<int64_t> PostgresSource::start_time() {
+  const Record server = STROM_TRY(
+      session_.query_one("SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::bigint AS micros"));
+  return server.number<int64_t>("micros");
+}
+
 Status PostgresSource::create() {
   STROM_TRY(slot_.create(catalog_));
   history_.emplace(STROM_TRY(slot_.identify()));
+  history_->note_started(STROM_TRY(start_time()));
   return {};
 }
 
 Status PostgresSource::resume(const std::string& state) {
   History stored = STROM_TRY(History::parse(state));
   STROM_TRY(check_history(stored));
+  restarted_ = stored.note_started(STROM_TRY(start_time()));
   history_ = std::move(stored);
   return slot_.unpublish_unselected();
 }

@@ -1,5 +1,6 @@
 #include "ingest/postgres/stream.h"
 
+#include <algorithm>
 #include <array>
 
 namespace strom::ingest::postgres {
@@ -10,6 +11,8 @@ constexpr size_t kDataHeaderBytes = 25;
 constexpr size_t kKeepaliveBytes = 18;
 constexpr std::chrono::seconds kStatusInterval{1};
 constexpr int kMaxUnanswered = 300;
+// A commit that is not yet visible occupies a connection, so there are fewer than this.
+constexpr size_t kRecentTransactions = 16'384;
 
 }  // namespace
 
@@ -61,7 +64,11 @@ Status Stream::read_keepalive(ByteView message, std::vector<SourceEvent>& events
 Result<bool> Stream::read_data(ByteView message, std::vector<SourceEvent>& events) {
   const bool begins = !decoder_.transaction();
   STROM_TRY(decoder_.decode(message, events));
-  if (begins) STROM_TRY(context_.history.pass_begin(*decoder_.transaction()));
+  if (begins) {
+    STROM_TRY(context_.history.pass_begin(*decoder_.transaction()));
+    if (recent_xids_.size() == kRecentTransactions) recent_xids_.pop_front();
+    recent_xids_.push_back(decoder_.transaction()->xid);
+  }
   if (events.empty() || !events.back().before || events.back().row.unchanged.empty()) return false;
   SourceEvent& event = events.back();
   if (const Status completed = complete(event); !completed.ok()) {
@@ -76,6 +83,18 @@ Status Stream::complete(SourceEvent& event) {
   const Relation* relation = STROM_TRY(context_.catalog.find(event.table->id));
   STROM_TRY(reader_.complete_row(*relation, decoder_.transaction()->xid, decoder_.cells(), event));
   context_.history.note_flushed(STROM_TRY(flush_wal(context_.queries)));
+  return {};
+}
+
+Status Stream::await_visible() {
+  if (recent_xids_.empty()) return {};
+  const std::vector<Record> running = STROM_TRY(
+      context_.queries.query("SELECT transactionid FROM pg_locks WHERE locktype = 'transactionid'"));
+  for (const Record& lock : running) {
+    const auto xid = lock.number<uint32_t>("transactionid");
+    if (std::ranges::count(recent_xids_, xid) > 0) STROM_TRY(reader_.await_visible(xid));
+  }
+  recent_xids_.clear();
   return {};
 }
 

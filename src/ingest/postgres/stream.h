@@ -2,6 +2,8 @@
 // Protocol" in PostgreSQL's manual.
 #pragma once
 
+#include <deque>
+
 #include "ingest/postgres/history.h"
 #include "ingest/postgres/table_reader.h"
 
@@ -21,6 +23,7 @@ class Stream {
 
   // These implement the calls of Source.
   Result<std::vector<SourceEvent>> next_events(Millis wait, size_t max_bytes);
+  Status await_visible();
   Status confirm(LogPosition position);
 
  private:
@@ -34,6 +37,7 @@ class Stream {
   Context context_;
   TableReader reader_;
   Decoder decoder_;
+  std::deque<uint32_t> recent_xids_;  // delivered, and possibly not yet visible
   LogPosition confirmed_;
   LogPosition received_ = 0;
   std::chrono::steady_clock::time_point next_status_;

@@ -1,6 +1,9 @@
 #include "ingest/postgres/table_reader.h"
 
 #include <algorithm>
+#include <set>
+
+#include "text/value_text.h"
 
 namespace strom::ingest::postgres {
 
@@ -40,6 +43,19 @@ std::string keys_after(const Relation& relation, const std::vector<std::string>&
     condition = fmt::format("{} AND ({} OR {})", compare_key(key[i], ">=", after[i]),
                             compare_key(key[i], ">", after[i]), condition);
   return condition;
+}
+
+// Returns a row of VALUES. PostgreSQL refuses the text of an array or of a date before the year 1.
+std::string key_row(const format::RowValue& key, const SourceTable& table) {
+  std::string row;
+  for (size_t i = 0; i < key.fields.size(); ++i) {
+    const format::Value& value = key.fields[i];
+    row += i == 0 ? "(" : ", ";
+    row += quote_text(value.is<std::string>() ? value.get<std::string>()
+                      : value.is<Buffer>()    ? "\\x" + to_hex(value.get<Buffer>())
+                                              : text::value_text(value, table.columns[i].type));
+  }
+  return row + ")";
 }
 
 }  // namespace
@@ -93,6 +109,32 @@ Result<CopyPage> TableReader::read_page(const Relation& relation, const SourceTa
   page.last = received < page_rows_ && received == page.rows.size();
   if (bytes > 0) page_rows_ = std::clamp<size_t>(page.rows.size() * max_bytes / bytes, 1, page_rows_ * 8);
   return page;
+}
+
+Result<std::optional<KeyValues>> TableReader::missing_keys(const Relation& relation, const SourceTable& table,
+                                                           KeyValues keys) {
+  if (keys.empty()) return std::optional(std::move(keys));
+  std::vector<std::string> conditions;
+  for (size_t i = 0; i < table.columns.size(); ++i) {
+    const auto column =
+        std::ranges::find(relation.key, quote_name(table.columns[i].name), &Relation::KeyColumn::name);
+    if (column == relation.key.end())
+      return make_error(kTableBroken, "the primary key has changed in the source");
+    conditions.push_back(fmt::format("t.{} OPERATOR({}.=) k.column{}::{}", column->name,
+                                     column->operator_schema, i + 1, column->type));
+  }
+  std::set<std::string> missing;
+  for (const format::RowValue& key : keys) missing.insert(key_row(key, table));
+  const std::string clauses = fmt::format("t WHERE EXISTS (SELECT FROM (VALUES {}) k WHERE {})",
+                                          fmt::join(missing, ", "), fmt::join(conditions, " AND "));
+  const Status read =
+      select(relation, table, clauses, kPageLockTimeout, [&](std::span<const Cell> cells, size_t) {
+        missing.erase(key_row(decode_row(cells, table).values, table));
+      });
+  if (!read.ok() && session_.lock_timed_out()) return std::optional<KeyValues>();
+  if (!read.ok()) return read.error();
+  std::erase_if(keys, [&](const format::RowValue& key) { return !missing.contains(key_row(key, table)); });
+  return std::optional(std::move(keys));
 }
 
 // The stream has a commit before queries see it, and long before if it waits for a synchronous standby.

@@ -12,18 +12,22 @@ class TableReader {
   // Implements Source::copy_page().
   Result<CopyPage> read_page(const Relation& relation, const SourceTable& table,
                              const std::vector<std::string>& after, size_t max_bytes);
+  // Implements Source::missing_keys().
+  Result<std::optional<KeyValues>> missing_keys(const Relation& relation, const SourceTable& table,
+                                                KeyValues keys);
 
   // Fills in the unchanged columns of an update of transaction `xid`, whose row has these cells. It reads the
   // present values, or nulls if the key is gone; a later change then corrects the row. kTableBroken if the
   // table no longer has these columns.
   Status complete_row(const Relation& relation, uint32_t xid, std::span<const Cell> cells,
                       SourceEvent& event);
+  // Waits until queries see a transaction that has committed.
+  Status await_visible(uint32_t xid);
 
  private:
   using RowReader = std::function<void(std::span<const Cell> cells, size_t text_bytes)>;
   Status select(const Relation& relation, const SourceTable& table, const std::string& clauses,
                 Millis lock_timeout, const RowReader& read);
-  Status await_visible(uint32_t xid);
 
   Session& session_;
   std::string paged_table_;
