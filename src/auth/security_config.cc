@@ -184,7 +184,9 @@ Status check_authorizer(const Options& options, const SecurityConfig& config) {
 }
 
 void add_warnings(const Options& options, SecurityConfig& config) {
-  const bool https = options.get(option::kHttpTls) == "true" && options.get(option::kHttpListen).has_value();
+  const bool https =
+      options.get(option::kHttpTls) == "true" &&
+      (options.get(option::kHttpListen).has_value() || options.get(option::kRegistryListen).has_value());
   if (!options.get(option::kSslCertificatePath).empty() &&
       options.get(option::kSslEnabledListeners).empty() && !https) {
     config.warnings.emplace_back(

@@ -220,6 +220,13 @@ def test_files_with_verifiers_are_private(server, tmp_path):
     assert [stat.S_IMODE(path.stat().st_mode) for path in (data / "metadata.store", exported)] == [0o700, 0o600]
 
 
+def test_a_certificate_that_only_the_registry_uses_is_no_risk(make_server, tmp_path):
+    https = {"security.ssl.enabled.listeners": "", "strom.http.tls": "true", "strom.http.listen": ""}
+    server = make_server(Authority(tmp_path).server_options() | https | {"strom.registry.listen": "localhost:0"}).start()
+    server.wait_for(lambda: "schema registry started url=https" in server.text(), "does not serve the registry")
+    assert "no listener uses TLS" not in server.text()
+
+
 def test_risky_options_are_logged(make_server, tmp_path):
     file = tmp_path / "admin.password"
     file.write_text("secret\n")
