@@ -11,6 +11,18 @@ using replica::IngestHolds;
 namespace {
 
 constexpr async::Duration kLongestIngestHoldsInterval = std::chrono::seconds(10);
+constexpr async::Duration kFirstTopicCheckInterval = std::chrono::seconds(1);
+
+Task<bool> hosts_topics(const Services& services) {
+  const auto has_topic = [](TabletShard& tablet) {
+    return std::ranges::any_of(tablet.replicas.replicas(),
+                               [](const auto& entry) { return entry.second->table().is_topic(); });
+  };
+  for (size_t shard = 0; shard < services.tablet_shards(); ++shard) {
+    if (co_await services.tablet(shard, has_topic, false)) co_return true;
+  }
+  co_return false;
+}
 
 Task<Result<IngestHolds>> read_ingest_holds(metastore::Metastore& store) {
   // A call would wait for the connection, and delay a shutdown.
@@ -40,7 +52,10 @@ Task<Result<IngestHolds>> read_ingest_holds(metastore::Metastore& store) {
 
 Task<void> follow_ingest_holds(const Services& services, const Options& options, async::TaskScope& scope) {
   while (!scope.stopping()) {
-    const auto read = co_await services.home([](Home& home) { return read_ingest_holds(home.metastore); });
+    // A topic that arrives later keeps all its records until the next read.
+    Result<IngestHolds> read = IngestHolds{.known = false};
+    const bool needed = co_await hosts_topics(services);
+    if (needed) read = co_await services.home([](Home& home) { return read_ingest_holds(home.metastore); });
     if (!read.ok()) log_debug("server", "failed to read ingest checkpoints reason={}", read.error().message);
     for (size_t shard = 0; read.ok() && shard < services.tablet_shards(); ++shard) {
       co_await services.tablet(
@@ -52,8 +67,9 @@ Task<void> follow_ingest_holds(const Services& services, const Options& options,
           false);
     }
     const async::Duration interval = options.get(option::kLogRetentionCheckInterval);
-    co_await async::sleep_for(scope.loop(), std::min(interval, kLongestIngestHoldsInterval),
-                              &scope.stop_source());
+    co_await async::sleep_for(
+        scope.loop(), std::min(interval, needed ? kLongestIngestHoldsInterval : kFirstTopicCheckInterval),
+        &scope.stop_source());
   }
 }
 

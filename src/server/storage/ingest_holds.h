@@ -8,8 +8,8 @@
 
 namespace strom::server {
 
-// Reads the pipelines' checkpoints from the metadata store, at once and then periodically, until `scope`
-// stops. After a failure, the previous offsets stay in force. All arguments outlive the task.
+// Reads the pipelines' checkpoints from the metadata store, periodically while the server has a topic, until
+// `scope` stops. After a failure, the previous offsets stay in force. All arguments outlive the task.
 async::Task<void> follow_ingest_holds(const Services& services, const Options& options,
                                       async::TaskScope& scope);
 
