@@ -261,10 +261,12 @@ Status pause_pipelines(Nodes& nodes, Findings& findings) {
                     "resume {0} --force`",
                     pipeline.name));
   }
-  // Tables may hold the source IDs of pipelines that were created after the checkpoint.
-  if (const int64_t created = STROM_TRY(counter_of(nodes, coordinator::kPipelineCounterNode)); created > 0)
-    set_counter(nodes, coordinator::kPipelineCounterNode,
-                created + static_cast<int64_t>(model::kMaxPipelines));
+  // Tables may hold the source IDs of pipelines that were created after the checkpoint. Without a checkpoint,
+  // only the epoch shows that earlier restores have skipped IDs too.
+  constexpr auto kSkipped = static_cast<int64_t>(model::kMaxPipelines);
+  const int64_t created = STROM_TRY(counter_of(nodes, coordinator::kPipelineCounterNode));
+  const int64_t restores = coordinator_epoch_of(nodes) / kEpochMargin;
+  set_counter(nodes, coordinator::kPipelineCounterNode, std::max(created + kSkipped, restores * kSkipped));
   return {};
 }
 
