@@ -70,6 +70,7 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"backup_failing",
      "Correct the cause; backups resume by themselves. No remote file is deleted meanwhile."},
     {"descriptors_failing", "Give the coordinators access to remote.data.dir."},
+    {"registry_copy_failing", "Give the coordinators access to remote.data.dir. The copy is retried."},
     {"metadata_outdated", "Stop the servers and run `strom cluster restore`."},
     {"lake_tiering_failing",
      "Correct the cause; tiering resumes by itself. `strom lake status` shows each table."},

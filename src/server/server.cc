@@ -308,6 +308,8 @@ void Server::make_shards() {
     if (tablet_ != nullptr && options_.get(option::kKafkaEnabled)) serve_kafka(shard, options_, scope);
   }
   status_->set_connection_hosts({std::move(hosts), std::move(host_scopes)});
+  status_->set_registry(registry);
+  if (roles_.coordinator) shards_[0]->scope.spawn(schemas::keep_copies(*registry, shards_[0]->scope));
   home_->access = &access_->open_store(*metastore_);
 }
 

@@ -6,12 +6,13 @@ import shutil
 import pytest
 
 from cli import strom
-from harness import poll
+from harness import find, poll
 from registry_api import REGISTRY, Registry, record
-from restoring import ON_DEMAND, refused_restore, restore, storage
+from restoring import ON_DEMAND, refused_restore, restore, storage, wait_until_green
 from role_cluster import RoleCluster
 from server import command
 from stores import Store
+from tiering import health_issues
 
 
 def fill(registry, name):
@@ -89,6 +90,46 @@ def test_the_next_change_repairs_missing_and_outdated_copies(make_server, tmp_pa
     (tmp_path / "old").rename(copies)
     Registry(server.start()).register("u", record("d"))
     assert {file: file.read_bytes() for file in current} == current
+
+
+@pytest.mark.parametrize("restart", [False, pytest.param(True, marks=pytest.mark.full)])
+def test_a_failed_copy_is_reported_and_retried(make_server, tmp_path, restart):
+    server = make_server(REGISTRY | storage(tmp_path, backup=False)).start()
+    strom(server, "database", "create", "described")
+    Registry(server).register("s", record("a"))
+    [copy] = (tmp_path / "remote/strom/registry").glob("subject-*")
+    obstacle = copy.with_suffix(".tmp")
+    (obstacle / "child").mkdir(parents=True)
+    Registry(server).register("s", record("b"))
+    assert "registry_copy_failing" in health_issues(server.port)
+    if restart:
+        server.kill()
+        server.start()
+        poll(lambda: "registry_copy_failing" in health_issues(server.port), "the failure is forgotten")
+    obstacle.rename(tmp_path / "removed")
+    wait_until_green(server)
+    server.kill()
+    shutil.rmtree(server.directory / "data")
+    restore(server)
+    assert Registry(server.start()).get("/subjects/s/versions") == [1, 2]
+
+
+@pytest.mark.full
+def test_with_diskless_tables_no_server_acknowledges_a_schema_without_its_copy(tmp_path):
+    with Store(tmp_path) as store, RoleCluster(tmp_path / "cluster", store, REGISTRY) as cluster:
+        cluster.start(cluster.coordinator, cluster.tablet(0))
+        first, second = map(Registry, cluster.roles)
+        first.register("s", record("a"))
+        for node in (f"{cluster.root}/strom/features", f"{cluster.root}/strom/features/diskless-tables"):
+            if not store.exists(node):
+                store.create(node)
+        [copy] = find(tmp_path, "**/strom/registry/subject-*")
+        obstacle, before = copy.with_suffix(".tmp"), copy.read_bytes()
+        (obstacle / "child").mkdir(parents=True)
+        assert [registry.refusal("s", record("b")) for registry in (first, first, second)] == [50001] * 3
+        obstacle.rename(tmp_path / "removed")
+        poll(lambda: second.call("POST", "/subjects/s/versions", {"schema": record("b")}) == (200, {"id": 2}), "no retry")
+        assert copy.read_bytes() != before
 
 
 @pytest.mark.full

@@ -20,6 +20,7 @@ using model::RegistryCode;
 namespace {
 
 constexpr async::Duration kRemoteCopyTimeout = std::chrono::seconds(10);
+constexpr async::Duration kCopyRetryInterval = std::chrono::seconds(1);
 constexpr int kMaxReadIds = 2'000;
 constexpr size_t kMaxReadBytes = 16 << 20;
 constexpr size_t kMaxAlterBytes = 2 << 20;
@@ -51,7 +52,10 @@ class Registry {
                         });
     if (!cached || home_.metastore.connected()) STROM_CO_TRY(co_await store_.refresh());
     proto::ReadRegistryResponse response;
-    if (request.has_subject()) add_subject(request.subject(), response);
+    if (request.has_subject()) {
+      add_subject(request.subject(), response);
+      STROM_CO_TRY(co_await store_.require_copy(response.subject(), copies()));
+    }
     if (request.has_filter()) {
       for (Subject& subject : store_.catalog().matches(request.filter())) {
         if (may_describe(session, subject)) *response.add_matches() = std::move(subject);
@@ -81,6 +85,21 @@ class Registry {
     facts_.access->audit("admin request", session, std::move(fields));
     co_return response;
   }
+
+  // Each term starts with an attempt, because the last coordinator may have failed before its copy.
+  Task<void> keep_copies(async::TaskScope& scope) {
+    std::optional<model::CoordinatorEpoch> checked;
+    while (co_await async::sleep_for(home_.loop, kCopyRetryInterval, &scope.stop_source()) ==
+           async::WaitResult::kTimeout) {
+      if (home_.coordinator == nullptr || !home_.coordinator->leads() || !home_.metastore.connected())
+        continue;
+      const model::CoordinatorEpoch epoch = home_.coordinator->state().epoch;
+      if (std::exchange(checked, epoch) == epoch && copy_status().ok()) continue;
+      co_await store_.retry_copies({*facts_.remote, home_.loop, scope.deadline_after(kRemoteCopyTimeout)});
+    }
+  }
+
+  const Status& copy_status() const { return store_.copy_status(); }
 
  private:
   RemoteCopies copies() const {
@@ -190,6 +209,10 @@ class Registry {
 std::shared_ptr<Registry> make_registry(Home& home, const ServerFacts& facts, const Options& options) {
   return std::make_shared<Registry>(home, facts, options.get(option::kKafkaDatabase));
 }
+
+Task<void> keep_copies(Registry& registry, async::TaskScope& scope) { return registry.keep_copies(scope); }
+
+Status copy_status(const Registry& registry) { return registry.copy_status(); }
 
 void serve_registry(rpc::Dispatcher& dispatcher, Services& services,
                     const std::shared_ptr<Registry>& registry, bool coordinator) {

@@ -5,6 +5,7 @@
 #include "auth/crypto.h"
 #include "base/logging.h"
 #include "coordinator/read_nodes.h"
+#include "model/features.h"
 #include "model/schema_registry.h"
 
 namespace strom::server::schemas {
@@ -80,6 +81,19 @@ Task<Status> check_not_rolled_back(const RemoteCopies& copies, Subject stored) {
   co_return Status();
 }
 
+// Diskless topics survive the loss of all metadata, so their acknowledged schemas must too.
+Task<Result<bool>> needs_copies(metastore::Metastore& store) {
+  co_return STROM_CO_TRY(co_await store.get(fmt::format("{}/diskless-tables", model::kFeaturesNode)))
+      .has_value();
+}
+
+Error missing_copy(const Subject& subject) {
+  return model::registry_error(
+      model::RegistryCode::kStoreFailed,
+      "the last change of subject '{}' is not in remote storage yet; retry, and check the cluster's health",
+      subject.name());
+}
+
 }  // namespace
 
 // This precedes every change, so only the last one can have failed between its commit and its copy.
@@ -93,6 +107,36 @@ Task<Status> Store::repair_copies(const RemoteCopies& copies) {
   if (stored == catalog_.subjects.end() || stored->second.modified_ms() <= copy.modified_ms())
     co_return Status();
   co_return co_await copies.write_subject(stored->second);
+}
+
+Task<Status> Store::require_copy(const Subject& subject, RemoteCopies copies) {
+  // A copy that is on its way should not fail a concurrent request.
+  constexpr int kAttempts = 20;
+  constexpr Millis kPause{100};
+  if (!STROM_CO_TRY(co_await needs_copies(metastore_))) co_return Status();
+  STROM_CO_TRY(co_await refresh());  // The subject may be newer than the head.
+  const std::string key = subject_key(subject.name());
+  const std::string last = head_.changes.empty() ? "" : head_.changes.back();
+  if (!last.starts_with(key + ":") || last == confirmed_change_) co_return Status();
+  const int64_t modified_ms = catalog_.subject(subject.name()).modified_ms();
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const auto copy = co_await copies.read_subject(key);
+    if (!copy.ok()) break;
+    if (copy->modified_ms() >= modified_ms) {
+      confirmed_change_ = last;
+      co_return Status();
+    }
+    co_await async::sleep_for(loop_, kPause, nullptr);
+  }
+  co_return missing_copy(subject);
+}
+
+Task<void> Store::retry_copies(RemoteCopies copies) {
+  const auto turn = co_await writes_.next();
+  Status status = co_await refresh();
+  if (status.ok()) status = co_await repair_copies(copies);
+  if (status.ok() && !copy_status_.ok()) log_info("registry", "copies in remote storage are complete again");
+  copy_status_ = std::move(status);
 }
 
 bool Store::is_current(const std::optional<metastore::Node>& head) const {
@@ -184,16 +228,23 @@ Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequ
   const bool removes = request.remove().permanent() || is_unused(change.subject);
   if (removes) STROM_CO_TRY(co_await copy_change(copies, loop_, change));
   const std::vector<Operation> writes = operations_of(change, std::move(head), read);
-  if (!STROM_CO_TRY(co_await metastore_.commit(writes)).committed())
+  const auto outcome = co_await metastore_.commit(writes);
+  if (!outcome.ok()) {
+    copy_status_ = outcome.error();  // It may have applied, and the client's retry then changes nothing.
+    co_return outcome.error();
+  }
+  if (!outcome->committed())
     co_return make_error(ErrorCode::kInvalidUpdateVersion,
                          "another coordinator has changed the schema registry; retry");
   Status copied;
   if (!removes) copied = co_await copies.write_subject(change.subject);
+  copy_status_ = copied;
   if (copied.ok()) {
     copied_head_ = writes.front().data;
   } else {
-    log_warn("registry", "failed to copy a subject to remote storage subject={:?} reason={}",
+    log_warn("registry", "failed to copy a subject to remote storage, retrying subject={:?} reason={}",
              change.subject.name(), copied.error().message);
+    if (STROM_CO_TRY(co_await needs_copies(metastore_))) co_return missing_copy(change.subject);
   }
   co_return std::move(change.response);
 }

@@ -26,6 +26,14 @@ class Store {
   async::Task<Result<proto::AlterRegistryResponse>> alter(proto::AlterRegistryRequest request,
                                                           RemoteCopies copies, model::Timestamp now);
 
+  // In a cluster with diskless tables, fails unless remote storage has this subject of the catalog. Otherwise
+  // a repeated registration would be acknowledged without its copy.
+  async::Task<Status> require_copy(const Subject& subject, RemoteCopies copies);
+  // Writes the copies that a failure or a former coordinator has left out, and sets copy_status().
+  async::Task<void> retry_copies(RemoteCopies copies);
+  // An error while remote storage may lack an acknowledged change.
+  const Status& copy_status() const { return copy_status_; }
+
  private:
   bool is_current(const std::optional<metastore::Node>& head) const;
   async::Task<Status> repair_copies(const RemoteCopies& copies);
@@ -39,6 +47,8 @@ class Store {
   async::Turns writes_;
   std::optional<metastore::Node> head_node_;
   Buffer copied_head_;  // of the last change that this process has committed and copied
+  Status copy_status_;
+  std::string confirmed_change_;  // the last one whose copy require_copy() has seen
   Head head_;
   Catalog catalog_;  // at least as new as the head
 };

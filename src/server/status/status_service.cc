@@ -183,6 +183,10 @@ Task<proto::GetClusterStatusResponse> StatusService::coordinator_view() {
   const auto lake = co_await ask_server<ApiKey::kLakeStatus>(services_.facts().server, {});
   if (lake.ok()) add_lake_issues(*lake, response);
   if (home_.backup != nullptr) home_.backup->report(response);
+  if (const Status copied = schemas::copy_status(*registry_); !copied.ok()) {
+    add_issue(response, Severity::kYellow, "registry_copy_failing",
+              "failed to copy the schema registry to remote storage: " + copied.error().message);
+  }
   if (home_.pipelines != nullptr) {
     for (const model::PipelineIssue& issue : home_.pipelines->issues()) {
       if (issue.urgent) add_issue(response, Severity::kYellow, issue.code, issue.message);

@@ -6,6 +6,7 @@
 #include "rpc/in_process_channel.h"
 #include "rpc/typed.h"
 #include "server/cluster/peers.h"
+#include "server/schemas/apis.h"
 #include "server/status/client_connections.h"
 #include "server/status/local_status.h"
 
@@ -19,8 +20,9 @@ class StatusService {
 
   // For each shard, before its first request.
   void serve(rpc::Dispatcher& dispatcher, Services& services);
-  // Must be called before the first request.
+  // These two must be called before the first request.
   void set_connection_hosts(ConnectionHosts hosts) { hosts_ = std::move(hosts); }
+  void set_registry(std::shared_ptr<const schemas::Registry> registry) { registry_ = std::move(registry); }
   // Ends all waits for other servers.
   void request_stop() { stop_.request_stop(); }
   // After the last request.
@@ -60,6 +62,7 @@ class StatusService {
   Home& home_;
   LocalStatus local_;
   ConnectionHosts hosts_{{}, {}};
+  std::shared_ptr<const schemas::Registry> registry_;
   rpc::InProcessChannel own_;
   std::vector<model::Endpoint> coordinator_;  // where the last forwarded request went
   Peers peers_;
