@@ -6,6 +6,8 @@
 
 #include <unistd.h>
 
+#include "model/pipeline_registry.h"
+
 namespace strom::ingest {
 
 namespace {
@@ -39,7 +41,8 @@ Result<std::filesystem::path> checked_secret_file(std::string_view flag, const s
 Result<std::string> read_source_password(const model::Pipeline& pipeline, const Options& options) {
   namespace setting = model::pipeline_setting;
   const std::string& directory = options.get(option::kIngestSecretsDir);
-  for (const std::string_view flag : {setting::kCaFile, setting::kCertificateFile, setting::kKeyFile}) {
+  for (const std::string_view flag : {setting::kCaFile, setting::kCertificateFile, setting::kKeyFile,
+                                      setting::kRegistryCredentialsFile, setting::kRegistryCaFile}) {
     if (const std::string* path = pipeline.settings.find(flag))
       STROM_TRY(checked_secret_file(flag, *path, directory));
   }

@@ -11,15 +11,15 @@ namespace strom::registry {
 
 namespace {
 
-Result<std::string> authorization_header(const std::string& path) {
+Result<std::string> authorization_header(const SchemaSourceOptions& options) {
   char buffer[4096] = {};
-  std::ifstream file(path);
+  std::ifstream file(options.credentials_path);
   file.getline(buffer, sizeof buffer);
   std::string_view line = buffer;
   if (line.ends_with('\r')) line.remove_suffix(1);
   if (!file.fail() && line.contains(':')) return "Authorization: Basic " + auth::to_base64(line);
-  return make_error(ErrorCode::kInvalidConfig,
-                    "failed to read a line USER:PASSWORD from {} (strom.registry.credentials.path)", path);
+  return make_error(ErrorCode::kInvalidConfig, "failed to read a line USER:PASSWORD from {} ({})",
+                    options.credentials_path, options.credentials_setting);
 }
 
 class RestSource final : public SchemaSource {
@@ -60,12 +60,11 @@ class RestSource final : public SchemaSource {
                               .ca_path = options_.ca_path,
                               .timeout = kSourceTimeout};
     if (!options_.credentials_path.empty())
-      request.headers.push_back(STROM_TRY(authorization_header(options_.credentials_path)));
+      request.headers.push_back(STROM_TRY(authorization_header(options_)));
     const lake::HttpResponse response = STROM_TRY(http_(request));
     if (response.status == 401 || response.status == 403) {
-      return make_error(ErrorCode::kAuthenticate,
-                        "GET {} returned status {}; check strom.registry.credentials.path", path,
-                        response.status);
+      return make_error(ErrorCode::kAuthenticate, "GET {} returned status {}; check {}", path,
+                        response.status, options_.credentials_setting);
     }
     auto body = lake::parse_bounded_json(response.body);
     if (response.status == 200) return body;

@@ -26,9 +26,10 @@ class SchemaSource {
 };
 
 struct SchemaSourceOptions {
-  std::string url = {};               // strom.registry.url; if empty, the built-in registry is used
-  std::string credentials_path = {};  // strom.registry.credentials.path, read for each request
-  std::string ca_path = {};           // strom.registry.ssl.ca.path
+  std::string url = {};               // If it is empty, the built-in registry is used.
+  std::string credentials_path = {};  // read for each request
+  std::string ca_path = {};
+  std::string credentials_setting = "strom.registry.credentials.path";  // what errors call that path
 };
 
 // Sends no request. `connection` outlives the source. Fails with kInvalidConfig.

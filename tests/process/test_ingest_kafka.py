@@ -72,6 +72,46 @@ def test_gaps_and_replacements_in_kafka_stop_the_table(request, fixture, own, pi
 
 
 @pytest.mark.full
+def test_a_recreated_kafka_topic_with_older_records_stops_the_table(apache, pipeline, topic):
+    def fill(first, timestamp):
+        apache.create(topic, 3, {"retention.ms": "-1"})
+        for partition in range(3):
+            keyed = numbered(range(first, first + 5000), key=str(partition), partition=partition, timestamp=timestamp)
+            apache.produce(topic, keyed)
+
+    fill(0, 2000)
+    pipeline.create("--from", f"kafka://{apache.address}", "--topics", topic, "--mode", "upsert").sync()
+    pipeline.run("pause")
+    result(apache.admin.delete_topics([topic]))
+    poll(lambda: not apache.partitions(topic), "the topic is not deleted", LIMIT_S)
+    fill(1, 1000)
+    pipeline.run("resume")
+    assert "was recreated" in pipeline.failure("sync")
+    pipeline.run("resync")
+    pipeline.sync()
+    assert [row["n"] for row in pipeline.rows(topic, "key")] == [5000] * 3
+
+
+def test_a_kafka_pipeline_names_its_registry(make_server, topic):
+    source, target = (start_with_registry(make_server()) for _ in range(2))
+    for clients, field in ((source, "n"), (target, "unrelated")):
+        assert Registry(clients.server).register("s", record(**{field: "int"})) == 1
+    source.produce(topic, [(1).to_bytes(5) + b"\2"])
+    flags = ["--from", f"kafka://{source.address}", "--topics", topic, "--format", "registry"]
+    pipeline = Pipeline(target.server, "p")
+    assert "--registry URL" in pipeline.failure("create", *flags)
+    for url in ("localhost", "http://", "http://me:c4nary@localhost", "http://localhost/?c4nary"):
+        error = pipeline.failure("create", *flags, "--registry", url)
+        assert "invalid --registry" in error
+        assert "c4nary" not in error
+    assert "requires a URL" in pipeline.failure("create", *flags, "--registry-ca-file", "ca.pem")
+    assert "requires --format" in pipeline.failure("create", "--topics", topic, "--registry", "builtin")
+    assert numbers(pipeline.create(*flags, "--registry", source.registry_url), topic) == [1]
+    assert "--registry URL" in pipeline.failure("alter", "--registry", "")
+    assert numbers(Pipeline(source.server, "p").create(*flags, "--registry", "builtin"), topic) == [1]
+
+
+@pytest.mark.full
 def test_a_deleted_kafka_topic_stops_its_table(listener, pipeline, topic):
     listener.create(topic)
     pipeline.create("--from", f"kafka://{listener.address}", "--topics", topic).sync()
@@ -177,3 +217,11 @@ def test_an_existing_registry_is_read_with_a_login_over_tls(make_server, make_li
     pipeline.wait_for(lambda status: "failed to get schema" in str(status))
     login.write_text(f"admin:{secured.password('admin')}")
     assert numbers(pipeline, "t") == [1]
+
+    # A pipeline that names a registry does not get the server's login.
+    flags = ["--topics", "t", "--format", "registry", "--registry", registry.url, "--registry-ca-file", authority.path]
+    named = Pipeline(clients.server, "named").create(*flags)
+    named.wait_for(lambda status: "status 401; check --registry-credentials-file" in str(status))
+    assert "expected a regular file" in named.failure("alter", "--registry-credentials-file", tmp_path)
+    named.run("alter", "--registry-credentials-file", login)
+    assert numbers(named, "t") == [1]

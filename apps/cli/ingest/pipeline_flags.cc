@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/options_value.h"
+#include "model/pipeline_registry.h"
 
 namespace strom::app {
 
@@ -30,6 +31,11 @@ constexpr auto kTopicFlags = std::to_array<SettingFlag>({
      "Schema."},
     {setting::kKeyFormat, "FORMAT",
      "Format of record keys: string, bytes, int, long, json, connect-json or registry."},
+    {setting::kRegistry, "URL",
+     "Schema registry that the topics' producers use, or builtin. Default: strom.registry.url, or else the "
+     "built-in registry for Strom's own topics."},
+    {setting::kRegistryCredentialsFile, "FILE", "File on the server with USER:PASSWORD for --registry."},
+    {setting::kRegistryCaFile, "FILE", "PEM file on the server with the CA of --registry."},
     {setting::kMode, "MODE", "How records become rows: append (default), upsert or debezium."},
     {setting::kOnBadRecord, "ACTION",
      "Handling of a record that cannot be decoded: dead-letter (default for append) or stop."},

@@ -48,6 +48,14 @@ Task<Result<Worker::ForeignTables>> Checkpoints::send(TopicStates states) {
     for (const PartitionState& partition : state.partitions)
       checkpoint.topic_offsets[model::TableId(state.own_table)].emplace_back(partition.next);
   }
+  // The coordinator still adds the version and the time.
+  constexpr size_t kMaxBytes = model::kMaxPipelineCheckpointBytes - 64;
+  size_t samples = kMaxSamples;
+  while (samples > 0 && checkpoint.to_json().size() > kMaxBytes) {
+    samples /= 2;
+    checkpoint.state = states_to_json(states, samples);
+  }
+  lacks_samples_ = samples == 0;
   const model::PipelineCheckpoint& stored = worker_.checkpoint();
   if (checkpoint.state == stored.state && checkpoint.topic_offsets == stored.topic_offsets)
     co_return Worker::ForeignTables();

@@ -21,6 +21,8 @@ class Checkpoints {
       : worker_(worker), filter_(filter), states_(std::move(stored)), turns_(worker.loop()) {}
 
   const TopicStates& states() const { return states_; }
+  // Whether the last checkpoint had no room for any sample.
+  bool lacks_samples() const { return lacks_samples_; }
   // The tables must have fsynced all that `state` claims.
   void put(const std::string& topic, const TopicState& state) { states_.at(topic) = state; }
   // Stores what was put, unless nothing has changed.
@@ -35,6 +37,7 @@ class Checkpoints {
   Worker& worker_;
   const TopicFilter& filter_;
   TopicStates states_;
+  bool lacks_samples_ = false;
   async::Turns turns_;
 };
 

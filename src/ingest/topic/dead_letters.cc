@@ -75,13 +75,24 @@ Error letter_error(const Error& error) {
                     "dead letters: {}", error.message);
 }
 
-format::RowValue letter_row(const Message& message, int64_t era, const Error& error) {
+format::RowValue letter_record(const Message& message) {
   // The error of an oversized record has its size, and the topic has its bytes.
   const auto bytes = [&](const std::optional<Buffer>& part) {
     return part && message.bytes() <= kMaxRecordBytes ? format::Value(*part) : format::Value();
   };
-  return {{message.partition, message.offset, message.timestamp(), excerpt(error.message, 1000),
-           bytes(message.key), bytes(message.value), era}};
+  return {{message.partition, message.offset, message.timestamp(), bytes(message.key), bytes(message.value)}};
+}
+
+std::vector<std::string> letter_record_columns() {
+  return {"_kafka_partition", "_kafka_offset", "_kafka_timestamp", "key", "value"};
+}
+
+format::RowValue letter_row(const Message& message, int64_t era, const Error& error) {
+  constexpr ptrdiff_t kErrorColumn = 3;
+  format::RowValue row = letter_record(message);
+  row.fields.emplace(row.fields.begin() + kErrorColumn, excerpt(error.message, 1000));
+  row.fields.emplace_back(era);
+  return row;
 }
 
 Task<Result<LettersAhead>> read_letters(Worker& worker, TopicState state) {

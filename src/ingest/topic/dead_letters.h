@@ -17,6 +17,9 @@ async::Task<Status> create_letter_table(Worker& worker, std::string table);
 Status check_letter_table(const model::TableInfo& table);
 // Keeps a failure of this table from asking for a resync. Once it is dropped, a retry creates it again.
 Error letter_error(const Error& error);
+// The part of a dead letter that depends only on the record, and its columns.
+format::RowValue letter_record(const Message& message);
+std::vector<std::string> letter_record_columns();
 format::RowValue letter_row(const Message& message, int64_t era, const Error& error);
 // Returns the dead letters of each partition's era from its next offset on.
 async::Task<Result<LettersAhead>> read_letters(Worker& worker, TopicState state);

@@ -1,7 +1,9 @@
 #include "ingest/topic/driver.h"
 
+#include "ingest/secrets.h"
 #include "ingest/target.h"
 #include "ingest/topic/feed.h"
+#include "model/pipeline_registry.h"
 
 namespace strom::ingest::topic {
 
@@ -21,6 +23,33 @@ MapperOptions mapping_of(const model::Pipeline& pipeline) {
           .nulls_bad_values = pipeline.setting(setting::kOnBadValue) == "null"};
 }
 
+bool uses_registry(const MapperOptions& mapping) {
+  return mapping.format == "registry" || mapping.key_format == "registry";
+}
+
+// The server's credentials are never sent to a URL that a pipeline names.
+Result<registry::SchemaSourceOptions> registry_of(const model::Pipeline& pipeline, const Options& options) {
+  namespace setting = model::pipeline_setting;
+  const std::string named = pipeline.setting(setting::kRegistry);
+  if (named == model::kBuiltinRegistry || !uses_registry(mapping_of(pipeline)))
+    return registry::SchemaSourceOptions();
+  if (!named.empty()) {
+    STROM_TRY(read_source_password(pipeline, options));  // This checks all files of the pipeline.
+    return registry::SchemaSourceOptions{named, pipeline.setting(setting::kRegistryCredentialsFile),
+                                         pipeline.setting(setting::kRegistryCaFile),
+                                         "--registry-credentials-file"};
+  }
+  const std::string& url = options.get(option::kRegistryUrl);
+  if (url.empty() && !pipeline.from.empty()) {
+    return make_error(
+        ErrorCode::kInvalidConfig,
+        "the schema IDs in Kafka's records belong to the registry of their producers; give `strom ingest "
+        "create` or `alter` --registry URL, or --registry builtin if they use Strom's");
+  }
+  return registry::SchemaSourceOptions{url, options.get(option::kRegistryCredentialsPath),
+                                       options.get(option::kRegistryCaPath)};
+}
+
 // What a pipeline reads.
 struct Inputs {
   TopicFilter filter;
@@ -32,11 +61,8 @@ struct Inputs {
     inputs.filter = STROM_TRY(TopicFilter::make(worker.pipeline()));
     const bool own = worker.pipeline().source() == model::PipelineSource::kOwnTopics;
     inputs.source = STROM_TRY(own ? open_own_topics(worker) : open_kafka_topics(worker, calls));
-    const Options& options = worker.options();
-    inputs.schemas = STROM_TRY(registry::open_schema_source(
-        {options.get(option::kRegistryUrl), options.get(option::kRegistryCredentialsPath),
-         options.get(option::kRegistryCaPath)},
-        worker.connection()));
+    const registry::SchemaSourceOptions schemas = STROM_TRY(registry_of(worker.pipeline(), worker.options()));
+    inputs.schemas = STROM_TRY(registry::open_schema_source(schemas, worker.connection()));
     return inputs;
   }
 
@@ -48,23 +74,12 @@ struct Inputs {
   }
 };
 
-bool uses_registry(const MapperOptions& mapping) {
-  return mapping.format == "registry" || mapping.key_format == "registry";
-}
-
-std::vector<model::SourceWarning> warnings_of(const Worker& worker, const MapperOptions& mapping,
-                                              size_t topics) {
+std::vector<model::SourceWarning> warnings_of(size_t topics) {
   std::vector<model::SourceWarning> warnings;
   if (topics == 0)
     warnings.push_back({"no_topics", "no topic matches yet",
                         "Create a topic, or check that --topics matches whole names. It is a regular "
                         "expression, so separate names with |."});
-  if (uses_registry(mapping) && !worker.pipeline().from.empty() &&
-      worker.options().get(option::kRegistryUrl).empty()) {
-    warnings.push_back({"builtin_registry",
-                        "the schema IDs in Kafka's records are looked up in the built-in registry",
-                        "If their producers use another registry, set strom.registry.url."});
-  }
   return warnings;
 }
 
@@ -135,7 +150,13 @@ class TopicDriver {
       arrived_ms = std::min(arrived_ms, progress.arrived_ms);
       synced = synced && progress.synced >= context_.sync;
     }
-    report.warnings = warnings_of(worker_, context_.mapping, report.tables.size());
+    report.warnings = warnings_of(report.tables.size());
+    if (context_.checkpoints.lacks_samples() && !worker_.pipeline().from.empty()) {
+      report.warnings.push_back(
+          {"checkpoint_full",
+           "the checkpoint has no room for samples of records, so a restart may overlook a recreated topic",
+           "Split --topics among several pipelines.", true});
+    }
     worker_.arrived_up_to(arrived_ms);
     return synced;
   }
@@ -163,12 +184,12 @@ Task<Result<model::IngestJobResult>> check_topics(Worker& worker) {
     const auto table = STROM_CO_TRY(co_await find_target(worker, states.at(topic).table));
     if (table) STROM_CO_TRY(check_target(*table, mapping.mode));
   }
-  result.warnings = warnings_of(worker, mapping, topics.size());
+  result.warnings = warnings_of(topics.size());
   if (!uses_registry(mapping)) co_return result;
   // A registry may refuse this one schema and still serve those of the topics.
   if (const auto probe = co_await calls.run([&] { return inputs.schemas->find(1); }); !probe.ok())
     result.warnings.push_back(
-        {"registry", probe.error().message, "Check strom.registry.url and its credentials."});
+        {"registry", probe.error().message, "Check --registry or strom.registry.url, and the credentials."});
   co_return result;
 }
 

@@ -4,6 +4,7 @@
 #include "base/display_text.h"
 #include "base/logging.h"
 #include "ingest/target.h"
+#include "ingest/topic/history.h"
 #include "registry/schema_forms.h"
 
 namespace strom::ingest::topic {
@@ -47,10 +48,10 @@ void Feed::stop(const Error& error) {
     remedy = fmt::format("to set such records aside, run `strom ingest alter {} --on-bad-record dead-letter`",
                          pipeline);
   } else if (error.code == kHistoryLost || error.code == ErrorCode::kTableNotExist) {
-    remedy =
-        fmt::format("{} {}", resync_command(worker_.pipeline(), report.table),
-                    context_.mapping.mode == Mode::kAppend ? "continues, and may leave a gap"
-                                                           : "rebuilds the table from what the topic has");
+    remedy = fmt::format("{} {}", resync_command(worker_.pipeline(), report.table),
+                         context_.mapping.mode == Mode::kAppend
+                             ? "keeps the rows, and adds the missing records that the topic still has"
+                             : "rebuilds the table from what the topic has");
   }
   report.state = IngestTableState::kStopped;
   report.error = fmt::format("{}; {}", excerpt(error.message, 1000), remedy);
@@ -60,7 +61,7 @@ void Feed::stop(const Error& error) {
 
 Task<Status> Feed::follow() {
   goals_.clear();
-  next_refresh_ = {};
+  next_refresh_ = next_idle_check_ = {};
   mapper_ = Mapper(context_.mapping);
   STROM_CO_TRY(co_await sink_->open(*reader_));
   STROM_CO_TRY(co_await reader_->start(sink_->state().partitions));
@@ -72,6 +73,11 @@ Task<Status> Feed::follow() {
       STROM_CO_TRY(co_await checkpoint());
     progress_.synced = synced;
     Fetched fetched = STROM_CO_TRY(co_await reader_->poll());
+    if (fetched.interrupted) {
+      STROM_CO_TRY(co_await refresh());
+      STROM_CO_TRY(co_await restart_reader());
+      continue;
+    }
     const bool idle = fetched.messages.empty();
     if (const Status taken = co_await take(std::move(fetched)); !taken.ok()) {
       // The table stops or waits exactly at the record that failed.
@@ -90,20 +96,49 @@ Task<Status> Feed::refresh() {
   TopicState& state = sink_->state();
   const size_t known = state.partitions.size();
   TopicStatus status = STROM_CO_TRY(co_await reader_->describe(state.partitions));
-  if (const Status followed = follow_topic(status, context_.mapping.mode, state); !followed.ok()) {
+  Status followed = follow_topic(status, context_.mapping.mode, state);
+  if (followed.ok()) followed = co_await verify(status, goal.sync > refreshed_sync_);
+  if (!followed.ok()) {
     STROM_CO_TRY(co_await sink_->checkpoint());
     co_return followed;
   }
   if (state.partitions.size() > known) {
     STROM_CO_TRY(co_await sink_->enter_eras());
-    co_await reader_->close();
-    STROM_CO_TRY(co_await reader_->start(state.partitions));
+    STROM_CO_TRY(co_await restart_reader());
   }
   refreshed_sync_ = goal.sync;
   next_refresh_ = worker_.loop().now() + kRefreshInterval;
   goal.partitions = std::move(status.partitions);
   if (goals_.size() == kMaxGoals) goals_.pop_back();
   goals_.push_back(std::move(goal));
+  co_return Status();
+}
+
+Task<Status> Feed::restart_reader() {
+  co_await reader_->close();
+  co_return co_await reader_->start(sink_->state().partitions);
+}
+
+// The cluster's own topics need no check, because their table IDs and loss epochs show every change.
+Task<Status> Feed::verify(const TopicStatus& status, bool syncs) {
+  constexpr std::chrono::minutes kIdleCheckInterval{1};
+  std::vector<PartitionState>& partitions = sink_->state().partitions;
+  const bool checks_idle = syncs || worker_.loop().now() >= next_idle_check_;
+  HistoryChecks checks;
+  for (size_t i = 0; status.own_table < 0 && i < partitions.size(); ++i) {
+    if (checks_idle || partitions[i].latest)
+      checks.try_emplace(static_cast<int32_t>(i), partitions[i], status.partitions[i]);
+  }
+  STROM_CO_TRY(co_await check_history(*reader_, checks));
+  for (const auto& [partition, check] : checks) {
+    if (!check.changed()) continue;
+    co_return make_error(
+        kHistoryLost,
+        "partition {} was recreated or truncated: offset {} no longer has the record that was read",
+        partition, *check.changed());
+  }
+  for (PartitionState& partition : partitions) confirm_latest(partition);
+  if (checks_idle) next_idle_check_ = worker_.loop().now() + kIdleCheckInterval;
   co_return Status();
 }
 
@@ -140,6 +175,7 @@ int64_t Feed::pass_goals() {
 
 Task<Status> Feed::take(Fetched fetched) {
   reloaded_ = false;
+  STROM_CO_TRY(co_await sink_->sample(fetched.messages));
   for (std::span<const Message> rest = fetched.messages; !rest.empty(); rest = rest.subspan(1)) {
     if (sink_->full()) STROM_CO_TRY(co_await sink_->drain());
     if (add_if_ready(rest[0])) continue;
@@ -161,6 +197,7 @@ bool Feed::add_if_ready(const Message& message) {
     sink_->add(message, {});
     return true;
   }
+  if (sink_->rereads(message)) return false;
   if (mapper_.keys().missing_schema(message.key) || mapper_.values().missing_schema(message.value))
     return false;
   Result<Change> change = mapper_.map(message, sink_->columns());
@@ -185,6 +222,14 @@ Task<Status> Feed::add_first(std::span<const Message> messages) {
     if (const auto id = mapper_.values().missing_schema(message.value))
       STROM_CO_TRY(co_await load_schema(mapper_.values(), *id));
     Result<Change> change = mapper_.map(message, sink_->columns());
+    if (sink_->rereads(message)) {
+      const StoredRows* stored = STROM_CO_TRY(co_await sink_->stored_rows(message));
+      const bool is_row = change.ok() && change->kind == Change::Kind::kWrite;
+      if (stored->has_letter(message) || (is_row && stored->has_row(change->row, sink_->columns()))) {
+        sink_->add(message, {});
+        co_return Status();
+      }
+    }
     if (change.ok() && change->kind == Change::Kind::kUpdate) {
       const bool has_row = STROM_CO_TRY(co_await sink_->has_row(message, *change));
       if (!has_row) change = mapper_.map(message, sink_->columns(), false);
@@ -217,8 +262,7 @@ Task<Status> Feed::load_schema(PartDecoder& decoder, int32_t id) {
   if (!*found) {
     co_return make_error(
         ErrorCode::kNetwork,
-        "schema {} was not found in the registry; check strom.registry.url, or import a schema with this ID",
-        id);
+        "schema {} was not found in the registry; check --registry, or import a schema with this ID", id);
   }
   const auto forms = registry::schema_forms(**found);
   const uint32_t checksum = crc32c(as_bytes(forms.ok() ? forms->normal : (*found)->text));

@@ -51,6 +51,8 @@ class Feed {
 
   async::Task<Status> follow();
   async::Task<Status> refresh();
+  async::Task<Status> verify(const TopicStatus& status, bool syncs);
+  async::Task<Status> restart_reader();
   async::Task<Status> checkpoint();
   int64_t pass_goals();
   async::Task<Status> take(Fetched fetched);
@@ -70,6 +72,7 @@ class Feed {
   int64_t refreshed_sync_ = 0;
   async::Instant next_refresh_{};
   async::Instant next_checkpoint_{};
+  async::Instant next_idle_check_{};
   bool reloaded_ = false;  // The columns and schemas were read after the records in hand.
 };
 

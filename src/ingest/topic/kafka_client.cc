@@ -4,6 +4,7 @@
 #include <span>
 
 #include <librdkafka/rdkafka.h>
+#include <unistd.h>
 
 #include "base/display_text.h"
 #include "base/logging.h"
@@ -40,6 +41,10 @@ Result<std::unique_ptr<KafkaClient>> KafkaClient::open(const KafkaProperties& pr
     if (refused ||
         (code != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && (!last || last->code == ErrorCode::kNetwork)))
       last = Error{refused ? ErrorCode::kAuthenticate : ErrorCode::kNetwork, excerpt(text, 500)};
+  });
+  rd_kafka_conf_set_closesocket_cb(config.get(), [](int socket, void* opaque) {
+    ++static_cast<KafkaClient*>(opaque)->closed_connections_;
+    return ::close(socket);
   });
   rd_kafka_conf_t* given = config.release();
   client->handle_ = {rd_kafka_new(RD_KAFKA_CONSUMER, given, reason.data(), reason.size()), rd_kafka_destroy};

@@ -2,6 +2,7 @@
 // requests block for up to 10 s, one at a time. Any thread.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <vector>
@@ -26,6 +27,8 @@ class KafkaClient {
   static Result<std::unique_ptr<KafkaClient>> open(const KafkaProperties& properties);
 
   rd_kafka_s* handle() const { return handle_.get(); }
+  // Grows before the client reconnects to any broker.
+  uint64_t closed_connections() const { return closed_connections_; }
 
   // Returns the partition count of this topic, or of all if it is null. Fails with kHistoryLost once the
   // topic has stayed unknown.
@@ -42,6 +45,7 @@ class KafkaClient {
   std::map<std::string, int> misses_;  // consecutive responses that did not know a topic
   // What librdkafka last said about a connection, which explains a timeout.
   std::optional<Error> connection_error_;
+  std::atomic<uint64_t> closed_connections_ = 0;
   KafkaHandle<rd_kafka_s> handle_{nullptr, nullptr};
 };
 

@@ -1,6 +1,7 @@
 // Reads the cluster's own topics as tables, so a pipeline needs no Kafka listener and no login for one.
 #include "client/admin.h"
 #include "client/log_scanner.h"
+#include "ingest/topic/history.h"
 #include "ingest/topic/topic_source.h"
 #include "model/topic.h"
 
@@ -12,6 +13,30 @@ namespace {
 
 std::optional<Buffer> take_bytes(format::Value& value) {
   return value.is_null() ? std::nullopt : std::optional(std::move(value.get<Buffer>()));
+}
+
+std::vector<std::string> message_columns() { return {"key", "value", "timestamp"}; }
+
+Status add_messages(const client::LogRows& batch, std::vector<Message>& messages) {
+  auto rows = batch.decode();
+  if (!rows.ok()) return retried(rows.error());
+  int64_t offset = batch.first_offset().value;
+  for (format::RowValue& row : *rows) {
+    const auto* time = row.fields[2].get_if<format::Timestamp>();
+    messages.push_back({batch.bucket().bucket.value, offset++, time != nullptr ? time->millis : -1,
+                        take_bytes(row.fields[0]), take_bytes(row.fields[1])});
+  }
+  return {};
+}
+
+Task<Result<std::vector<Message>>> scan_messages(Worker& worker, client::LogScanner& scanner) {
+  std::vector<Message> messages;
+  while (!scanner.finished()) {
+    if (worker.stopping()) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
+    const auto batches = STROM_CO_TRY(co_await scanner.poll(worker.deadline()));
+    for (const client::LogRows& batch : batches) STROM_CO_TRY(add_messages(batch, messages));
+  }
+  co_return messages;
 }
 
 class OwnTopicReader final : public TopicReader {
@@ -46,7 +71,7 @@ class OwnTopicReader final : public TopicReader {
 
   Task<Status> start(std::vector<PartitionState> partitions) override {
     client::ScanOptions options{
-        .columns = {"key", "value", "timestamp"},
+        .columns = message_columns(),
         .follow = true,
         .request_bytes = kFetchBytes,
         .bucket_bytes = static_cast<int32_t>(std::max<size_t>(kFetchBytes / partitions.size(), 64 << 10)),
@@ -74,15 +99,7 @@ class OwnTopicReader final : public TopicReader {
       fetched.reached[bucket.bucket.value] = offset.value;
     size_t bytes = 0;
     for (const client::LogRows& batch : *batches) {
-      auto rows = batch.decode();
-      if (!rows.ok()) co_return retried(rows.error());
-      int64_t offset = batch.first_offset().value;
-      for (format::RowValue& row : *rows) {
-        const auto* time = row.fields[2].get_if<format::Timestamp>();
-        fetched.messages.push_back({batch.bucket().bucket.value, offset++,
-                                    time != nullptr ? time->millis : -1, take_bytes(row.fields[0]),
-                                    take_bytes(row.fields[1])});
-      }
+      STROM_CO_TRY(add_messages(batch, fetched.messages));
       bytes += batch.batch().size();
     }
     if (bytes == 0 || is_durable(fetched)) co_return fetched;
@@ -90,6 +107,29 @@ class OwnTopicReader final : public TopicReader {
     STROM_CO_TRY(co_await make_durable());
     if (!is_durable(fetched)) co_return make_error(ErrorCode::kNetwork, "the topic was truncated");
     co_return fetched;
+  }
+
+  Task<Result<PartitionChecksums>> checksums_at(PartitionOffsets offsets) override {
+    client::Admin admin(worker_.connection());
+    const auto table = co_await admin.table(path_, worker_.deadline());
+    if (!table.ok()) co_return retried(table.error());
+    const client::ScanOptions options{.columns = message_columns()};
+    PartitionChecksums found;
+    for (const auto& [partition, offset] : offsets) {
+      const client::BucketRange range{{table->table_id, std::nullopt, model::BucketId(partition)},
+                                      std::nullopt,
+                                      model::Offset(offset),
+                                      model::Offset(offset + 1)};
+      const auto scanner = co_await client::LogScanner::open_range(worker_.connection(), *table, options,
+                                                                   range, worker_.deadline());
+      if (!scanner.ok()) co_return retried(scanner.error());
+      const auto messages = co_await scan_messages(worker_, **scanner);
+      co_await (*scanner)->close();
+      if (!messages.ok()) co_return retried(messages.error());
+      const auto message = std::ranges::find(*messages, offset, &Message::offset);
+      if (message != messages->end()) found[partition] = sample_of(*message).checksum;
+    }
+    co_return found;
   }
 
   Task<void> close() override {

@@ -66,10 +66,13 @@ PartitionState continue_partition(PartitionState state, const PartitionStatus& s
   const int64_t valid_end = status.diverged.value_or(status.end);
   state.next = std::max(status.start, std::min(std::max(state.next, rows.complete), valid_end));
   state.mark = status.mark;
+  std::erase_if(state.samples, [&](Sample sample) { return sample.offset >= valid_end; });
+  if (state.latest && state.latest->offset >= valid_end) state.latest.reset();
   // The tables would skip new records at offsets that they have seen.
-  if (std::max({state.first, rows.end, letters.end}) > valid_end || letters.era > state.era) {
+  const int64_t stored_end = std::max({state.first, rows.end, letters.end});
+  if (stored_end > valid_end || letters.era > state.era) {
     state.era = std::max(state.era, letters.era) + 1;
-    state.next = std::max(state.next, std::min(rows.end, valid_end));  // Or stored rows would be repeated.
+    state.reread_end = std::max(state.reread_end, stored_end);
     state.first = state.next;
   }
   return state;

@@ -30,7 +30,8 @@ int64_t base_era(const TopicState& state);
 // with kHistoryLost or kTableStops, and then changes nothing.
 Status follow_topic(const TopicStatus& status, Mode mode, TopicState& state);
 
-// Returns where a log table continues after a resync, which keeps its rows and accepts a gap.
+// Returns where a log table continues after a resync, which keeps its rows and accepts a gap. No record
+// before `status.diverged` may be new.
 PartitionState continue_partition(PartitionState state, const PartitionStatus& status, StoredRange rows,
                                   StoredRange letters);
 

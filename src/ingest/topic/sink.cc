@@ -1,6 +1,7 @@
 #include "ingest/topic/sink.h"
 
 #include "ingest/target.h"
+#include "ingest/topic/history.h"
 
 namespace strom::ingest::topic {
 
@@ -32,6 +33,43 @@ StoredRange Sink::stored(const Writer& writer, size_t partition) const {
   StoredRange range = stored_range(writer.get(), point(partition, 0));
   if (state_.letters_in_doubt) range.complete = 0;
   return range;
+}
+
+Task<Status> Sink::sample(std::span<const Message> messages) {
+  bool has_first = false;
+  for (size_t i = 0; i < messages.size(); ++i) {
+    PartitionState& partition = state_.partitions[messages[i].partition];
+    const bool ends_run = i + 1 == messages.size() || messages[i + 1].partition != messages[i].partition;
+    has_first = has_first || partition.samples.empty();
+    if (ends_run || partition.samples.empty()) note_sample(partition, sample_of(messages[i]));
+  }
+  if (!has_first || state_.own_table >= 0) co_return Status();
+  // Nothing else identifies a topic of Kafka, so a sample is stored before a partition's first row.
+  co_return co_await store();
+}
+
+// A retry skips the rows that were written after the checkpoint, so it needs their samples.
+void Sink::keep_samples() {
+  TopicState kept = checkpoints_.states().at(topic_);
+  if (kept.resync != state_.resync) return;
+  for (size_t i = 0; i < std::min(kept.partitions.size(), state_.partitions.size()); ++i) {
+    kept.partitions[i].samples = state_.partitions[i].samples;
+    kept.partitions[i].latest = state_.partitions[i].latest;
+  }
+  checkpoints_.put(topic_, kept);
+}
+
+Task<Result<const StoredRows*>> Sink::stored_rows(const Message& message) {
+  if (!stored_rows_ || !stored_rows_->covers(message.partition, message.offset) ||
+      stored_columns_.schema() != columns_.schema()) {
+    stored_rows_.reset();
+    StoredRows found(state_.partitions, message);
+    if (rows_ != nullptr) STROM_CO_TRY(co_await found.read_rows(worker_, rows_->table().path));
+    if (letters_ != nullptr) STROM_CO_TRY(co_await found.read_letters(worker_, letters_->table().path));
+    stored_rows_ = std::move(found);
+    stored_columns_ = columns_;
+  }
+  co_return &*stored_rows_;
 }
 
 Task<Result<bool>> Sink::has_row(const Message& message, const Change& update) {
@@ -156,6 +194,7 @@ Task<Status> Sink::checkpoint() {
   for (size_t i = 0; state_.letters_in_doubt && i < state_.partitions.size(); ++i)
     replaying = replaying || state_.partitions[i].next < stored(rows_, i).end;
   state_.letters_in_doubt = replaying;
+  if (std::ranges::none_of(state_.partitions, &PartitionState::rereads)) stored_rows_.reset();
   checkpoints_.put(topic_, state_);
   co_return Status();
 }
@@ -166,6 +205,7 @@ Task<Status> Sink::store() {
 }
 
 Task<void> Sink::close() {
+  keep_samples();
   if (lookuper_ != nullptr) co_await lookuper_->close();
   if (rows_ != nullptr) co_await rows_->close();
   if (letters_ != nullptr) co_await letters_->close();

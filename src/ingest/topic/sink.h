@@ -9,6 +9,7 @@
 #include "ingest/topic/checkpoints.h"
 #include "ingest/topic/dead_letters.h"
 #include "ingest/topic/positions.h"
+#include "ingest/topic/stored_rows.h"
 
 namespace strom::ingest::topic {
 
@@ -30,6 +31,14 @@ class Sink {
   async::Task<Status> enter_eras();
   async::Task<void> close();
 
+  // Takes samples of fetched records, before they are added.
+  async::Task<Status> sample(std::span<const Message> messages);
+  // Whether an earlier era may have stored this record.
+  bool rereads(const Message& message) const {
+    return message.offset < state_.partitions[message.partition].reread_end;
+  }
+  // Returns what the tables have at the offset of such a record. It is valid until the next call of the sink.
+  async::Task<Result<const StoredRows*>> stored_rows(const Message& message);
   // Whether an earlier run made this record a dead letter.
   bool has_letter(const Message& message) const {
     return letters_ahead_.places.contains({message.partition, message.offset});
@@ -63,12 +72,14 @@ class Sink {
   StoredRange stored(const Writer& writer, size_t partition) const;
   async::Task<Status> sync_letters();
   async::Task<Status> store();
+  void keep_samples();
 
   // In sink_open.cc.
   async::Task<Status> open_rows();
   async::Task<Status> open_letters();
   async::Task<Status> open_writer(Writer& writer, model::TablePath path, std::string positions);
   async::Task<Status> fence(const Writer& writer, int64_t offset);
+  async::Task<Status> find_divergence(TopicReader& reader, TopicStatus& status);
   Status plan_resync(const TopicStatus& status, const std::string& earlier_positions);
   async::Task<Status> erase_rows();
 
@@ -82,6 +93,8 @@ class Sink {
   std::unique_ptr<client::Lookuper> lookuper_;
   Columns columns_;
   LettersAhead letters_ahead_;
+  std::optional<StoredRows> stored_rows_;
+  Columns stored_columns_;        // when those were read
   bool letters_unsynced_ = true;  // An earlier worker may have died before its fsync.
   std::vector<Pending> pending_;
   size_t pending_bytes_ = 0;

@@ -1,6 +1,7 @@
 // How a Sink finds its place again after a restart or a resync.
 #include "base/logging.h"
 #include "ingest/target.h"
+#include "ingest/topic/history.h"
 #include "ingest/topic/sink.h"
 
 namespace strom::ingest::topic {
@@ -58,8 +59,9 @@ Task<Status> Sink::open(TopicReader& reader) {
   // This follows the writers, or a worker that still runs could put the tables ahead of it.
   TopicStatus status = STROM_CO_TRY(co_await reader.describe(state_.partitions));
   if (resyncs) {
-    STROM_CO_TRY(plan_resync(status, earlier_positions));
     state_.resync = resync;
+    STROM_CO_TRY(co_await find_divergence(reader, status));
+    STROM_CO_TRY(plan_resync(status, earlier_positions));
     for (PartitionStatus& partition : status.partitions) partition.diverged.reset();
   }
   for (size_t i = 0; i < state_.partitions.size(); ++i)
@@ -129,6 +131,20 @@ Task<Status> Sink::fence(const Writer& writer, int64_t offset) {
     if (state_.partitions[i].era > 0)
       STROM_CO_TRY(co_await writer->advance(point(i, offset), worker_.deadline()));
   }
+  co_return Status();
+}
+
+// Sets `diverged` of each partition that may have changed to the first offset that cannot be verified.
+Task<Status> Sink::find_divergence(TopicReader& reader, TopicStatus& status) {
+  if (mode_ != Mode::kAppend || state_.identity != status.identity) co_return Status();
+  HistoryChecks checks;
+  for (size_t i = 0; i < std::min(state_.partitions.size(), status.partitions.size()); ++i) {
+    const PartitionStatus& now = status.partitions[i];
+    if (status.own_table < 0 || now.diverged || now.end < stored(rows_, i).end)
+      checks.try_emplace(static_cast<int32_t>(i), state_.partitions[i], now);
+  }
+  STROM_CO_TRY(co_await check_history(reader, checks));
+  for (const auto& [partition, check] : checks) status.partitions[partition].diverged = check.verified_end();
   co_return Status();
 }
 

@@ -19,11 +19,26 @@ struct HistoryMark {
   friend bool operator==(const HistoryMark&, const HistoryMark&) = default;
 };
 
+// A record that was read. Another record at its offset shows that the partition was truncated or recreated.
+struct Sample {
+  int64_t offset = 0;
+  uint32_t checksum = 0;
+  friend bool operator==(const Sample&, const Sample&) = default;
+};
+inline constexpr size_t kMaxSamples = 8;  // per partition, besides the latest
+
 struct PartitionState {
   int64_t next = 0;   // Each earlier record is a row or a dead letter.
   int64_t era = 0;    // of its source positions; it grows whenever offsets are read again
   int64_t first = 0;  // the offset at which the era began
   HistoryMark mark = {};
+  int64_t reread_end = 0;  // An earlier era may have stored the records before this offset.
+  // These ascend, and belong to one history. They may be past `next`.
+  std::vector<Sample> samples = {};
+  // The last record read. It joins the samples once they are known to have outlasted it.
+  std::optional<Sample> latest = std::nullopt;
+
+  bool rereads() const { return next < reread_end; }
   friend bool operator==(const PartitionState&, const PartitionState&) = default;
 };
 
@@ -46,7 +61,8 @@ struct TopicState {
 
 using TopicStates = std::map<std::string, TopicState>;
 
-std::string states_to_json(const TopicStates& states);
+// Keeps the newest `max_samples` of each partition.
+std::string states_to_json(const TopicStates& states, size_t max_samples = kMaxSamples);
 // The empty text has no topics. Fails with kInvalidConfig.
 Result<TopicStates> parse_states(std::string_view text);
 

@@ -36,7 +36,8 @@ struct PartitionStatus {
   int64_t start = 0;
   int64_t end = 0;  // of the committed records
   HistoryMark mark = {};
-  // Set if the partition no longer matches its earlier mark. The records from this offset on are new.
+  // Set if the partition no longer matches its earlier mark. The records from this offset on are new,
+  // and earlier ones may be.
   std::optional<int64_t> diverged = std::nullopt;
 };
 
@@ -50,7 +51,13 @@ struct Fetched {
   std::vector<Message> messages;  // Those of one partition are in order.
   // By partition, an offset before which all records were returned. Compaction and transactions leave gaps.
   std::map<int32_t, int64_t> reached;
+  // A leader or a connection has changed, so the next records may continue another history. Nothing is
+  // returned, and the reader must be started again.
+  bool interrupted = false;
 };
+
+using PartitionOffsets = std::map<int32_t, int64_t>;
+using PartitionChecksums = std::map<int32_t, uint32_t>;
 
 class TopicReader {
  public:
@@ -61,6 +68,8 @@ class TopicReader {
   virtual async::Task<Status> start(std::vector<PartitionState> partitions) = 0;
   // Waits up to kPollWait. It fails rather than skip a committed record.
   virtual async::Task<Result<Fetched>> poll() = 0;
+  // Returns the checksum of each of these records that exists, after describe(). It does not affect poll().
+  virtual async::Task<Result<PartitionChecksums>> checksums_at(PartitionOffsets offsets) = 0;
   virtual async::Task<void> close() = 0;
 };
 

@@ -5,6 +5,8 @@
 #include <google/protobuf/dynamic_message.h>
 #include <google/protobuf/text_format.h>
 
+#include "base/crc32c.h"
+#include "ingest/topic/history.h"
 #include "ingest/topic/kafka_properties.h"
 #include "ingest/topic/positions.h"
 #include "ingest/topic/scalar.h"
@@ -310,7 +312,61 @@ TEST(TopicPositions, NoticeEveryKindOfGap) {
   }
   EXPECT_EQ(continue_partition({5}, {0, 9}, {0, 7, 7}, {}), (PartitionState{7}));
   EXPECT_EQ(continue_partition({5}, {8, 9}, {0, 7, 7}, {}), (PartitionState{8}));
-  EXPECT_EQ(continue_partition({5}, {0, 9, {}, 3}, {0, 7, 7}, {}), (PartitionState{3, 1, 3}));
+  EXPECT_EQ(continue_partition({5}, {0, 9, {}, 3}, {0, 7, 7}, {}), (PartitionState{3, 1, 3, {}, 7}));
+}
+
+TEST(TopicPositions, ACheckpointWithoutSamplesOpens) {
+  const TopicStates states =
+      parse_states(
+          R"({"version":1,"topics":{"t":{"table":"t","letter_table":"t_dlq","identity":"table ID 7","own_table":7,)"
+          R"("resync":0,"erasing":false,"letters_in_doubt":false,"rows":"","letters":"","schemas":[],)"
+          R"("partitions":[[120,1,2,-1,3]]}}})")
+          .value();
+  const PartitionState& partition = states.at("t").partitions.at(0);
+  EXPECT_EQ(partition, (PartitionState{120, 1, 2, {-1, 3}}));
+  EXPECT_EQ(HistoryCheck(partition, {10, 200}).changed(), std::nullopt);
+  EXPECT_EQ(HistoryCheck(partition, {10, 200}).verified_end(), 10);
+  TopicStates sampled = states;
+  note_sample(sampled.at("t").partitions[0], {119, 1});
+  EXPECT_EQ(states_to_json(sampled, 0), states_to_json(states));
+}
+
+TEST(TopicHistory, StoredChecksumsKeepTheirMeaning) {
+  EXPECT_EQ(sample_of({0, 7, 1000, std::nullopt, Buffer{'a'}}),
+            (Sample{7, crc32c(as_bytes(std::string("1000,-1,1,a")))}));
+}
+
+// Records before `kept` have the checksum 1, and those that replace the others have 2.
+TEST(TopicHistory, NoReplacedRecordCountsAsVerified) {
+  for (unsigned seed = 0; seed < 100; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    const auto below = [&](int64_t end) { return static_cast<int64_t>(random()) % end; };
+    PartitionState state;
+    for (int64_t fetches = 1 + below(300); fetches > 0; --fetches) {
+      state.next += 1 + below(10);
+      note_sample(state, {state.next - 1, 1});
+      if (below(2) == 0) confirm_latest(state);
+    }
+    ASSERT_LE(state.samples.size(), kMaxSamples);
+    const TopicStates states{{"t", {.table = "t", .partitions = {state}}}};
+    ASSERT_EQ(parse_states(states_to_json(states)).value(), states);
+
+    const int64_t kept = below(4) == 0 ? state.next : below(state.next);
+    const bool lost = kept < state.next;
+    const bool compacted = below(2) == 0;
+    const int64_t end = kept + below(state.next);
+    if (!state.latest && end > state.next) note_sample(state, {end - 1, 2});  // The reader went on.
+    HistoryCheck check(state, {0, end});
+    while (const auto offset = check.wanted())
+      check.take(compacted && below(2) == 0 ? std::nullopt : std::optional(*offset < kept ? 1U : 2U));
+    EXPECT_LE(check.verified_end(), lost ? kept : end);
+    EXPECT_TRUE(lost || !check.changed());
+    if (compacted) continue;
+    EXPECT_EQ(check.changed().has_value(), lost);
+    for (const Sample& sample : state.samples)
+      EXPECT_EQ(sample.offset < check.verified_end(), sample.offset < kept);
+  }
 }
 
 TEST(TopicSettings, PatternsMatchWholeNames) {

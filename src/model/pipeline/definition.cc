@@ -7,6 +7,7 @@
 #include "base/options_dynamic.h"
 #include "base/options_value.h"
 #include "model/pipeline.h"
+#include "model/pipeline_registry.h"
 #include "model/table_path.h"
 
 namespace strom::model {
@@ -15,6 +16,7 @@ namespace {
 
 constexpr size_t kMaxPipelineNameBytes = 100;
 constexpr size_t kMaxPatternBytes = 1000;
+constexpr size_t kMaxRegistryUrlBytes = 1000;
 constexpr size_t kSlotNameBytes = 32;  // of the pipeline's name
 
 struct SettingRule {
@@ -34,6 +36,9 @@ constexpr auto kSettingRules = std::to_array<SettingRule>({
     {pipeline_setting::kMode, "append, upsert, debezium", true},
     {pipeline_setting::kOnBadRecord, "dead-letter, stop", true},
     {.key = pipeline_setting::kUnchangedPlaceholder, .only_topics = true},
+    {.key = pipeline_setting::kRegistry, .only_topics = true},
+    {.key = pipeline_setting::kRegistryCredentialsFile, .only_topics = true, .is_file = true},
+    {.key = pipeline_setting::kRegistryCaFile, .only_topics = true, .is_file = true},
 });
 
 Status check_kafka_property(const Pipeline& pipeline, std::string_view key, std::string_view value) {
@@ -49,6 +54,31 @@ Status check_kafka_property(const Pipeline& pipeline, std::string_view key, std:
   return make_error(ErrorCode::kInvalidConfig, "--kafka-property requires --from kafka://HOST:PORT");
 }
 
+bool is_registry_url(std::string_view text) {
+  if (!text.starts_with("http://") && !text.starts_with("https://")) return false;
+  const std::string_view rest = text.substr(text.find('/') + 2);
+  const auto is_allowed = [](char c) { return c > ' ' && c <= '~' && !std::string_view("@?#,").contains(c); };
+  return text.size() <= kMaxRegistryUrlBytes && !rest.empty() && rest[0] != '/' &&
+         std::ranges::all_of(rest, is_allowed);
+}
+
+Status check_registry_setting(const Pipeline& pipeline, std::string_view key) {
+  const std::string registry = pipeline.setting(pipeline_setting::kRegistry, kBuiltinRegistry);
+  if (registry != kBuiltinRegistry && !is_registry_url(registry)) {
+    return make_error(ErrorCode::kInvalidConfig,
+                      "invalid --registry: expected builtin or one http[s]://HOST[:PORT][/PATH] of up to {} "
+                      "bytes, with any login in --registry-credentials-file",
+                      kMaxRegistryUrlBytes);
+  }
+  if (key != pipeline_setting::kRegistry && registry == kBuiltinRegistry)
+    return make_error(ErrorCode::kInvalidConfig, "--{} requires a URL in --registry", key);
+  if (pipeline.setting(pipeline_setting::kFormat) == "registry" ||
+      pipeline.setting(pipeline_setting::kKeyFormat) == "registry")
+    return {};
+  return make_error(ErrorCode::kInvalidConfig,
+                    "--registry requires --format registry or --key-format registry");
+}
+
 Status check_pipeline_setting(const Pipeline& pipeline, std::string_view key, std::string_view value) {
   if (key.starts_with(pipeline_setting::kKafkaPrefix)) return check_kafka_property(pipeline, key, value);
   const auto* rule = std::ranges::find(kSettingRules, key, &SettingRule::key);
@@ -57,7 +87,9 @@ Status check_pipeline_setting(const Pipeline& pipeline, std::string_view key, st
   if (rule->only_topics && !pipeline.reads_topics())
     return make_error(ErrorCode::kInvalidConfig, "--{} applies only to topics, but the source is a database",
                       key);
-  if (rule->is_file && pipeline.from.empty()) {
+  if (key.starts_with(pipeline_setting::kRegistry)) {
+    STROM_TRY(check_registry_setting(pipeline, key));
+  } else if (rule->is_file && pipeline.from.empty()) {
     return make_error(ErrorCode::kInvalidConfig,
                       "--{} is for the source in --from; to log in to Strom, use --login-password-file and "
                       "the --tls flags",
