@@ -83,7 +83,8 @@ Task<Status> check_not_rolled_back(const RemoteCopies& copies, Subject stored) {
 
 // Diskless topics survive the loss of all metadata, so their acknowledged schemas must too.
 Task<Result<bool>> needs_copies(metastore::Metastore& store) {
-  co_return STROM_CO_TRY(co_await store.get(fmt::format("{}/diskless-tables", model::kFeaturesNode)))
+  co_return STROM_CO_TRY(
+      co_await store.get(fmt::format("{}/{}", model::kFeaturesNode, model::feature::kDisklessTables)))
       .has_value();
 }
 
