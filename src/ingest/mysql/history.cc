@@ -60,8 +60,9 @@ Status History::resume(const std::string& state) {
     return make_error(kHistoryLost, "the checkpoint is not one of a MySQL or MariaDB source");
   STROM_TRY(expect_same_server(connection_));
   STROM_TRY(BinlogStatus::read(connection_));
+  STROM_TRY(verify_seen());
   if (!STROM_TRY(is_retained(seen_))) return purged(file_name(seen_));
-  return verify_seen();
+  return {};
 }
 
 std::string History::state() const {
@@ -145,7 +146,11 @@ Result<bool> History::is_retained(LogPosition position) {
 
 Status History::verify_seen() {
   // A running stream may have finished a file that was purged since.
-  if (!STROM_TRY(is_retained(seen_)) || STROM_TRY(creation_time(seen_)) == created_) return {};
+  if (!STROM_TRY(is_retained(seen_))) return {};
+  const Result<uint32_t> created = creation_time(seen_);
+  // The purge can also come between the two requests.
+  if (!created.ok()) return STROM_TRY(is_retained(seen_)) ? Status(created.error()) : Status();
+  if (*created == created_) return {};
   return rolled_back(file_name(seen_) + " is not the file that the pipeline read");
 }
 
