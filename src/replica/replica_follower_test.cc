@@ -60,6 +60,14 @@ class Following : public ::testing::Test {
     return ReplicaSite::batches(rpc::Payload(Slice::own(bytes(site))));
   }
 
+  // Fetches as a reader whose rack has only that server.
+  static Result<FetchAnswer> fetch_near(ReplicaSite& site, int32_t server, int64_t from,
+                                        std::string peer = "x") {
+    auto reader = std::make_shared<const RackReader>(RackReader{std::move(peer), {model::ServerId(server)}});
+    return site.fetch(replica(site),
+                      {.from = Offset(from), .max_bytes = 10'000, .rack_reader = std::move(reader)});
+  }
+
   ReplicaSite a_;
   ReplicaSite b_;
 };
@@ -80,6 +88,54 @@ TEST_F(Following, CopiesItsLeader) {
   EXPECT_EQ(b_.append(replica(b_), 1).value(), Offset(6));
   ASSERT_TRUE(copy(b_, a_).ok());
   EXPECT_EQ(bytes(a_), bytes(b_));
+}
+
+TEST_F(Following, ServesCommittedRecordsInItsRackWhileItIsCurrent) {
+  elect(a_, b_, 0);
+  EXPECT_EQ(fetch_near(b_, 0, 0).code(), ErrorCode::kNotLeaderOrFollower);
+  a_.append(replica(a_), 2).value();
+  ASSERT_TRUE(copy(a_, b_).ok());
+  a_.append(replica(a_), 3).value();
+  const model::LeaderEpoch epoch(0);
+  auto uncommitted =
+      a_.site.run(replica(a_).copy({.follower = {model::ServerId(1), model::Incarnation(100), epoch},
+                                    .from = Offset(2),
+                                    .max_bytes = 10'000}));
+  ASSERT_TRUE(b_.site.run(replica(b_).follow(epoch, std::move(uncommitted).value())).ok());
+  ASSERT_EQ(batches(b_), "0+2 2+3");
+  EXPECT_EQ(ReplicaSite::batches(fetch_near(b_, 0, 0).value().records), "0+2");
+  EXPECT_TRUE(fetch_near(b_, 0, 5).value().records.empty());
+  EXPECT_EQ(fetch_near(b_, 0, 6).code(), ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(fetch_near(b_, 1, 0).code(), ErrorCode::kNotLeaderOrFollower);
+
+  b_.site.world.run_for(6s);
+  EXPECT_EQ(fetch_near(b_, 0, 0).code(), ErrorCode::kNotLeaderOrFollower);
+  ASSERT_TRUE(copy(a_, b_).ok());
+  EXPECT_EQ(ReplicaSite::batches(fetch_near(b_, 0, 2).value().records), "2+3");
+  // After an unclean election, its records may be abandoned ones.
+  elect(a_, b_, 1, 1);
+  EXPECT_EQ(fetch_near(b_, 0, 0).code(), ErrorCode::kNotLeaderOrFollower);
+}
+
+TEST_F(Following, ALeaderRedirectsOnceAndOnlyToAnActiveFollower) {
+  elect(a_, b_, 0);
+  a_.append(replica(a_), 2).value();
+  EXPECT_FALSE(fetch_near(a_, 1, 0).value().read_replica);
+  ASSERT_TRUE(copy(a_, b_).ok());
+  EXPECT_FALSE(fetch_near(a_, 0, 0).value().read_replica);
+  EXPECT_EQ(fetch_near(a_, 1, 0).value().read_replica, model::ServerId(1));
+  EXPECT_EQ(ReplicaSite::batches(fetch_near(a_, 1, 0).value().records), "0+2");
+  a_.site.world.run_for(3s);
+  EXPECT_FALSE(fetch_near(a_, 1, 0, "y").value().read_replica);
+}
+
+TEST(RecentRedirects, IsBoundedAndForgets) {
+  RecentRedirects redirects;
+  const async::Instant start{0};
+  for (size_t i = 0; i < RecentRedirects::kMaxReaders; ++i)
+    ASSERT_TRUE(redirects.admit(std::to_string(i), start));
+  EXPECT_FALSE(redirects.admit("more", start));
+  EXPECT_TRUE(redirects.admit("0", start + RecentRedirects::kInterval));
 }
 
 // INV-3: rows that were written to one leader and never confirmed give way to those of the next, also when

@@ -1,4 +1,5 @@
-// Altering the replication factor, as plans. tests/process/test_replication_factor.py has real servers.
+// Altering the replication factor and the leader rack, as plans. test_replication_factor.py and test_zones.py
+// in tests/process have real servers.
 #include "coordinator/rebalance/resize.h"
 
 #include <random>
@@ -84,6 +85,35 @@ class ResizedCluster {
  private:
   Settings settings_{.remote_data_dir = "/remote"};
 };
+
+TEST(Resize, LeadersReachTheirRackAndRebalancesKeepThemThere) {
+  for (unsigned seed = 0; seed < 60; ++seed) {
+    SCOPED_TRACE(seed);
+    std::mt19937 random(seed);
+    const auto up_to = [&random](int most) { return std::uniform_int_distribution(1, most)(random); };
+    const int servers = up_to(7), racks = up_to(servers), factor = up_to(servers), rack = up_to(racks) - 1;
+    ResizedCluster cluster(servers, racks);
+    cluster.create("t", up_to(20), up_to(servers));
+    cluster.create("other", up_to(20), 1);
+    AlterTable alter{.path = {"d", "t"}};
+    alter.set.set(model::kLeaderRackKey, fmt::to_string(rack));
+    alter.set.set(model::kReplicationFactorKey, fmt::to_string(factor));
+    std::vector<Goal> goals{Goal::kReplicas, Goal::kLeaders};
+    if (factor <= racks) goals.push_back(Goal::kRacks);
+    std::ranges::shuffle(goals, random);
+    for (const Event& event : {Event(alter), Event(StartRebalance{goals})}) {
+      cluster.must(event);
+      cluster.finish();
+      for (const auto& [id, bucket] : cluster.buckets("t")) {
+        std::set<int> used_racks;
+        for (const ServerId server : bucket.replicas) used_racks.insert(server.value % racks);
+        EXPECT_EQ(bucket.leadership.leader.value % racks, rack);
+        EXPECT_EQ(std::ssize(bucket.leadership.isr), factor);
+        EXPECT_EQ(std::ssize(used_racks), std::min(factor, racks));
+      }
+    }
+  }
+}
 
 TEST(Resize, EveryBucketReachesTheFactorAndKeepsItsLeader) {
   for (unsigned seed = 0; seed < 30; ++seed) {
