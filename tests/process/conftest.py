@@ -7,6 +7,7 @@ import itertools
 import pytest
 
 from cluster import Cluster
+from diskless_site import diskless_site, make_diskless  # noqa: F401 (registers the fixtures)
 from harness import poll
 from ingest_fixtures import ingest_server  # noqa: F401 (registers the fixture)
 from kafka_fixtures import broker, kafka_cluster, kafka_process, listener, make_listener, oracle, topic  # noqa: F401 (fixtures)

@@ -30,9 +30,12 @@ class Connection(socketserver.BaseRequestHandler):
             self.versions_request = request
         with self.server.lock:
             self.server.counts[key] += 1
+            self.server.bytes += len(frame)
         return frame
 
     def hide(self, frame):
+        with self.server.lock:
+            self.server.bytes += len(frame)
         if self.server.hidden is None or struct.unpack_from(">bi", frame) != (wire.SUCCESS, self.versions_request):
             return frame
         return frame.replace(wire.number(1, self.server.hidden), wire.number(1, UNKNOWN_KEY))
@@ -56,6 +59,7 @@ class CountingRelay(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), Connection)
         self.target, self.port = server.port, self.server_address[1]
         self.lock, self.counts, self.hidden = threading.Lock(), collections.Counter(), None
+        self.bytes = 0  # in both directions
         server.with_options({"advertised.listeners": f"FLUSS://127.0.0.1:{self.port}"})
 
     def __enter__(self):
