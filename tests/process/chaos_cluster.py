@@ -37,6 +37,7 @@ OPTIONS = {
     "strom.preferred-leader.delay": "3s",
     "strom.registry.listen": "localhost:0",
     "strom.shards": 1,
+    "strom.wal.consolidation-interval": "5s",
 }
 KAFKA_OPTIONS = {"security.protocol.map": "FLUSS:SASL,KAFKA:SASL"}
 PATIENCE_S = 150

@@ -45,8 +45,9 @@ def pause_tablet_server(run):
 
 def pause_object_store(run):
     with paused(run.cluster.minio.process):
-        run.await_writes()
-        run.await_writes()
+        run.await_writes(run.replicated)
+        run.cluster.await_issue("wal_failing")
+        run.await_writes(run.replicated)
 
 
 def pause_metadata_store(run):
@@ -83,7 +84,7 @@ def change_tables(run):
 
 def rebalance(run):
     """Moves replicas too, by lowering and raising the replication factor of a table."""
-    admin, table = run.cluster.admin, run.random.choice(run.writers).table
+    admin, table = run.cluster.admin, run.random.choice(run.replicated).table
     for factor in (2, 3):
         run.cluster.retry("table", "alter", table, "--set", f"table.replication.factor={factor}")
         admin.strom("cluster", "rebalance", "status", "--follow")
@@ -105,7 +106,8 @@ def lose_metadata_while_degraded(run):
 
 
 def lose_all_but_object_store(run):
-    with run.writers_paused():
+    """The writers of diskless tables go on."""
+    with run.writers_paused(run.replicated):
         run.cluster.admin.strom("backup", "now")
         restore_without_disks(run.cluster)
 

@@ -29,8 +29,10 @@ class Writer(threading.Thread):
     table = columns = None
     selection = "*"  # gives the columns in SQL as `strom scan` prints them
 
-    def __init__(self, user, seed):
+    def __init__(self, user, seed, storage):
         super().__init__(daemon=True)
+        self.table, self.storage = f"{self.table}_{storage}", storage
+        self.options = [*TABLE, "--set", f"table.storage={storage}"]
         self.user, self.random = user, random.Random(seed)
         self.turn, self.closed = threading.Lock(), threading.Event()
         self.batches = self.acknowledged = 0
@@ -54,8 +56,8 @@ class Writer(threading.Thread):
         self.errors += [done.stderr] if done.returncode != 0 else []
         return done.returncode == 0
 
-    def await_progress(self):
-        wanted = self.acknowledged + 2
+    def await_progress(self, before):
+        wanted = before + 2
         try:
             poll(lambda: self.acknowledged >= wanted, "", PATIENCE_S)
         except AssertionError as error:
@@ -67,13 +69,13 @@ class Appender(Writer):
 
     table, columns = "events", ("n", "part")
 
-    def __init__(self, user, seed):
-        super().__init__(user, seed)
+    def __init__(self, user, seed, storage):
+        super().__init__(user, seed, storage)
         self.certain, self.possible = set(), set()
 
     def create(self, admin):
         columns = ["--column", "n INT", "--column", "part STRING"]
-        admin.strom("table", "create", self.table, *columns, "--partition-by", "part", *TABLE)
+        admin.strom("table", "create", self.table, *columns, "--partition-by", "part", *self.options)
 
     def write_batch(self):
         part = f"p{min(self.batches // 25, 5)}"
@@ -94,12 +96,12 @@ class Producer(Appender):
 
     table, columns, selection = "clicks", ("value",), 'lower(hex("value")) AS "value"'
 
-    def __init__(self, cluster, seed):
-        super().__init__(None, seed)
+    def __init__(self, cluster, seed, storage):
+        super().__init__(None, seed, storage)
         self.cluster, self.producer = cluster, None
 
     def create(self, admin):
-        self.cluster.kafka("admin").create(self.table, 2)
+        self.cluster.kafka("admin").create(self.table, 2, {"table.storage": self.storage})
         admin.strom("table", "alter", self.table, *TABLE[2:])
 
     def write_batch(self):
@@ -130,12 +132,12 @@ class Upserter(Writer):
 
     table, columns = "state", ("k", "v")
 
-    def __init__(self, user, seed):
-        super().__init__(user, seed)
+    def __init__(self, user, seed, storage):
+        super().__init__(user, seed, storage)
         self.certain, self.possible = {}, collections.defaultdict(set)
 
     def create(self, admin):
-        admin.strom("table", "create", self.table, "--column", "k INT", "--column", "v INT", "--primary-key", "k", *TABLE)
+        admin.strom("table", "create", self.table, "--column", "k INT", "--column", "v INT", "--primary-key", "k", *self.options)
 
     def write_batch(self):
         value = None if self.random.random() < 0.2 else self.batches

@@ -48,8 +48,10 @@ class Run(contextlib.ExitStack):
         admin.strom("user", "create", "writer", "--new-password-file", secret)
         admin.grant("writer", "write,read", "--database", "fluss")
         admin.grant("writer", "read", "--group", "*")  # librdkafka looks for a coordinator even if it never joins.
-        self.table_writers = [kind(self.cluster.user("writer"), self.seed) for kind in (Appender, Upserter)]
-        self.writers = [*self.table_writers, Producer(self.cluster, self.seed)]
+        user, storages = self.cluster.user("writer"), ("replicated", "object")
+        self.table_writers = [kind(user, self.seed, storage) for kind in (Appender, Upserter) for storage in storages]
+        self.writers = [*self.table_writers, *(Producer(self.cluster, self.seed, storage) for storage in storages)]
+        self.replicated = [writer for writer in self.writers if writer.storage == "replicated"]
         for writer in self.writers:
             writer.create(admin)
             writer.start()
@@ -59,14 +61,14 @@ class Run(contextlib.ExitStack):
         admin.strom("backup", "now")
         self.await_writes()
 
-    def await_writes(self):
-        for writer in self.writers:
-            writer.await_progress()
+    def await_writes(self, writers=None):
+        for writer, before in [(writer, writer.acknowledged) for writer in writers or self.writers]:
+            writer.await_progress(before)
 
     @contextlib.contextmanager
-    def writers_paused(self):
+    def writers_paused(self, writers):
         with contextlib.ExitStack() as turns:
-            for writer in self.writers:
+            for writer in writers:
                 turns.enter_context(writer.turn)
             yield
 
@@ -88,7 +90,7 @@ class Run(contextlib.ExitStack):
         self.schemas.verify()
         for pipeline in self.pipelines:
             pipeline.verify()
-        with self.writers_paused():
+        with self.writers_paused(self.writers):
             for writer in self.writers:
                 scanned = readers.scan(cluster, writer)
                 writer.check(scanned)
@@ -123,12 +125,13 @@ def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio, 
             pipeline.drop()
         plant_loss(run)
         for writer in run.writers:
-            with pytest.raises(AssertionError, match="acknowledged rows are lost"):
+            loss = pytest.raises(AssertionError, match="acknowledged rows are lost")
+            with loss if writer in run.replicated else contextlib.nullcontext():
                 writer.check(readers.scan(run.cluster, writer))
 
 
 def plant_loss(run):
-    """Loses the disks while neither remote storage nor the lake has the last rows."""
+    """Loses the disks while neither the remote log nor the lake has the last rows. Only diskless tables survive that."""
     cluster = run.cluster
     cluster.kill_all()
     for role in cluster.roles:
