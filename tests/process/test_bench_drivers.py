@@ -100,3 +100,12 @@ def test_every_figure_of_the_page_is_measured_once(drive, tmp_path, options, gro
     [file] = tmp_path.glob("*.json")
     measured = [row.name for row in page.rows_of(groups, json.loads(file.read_text()))]
     assert measured == [figure[0] for figures in groups.values() for figure in figures]
+
+
+@pytest.mark.full
+@pytest.mark.timeout(900)
+@pytest.mark.needs_minio("the benchmark")
+def test_diskless_benchmark_prints_every_figure(drive, capsys):
+    with pytest.raises(SystemExit):
+        drive("diskless.py", "--mb", 4, "--seconds", 1, "--rounds", 1, "--objects", 30, "--buckets", 20)
+    assert capsys.readouterr().out.count("\n| ") == 12
