@@ -69,6 +69,8 @@ class BatchQueue {
   async::Instant filling_since() const { return first_row_; }  // only when filling()
   // Ends the batch that is being filled, if there is one.
   void seal();
+  // Whether a batch that is sealed now would have to wait for a response.
+  bool is_window_full() const { return batches_.size() >= settings_.max_in_flight; }
 
   // The next batch to send, or nullptr. Stays where it is until it is taken by pop_acknowledged().
   PendingBatch* next_to_send(async::Instant now);

@@ -26,6 +26,8 @@ Instant BatchSender::send_what_is_ready() {
   for (auto& [name, target] : targets_) {
     for (auto& queue : target->queues) {
       if (queue == nullptr || !queue->filling() || options_.repeatable) continue;
+      // Otherwise small batches pile up whenever responses take longer than a few linger times.
+      if (queue->is_window_full()) continue;
       const Instant due = queue->filling_since() + options_.linger;
       if (due <= now) {
         queue->seal();
