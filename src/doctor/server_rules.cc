@@ -24,7 +24,8 @@ struct IssueRemedy {
 constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"no_coordinator", "Start a coordinator, and check that it reaches the metadata store."},
     {"leaderless_buckets",
-     "Start a server that holds their replicas. If none can return, run `strom cluster elect DATABASE.TABLE "
+     "Start a server that holds their replicas; diskless buckets need only object storage. If none can "
+     "return, run `strom cluster elect DATABASE.TABLE "
      "BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
     {"under_min_isr_buckets",
      "Start the missing servers. If a table has fewer replicas than the minimum, raise "
@@ -65,6 +66,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"compaction_failing",
      "Correct the cause; compaction resumes by itself. The topic keeps every record meanwhile."},
     {"wal_failing", "Correct the cause; diskless tables resume by themselves."},
+    {"wal_damaged",
+     "Check that remote.data.dir has not changed, and put the file back. `strom scan` names the command that "
+     "accepts the loss instead."},
     {"wal_backlog", "Check that the bucket has a leader, and that its uploads to remote storage succeed."},
     {"wal_replaced", "Remove any lifecycle rule on remote.data.dir. After a restore, stop the old servers."},
     {"backup_failing",

@@ -48,7 +48,8 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::recover_log(const Leadership
   }
   incomplete_[bucket].end = recovery.found_end();
   co_return make_error(ErrorCode::kIneligibleReplica,
-                       "the log is incomplete: {}. Put the files back, or accept the loss with `{}`",
+                       "the log is incomplete: {}. If remote.data.dir has changed, change it back or copy "
+                       "the files. Otherwise put them back, or accept the loss with `{}`",
                        log.error().message, elect_command(order.path, bucket.bucket, *table));
 }
 

@@ -3,7 +3,7 @@
 
 #include "base/crc32c.h"
 #include "replica/replica.h"
-#include "replica/wal_port.h"
+#include "replica/wal_recovery.h"
 
 namespace strom::replica {
 
@@ -19,6 +19,7 @@ Task<Status> Replica::attach_to_wal(model::LeaderEpoch epoch, async::StopSource&
   const bool may_have_skipped = deleted_before_ > Offset(0) && log_->start_offset() == deleted_before_ &&
                                 attachment.start == deleted_before_;
   if (config_.is_salvaged || may_have_skipped) attachment.salvaged_from = log_->start_offset();
+  STROM_CO_TRY(co_await label_cache(loop_, *log_, epoch));
   const AttachedTerm attached =
       STROM_CO_TRY(co_await outlast_outage(loop_, stop, [&] { return config_.wal->attach(attachment); }));
   const model::WalTail& tail = attached.tail;

@@ -1,6 +1,7 @@
 #include "replica/wal_recovery.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "remote/log_audit.h"
 #include "remote/segment_reader.h"
@@ -10,6 +11,29 @@ namespace strom::replica {
 
 using async::Task;
 using model::Offset;
+
+namespace {
+
+constexpr std::string_view kCacheEpochFile = "leader-epoch";
+
+// Blocks. Returns -1 if the epoch is unknown.
+model::LeaderEpoch cached_epoch(async::Disk& disk, const std::string& directory) {
+  const auto bytes = disk.read_file(async::join_path(directory, kCacheEpochFile));
+  const std::string text = bytes.ok() ? to_string(*bytes) : "";
+  int32_t epoch = -1;
+  std::from_chars(text.data(), text.data() + text.size(), epoch);
+  return model::LeaderEpoch(epoch);
+}
+
+}  // namespace
+
+Task<Status> label_cache(async::EventLoop& loop, const log::Log& log, model::LeaderEpoch epoch) {
+  async::Runtime& runtime = log.directory().runtime();
+  co_return co_await async::run_on(runtime.pool(), loop, [&] {
+    return runtime.disk().replace_file(async::join_path(log.path(), kCacheEpochFile),
+                                       as_bytes(fmt::to_string(epoch.value)));
+  });
+}
 
 Task<Result<std::unique_ptr<log::Log>>> WalRecovery::run() {
   const Status recovered = co_await recover();
@@ -62,26 +86,28 @@ Task<Status> WalRecovery::open_log() {
   co_return Status();
 }
 
-// Rows below a high watermark belong to the bucket's history for good, unless a loss has rewritten that.
+// The log of the last term is the bucket's history, up to any offset that is known to have committed. An
+// older one, as on a disk that was rolled back, may differ from it.
 Task<bool> WalRecovery::open_cache() {
   const Leadership& order = request_.order;
   const model::WalTail& tail = request_.tail;
   if (request_.is_cache_damaged || tail.spans.empty() || directories_.find(order.bucket) == nullptr ||
       model::wal_stream_owner(tail.spans.back().stream) != order.state.leader)
     co_return false;
-  const bool is_needed = request_.own_end || tail.consolidated < tail.spans.front().start;
-  if (has_had_loss() && order.state.loss_epoch <= tail.last_epoch() && !is_needed) co_return false;
   if (!(co_await open_log()).ok()) co_return false;
   const Offset checkpoint = log_->directory().high_watermarks().get(order.bucket).value_or(Offset(0));
-  verified_ = std::min(log_->end_offset(), request_.own_end.value_or(checkpoint));
+  verified_ =
+      std::min(log_->end_offset(),
+               request_.own_end.value_or(std::max({checkpoint, tail.consolidated, tail.spans.back().start})));
   if (log_->start_offset() > tail.consolidated || verified_ < tail.consolidated) co_return false;
   // A crash right after a roll leaves no writer snapshot, without which a segment cannot be consolidated.
   async::Runtime& runtime = log_->directory().runtime();
   co_return co_await async::run_on(runtime.pool(), remote_.loop(), [&, segments = log_->segments()] {
-    return std::ranges::all_of(segments, [&](const log::SegmentInfo& segment) {
-      return segment.base_offset <= tail.consolidated ||
-             runtime.disk().exists(log::snapshot_path(log_->path(), segment.base_offset));
-    });
+    return cached_epoch(runtime.disk(), log_->path()) >= tail.last_epoch() &&
+           std::ranges::all_of(segments, [&](const log::SegmentInfo& segment) {
+             return segment.base_offset <= tail.consolidated ||
+                    runtime.disk().exists(log::snapshot_path(log_->path(), segment.base_offset));
+           });
   });
 }
 

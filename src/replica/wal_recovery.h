@@ -11,6 +11,9 @@
 
 namespace strom::replica {
 
+// Records that the log has been recovered for this epoch.
+async::Task<Status> label_cache(async::EventLoop& loop, const log::Log& log, model::LeaderEpoch epoch);
+
 class WalRecovery {
  public:
   struct Request {

@@ -62,6 +62,8 @@ Plan plan_attach_spans(const State& state, const AttachSpans& event) {
     }
     if (!next.wal.spans.empty() && span.start < next.wal.spans.back().start) continue;
     next.wal.attach(span);
+    if (state.is_incomplete(next.leader, bucket))
+      plan.changes.emplace_back(EraseFailure{{next.leader, bucket}});
     for (const ServerId stray : next.strays) {
       if (state.servers.contains(stray)) stops[stray].push_back({bucket, true, next.leader_epoch});
     }

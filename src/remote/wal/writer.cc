@@ -97,8 +97,8 @@ Task<void> Writer::commit_objects() {
       backlog_.add(uploads_.front().entries, uploads_.front().bytes, scope_.loop().now());
       std::ranges::copy_if(uploads_.front().entries, std::back_inserter(entries),
                            [this](const Entry& entry) { return !sealed_.covers(entry.term); });
+      sizes_[committed_++] = uploads_.front().bytes;
       uploads_.pop_front();
-      ++committed_;
     }
     if (stored > 0 && !std::exchange(last_error_, {}).empty())
       log_info("wal", "write-ahead log resumed stream={}", stream_.name());
@@ -148,6 +148,11 @@ Task<Status> Writer::audit() {
   if (listing.seals < seals) end(fmt::format("{} is missing", stream_.seal_path(seals - 1)));
   if (listing.first_gap() < objects)
     end(fmt::format("{} is missing", stream_.object_path(listing.first_gap())));
+  sizes_.erase(sizes_.begin(), sizes_.lower_bound(listing.start));
+  for (const auto& [number, size] : listing.objects) {
+    if (const auto written = sizes_.find(number); written != sizes_.end() && written->second != size)
+      end(fmt::format("{} has {} bytes, expected {}", stream_.object_path(number), size, written->second));
+  }
   // An idle leader learns here that it was deposed.
   if (listing.seals > next_seal_) ++requested_checks_;
   changed_.notify_all();

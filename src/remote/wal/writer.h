@@ -49,7 +49,7 @@ class Writer {
   // Returns true if the term was unsealed at some time after the call, and false if it was not or `until`
   // has passed.
   async::Task<bool> is_current(Term term, async::Instant until);
-  // Ends the stream if the store has lost any of its files.
+  // Ends the stream if the store has lost or truncated any of its files.
   async::Task<Status> audit();
 
   const Stream& stream() const { return stream_; }
@@ -84,6 +84,7 @@ class Writer {
   std::deque<Upload> uploads_;  // the first has the number `committed_`
   uint64_t committed_ = 0;
   Backlog backlog_;
+  std::map<uint64_t, uint64_t> sizes_;  // of the committed objects that the last audit did not find trimmed
   Seal sealed_;
   uint64_t next_seal_ = 1;
   uint64_t requested_checks_ = 0;

@@ -117,7 +117,7 @@ Task<Status> WalKeeper::check_shared(std::string stream) {
   STROM_CO_TRY(check_one_host());
   const remote::wal::Stream files({files_, scope_.loop(), scope_.deadline_after(kKeeperTimeout)}, stream);
   if (!STROM_CO_TRY(co_await files.read_seal(0))) {
-    co_return make_error(ErrorCode::kStorage,
+    co_return make_error(ErrorCode::kInvalidConfig,
                          "{} not found on the coordinator; remote.data.dir must be the same on all servers",
                          files.seal_path(0));
   }
@@ -127,7 +127,11 @@ Task<Status> WalKeeper::check_shared(std::string stream) {
 
 Task<Result<proto::UpdateWalTailsResponse>> WalKeeper::update(proto::UpdateWalTailsRequest request) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
-  STROM_CO_TRY(co_await backup_.persist_descriptors({}));
+  if (const Status current = co_await backup_.persist_descriptors({}); !current.ok()) {
+    // After a restore, the remedy for outdated metadata would fence the new cluster.
+    if (!fs::is_transient(current.error())) STROM_CO_TRY(co_await check_not_restored());
+    co_return current.error();
+  }
   const coordinator::AttachSpans event = attachments_of(request);
   for (const auto& [bucket, attachment] : event.buckets)
     STROM_CO_TRY(co_await check_shared(attachment.span.stream));

@@ -25,6 +25,8 @@ constexpr async::Duration kFloorInterval = std::chrono::seconds(5);
 // Health reports a failure once it has lasted this long, and a replaced stream for that long.
 constexpr async::Duration kWalPatience = std::chrono::seconds(5);
 constexpr async::Duration kTroubleMemory = std::chrono::minutes(1);
+// The coordinator retries a damaged bucket more often than this, unless it has moved or was dropped.
+constexpr async::Duration kDamageMemory = std::chrono::seconds(25);
 // A new leader rolls its segment soon after it has attached, and may take longer to open its KV store.
 constexpr int kUploadReminders = 8;
 
@@ -127,6 +129,8 @@ Task<void> WalService::watch_stream() {
     // A bucket that was attached to such a stream may begin to lead much later.
     if (!ended_streams_.empty()) co_await logs_.end_terms(ended_streams_);
     if (upload_reminders_ > 0 && --upload_reminders_ % (kUploadReminders - 2) == 0) around_.upload_soon();
+    std::erase_if(damaged_,
+                  [this](const auto& one) { return loop().now() > one.second.last + kDamageMemory; });
     buffered_.set(static_cast<double>(load_.uncommitted));
     backlog_.set(writer_ != nullptr ? static_cast<double>(writer_->backlog().bytes()) : 0);
   }
@@ -168,15 +172,21 @@ Error WalService::delay_recovery(const Error& failure) {
 Task<std::vector<Result<TailState>>> WalService::send_updates(std::vector<TailUpdate> updates) {
   using Outcomes = std::vector<Result<TailState>>;
   const size_t count = updates.size();
+  if (const Status opened = co_await open_stream(); !opened.ok())
+    co_return Outcomes(count, delay_recovery(opened.error()));
+  // A span without an epoch has no effect, but the coordinator checks that it shares the stream's directory.
   for (TailUpdate& update : updates) {
-    if (!update.attach) continue;
-    if (const Status opened = co_await open_stream(); !opened.ok())
-      co_return Outcomes(count, delay_recovery(opened.error()));
+    if (!update.attach) update.attach = model::WalSpan{"", model::LeaderEpoch(-1), model::Offset(0)};
     update.attach->stream = writer_->stream().name();
   }
   const auto states =
       co_await update_tails(around_.coordinator, std::move(updates),
                             async::Deadline::after(loop(), kTailRequestTimeout, &recoveries_));
+  // Such a server must fail its buckets, so that others get them. Its stream may also just have been deleted.
+  if (const auto writer = writer_; states.code() == ErrorCode::kInvalidConfig && writer != nullptr) {
+    const Status audited = co_await writer->audit();
+    if (audited.ok() && writer->end_reason().empty()) co_return Outcomes(count, states.error());
+  }
   if (!states.ok()) co_return Outcomes(count, delay_recovery(states.error()));
   delayed_recovery_.reset();
   co_return Outcomes(states->begin(), states->end());
@@ -201,6 +211,7 @@ Task<Result<replica::AttachedTerm>> WalService::attach(replica::WalAttachment at
                          "the coordinator refused to start epoch {} at offset {}; its tail is {}", term.epoch,
                          attachment.start, state.tail.to_json());
   }
+  damaged_.erase(term.bucket);
   if (attachment.start > state.tail.consolidated) upload_reminders_ = kUploadReminders;
   co_return replica::AttachedTerm{std::move(state.tail), state.schema};
 }
@@ -217,10 +228,13 @@ Task<std::vector<Status>> WalService::run_replays(std::vector<StreamReplay> repl
     }
     std::vector<remote::wal::Replay> of_stream;
     of_stream.reserve(members.size());
-    for (const size_t member : members) of_stream.push_back(std::move(replays[member].second));
+    for (const size_t member : members) of_stream.push_back(replays[member].second);
     const remote::wal::Stream stream({*files_, loop(), async::Deadline::until_stopped(recoveries_)}, name);
     const auto done = co_await remote::wal::replay_stream(stream, *floor, std::move(of_stream));
     for (size_t i = 0; i < members.size(); ++i) {
+      if (done[i].code() == ErrorCode::kCorruptRecord)
+        damaged_[replays[members[i]].second.term.bucket] = {done[i].error().message, loop().now(),
+                                                            loop().now()};
       const bool is_of_store =
           done[i].code() == ErrorCode::kStorage || done[i].code() == ErrorCode::kRequestTimeOut;
       outcomes[members[i]] = is_of_store ? delay_recovery(done[i].error()) : done[i];
@@ -260,9 +274,12 @@ void WalService::report(proto::PbServerStatus& status) const {
   if (!progress.ok()) {
     add("wal_failing", "red", "cannot commit writes to diskless tables", progress.error().message);
   } else if (delayed_recovery_ && now < delayed_recovery_->last + kTroubleMemory &&
-             delayed_recovery_->last >= delayed_recovery_->first + kWalPatience) {
+             now >= delayed_recovery_->first + kWalPatience) {
     add("wal_failing", "red", "cannot open diskless buckets", delayed_recovery_->reason);
   }
+  const auto is_assigned = [&](const auto& one) { return around_.home.metadata().knows(one.first); };
+  if (const auto first = std::ranges::find_if(damaged_, is_assigned); first != damaged_.end())
+    add("wal_damaged", "yellow", "cannot read the write-ahead log of diskless buckets", first->second.reason);
   if (lost_stream_ && now < lost_stream_->last + kTroubleMemory)
     add("wal_replaced", "yellow", "had to give up its write-ahead stream", lost_stream_->reason);
   if (const Status trimmed = consolidation_ != nullptr ? consolidation_->health() : Status(); !trimmed.ok())

@@ -73,6 +73,7 @@ class WalService {
   std::set<std::string> ended_streams_;
   std::optional<Trouble> lost_stream_;
   std::optional<Trouble> delayed_recovery_;
+  std::map<model::TableBucket, Trouble> damaged_;  // until the bucket is recovered
   int upload_reminders_ = 0;
   Batcher<TailUpdate, Result<TailState>> updates_;
   Batcher<StreamReplay, Status> replays_;
