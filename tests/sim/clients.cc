@@ -37,6 +37,25 @@ std::vector<TableBucket> Clients::start(Inspector& inspector, bool schema_change
   return logs;
 }
 
+void Clients::add_reader(const std::vector<TableBucket>& buckets) {
+  const int number = static_cast<int>(readers_.size());
+  readers_.emplace_back(std::make_unique<Reader>(world_, history_, number, buckets, cluster_))->start();
+}
+
+Writer& Clients::add_log(const std::vector<TableBucket>& buckets) {
+  add_reader(buckets);
+  const int number = static_cast<int>(writers_.size());
+  writers_.emplace_back(std::make_unique<Writer>(world_, history_, number, buckets, cluster_))->start();
+  return *writers_.back();
+}
+
+void Clients::add_keyed(const std::vector<TableBucket>& buckets) {
+  add_reader(buckets);
+  std::vector<int32_t> rows(KeyedTable::kRows);
+  std::iota(rows.begin(), rows.end(), 0);
+  keepers_.emplace_back(std::make_unique<Keeper>(world_, history_, rows, buckets, cluster_))->start();
+}
+
 void Clients::expect_older_rows() {
   for (auto& keeper : keepers_) keeper->expect_older_rows();
 }

@@ -19,6 +19,10 @@ class Clients {
 
   // Makes the tables, and lets all begin. The buckets that it has made.
   std::vector<model::TableBucket> start(Inspector& inspector, bool schema_changes);
+  // Starts another writer and a reader for these buckets of a log table.
+  Writer& add_log(const std::vector<model::TableBucket>& buckets);
+  // Starts a keeper and a reader for the primary-key table, instead of start().
+  void add_keyed(const std::vector<model::TableBucket>& buckets);
   // A power loss may have taken rows that were acknowledged. Called before the server is back.
   void expect_older_rows();
   // One of the readers starts again at offset 0.
@@ -34,6 +38,8 @@ class Clients {
   void count(Outcome& outcome) const;
 
  private:
+  void add_reader(const std::vector<model::TableBucket>& buckets);
+
   async::SimWorld& world_;
   History& history_;
   Whereabouts* cluster_;

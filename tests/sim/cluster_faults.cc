@@ -73,6 +73,13 @@ void ClusterFaults::begin(ClusterFault fault) {
     case ClusterFault::kStoreErrors:
       store_->begin_errors();
       return after(200ms, 8s, [this] { store_->end_errors(); });
+    case ClusterFault::kStoreUnreachable: {
+      const std::string machine = any_process().server->machine().name();
+      world_.fabric().cut(machine, SimObjectStore::kMachine);
+      return after(200ms, 8s, [this, machine] { world_.fabric().heal(machine, SimObjectStore::kMachine); });
+    }
+    case ClusterFault::kEmptiedDisk:
+      return empty_disk(any_tablet_server());
     case ClusterFault::kCrashAtStoreRequest: {
       const uint64_t requests_before = world_.random(0, 30);
       crash_at_store_request(requests_before, world_.chance(0.5));

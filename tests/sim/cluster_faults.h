@@ -31,6 +31,8 @@ enum class ClusterFault {
   kStoreOutage,   // the object store refuses all requests
   kStoreErrors,   // half of its requests fail, are throttled, lose their response or are late
   kCrashAtStoreRequest,  // of the server that sends it
+  kStoreUnreachable,     // from one server
+  kEmptiedDisk,          // of a tablet server
 };
 
 class ClusterFaults {
@@ -43,7 +45,7 @@ class ClusterFaults {
   // The machines whose links may fail, too.
   void set_clients(std::vector<std::string> machines) { clients_ = std::move(machines); }
   void set_object_store(SimObjectStore* store) { store_ = store; }
-  // Lets so many requests for remote logs pass, and crashes the sender of the next.
+  // Lets so many requests in the store's crash scope pass, and crashes the sender of the next.
   void crash_at_store_request(uint64_t requests_before, bool takes_effect);
   void add(ClusterFault fault, async::Duration within);
   // Clears up what has died, and starts what is to come back.
@@ -82,6 +84,7 @@ class ClusterFaults {
   bool begin_file_loss();
   void stop_and_change(Process& process, std::function<void()> change);
   void remove_files(Process& process);
+  void empty_disk(Process& process);
   void roll_back(Process& process);
   void flip_bit(Process& process);
   void tend_files(Process& process);

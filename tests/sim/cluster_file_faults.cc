@@ -32,6 +32,14 @@ void ClusterFaults::remove_files(Process& process) {
   });
 }
 
+void ClusterFaults::empty_disk(Process& process) {
+  if (!begin_file_loss()) return;
+  stop_and_change(process, [this, &server = *process.server] {
+    replace_files(server, kDataDir, {});
+    --broken_disks_;
+  });
+}
+
 // Copies of logs are taken while the server runs, one of the whole data directory between two of its runs.
 void ClusterFaults::roll_back(Process& process) {
   if (!begin_file_loss()) return;

@@ -1,5 +1,6 @@
 #include "tests/sim/object_store.h"
 
+#include "async/sim_net.h"
 #include "s3/s3_file_system.h"
 
 namespace strom::sim {
@@ -34,7 +35,7 @@ class SimObjectStore::Link final : public s3::Transport {
 };
 
 SimObjectStore::SimObjectStore(async::SimWorld& world)
-    : world_(world), runtime_(world.add_machine("object-store").boot()), store_(*runtime_) {}
+    : world_(world), runtime_(world.add_machine(kMachine).boot()), store_(*runtime_) {}
 
 Result<std::unique_ptr<fs::FileSystem>> SimObjectStore::open(async::SimRuntime& process, s3::Config config) {
   config.request_timeout = kStoreTimeout;
@@ -44,26 +45,34 @@ Result<std::unique_ptr<fs::FileSystem>> SimObjectStore::open(async::SimRuntime& 
 
 void SimObjectStore::send(const std::string& machine, s3::Request request, Done done) {
   using Fault = s3::SimulatedStore::Fault;
-  const bool is_for_log = s3::percent_decode(request.target).contains("root/log/");
-  if (crash_point_ && is_for_log && crash_point_->requests_before-- == 0) {
+  const std::string uri = "s3:/" + s3::percent_decode(request.target);
+  const async::Duration travel = travel_time ? travel_time(request.method, uri) : async::Duration(0);
+  if (crash_point_ && uri.contains(crash_scope) && crash_point_->requests_before-- == 0) {
     const CrashPoint point = *std::exchange(crash_point_, std::nullopt);
     point.crash(machine);
     ++faults_;
     return deliver(std::move(request), point.takes_effect ? Fault::kResponseLost : Fault::kRefused,
                    std::move(done));
   }
-  if (outages_ == 0 && (error_periods_ == 0 || world_.chance(0.5)))
-    return deliver(std::move(request), Fault::kNone, std::move(done));
+  const bool is_down = outages_ > 0 || world_.fabric().is_cut(machine, kMachine);
+  if (!is_down && (error_periods_ == 0 || world_.chance(0.5)))
+    return deliver_after(travel, std::move(request), std::move(done));
   ++faults_;
-  if (outages_ > 0) return deliver(std::move(request), Fault::kRefused, std::move(done));
+  if (is_down) return deliver(std::move(request), Fault::kRefused, std::move(done));
   constexpr Fault kErrors[] = {Fault::kRefused, Fault::kThrottled, Fault::kResponseLost, Fault::kSlow};
   if (world_.chance(0.8)) return deliver(std::move(request), kErrors[world_.random(0, 3)], std::move(done));
   // It may take effect after its sender has given up and sent others.
-  if (request.method == "PUT") late_writes_.insert("s3:/" + s3::percent_decode(request.target));
+  if (request.method == "PUT") late_writes_.insert(uri);
   const auto delay = kStoreTimeout * world_.random(1, 40) / 4;
-  world_.schedule(
-      world_.now() + std::chrono::milliseconds(delay.count()),
-      [this, request = std::move(request), done = std::move(done)] { deliver(request, Fault::kNone, done); });
+  deliver_after(std::chrono::milliseconds(delay.count()), std::move(request), std::move(done));
+}
+
+void SimObjectStore::deliver_after(async::Duration delay, s3::Request request, Done done) {
+  using Fault = s3::SimulatedStore::Fault;
+  if (delay == async::Duration(0)) return deliver(std::move(request), Fault::kNone, std::move(done));
+  world_.schedule(world_.now() + delay, [this, request = std::move(request), done = std::move(done)] {
+    deliver(request, Fault::kNone, done);
+  });
 }
 
 void SimObjectStore::deliver(s3::Request request, s3::SimulatedStore::Fault fault, Done done) {
@@ -82,8 +91,8 @@ const Buffer* SimObjectStore::find(std::string_view uri) const {
 std::vector<std::string> SimObjectStore::uris_under(std::string_view directory) const {
   std::vector<std::string> uris;
   for (const std::string& key : store_.keys()) {
-    std::string uri = fmt::format("{}{}", kStoreUri, key);
-    if (uri.starts_with(directory)) uris.push_back(std::move(uri));
+    if (key.starts_with(directory.substr(kStoreUri.size())))
+      uris.push_back(fmt::format("{}{}", kStoreUri, key));
   }
   return uris;
 }

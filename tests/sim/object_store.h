@@ -14,6 +14,9 @@ namespace strom::sim {
 
 class SimObjectStore {
  public:
+  // A machine whose link to this one is cut does not reach the store.
+  static constexpr const char* kMachine = "object-store";
+
   explicit SimObjectStore(async::SimWorld& world);
 
   // Remote storage for one process, rooted at s3://bucket/root.
@@ -26,11 +29,14 @@ class SimObjectStore {
   void begin_errors() { ++error_periods_; }
   void end_errors() { --error_periods_; }
   struct CrashPoint {
-    uint64_t requests_before = 0;  // counted from now, among those for remote logs
+    uint64_t requests_before = 0;  // counted from now, among those in `crash_scope`
     bool takes_effect = false;     // whether the request reaches the store
     std::function<void(const std::string& machine)> crash;
   };
   void set_crash_point(std::optional<CrashPoint> point) { crash_point_ = std::move(point); }
+  std::string crash_scope = "root/log/";  // a part of the request's target
+  // If set, it sees each request, and returns how long that takes to reach the store.
+  std::function<async::Duration(const std::string& method, const std::string& uri)> travel_time;
 
   // --- for auditors; takes no time
   const Buffer* find(std::string_view uri) const;
@@ -45,6 +51,7 @@ class SimObjectStore {
   class Link;
   using Done = s3::Transport::Done<s3::Response>;
   void send(const std::string& machine, s3::Request request, Done done);
+  void deliver_after(async::Duration delay, s3::Request request, Done done);
   void deliver(s3::Request request, s3::SimulatedStore::Fault fault, Done done);
 
   async::SimWorld& world_;

@@ -20,6 +20,7 @@ class SchemaChanges {
   bool finished() const { return finished_; }
   void stop();
   const std::string& machine() const { return client_.name(); }
+  SimClient& client() { return client_; }
   size_t changes() const { return changes_; }
 
   // Asks with `client`, from outside of the loops: all that was acknowledged is there, all that was dropped

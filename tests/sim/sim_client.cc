@@ -6,6 +6,7 @@
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/partition.pb.h"
+#include "rpc/proto/status.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "tests/sim/keyed_table.h"
 
@@ -35,7 +36,7 @@ void set_partition(proto::PbPartitionSpec* to, const std::string& value) {
   entry->set_value(value);
 }
 
-std::string descriptor_of(int32_t buckets, bool partitioned) {
+model::TableDescriptor descriptor_of(int32_t buckets, bool partitioned) {
   model::SchemaBuilder schema;
   schema.column("a", model::DataType::string());
   if (partitioned) schema.column("p", model::DataType::string());
@@ -43,6 +44,11 @@ std::string descriptor_of(int32_t buckets, bool partitioned) {
                                .distribution = model::Distribution{buckets}};
   if (partitioned) table.partition_keys = {"p"};
   table.properties.set(model::kLogFormatKey, "INDEXED");
+  return table;
+}
+
+std::string json_with(model::TableDescriptor table, const std::map<std::string, std::string>& properties) {
+  for (const auto& [key, value] : properties) table.properties.set(key, value);
   return table.to_json();
 }
 
@@ -184,11 +190,11 @@ Task<Status> SimClient::create(model::TablePath path, std::string descriptor) {
 }
 
 Task<Status> SimClient::create_table(model::TablePath path, int32_t buckets, bool partitioned) {
-  return create(std::move(path), descriptor_of(buckets, partitioned));
+  return create(std::move(path), json_with(descriptor_of(buckets, partitioned), table_properties_));
 }
 
 Task<Status> SimClient::create_keyed_table(model::TablePath path, int32_t buckets) {
-  return create(std::move(path), KeyedTable::descriptor(buckets).to_json());
+  return create(std::move(path), json_with(KeyedTable::descriptor(buckets), table_properties_));
 }
 
 Task<Status> SimClient::drop_table(model::TablePath path) {
@@ -305,6 +311,14 @@ Task<Result<model::Offset>> SimClient::latest_offset(model::TableBucket bucket) 
     co_return Error{ErrorCode(answer.error_code()), answer.error_message()};
   }
   co_return model::Offset(answer.offset());
+}
+
+Task<Result<std::string>> SimClient::health() {
+  const auto status =
+      STROM_CO_TRY(co_await call<ApiKey::kGetClusterStatus>(coordinator(), proto::GetClusterStatusRequest()));
+  std::string issues;
+  for (const auto& issue : status.issues()) issues += fmt::format("{}: {}\n", issue.code(), issue.message());
+  co_return issues;
 }
 
 Task<void> SimClient::close() {

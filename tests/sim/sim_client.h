@@ -60,6 +60,10 @@ class SimClient {
   async::Task<Status> create_database(std::string name);
   // Any table, from its JSON descriptor.
   async::Task<Status> create(model::TablePath path, std::string descriptor);
+  // The next two calls give their tables these properties.
+  void set_table_properties(std::map<std::string, std::string> properties) {
+    table_properties_ = std::move(properties);
+  }
   // A log table of one column, in the INDEXED format; partitioned by a second column `p` when asked for.
   async::Task<Status> create_table(model::TablePath path, int32_t buckets, bool partitioned);
   // The table of keyed_table.h.
@@ -78,6 +82,8 @@ class SimClient {
   async::Task<Result<rpc::PutKvResponse>> put(rpc::PutKvRequest request);
   async::Task<Result<rpc::LookupResponse>> lookup(rpc::LookupRequest request);
   async::Task<Result<model::Offset>> latest_offset(model::TableBucket bucket);
+  // Returns the code and the message of each health issue, one per line.
+  async::Task<Result<std::string>> health();
 
   async::Task<void> close();
 
@@ -114,6 +120,7 @@ class SimClient {
   std::string server_;
   Whereabouts* cluster_ = nullptr;
   std::unique_ptr<async::SimRuntime> runtime_;
+  std::map<std::string, std::string> table_properties_;
   Known known_;
   std::map<std::string, Line> lines_;  // by server
   async::WaitList connected_;

@@ -47,6 +47,7 @@ Options options_of(const ServerSettings& settings) {
         {"bind.listeners", fmt::format("FLUSS://{0}:9123,KAFKA://{0}:9092", settings.machine), "test"});
   }
   if (settings.lake != nullptr) lines.push_back({"datalake.format", "paimon", "test"});
+  for (const auto& [key, value] : settings.options) lines.push_back({key, value, "test"});
   return Options::from_settings(lines).value();
 }
 
@@ -65,6 +66,7 @@ SimServer::SimServer(async::SimWorld& world, const ServerSettings& settings,
       roles_(settings.roles),
       object_store_(settings.object_store),
       lake_(settings.lake),
+      writes_descriptors_(settings.writes_descriptors),
       machine_(world.add_machine(settings.machine, settings.shards)),
       own_store_(cluster == nullptr ? std::make_unique<metastore::SimMetastoreService>(world) : nullptr),
       store_(cluster == nullptr ? *own_store_ : *cluster) {}
@@ -89,7 +91,8 @@ Task<SimServer::Started> SimServer::begin() {
                                       return object_store_ != nullptr ? object_store_->open(*runtime_)
                                                                       : fs::open_file_system(runtime, root);
                                     },
-                                .lake = lake_},
+                                .lake = lake_,
+                                .writes_descriptors = writes_descriptors_},
                                roles_);
 }
 

@@ -34,6 +34,8 @@ struct ServerSettings {
   std::string preferred_leader_delay = "0 s";  // tests find leaders where they left them
   coordinator::LakePort* lake = nullptr;       // if set, tables can enable the lake
   bool kafka = false;                          // Kafka clients connect to port 9092
+  bool writes_descriptors = false;
+  std::map<std::string, std::string> options = {};  // these take precedence
 };
 
 // How often the server syncs its logs and writes the recovery points down, unless told otherwise.
@@ -84,6 +86,7 @@ class SimServer {
   server::Roles roles_;
   SimObjectStore* object_store_;
   coordinator::LakePort* lake_;
+  bool writes_descriptors_;
   async::SimMachine& machine_;
   std::unique_ptr<metastore::SimMetastoreService> own_store_;  // null in a cluster
   metastore::SimMetastoreService& store_;

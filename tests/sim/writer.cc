@@ -95,7 +95,7 @@ std::vector<TableBucket> Writer::choose() {
 }
 
 void Writer::add_batch(const TableBucket& bucket, Line& line) {
-  format::LogBatchBuilder builder({.writer = id_, .sequence = line.next});
+  format::LogBatchBuilder builder({.schema = schema_, .writer = id_, .sequence = line.next});
   const uint64_t records = world_.random(1, 4);
   for (uint64_t i = 0; i < records; ++i) {
     std::string row = fmt::format("{}/{}/{}/{}/{}", bucket, id_, line.next, i, world_.random());

@@ -20,6 +20,8 @@ class Writer {
   void finish() { finishing_ = true; }
   bool finished() const { return finished_; }
   void stop();
+  // New batches name this schema.
+  void use_schema(model::SchemaId schema) { schema_ = schema; }
 
   const std::string& machine() const { return client_.name(); }
   size_t renewals() const { return renewals_; }
@@ -55,6 +57,7 @@ class Writer {
   async::TaskScope scope_;
   const std::vector<model::TableBucket> buckets_;
   model::WriterId id_ = model::kNoWriter;
+  model::SchemaId schema_{1};
   std::map<model::TableBucket, Line> lines_;
   size_t renewals_ = 0;
   size_t resends_ = 0;
