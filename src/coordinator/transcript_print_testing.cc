@@ -53,6 +53,10 @@ std::string print_leadership(const LeaderAndIsr& leadership) {
   add("unclean", leadership.unclean);
   add("strays", leadership.strays);
   if (leadership.loss_epoch.value >= 0) text += fmt::format(" loss={}", leadership.loss_epoch);
+  const model::WalTail& tail = leadership.wal;
+  if (tail.home != model::kNoServer) text += fmt::format(" home={}", tail.home);
+  if (tail.consolidated.value > 0) text += fmt::format(" consolidated={}", tail.consolidated);
+  for (const model::WalSpan& span : tail.spans) text += fmt::format(" span={}@{}", span.epoch, span.start);
   return text;
 }
 

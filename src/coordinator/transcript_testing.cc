@@ -241,6 +241,18 @@ std::optional<Event> parse_rebalance_event(const Command& command) {
   return event;
 }
 
+std::optional<Event> parse_wal_event(const Command& command) {
+  if (command.name() == "return-buckets") return ReturnBuckets{{parse_server(command.word(0))}};
+  if (command.name() != "attach-span") return std::nullopt;
+  AttachSpans event;
+  AttachSpans::Attachment& attachment = event.buckets[parse_bucket(command.word(1))];
+  attachment.span = {model::wal_stream_name(parse_server(command.word(0)), 0),
+                     LeaderEpoch(static_cast<int32_t>(command.number("epoch", 0))),
+                     model::Offset(command.number("start", 0))};
+  if (command.option("salvaged-from")) attachment.salvaged_from.emplace(command.number("salvaged-from", 0));
+  return event;
+}
+
 std::optional<Event> parse_server_event(const Command& command) {
   if (command.name() == "tag" || command.name() == "untag") return parse_tag(command);
   if (command.name() == "server-joined") return parse_joined(command);
@@ -325,6 +337,7 @@ std::optional<Event> parse_event(const Command& command) {
   if (auto event = parse_rebalance_event(command)) return event;
   if (auto event = parse_server_event(command)) return event;
   if (auto event = parse_remote_event(command)) return event;
+  if (auto event = parse_wal_event(command)) return event;
   return parse_table_event(command);
 }
 

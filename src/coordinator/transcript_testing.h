@@ -54,6 +54,7 @@ class Command {
 //   elect BUCKET [leader=SERVER] [accept-loss]
 //   adjust-isr LEADER BUCKET.. isr=SERVER[@INCARNATION],.. [epoch=N] [bucket-epoch=N] [coordinator=N]
 //   replicas-stopped ID TABLE/bN.. (or TABLE/pN/bN..)
+//   attach-span ID BUCKET [epoch=N] [start=N] [salvaged-from=N]                        return-buckets ID
 std::optional<Event> parse_event(const Command& command);
 
 // A lease as files and a node have it: file N of the table.

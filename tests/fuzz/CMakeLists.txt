@@ -67,6 +67,7 @@ fuzz_sources(topics topic_records.cc
              src/ingest/topic/protobuf_message.cc src/ingest/topic/scalar.cc src/ingest/topic/shape.cc)
 fuzz_sources(backup backups.cc src/metastore/tree.cc src/metastore/watches.cc src/server/backup/archive.cc
              src/server/backup/descriptor_files.cc)
+fuzz_sources(wal wal_files.cc src/remote/wal/object.cc)
 fuzz_sources(members member_lists.cc apps/strom/metadata/member_list.cc)
 fuzz_sources(migrate apps/strom/migrate/server_logs.cc)
 fuzz_sources(messages messages.cc src/client/predicate_message.cc src/rpc/messages/fetch_log_response.cc)

@@ -31,7 +31,11 @@ void apply_config_changes(const kafka::IncrementalAlterConfigsRequest& request) 
     const auto translated = kafka::translate_changes(table, changes, {});
     if (!translated.ok()) continue;
     translated->apply_to(table);
-    STROM_CHECK(kafka::describe_settings(table, {}).size() == kafka::topic_settings().size());
+    const auto is_described = [&](const kafka::Setting& setting) {
+      return setting.kind != kafka::Setting::Kind::kTableOption || table.properties.contains(setting.name);
+    };
+    STROM_CHECK(std::ssize(kafka::describe_settings(table, {})) ==
+                std::ranges::count_if(kafka::topic_settings(), is_described));
   }
 }
 

@@ -32,6 +32,7 @@
 #include "rpc/proto/table.pb.h"
 #include "rpc/proto/table_offsets.pb.h"
 #include "rpc/proto/topic.pb.h"
+#include "rpc/proto/wal.pb.h"
 #include "server/convert/metadata.h"
 #include "tests/golden/fixtures.h"
 

@@ -30,6 +30,7 @@
 #include "tests/fuzz/sql_statements.h"
 #include "tests/fuzz/sql_writes.h"
 #include "tests/fuzz/topic_records.h"
+#include "tests/fuzz/wal_files.h"
 
 namespace strom::fuzz {
 
@@ -66,6 +67,7 @@ std::span<const Target> targets() {
       {"etcd_responses", etcd_responses, etcd_response_seeds},
       {"pipeline_documents", pipeline_documents, pipeline_document_seeds},
       {"backup_archives", backup_archives, backup_archive_seeds},
+      {"wal_files", wal_files, wal_file_seeds},
       {"registry_schemas", registry_schemas, registry_schema_seeds},
       {"registry_documents", registry_documents, registry_document_seeds},
       {"group_requests", group_requests, group_request_seeds},

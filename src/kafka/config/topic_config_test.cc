@@ -68,7 +68,19 @@ TEST_F(TopicConfig, EverySettingTakesEffectIsRefusedOrIsReported) {
     EXPECT_EQ(accepted[name] > 0, model::is_alterable_table_option(option.key)) << name;
   }
   ASSERT_TRUE(alter(delete_all_settings()).ok());
+  table_.properties.erase(model::kLeaderRackKey);
   EXPECT_TRUE(table_.properties.empty() && table_.custom_properties.empty());
+}
+
+TEST_F(TopicConfig, StorageIsDescribedOnlyWhereSetAndSurvivesToolsThatRewriteAllSettings) {
+  const size_t usual = describe_settings(table_, broker_).size();
+  EXPECT_EQ(refusal({"table.storage", "tape"}), Code::kInvalidConfig);
+  ASSERT_TRUE(alter({{"table.storage", "object"}}).ok());
+  ASSERT_EQ(describe_settings(table_, broker_).size(), usual + 1);
+  EXPECT_EQ(described("table.storage").value, "object");
+  EXPECT_TRUE(alter({{"table.storage", "object"}})->set.empty());
+  ASSERT_TRUE(alter(delete_all_settings()).ok());
+  EXPECT_EQ(options().storage, model::TableStorage::kObject);
 }
 
 TEST_F(TopicConfig, WhatIsDescribedCanBeSetWithoutChangingAnything) {
