@@ -168,8 +168,13 @@ Task<void> WalKeeper::keep_sweeping() {
   const async::Duration interval = std::min<async::Duration>(
       coordinator_.settings().options.get(option::kWalConsolidationInterval), kLongestSweepInterval);
   Status last;
+  std::string revisited;
   while (co_await async::sleep_for(scope_.loop(), interval, &scope_.stop_source()) ==
          async::WaitResult::kTimeout) {
+    // A deposed writer or a late request can add objects to a swept stream, so each round revisits one.
+    auto next = swept_.upper_bound(revisited);
+    if (next == swept_.end()) next = swept_.begin();
+    if (next != swept_.end()) revisited = std::move(swept_.extract(next).value());
     Status done = co_await sweep();
     if (!done.ok() && last.ok() && !scope_.stopping())
       log_warn("wal", "failed to delete unused write-ahead objects, retrying reason={}",
