@@ -10,6 +10,7 @@
 #include "server/handlers.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/storage/reported_roots.h"
+#include "server/wal/restore_fence.h"
 
 namespace strom::server {
 
@@ -27,6 +28,7 @@ async::Task<Status> check_metadata_is_current(Home& home) {
 async::Task<Result<proto::CommitRemoteLogManifestResponse>> commit_log_manifest(
     Services& services, proto::CommitRemoteLogManifestRequest request) {
   STROM_CO_TRY(co_await services.home([](Home& home) { return check_metadata_is_current(home); }));
+  STROM_CO_TRY(co_await check_may_replace_files(services, table_bucket(request)));
   coordinator::CommitRemoteLog event{
       .bucket = table_bucket(request),
       .node = {request.remote_log_manifest_path(), model::Offset(request.remote_log_end_offset())},

@@ -15,6 +15,7 @@
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
 #include "server/storage/stored_logs.h"
+#include "server/wal/restore_fence.h"
 
 namespace strom::server {
 
@@ -102,14 +103,9 @@ Task<Status> WalKeeper::admit(coordinator::CreateTable event) {
   co_return co_await coordinator::require_feature(coordinator_, model::feature::kDisklessTables);
 }
 
-// A restore records itself before it seals the streams and reads the manifests. So it finds all that was
-// committed before this check passed.
 Task<Status> WalKeeper::check_not_restored() {
-  const Store store{files_, scope_.loop(), scope_.deadline_after(kKeeperTimeout)};
-  if (STROM_CO_TRY(co_await store.last_restore()) <= coordinator_.state().epoch) co_return Status();
-  co_return make_error(ErrorCode::kStorage,
-                       "`strom cluster restore` has given {} to a newer copy of this cluster; stop this one",
-                       store.directory());
+  return check_restore_fence({files_, scope_.loop(), scope_.deadline_after(kKeeperTimeout)},
+                             coordinator_.state().epoch);
 }
 
 Task<Status> WalKeeper::check_shared(std::string stream) {
