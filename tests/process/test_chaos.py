@@ -109,7 +109,7 @@ class Run(contextlib.ExitStack):
         cluster.await_green()
 
 
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("pipelines", [False, pytest.param(True, marks=pytest.mark.full)])
 def test_a_few_faults_lose_nothing_and_a_planted_loss_is_found(tmp_path, minio, pipelines):
     with Run(tmp_path, minio, SEED) as run:

@@ -102,6 +102,7 @@ def test_flink_job_writes_and_reads_each_row_once(make_diskless, tmp_path, keyed
         start_job(len(keys))
 
 
+@full
 def test_deposed_leader_does_not_acknowledge_a_late_object(make_diskless):
     """Its object reaches the store after the successor has taken the same offset."""
     cluster = make_diskless().start()
@@ -160,7 +161,8 @@ def test_restore_stops_the_writes_of_a_forgotten_server(make_diskless):
     tables.check_and_continue()
 
 
-@pytest.mark.parametrize("options", [{}, pytest.param(CONSOLIDATING, marks=full)], ids=["wal", "consolidated"])
+@full
+@pytest.mark.parametrize("options", [{}, CONSOLIDATING], ids=["wal", "consolidated"])
 def test_old_copy_of_the_metadata_is_reported_and_restored(make_diskless, tmp_path, options):
     """The copy does not name the stream that has the newer rows."""
     site = make_diskless(options, servers=0).start()

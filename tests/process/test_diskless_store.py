@@ -55,6 +55,16 @@ def test_one_object_per_interval_for_any_number_of_buckets(make_diskless, bucket
     assert not site.files("log/")
 
 
+def test_client_keeps_filling_a_batch_while_five_are_in_flight(make_diskless):
+    """600 rows are due within 12 flush intervals, and the writer does not linger."""
+    site = make_diskless({"strom.wal.flush-interval": "250ms"}, servers=0).start()
+    strom(site, "bench", "latency", "--rate", 200, "--seconds", 1, *DISKLESS)
+    with site.coordinator.client() as client:
+        counts = [batch.count for batch in client.read(client.table_id("bench.rows"))]
+    assert sum(counts) == 600
+    assert len(counts) < 150
+
+
 def test_idle_server_writes_no_object(make_diskless):
     """The periodic listings of the write-ahead log serve as a clock."""
     site = make_diskless({"strom.wal.consolidation-interval": "100ms"}, servers=0).start()
