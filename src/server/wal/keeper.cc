@@ -96,6 +96,7 @@ Task<Status> WalKeeper::admit(coordinator::CreateTable event) {
   }
   const Store store{files_, scope_.loop(), scope_.deadline_after(kKeeperTimeout)};
   if (usable.ok()) usable = co_await store.check_guarantees(home_.runtime().random());
+  if (scope_.stopping()) co_return no_coordinator();  // A cancelled probe says nothing about the store.
   if (!usable.ok()) {
     co_return make_error(usable.code(), "cannot create {} with table.storage=object: {}", event.path,
                          usable.error().message);
