@@ -23,7 +23,7 @@ from harness import find, poll
 from minio_server import why_no_minio
 
 TARGET_P99_MS, TARGET_RATIO, TARGET_FAILOVER_S, FLAT_RATIO = 500, 0.5, 3, 1.25
-APPENDS_PER_S, BUCKETS, SHORT_WAL, LIMIT_S = 200, 16, 10, 300
+APPENDS_PER_S, BUCKETS, SHORT_WAL, LIMIT_S = 200, 8, 10, 300
 ROW = wire.indexed_batch([(1, "x" * 200)])
 
 
@@ -52,14 +52,14 @@ class Benchmark:
             found = bench(site, "object", "latency", "--rate", APPENDS_PER_S, "--seconds", self.arguments.seconds)
             self.report("End-to-end latency (append to read), p50; p99", f"{found['p50_ms']:.0f}; {found['p99_ms']:.0f} ms")
 
-    def tiering(self):
-        """Returns the options with which each bucket closes about four segments per slice."""
-        size = f"{self.arguments.mb * 1024 // BUCKETS // 4}kb"
+    def tiering(self, segments):
+        """Returns the options with which each bucket closes about that many segments per slice."""
+        size = f"{self.arguments.mb * 1024 // BUCKETS // segments}kb"
         return {"log.segment.file-size": size, "remote.log.task-interval-duration": "200ms"}
 
     def throughput(self):
         rates = {"object": [], "replicated": []}
-        with self.deploy(self.tiering()) as site:
+        with self.deploy(self.tiering(4)) as site:
             for number in range(self.arguments.rounds):
                 for storage in sorted(rates, reverse=number % 2 == 1):
                     rates[storage].append(append_and_tier(site, storage, self.arguments.mb))
@@ -80,7 +80,7 @@ class Benchmark:
 
     def memory(self):
         mb, peaks = self.arguments.mb, []
-        with self.deploy(self.tiering() | {"strom.wal.max-backlog": f"{mb}mb"}) as site:
+        with self.deploy(self.tiering(1) | {"strom.wal.max-backlog": f"{2 * mb}mb"}) as site:
             for size in (mb, 9 * mb):
                 append_and_tier(site, "object", size)
                 status = pathlib.Path(f"/proc/{site.coordinator.process.pid}/status").read_text()
