@@ -13,7 +13,7 @@ from diskless_writers import Java, Kafka, Python, await_progress, create_table, 
 from flink_lake import FlinkLake
 from harness import error_of, poll
 from restoring import COLUMNS, ON_DEMAND, Tables, by_key, rows
-from role_cluster import await_green, issues
+from role_cluster import await_green, await_issue, issues
 
 full = pytest.mark.full
 
@@ -138,7 +138,8 @@ def test_restore_has_tables_and_columns_that_are_newer_than_the_backup(make_disk
         strom(cluster, "backup", "now")
     tables = Tables(cluster, *DISKLESS)
     tables.fill()
-    expected = [row | {"added": None} for row in rows(0, tables.end)]
+    expected = [row | {
+  "added" : None} for row in rows(0, tables.end)]
     for table in (tables.log, tables.keyed):
         strom(cluster, "table", "alter", table, "--add-column", "added INT")
     for key in (100, 101):
@@ -227,3 +228,51 @@ def test_damaged_object_keeps_the_bucket_offline_after_a_failover(make_diskless,
     assert scan(cluster, "t") == expected
     lose_leader_and_disk(cluster.start(), "t")
     assert scan(cluster, "t") == expected
+
+
+@full
+def test_last_leader_keeps_its_cache_for_each_accepted_loss(make_diskless):
+    """The successor finds the damage, and the bucket returns to the server that still has the rows."""
+    cluster = make_diskless().start()
+    strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 1, *DISKLESS)
+    for end in (3, 6):
+        before = set(cluster.wal_objects())
+        for row in rows(end - 3, end):
+            write(cluster, "append", "t", [row])
+        key, last = min(set(cluster.wal_objects()) - before), cluster.leader("t")
+        cluster.access("DELETE", key)
+        last.kill()
+        await_issue(cluster, "wal_damaged", key)
+        cluster.start()
+        await_issue(cluster, "wal_damaged", f"tablet server {cluster.tablets.index(last)} cannot read")
+        strom(cluster, "cluster", "elect", "t", 0, "--accept-loss")
+        assert scan(cluster, "t") == rows(0, end)
+
+
+@full
+def test_audit_notices_a_truncated_object(make_diskless):
+    site = make_diskless(servers=0).start()
+    tables = Tables(site, *DISKLESS)
+    tables.fill()
+    key = site.wal_objects()[0]
+    site.access("PUT", key, site.access("GET", key)[:100])
+    poll(lambda: "has 100 bytes" in issues(site).get("wal_replaced", ""), "the damage is not noticed", 2 * LIMIT_S, 0.2)
+    tables.check_and_continue()
+    destroy_and_restore(site, tables.log)
+    tables.check()
+
+
+@full
+def test_server_with_another_remote_directory_gives_its_buckets_away(make_diskless):
+    cluster = make_diskless()
+    cluster.tablets[1].with_options({"remote.data.dir": cluster.minio.root(f"{cluster.name}/other")})
+    tables = Tables(cluster.start(), *DISKLESS)
+    tables.fill()
+    tables.check()
+    assert cluster.leaders(tables.log) == [0, 0]
+
+
+def test_doctor_asks_for_no_replicas(make_diskless):
+    cluster = make_diskless({"log.replica.min-in-sync-replicas-number": 2}, error_rate=0).start()
+    Tables(cluster, *DISKLESS).fill()
+    assert "fluss.events" not in "".join(line for line in strom(cluster, "doctor").splitlines() if "replica" in line)
