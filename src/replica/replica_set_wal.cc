@@ -39,6 +39,10 @@ Task<Result<std::unique_ptr<log::Log>>> ReplicaSet::recover_log(const Leadership
   auto log = co_await recovery.run();
   incomplete_.erase(bucket);
   if (recovery.has_only_copy()) caches_.at(bucket).is_only_copy = true;
+  // A term of this server that took no write may still have been waiting for its upload.
+  if (log.ok() && tail.spans.size() > 1 && (*log)->end_offset() == tail.spans.back().start &&
+      model::wal_stream_owner(tail.spans.back().stream) == server_)
+    caches_[bucket] = {.epoch = tail.last_epoch(), .end = (*log)->end_offset(), .is_only_copy = true};
   if (log.code() != ErrorCode::kCorruptRecord) co_return log;
   if (order.accept_loss) {
     log_warn("replica", "accepting the loss of write-ahead files bucket={} table={} end={} reason={}", bucket,

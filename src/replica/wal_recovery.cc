@@ -25,6 +25,12 @@ model::LeaderEpoch cached_epoch(async::Disk& disk, const std::string& directory)
   return model::LeaderEpoch(epoch);
 }
 
+// Whether no row has been consolidated since that loss epoch began.
+bool is_at_loss(const model::WalTail& tail, model::LeaderEpoch loss_epoch) {
+  if (loss_epoch != tail.last_epoch() || tail.spans.empty()) return loss_epoch > tail.last_epoch();
+  return tail.consolidated <= tail.spans.back().start;
+}
+
 }  // namespace
 
 Task<Status> label_cache(async::EventLoop& loop, const log::Log& log, model::LeaderEpoch epoch) {
@@ -57,7 +63,7 @@ Task<Status> WalRecovery::recover() {
       auto writers = co_await outlast_outage(remote_.loop(), stop_, [this] { return read_writers(); });
       // A new loss epoch tells writers and sources to start again.
       if (writers.code() == ErrorCode::kCorruptRecord &&
-          request_.order.state.loss_epoch >= request_.tail.last_epoch())
+          is_at_loss(request_.tail, request_.order.state.loss_epoch))
         writers = std::string();
       if (!writers.ok()) co_return writers.error();
       STROM_CO_TRY(co_await log_->truncate_fully_and_start_at(consolidated, *std::move(writers)));

@@ -37,7 +37,12 @@ async::Task<Status> Driver::read_catalog() {
     table->error.clear();
     table->state.broken.clear();
   }
-  if (!has_history_ && std::ranges::none_of(tables_, &TableState::needs_log, &Table::saved))
+  // Whoever has advanced the slot still needs it, such as the original of a copied cluster.
+  const auto shows_other_reader = [](const Table& table) {
+    return table.saved.broken.contains(" was advanced to ");
+  };
+  if (!has_history_ && std::ranges::none_of(tables_, shows_other_reader) &&
+      std::ranges::none_of(tables_, &TableState::needs_log, &Table::saved))
     STROM_CO_TRY(co_await ask(&Source::release_log));
   LogRetention retention = STROM_CO_TRY(co_await ask(&Source::retention));
   if (surplus > 0) {

@@ -144,7 +144,15 @@ Task<Status> Sink::find_divergence(TopicReader& reader, TopicStatus& status) {
       checks.try_emplace(static_cast<int32_t>(i), state_.partitions[i], now);
   }
   STROM_CO_TRY(co_await check_history(reader, checks));
-  for (const auto& [partition, check] : checks) status.partitions[partition].diverged = check.verified_end();
+  for (const auto& [partition, check] : checks) {
+    PartitionStatus& now = status.partitions[partition];
+    const PartitionState& known = state_.partitions[partition];
+    // Without any sign of a change, reading the topic again would repeat the rows that have expired.
+    if (known.samples.empty() && !known.latest && !now.diverged &&
+        now.end >= stored(rows_, static_cast<size_t>(partition)).end)
+      continue;
+    now.diverged = check.verified_end();
+  }
   co_return Status();
 }
 
