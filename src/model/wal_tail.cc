@@ -18,7 +18,7 @@ std::optional<ServerId> wal_stream_owner(std::string_view name) {
   if (dash == std::string_view::npos) return std::nullopt;
   int32_t server = 0;
   uint64_t random = 0;
-  std::from_chars(name.data(), name.data() + dash, server);
+  std::from_chars(name.data(), name.data() + name.size(), server);
   std::from_chars(name.data() + dash + 1, name.data() + name.size(), random, 16);
   if (wal_stream_name(ServerId(server), random) != name) return std::nullopt;
   return ServerId(server);

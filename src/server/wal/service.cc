@@ -128,7 +128,8 @@ Task<void> WalService::watch_stream() {
     }
     // A bucket that was attached to such a stream may begin to lead much later.
     if (!ended_streams_.empty()) co_await logs_.end_terms(ended_streams_);
-    if (upload_reminders_ > 0 && --upload_reminders_ % (kUploadReminders - 2) == 0) around_.upload_soon();
+    if (upload_reminders_ == kUploadReminders - 1 || upload_reminders_ == 1) around_.upload_soon();
+    upload_reminders_ = std::max(upload_reminders_ - 1, 0);
     std::erase_if(damaged_,
                   [this](const auto& one) { return loop().now() > one.second.last + kDamageMemory; });
     buffered_.set(static_cast<double>(load_.uncommitted));

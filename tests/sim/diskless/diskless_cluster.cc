@@ -164,7 +164,7 @@ Status DisklessCluster::add_column(const std::string& table) {
 
 Status DisklessCluster::drain(int32_t server) {
   STROM_TRY(submit(coordinator::TagServers{.servers = {model::ServerId(server)}}));
-  const Status started = submit(coordinator::StartRebalance{.goals = {coordinator::Goal::kReplicas}});
+  Status started = submit(coordinator::StartRebalance{.goals = {coordinator::Goal::kReplicas}});
   STROM_TRY(submit(coordinator::TagServers{.servers = {model::ServerId(server)}, .remove = true}));
   return started;
 }
