@@ -138,8 +138,7 @@ def test_restore_has_tables_and_columns_that_are_newer_than_the_backup(make_disk
         strom(cluster, "backup", "now")
     tables = Tables(cluster, *DISKLESS)
     tables.fill()
-    expected = [row | {
-  "added" : None} for row in rows(0, tables.end)]
+    expected = [row | {"added": None} for row in rows(0, tables.end)]
     for table in (tables.log, tables.keyed):
         strom(cluster, "table", "alter", table, "--add-column", "added INT")
     for key in (100, 101):
