@@ -103,6 +103,7 @@ class Run(contextlib.ExitStack):
                     continue
                 with faults.paused(cluster.worker.process):
                     assert readers.lake(cluster, writer, self.lake_reader) == scanned
+            cluster.await_health(lambda issues: not issues, "health is not green while the writers pause")
         assert set(re.findall(r"extra\d+", cluster.admin.strom("table", "list"))) == set(self.extra_tables)
         for table in self.extra_tables:
             assert [row["v"] for row in cluster.admin.rows("scan", table)] == [table]

@@ -84,9 +84,9 @@ def test_outage_fails_only_diskless_writes_and_bounds_their_memory(make_diskless
     with site.coordinator.client(timeout=LIMIT_S) as client:
         table = client.new_table("fluss.t", properties=STORAGE)
         client.produce(table, batch)
-        impatient = wire.produce_body(table, batch, acks=1) + wire.number(3, 50)  # The last timeout takes precedence.
+        short_timeout = wire.produce_body(table, batch, acks=1) + wire.number(3, 50)  # The last timeout takes precedence.
         with site.cloud.answering(lambda _: SLOW_DOWN) if outage == "errors" else paused(site.minio.process):
-            codes = [error_of(lambda: wire.base_offset(client.call(wire.PRODUCE_LOG, impatient))).code for _ in range(200)]
+            codes = [error_of(lambda: wire.base_offset(client.call(wire.PRODUCE_LOG, short_timeout))).code for _ in range(200)]
             waiting = codes.count(REQUEST_TIME_OUT)
             assert codes == [REQUEST_TIME_OUT] * waiting + [NOT_ENOUGH_REPLICAS] * (200 - waiting)
             replicated.check_and_continue()
