@@ -4,6 +4,7 @@ import collections
 import json
 import random
 import threading
+import time
 
 import confluent_kafka as ck
 
@@ -11,6 +12,7 @@ from chaos_cluster import PATIENCE_S
 from harness import poll
 
 KEYS = 120
+SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.1, 1.5
 TABLE = [
     "--buckets",
     2,
@@ -18,6 +20,10 @@ TABLE = [
     "table.datalake.enabled=true",
     "--set",
     "table.datalake.freshness=2s",
+    "--set",
+    "table.datalake.auto-compaction=true",
+    "--set",
+    "table.datalake.auto-expire-snapshot=true",
     "--set",
     "table.log.tiered.local-segments=1",
 ]
@@ -39,9 +45,13 @@ class Writer(threading.Thread):
         self.errors = []
 
     def run(self):
-        while not self.closed.wait(0.1):
+        """A busy machine gets fewer batches, or its backlog of uploads would grow for as long as the test runs."""
+        pause = SHORTEST_PAUSE_S
+        while not self.closed.wait(pause):
             with self.turn:
+                began = time.monotonic()
                 self.write_batch()
+                pause = min(SHORTEST_PAUSE_S + 4 * (time.monotonic() - began), LONGEST_PAUSE_S)
 
     def close(self):
         self.closed.set()
