@@ -152,8 +152,11 @@ class Minio:
         return self
 
     def _create_bucket(self):
+        location = f"<LocationConstraint>{self.region}</LocationConstraint>"
+        is_default = self.region in (None, "us-east-1")
+        body = "" if is_default else f"<CreateBucketConfiguration>{location}</CreateBucketConfiguration>"
         with contextlib.suppress(OSError):
-            return self.request("PUT", f"/{self.bucket}")[0] in (200, 409)
+            return self.request("PUT", f"/{self.bucket}", body=body.encode())[0] in (200, 409)
         return False
 
     def kill(self):

@@ -144,7 +144,8 @@ def test_kafka_python_uses_a_group_with_old_request_versions(broker, topic, grou
     broker.produce(topic, [b"a", b"b"])
     settings = {"group_id": group, "auto_offset_reset": "earliest", "enable_auto_commit": False, "api_version": (2, 1)}
     with contextlib.closing(kafka.KafkaConsumer(topic, bootstrap_servers=broker.address, **settings)) as consumer:
-        poll(lambda: consumer.poll(100, max_records=1), "no record has arrived", LIMIT_S)
+        # kafka-python 3.0 never completes a rebalance for new metadata if a poll times out during its SyncGroup.
+        assert consumer.poll(1000 * LIMIT_S, max_records=1)
         consumer.commit()
     assert committed(broker, group) == {(topic, 0): 1}
 
