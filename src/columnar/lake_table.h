@@ -152,6 +152,8 @@ class LakeTable {
   // bucket of a log table are in offset order, or else see offset_order.h. kLakeSnapshotNotExist if the
   // snapshot has expired.
   virtual Result<std::vector<Split>> plan(int64_t snapshot, const std::vector<ColumnRange>& ranges) = 0;
+  // All splits of a snapshot. kLakeSnapshotNotExist if the snapshot or any of its files is gone.
+  virtual Result<std::vector<Split>> plan_verified(int64_t snapshot) = 0;
   // The splits of the tiering snapshot whose offsets file has this name, even if a rollback took it off the
   // main branch. kLakeSnapshotNotExist if the snapshot or any of its files is gone.
   virtual Result<std::vector<Split>> plan_detached(const std::string& offsets_file_name) = 0;

@@ -290,8 +290,13 @@ Result<std::vector<columnar::Split>> plan_detached_scan(TableHandle& handle, con
                       "Iceberg table {} has no snapshot with offsets file {}", handle.path(),
                       offsets_file_name);
   }
-  STROM_TRY(lake::check_snapshot_files(handle.store(), {{found->second.manifest_list}}));
-  const std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(&found->second));
+  return plan_verified_scan(handle, table, found->second);
+}
+
+Result<std::vector<columnar::Split>> plan_verified_scan(TableHandle& handle, const model::TableInfo& table,
+                                                        const Snapshot& snapshot) {
+  STROM_TRY(lake::check_snapshot_files(handle.store(), {{snapshot.manifest_list}}));
+  const std::vector<ManifestFile> manifests = STROM_TRY(handle.manifests(&snapshot));
   std::vector<lake::SnapshotFile> paths;
   paths.reserve(manifests.size());
   for (const ManifestFile& manifest : manifests) paths.push_back({manifest.path});
@@ -302,7 +307,7 @@ Result<std::vector<columnar::Split>> plan_detached_scan(TableHandle& handle, con
       paths.push_back({file->path, file->deletion_vector ? std::nullopt : std::optional(file->bytes)});
   }
   STROM_TRY(lake::check_snapshot_files(handle.store(), paths));
-  return plan_scan(handle, table, found->first, {});
+  return plan_scan(handle, table, snapshot.id, {});
 }
 
 }  // namespace strom::iceberg

@@ -11,6 +11,9 @@ namespace strom::iceberg {
 Result<std::vector<columnar::Split>> plan_scan(TableHandle& handle, const model::TableInfo& table,
                                                int64_t snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges);
+// As columnar::LakeTable::plan_verified.
+Result<std::vector<columnar::Split>> plan_verified_scan(TableHandle& handle, const model::TableInfo& table,
+                                                        const Snapshot& snapshot);
 // As columnar::LakeTable::plan_detached.
 Result<std::vector<columnar::Split>> plan_detached_scan(TableHandle& handle, const model::TableInfo& table,
                                                         const std::string& offsets_file_name);

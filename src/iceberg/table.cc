@@ -142,6 +142,12 @@ class IcebergTable final : public columnar::LakeTable {
     return plan_scan(state_->handle, info_, snapshot, ranges);
   }
 
+  Result<std::vector<columnar::Split>> plan_verified(int64_t snapshot) override {
+    const MetadataPtr metadata = STROM_TRY(state_->handle.poll());
+    if (metadata->snapshot(snapshot) == nullptr) return snapshot_not_found(state_->handle, snapshot);
+    return plan_verified_scan(state_->handle, info_, *metadata->snapshot(snapshot));
+  }
+
   Result<std::vector<columnar::Split>> plan_detached(const std::string& offsets_file_name) override {
     return plan_detached_scan(state_->handle, info_, offsets_file_name);
   }

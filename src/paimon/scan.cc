@@ -207,7 +207,12 @@ Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirect
 Result<std::vector<columnar::Split>> plan_detached_scan(const std::shared_ptr<TableDirectory>& directory,
                                                         const model::TableInfo& table,
                                                         const std::string& offsets_file_name) {
-  const Snapshot snapshot = STROM_TRY(find_by_offsets_file(*directory, offsets_file_name));
+  return plan_verified_scan(directory, table, STROM_TRY(find_by_offsets_file(*directory, offsets_file_name)));
+}
+
+Result<std::vector<columnar::Split>> plan_verified_scan(const std::shared_ptr<TableDirectory>& directory,
+                                                        const model::TableInfo& table,
+                                                        const Snapshot& snapshot) {
   const TableSchemaPtr schema = STROM_TRY(directory->latest_schema());
   const Manifests manifests = STROM_TRY(directory->manifests(snapshot));
   std::vector<lake::SnapshotFile> paths;
@@ -221,8 +226,12 @@ Result<std::vector<columnar::Split>> plan_detached_scan(const std::shared_ptr<Ta
         paths.push_back({STROM_TRY(directory->index_path(*schema, bucket, file)), file.bytes});
     }
     for (const DataFilePtr& file : files) {
-      if (!file->is_external())
-        paths.push_back({STROM_TRY(directory->data_path(*schema, *file)), file->bytes});
+      if (file->is_external()) {
+        return make_error(ErrorCode::kLakeSnapshotNotExist,
+                          "data file {} is not below {}; rewrite it with a full compaction in Flink or Spark",
+                          file->name, directory->root());
+      }
+      paths.push_back({STROM_TRY(directory->data_path(*schema, *file)), file->bytes});
     }
   }
   STROM_TRY(lake::check_snapshot_files(directory->store(), paths));

@@ -10,6 +10,10 @@ namespace strom::paimon {
 Result<std::vector<columnar::Split>> plan_scan(const std::shared_ptr<TableDirectory>& directory,
                                                const model::TableInfo& table, const Snapshot& snapshot,
                                                const std::vector<columnar::ColumnRange>& ranges);
+// See columnar::LakeTable::plan_verified().
+Result<std::vector<columnar::Split>> plan_verified_scan(const std::shared_ptr<TableDirectory>& directory,
+                                                        const model::TableInfo& table,
+                                                        const Snapshot& snapshot);
 // See columnar::LakeTable::plan_detached().
 Result<std::vector<columnar::Split>> plan_detached_scan(const std::shared_ptr<TableDirectory>& directory,
                                                         const model::TableInfo& table,

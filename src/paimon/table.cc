@@ -155,16 +155,24 @@ Status Table::remove_orphans(int64_t older_than_ms) {
   return remove_orphan_files(*directory_, older_than_ms);
 }
 
-Result<std::vector<columnar::Split>> Table::plan(int64_t snapshot,
-                                                 const std::vector<columnar::ColumnRange>& ranges) {
-  const std::optional<Snapshot> found = STROM_TRY(directory_->snapshot(snapshot));
+Result<Snapshot> Table::snapshot_to_plan(int64_t snapshot) const {
+  std::optional<Snapshot> found = STROM_TRY(directory_->snapshot(snapshot));
   // The caller means the snapshot that refresh() returned, not one that has taken its ID since.
   if (!found || (head_.tiering && head_.tiering->id == snapshot && found->tiering() != head_.tiering)) {
     return make_error(ErrorCode::kLakeSnapshotNotExist,
                       "snapshot {} of Paimon table {} not found; it may have expired", snapshot,
                       directory_->root());
   }
-  return plan_scan(directory_, table_, *found, ranges);
+  return *std::move(found);
+}
+
+Result<std::vector<columnar::Split>> Table::plan(int64_t snapshot,
+                                                 const std::vector<columnar::ColumnRange>& ranges) {
+  return plan_scan(directory_, table_, STROM_TRY(snapshot_to_plan(snapshot)), ranges);
+}
+
+Result<std::vector<columnar::Split>> Table::plan_verified(int64_t snapshot) {
+  return plan_verified_scan(directory_, table_, STROM_TRY(snapshot_to_plan(snapshot)));
 }
 
 Result<std::vector<columnar::Split>> Table::plan_detached(const std::string& offsets_file_name) {

@@ -32,9 +32,11 @@ class Table final : public columnar::LakeTable {
   Status remove_orphans(int64_t older_than_ms) override;
   Result<std::vector<columnar::Split>> plan(int64_t snapshot,
                                             const std::vector<columnar::ColumnRange>& ranges) override;
+  Result<std::vector<columnar::Split>> plan_verified(int64_t snapshot) override;
   Result<std::vector<columnar::Split>> plan_detached(const std::string& offsets_file_name) override;
 
  private:
+  Result<Snapshot> snapshot_to_plan(int64_t snapshot) const;
   // Until `due_ms`, expiry has nothing to do for this state of the table.
   struct IdleExpiry {
     std::optional<lake::TieringSnapshot> registered;

@@ -5,6 +5,20 @@
 
 namespace strom::tier {
 
+namespace {
+
+constexpr int kMaxFileChecks = 5;
+
+// Union reads use the tiering snapshot until it expires, and the next round builds on the current one.
+Status check_tiered_files(columnar::LakeTable& lake, int64_t tiering, int64_t current) {
+  STROM_TRY(lake.plan_verified(current));
+  if (tiering == current || !STROM_TRY(lake.tiering_snapshot(tiering))) return {};
+  const auto splits = lake.plan_verified(tiering);
+  return splits.ok() || !STROM_TRY(lake.tiering_snapshot(tiering)) ? Status() : splits.error();
+}
+
+}  // namespace
+
 model::LakeSighting sighting_of(columnar::LakeTable& lake) {
   const lake::LakeHead head = lake.head();
   model::LakeSighting seen{.current = head.current,
@@ -28,18 +42,18 @@ Result<SightedTable> sight_table(columnar::Catalog& catalog, const model::TableI
   }
   SightedTable sighted{STROM_TRY(std::move(opened))};
   // Expiry may delete the files of a snapshot that a later one replaces meanwhile.
-  for (std::optional<std::string> suspect; sighted.seen.damage.empty();) {
+  std::optional<int64_t> suspect;
+  for (int look = 1; sighted.seen.damage.empty(); ++look) {
     STROM_TRY(sighted.lake->refresh());
     sighted.seen = sighting_of(*sighted.lake);
     const model::LakeSighting& seen = sighted.seen;
-    if (!files || !seen.damage.empty() || !seen.offsets_path.ends_with(".offsets")) break;
-    // The tiering snapshot may have expired behind the commits of another engine.
-    if (!STROM_TRY(sighted.lake->tiering_snapshot(*seen.snapshot))) break;
-    const auto splits = sighted.lake->plan_detached(std::string(model::offsets_file_name(seen.offsets_path)));
-    if (splits.ok()) break;
-    if (splits.code() != ErrorCode::kLakeSnapshotNotExist) return splits.error();
-    if (std::exchange(suspect, seen.offsets_path) != seen.offsets_path) continue;
-    sighted.seen.damage = fmt::format("the lake table lacks files: {}", splits.error().message);
+    if (!files || !seen.damage.empty() || !seen.snapshot) break;
+    const Status found =
+        check_tiered_files(*sighted.lake, *seen.snapshot, seen.current.value_or(*seen.snapshot));
+    if (found.ok()) break;
+    if (found.code() != ErrorCode::kLakeSnapshotNotExist) return found.error();
+    if (std::exchange(suspect, seen.current) != seen.current && look < kMaxFileChecks) continue;
+    sighted.seen.damage = fmt::format("the lake table lacks files: {}", found.error().message);
     sighted.lacks_files = true;
   }
   return sighted;

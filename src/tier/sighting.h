@@ -17,7 +17,7 @@ struct SightedTable {
   bool lacks_files = false;  // `seen.damage` is about files, not columns
 };
 
-// Opens the lake table. With `files`, it also checks that the files of its tiering snapshot exist.
+// Opens the lake table. With `files`, it also checks that the files with the tiered rows exist.
 Result<SightedTable> sight_table(columnar::Catalog& catalog, const model::TableInfo& table, bool files);
 
 // The splits of the registered snapshot, which is identified by its content. kLakeSnapshotNotExist.

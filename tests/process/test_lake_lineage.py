@@ -1,5 +1,6 @@
 """Tiering, reads, sync and retention notice a lake that does not descend from its registration."""
 
+import re
 import shutil
 
 import pytest
@@ -107,6 +108,54 @@ def test_missing_data_files_fail_the_sync(site):
     assert "lacks files" in cli.failure(site.server, "lake", "sync", "t")
     site.repair()
     assert site.keys() == site.lake_keys() == [0, 1, 2]
+
+
+def assert_log_outlives(site, lake_files):
+    for file in lake_files:
+        file.unlink()
+    site.alter("table.log.ttl=1ms")
+    poll(lambda: site.log_start() > 0 or "lake_unverified" in site.issues(), "retention does not check the lake", 60)
+    assert site.log_start() == 0
+    assert "lacks files" in site.await_issue("lake_unverified")
+
+
+@pytest.mark.parametrize("keyed", [LOG, FULL_KEYED])
+def test_missing_data_files_stop_retention_after_another_engine_expired_the_tiering_snapshot(site, keyed):
+    site.create(keyed).round(range(3))
+    tiered = list(site.location.glob("**/*.parquet"))
+    site.other("insert", rows=[{"k": 100, "v": "other"}])
+    site.other("expire", pins=True)
+    assert_log_outlives(site, tiered)
+    site.repair("--accept-loss")
+    assert site.keys() == site.lake_keys() == [0, 1, 2, 100]
+
+
+@pytest.mark.parametrize("keyed", [LOG, FULL_KEYED])
+def test_missing_files_of_another_engines_compaction_stop_retention(site, keyed):
+    site.create(keyed).round(range(3))
+    tiered = set(site.location.glob("**/*.parquet"))
+    site.other("compact")
+    assert_log_outlives(site, set(site.location.glob("**/*.parquet")) - tiered)
+    site.repair("--accept-loss")
+    assert site.keys() == site.lake_keys() == [0, 1, 2]
+
+
+@pytest.mark.parametrize("site", ["paimon"], indirect=True)
+def test_missing_data_files_stop_retention_if_the_snapshot_holds_its_offsets(site):
+    """Tiering jobs before Fluss 0.9 write such snapshots."""
+    snapshot = site.location / f"snapshot/snapshot-{site.create().round(range(3))}"
+    text, count = re.subn(r'"[^"]*\.offsets"', '"[]"', snapshot.read_text())
+    assert count == 1
+    snapshot.write_text(text)
+    assert_log_outlives(site, site.location.glob("**/*.parquet"))
+
+
+@pytest.mark.parametrize("site", ["paimon"], indirect=True)
+def test_files_outside_the_table_directory_stop_retention(site, tmp_path):
+    site.create().round(range(3))
+    elsewhere = (tmp_path / "elsewhere").as_uri()
+    site.other("compact", options={"data-file.external-paths": elsewhere, "data-file.external-paths.strategy": "round-robin"})
+    assert_log_outlives(site, [])
 
 
 @pytest.mark.full

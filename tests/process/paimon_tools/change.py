@@ -47,7 +47,9 @@ class Table:
     def delete(self, column, value):
         self._write(self._scan().filter(pc.field(column) != value), overwrite=True)
 
-    def compact(self):
+    def compact(self, options=None):
+        if options:
+            self.table = self.table.copy(options)
         self._write(self._scan(), overwrite=True)
 
     def expire(self, pins):
