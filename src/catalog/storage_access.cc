@@ -37,6 +37,11 @@ model::Properties store_address(const fs::FileSystem& files) {
           {"client.region", config.region}};
 }
 
+Status sts_status(const fs::FileSystem& files) {
+  const auto* store = dynamic_cast<const s3::S3FileSystem*>(&files);
+  return store != nullptr ? store->token_status() : Status();
+}
+
 async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, fs::FileSystem& files,
                                                         const TableSite& site, const TableMetadata& table,
                                                         std::string principal) {

@@ -18,4 +18,7 @@ async::Task<Result<model::Properties>> vend_credentials(async::EventLoop& loop, 
                                                         const TableSite& site, const TableMetadata& table,
                                                         std::string principal);
 
+// Returns why the store's last call to STS failed. A store that makes no such calls has no failure.
+Status sts_status(const fs::FileSystem& files);
+
 }  // namespace strom::catalog

@@ -128,8 +128,8 @@ class LakeClient {
                                                                             async::Deadline deadline);
   async::Task<Result<std::optional<model::LakeSnapshot>>> snapshot(model::TablePath path, int64_t id,
                                                                    async::Deadline deadline);
-  // What model::judge_lineage() needs: for a worker from the coordinator, and for a reader, with the readable
-  // snapshot, from any server. kTableNotExist if the table was dropped or recreated.
+  // What model::judge_lineage() needs: for a worker from the coordinator, and for a reader from any server.
+  // Both describe the tiered snapshot. kTableNotExist if the table was dropped or recreated.
   async::Task<Result<model::LakeRecord>> tiered_record(model::TableInfo table, async::Deadline deadline);
   async::Task<Result<model::LakeRecord>> readable_record(model::TableInfo table, async::Deadline deadline);
 

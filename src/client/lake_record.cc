@@ -1,7 +1,8 @@
 // The calls of LakeClient behind the lineage check and repair.
+#include "client/lake_record.h"
+
 #include "client/call.h"
 #include "client/lake.h"
-#include "rpc/proto/lake_record.pb.h"
 
 namespace strom::client {
 
@@ -14,20 +15,6 @@ namespace {
 
 Error recreated_lake_table(const model::TableInfo& table) {
   return make_error(ErrorCode::kTableNotExist, "table {} was dropped and recreated", table.path);
-}
-
-Result<LakeRecord> lake_record_of(const model::TableInfo& table, const proto::LakeRecordResponse& from) {
-  if (from.table_id() != table.table_id.value) return recreated_lake_table(table);
-  LakeRecord record{table.path, table.table_id, from.owner(),
-                    STROM_TRY(model::LakeTableNode::parse_json(from.node()))};
-  if (from.has_losses()) record.losses = from.losses();
-  record.offsets_error = from.offsets_error();
-  for (const auto& entry : from.offsets()) {
-    model::TableBucket bucket{table.table_id, std::nullopt, model::BucketId(entry.bucket_id())};
-    if (entry.has_partition_id()) bucket.partition = model::PartitionId(entry.partition_id());
-    record.offsets[bucket] = model::Offset(entry.log_end_offset());
-  }
-  return record;
 }
 
 // For Fluss and earlier Strom servers.
@@ -45,6 +32,20 @@ Result<LakeRecord> lake_record_of(const model::TableInfo& table,
 }
 
 }  // namespace
+
+Result<LakeRecord> lake_record_of(const model::TableInfo& table, const proto::LakeRecordResponse& from) {
+  if (from.table_id() != table.table_id.value) return recreated_lake_table(table);
+  LakeRecord record{table.path, table.table_id, from.owner(),
+                    STROM_TRY(model::LakeTableNode::parse_json(from.node()))};
+  if (from.has_losses()) record.losses = from.losses();
+  record.offsets_error = from.offsets_error();
+  for (const auto& entry : from.offsets()) {
+    model::TableBucket bucket{table.table_id, std::nullopt, model::BucketId(entry.bucket_id())};
+    if (entry.has_partition_id()) bucket.partition = model::PartitionId(entry.partition_id());
+    record.offsets[bucket] = model::Offset(entry.log_end_offset());
+  }
+  return record;
+}
 
 Task<Result<LakeRecord>> LakeClient::tiered_record(model::TableInfo table, Deadline deadline) {
   proto::LakeRecordRequest request;

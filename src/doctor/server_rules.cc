@@ -38,6 +38,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "Start a server in that rack, or change or reset table.leader.rack with `strom table alter`."},
     {"client_tokens_unavailable",
      "Correct the role or the STS endpoint, or set strom.s3.client-tokens to false."},
+    {"catalog_credentials_unavailable",
+     "Correct the role or the STS endpoint, or set datalake.iceberg.strom.s3.client-tokens to false."},
     {"server_missing",
      "Start the server. If it is gone permanently, tag it with `strom cluster tag` and run `strom cluster "
      "rebalance`."},

@@ -42,6 +42,8 @@ struct Host {
   std::function<async::Task<Status>(async::EventLoop&)> membership;
   // Where these options put an Iceberg table of the server's own warehouse.
   std::function<Result<catalog::TableSite>(const Options&, const model::TableInfo&)> iceberg_site;
+  // Receives the outcome of the catalog's last call to the warehouse's STS, and the current time.
+  std::function<void(Status, async::Instant)> report_sts;
 
   bool standalone() const { return coordinator && tablet_server; }
 };

@@ -55,6 +55,7 @@ class AccessStore;
 class DynamicOptions;
 class GroupShard;
 class HistoricalBuckets;
+class CatalogListener;
 class Identity;
 class KafkaShard;
 class Readiness;
@@ -116,6 +117,7 @@ struct ServerFacts {
   fs::FileSystem* remote = nullptr;                 // that directory; any shard
   bool standalone = false;                          // it plays both roles
   coordinator::LakePort* lake = nullptr;            // home shard; may be null
+  const CatalogListener* catalog = nullptr;         // It may be null.
   auth::AccessControl* access = nullptr;            // any thread
   Identity* identity = nullptr;                     // any thread
   s3::S3FileSystem* s3 = nullptr;                   // what `remote` wraps, if the server uses S3

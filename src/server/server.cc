@@ -128,6 +128,7 @@ Task<Result<std::unique_ptr<Server>>> Server::start(async::Runtime& runtime, con
 Task<Status> Server::start(Backends backends) {
   facts_.standalone = roles_.both();
   facts_.lake = backends.lake;
+  facts_.catalog = backends.catalog;
   facts_.rack = options_.get(option::kTabletServerRack);
   facts_.metric_registry = &metrics_;
   facts_.ingest = backends.ingest;

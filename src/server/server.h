@@ -23,6 +23,7 @@
 
 namespace strom::server {
 
+class CatalogListener;
 class ServerAccess;
 class StatusService;
 struct ClusterStorage;
@@ -50,6 +51,7 @@ struct Backends {
   coordinator::LakePort* lake = nullptr;  // outlives the server; without it, tables cannot enable the lake
   bool writes_descriptors = false;        // the coordinator keeps table descriptors in the remote directory
   coordinator::IngestPort* ingest = nullptr;  // outlives the server; without it, no pipeline runs
+  const CatalogListener* catalog = nullptr;   // It outlives the server, and may be null.
 };
 
 class Server {

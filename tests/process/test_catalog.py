@@ -201,6 +201,11 @@ def test_the_token_endpoint_shares_the_login_limit(site):
     assert catalog.error(429, "config", basic("dave")) and catalog.status("config", token) == 200
 
 
+def vending_issues(site):
+    reasons = UserApi(site.server, "admin").get("cluster")["health"]["reasons"]
+    return sum("vends no S3 credentials" in reason for reason in reasons)
+
+
 @pytest.mark.parametrize(
     ("option", "value", "reason"),
     [("strom.s3.client-tokens", "false", "client-tokens"), ("strom.s3.session-policies", "false", "session-policies"),
@@ -213,8 +218,11 @@ def test_without_sts_a_table_loads_without_credentials(site, option, value, reas
             loaded = site.alice.get(table_route(KEYED), VENDED)
             assert reason in loaded["config"]["strom.vending-error"] and "s3.access-key-id" not in str(loaded)
             assert reason in site.alice.error(403, f"{table_route(KEYED)}/credentials")
+            assert vending_issues(site) == (0 if value else 1)
         finally:
             site.admin.strom("cluster", "config", "--unset", f"datalake.iceberg.{option}")
+    assert site.alice.get(table_route(KEYED), VENDED)["storage-credentials"]
+    assert vending_issues(site) == 0
 
 
 @pytest.mark.needs_minio("temporary credentials")

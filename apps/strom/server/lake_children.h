@@ -8,15 +8,12 @@
 #include "coordinator/ingest/port.h"
 #include "coordinator/lake/ports.h"
 #include "process/run.h"
-#include "server/lake/catalog_listener.h"
 #include "strom/server/lake_bucket_reads.h"
 #include "strom/server/lake_lookups.h"
 
 namespace strom::app {
 
-class LakeChildren final : public coordinator::LakePort,
-                           public coordinator::IngestPort,
-                           public server::CatalogListener {
+class LakeChildren final : public coordinator::LakePort, public coordinator::IngestPort {
  public:
   // `executable` is strom.lake.executable; empty selects the default.
   LakeChildren(async::Runtime& runtime, std::string executable, size_t lookup_processes)

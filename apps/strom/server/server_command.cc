@@ -22,6 +22,7 @@
 #include "metastore/embedded.h"
 #include "process/memory_shares.h"
 #include "server/access/own_login.h"
+#include "server/lake/catalog_listener.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/server.h"
 #include "server/status/process_metrics.h"
@@ -154,7 +155,8 @@ Result<HttpServices> open_http(server::Roles roles, const server::Server& server
                               });
                             },
                         .membership = [&server](async::EventLoop& loop) { return server.check_ready(loop); },
-                        .iceberg_site = std::bind_front(iceberg_site, std::cref(facts))};
+                        .iceberg_site = std::bind_front(iceberg_site, std::cref(facts)),
+                        .report_sts = std::bind_front(&server::CatalogListener::set_sts_status, &listener)};
   HttpServices services;
   services.push_back(STROM_TRY(http::Service::open_registry(host)));
   services.push_back(STROM_TRY(http::Service::open(host)));
@@ -221,15 +223,17 @@ int run_server(const Arguments& arguments) {
   };
   LakeChildren lake(runtime, options->get(option::kLakeExecutable),
                     static_cast<size_t>(options->get(option::kLakeLookupProcesses)));
+  server::CatalogListener catalog;
   const server::Backends backends{.open_metastore = metastore_of(arguments, *options),
                                   .make_stores = make_stores,
                                   .lake = &lake,
                                   .writes_descriptors = true,
-                                  .ingest = &lake};
+                                  .ingest = &lake,
+                                  .catalog = &catalog};
   auto server = async::run_blocking(
       home, [&] { return server::Server::start(runtime, *options, metrics, backends, arguments.roles); });
   if (!server.ok()) return fail(arguments, server.error());
-  auto http = open_http(arguments.roles, **server, *options, metrics, limits, lake);
+  auto http = open_http(arguments.roles, **server, *options, metrics, limits, catalog);
   starting.reset();
   say_what_runs(arguments, *options, **server);
   Status stopped;

@@ -5,8 +5,8 @@
 #include "auth/access_control.h"
 #include "base/display_text.h"
 #include "catalog/storage_access.h"
+#include "client/lake_record.h"
 #include "http/iceberg/handlers.h"
-#include "rpc/proto/lake_record.pb.h"
 
 namespace strom::http::iceberg {
 
@@ -45,12 +45,7 @@ Task<Result<model::LakeRecord>> read_record(ApiCall& call, const model::TableInf
   client::set_path(request.mutable_table_path(), table.path);
   const auto found =
       STROM_CO_TRY(co_await call.session.call<rpc::ApiKey::kLakeRecord>(std::move(request), call.deadline));
-  if (found.table_id() != table.table_id.value)
-    co_return make_error(ErrorCode::kTableNotExist, "table {} was dropped during the request", table.path);
-  model::LakeRecord record{table.path, table.table_id, found.owner()};
-  record.node = STROM_CO_TRY(model::LakeTableNode::parse_json(found.node()));
-  if (found.has_losses()) record.losses = found.losses();
-  co_return record;
+  co_return client::lake_record_of(table, found);
 }
 
 Task<Result<OpenTable>> open_table(ApiCall& call, const Context& context, catalog::Snapshots snapshots) {
@@ -77,6 +72,7 @@ Task<Result<Json>> storage_credentials(ApiCall& call, const OpenTable& table) {
   const auth::Session user = call.request.user != nullptr ? *call.request.user : auth::Session();
   const auto keys = co_await catalog::vend_credentials(call.session.loop(), *table.files, table.site,
                                                        table.loaded.metadata, user.principal_name);
+  call.host.report_sts(catalog::sts_status(*table.files), call.session.loop().now());
   if (!keys.ok()) {
     co_return make_error(fs::is_transient(keys.error()) ? keys.code() : ErrorCode::kSecurityToken,
                          "no S3 credentials for {}: {}", table.path, keys.error().message);

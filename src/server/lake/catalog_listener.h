@@ -1,5 +1,5 @@
-// CatalogListener: where this process serves the built-in Iceberg catalog. The HTTP port opens after the
-// server has started, so the process's LakePort also derives from this class, and is told then. Any thread.
+// CatalogListener: where this process serves the built-in Iceberg catalog, and whether it can vend
+// credentials. The HTTP port opens after the server has started, and reports here. Any thread.
 #pragma once
 
 #include <mutex>
@@ -35,9 +35,25 @@ class CatalogListener {
                    (facts_.https ? "https://" : "http://") + address.to_string() + "/iceberg");
   }
 
+  void set_sts_status(Status status, async::Instant now) {
+    const std::scoped_lock lock(mutex_);
+    sts_status_ = std::move(status);
+    sts_status_expires_ = now + kStsStatusLifetime;
+  }
+
+  Status sts_status(async::Instant now) const {
+    const std::scoped_lock lock(mutex_);
+    return now < sts_status_expires_ ? sts_status_ : Status();
+  }
+
  private:
+  // Only an engine's request calls STS, so a failure must stop counting when no engine asks any more.
+  static constexpr async::Duration kStsStatusLifetime = std::chrono::minutes(10);
+
   mutable std::mutex mutex_;
   Facts facts_;
+  Status sts_status_;
+  async::Instant sts_status_expires_;
 };
 
 }  // namespace strom::server

@@ -65,7 +65,7 @@ Task<Result<proto::LakeStatusResponse>> read_lake_catalogs(Services& services, s
   if (!config.cluster_format().empty()) properties.set(model::kLakeFormatKey, config.cluster_format());
   report_lake_catalog(config, model::LakeFormat::kPaimon, properties);
   report_lake_catalog(config, model::LakeFormat::kIceberg, properties);
-  if (const auto* catalog = dynamic_cast<const CatalogListener*>(services.facts().lake)) {
+  if (const CatalogListener* catalog = services.facts().catalog) {
     const auto& endpoints = services.facts().endpoints;
     const auto own = std::ranges::find(endpoints, listener, &model::Endpoint::listener);
     if (own != endpoints.end()) catalog->report_catalog(own->host, properties);

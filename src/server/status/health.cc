@@ -104,6 +104,7 @@ void add_server_issues(proto::GetClusterStatusResponse& response) {
     add_identity_issues(server.status(), response);
   }
   add_coordinator_remote_issue(response);
+  response.mutable_issues()->MergeFrom(response.coordinator().status().issues());
   add_identity_issues(response.coordinator().status(), response);
 }
 

@@ -8,6 +8,7 @@
 #include "s3/s3_file_system.h"
 #include "server/access/server_tls.h"
 #include "server/cluster/identity.h"
+#include "server/lake/catalog_listener.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/status/costs.h"
 #include "server/status/remote_loss.h"
@@ -142,6 +143,20 @@ void write_identity_issues(const Services& services, proto::PbServerStatus& stat
   }
 }
 
+void write_catalog_issue(const Services& services, proto::PbServerStatus& status) {
+  const CatalogListener* catalog = services.facts().catalog;
+  const Status sts = catalog != nullptr ? catalog->sts_status(services.loop().now()) : Status();
+  if (sts.ok()) return;
+  proto::PbHealthIssue& issue = *status.add_issues();
+  issue.set_code("catalog_credentials_unavailable");
+  issue.set_severity("yellow");
+  if (status.is_tablet_server()) issue.set_server_id(status.id());
+  issue.set_message(fmt::format(
+      "the Iceberg catalog of {} vends no S3 credentials: {}",
+      status.is_tablet_server() ? fmt::format("tablet server {}", status.id()) : "the coordinator",
+      sts.error().message));
+}
+
 // Returns when the certificates in each file expire, those for etcd included. Blocks briefly.
 std::map<std::string, int64_t> certificate_expiries(const ServerTls& own, const tls::Settings& etcd) {
   std::map<std::string, int64_t> found = own.expiries();
@@ -203,6 +218,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
   clients_.write_to(status);
   write_costs(*services_.facts().metric_registry, *status.mutable_costs());
   write_identity_issues(services_, status);
+  write_catalog_issue(services_, status);
   if (with_config) write_effective_config(options, status);
   co_return status;
 }
