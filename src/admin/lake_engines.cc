@@ -18,11 +18,6 @@ namespace {
 
 constexpr std::string_view kLoginPlaceholder = "<user>:<password>";
 
-std::string setting_or(const Properties& properties, std::string_view key, std::string_view absent = "") {
-  const std::string* value = properties.find(key);
-  return value != nullptr ? *value : std::string(absent);
-}
-
 // Python and ClickHouse have the same escapes in strings.
 std::string escaped_string(std::string_view text, char quote = '"') {
   std::string result(1, quote);
@@ -131,7 +126,7 @@ LakeEngines iceberg_engines(const model::TableInfo& table, const CatalogEndpoint
                          {"spark.sql.catalog.strom", "org.apache.iceberg.spark.SparkCatalog"}};
   engines.snippets = {duckdb_snippet(table.path, catalog), pyiceberg_snippet(table.path, options),
                       spark_snippet(table.path, spark, options)};
-  if (table.has_primary_key() && setting_or(table.custom_properties, model::kIcebergVersionKey) == "3") {
+  if (table.has_primary_key() && model::wants_iceberg_version_3(table.custom_properties)) {
     engines.notes.emplace_back("ClickHouse is left out: it cannot read deletion vectors.");
   } else {
     engines.snippets.push_back(clickhouse_snippet(table.path, catalog, warehouse.on_s3()));
@@ -250,6 +245,13 @@ LakeEngines lake_engines(const model::TableInfo& table, const CatalogEndpoint& c
   for (const std::string& warning : model::connector_warnings(table.descriptor()))
     engines.notes.push_back(fmt::format("Warning: {}.", warning));
   return engines;
+}
+
+text::Json lake_engines_json(const LakeEngines& engines) {
+  text::Json list = text::Json::array();
+  for (const EngineSnippet& snippet : engines.snippets)
+    list.push_back({{"engine", snippet.engine}, {"language", snippet.language}, {"code", snippet.code}});
+  return {{"snippets", std::move(list)}, {"notes", engines.notes}};
 }
 
 }  // namespace strom::admin

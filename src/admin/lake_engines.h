@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "model/table_info.h"
+#include "text/json_value.h"
 
 namespace strom::admin {
 
@@ -35,5 +36,6 @@ struct LakeEngines {
 };
 
 LakeEngines lake_engines(const model::TableInfo& table, const CatalogEndpoint& catalog);
+text::Json lake_engines_json(const LakeEngines& engines);
 
 }  // namespace strom::admin

@@ -4,6 +4,7 @@
 
 #include "base/display_text.h"
 #include "fs/pending.h"
+#include "model/store_settings.h"
 #include "s3/aws_transport.h"
 #include "s3/s3_file_system.h"
 
@@ -124,12 +125,9 @@ Status check_table(const std::optional<LoadedTable>& table, const TableSite& sit
 // Blocks to read CA certificates.
 Result<std::unique_ptr<fs::FileSystem>> open_store(async::Runtime& runtime, model::Properties store) {
   // Only a catalog has this option.
-  const std::string token = store.contains("s3.session-token") ? *store.find("s3.session-token") : "";
+  const std::string token = setting_or(store, "s3.session-token");
   store.erase("s3.session-token");
-  std::vector<OptionSetting> settings;
-  for (const auto& [key, value] : store) settings.push_back({key, value, "the warehouse's store"});
-  const Options options = STROM_TRY(Options::from_settings(settings));
-  s3::Config config = STROM_TRY(s3::Config::from(options, s3::process_environment));
+  s3::Config config = STROM_TRY(s3::Config::of_warehouse(store));
   if (config.credentials) config.credentials->session_token = token;
   auto transport = STROM_TRY(s3::make_aws_transport(config));
   return s3::S3FileSystem::open(runtime, "/", std::move(config), std::move(transport));

@@ -26,8 +26,8 @@ std::string origin_of(const std::string& url) { return url.substr(0, url.find('/
 // Returns "URI/v1/PREFIX/". A prefix is already encoded and may have several segments, so only what no path
 // may contain is escaped.
 std::string resource_root(const model::Properties& options) {
-  std::string url = without_final_slashes(option_of(options, "uri")) + "/v1/";
-  for (const char c : option_of(options, "prefix")) {
+  std::string url = without_final_slashes(setting_or(options, "uri")) + "/v1/";
+  for (const char c : setting_or(options, "prefix")) {
     if (c == '/' && url.ends_with('/')) continue;
     url += std::string_view("%/:@!$&'()*+,;=").contains(c) ? std::string(1, c) : lake::url_encode({&c, 1});
   }
@@ -38,7 +38,7 @@ bool is_transient_status(int status) { return status >= 500 || status == 408 || 
 
 // A server may quote the request in its message.
 std::vector<std::string> secrets_of(const lake::HttpRequest& request, const model::Properties& options) {
-  const std::string credential = option_of(options, "credential");
+  const std::string credential = setting_or(options, "credential");
   const std::string client_secret = credential.substr(credential.find(':') + 1);
   std::vector<std::string> secrets = {client_secret, lake::url_encode(client_secret)};
   for (const auto& [key, value] : options) {
@@ -58,7 +58,7 @@ model::Properties acceptable_options(const model::Properties& remote, const mode
   if (user.contains("oauth2-server-uri")) options.erase("oauth2-server-uri");
   // A catalog behind a TLS proxy may report its plain address, to which no secret must go.
   for (const char* key : {"uri", "oauth2-server-uri"}) {
-    if (option_of(user, "uri").starts_with("https:") && option_of(options, key).starts_with("http:"))
+    if (setting_or(user, "uri").starts_with("https:") && setting_or(options, key).starts_with("http:"))
       options.erase(key);
   }
   return options;
@@ -70,14 +70,14 @@ RestClient::RestClient(model::Properties options, lake::Store& clock, lake::Clou
                        lake::HttpClient http)
     : options_(std::move(options)), clock_(clock), cloud_(cloud), http_(std::move(http)) {
   // An ARN is one path segment, although it has a slash.
-  if (const std::string prefix = option_of(options_, "prefix"); prefix.starts_with("arn:"))
+  if (const std::string prefix = setting_or(options_, "prefix"); prefix.starts_with("arn:"))
     options_.set("prefix", lake::url_encode(prefix));
 }
 
 Result<RestSettingsPtr> RestClient::settings() {
   if (const std::scoped_lock lock(mutex_); settings_ != nullptr) return settings_;
-  std::string url = without_final_slashes(option_of(options_, "uri")) + "/v1/config";
-  if (const std::string warehouse = option_of(options_, "warehouse"); !warehouse.empty())
+  std::string url = without_final_slashes(setting_or(options_, "uri")) + "/v1/config";
+  if (const std::string warehouse = setting_or(options_, "warehouse"); !warehouse.empty())
     url += "?warehouse=" + lake::url_encode(warehouse);
   const RestResponse response = STROM_TRY(send_authenticated({url}, options_));
   if (!response.succeeded()) {
@@ -121,15 +121,15 @@ Result<RestResponse> RestClient::send_authenticated(Call call, const model::Prop
 }
 
 Result<std::string> RestClient::token(const model::Properties& options, bool renew) {
-  const std::string credential = option_of(options, "credential");
-  if (credential.empty()) return option_of(options, "token");
+  const std::string credential = setting_or(options, "credential");
+  if (credential.empty()) return setting_or(options, "token");
   if (const std::scoped_lock lock(mutex_); !renew) {
-    if (token_.empty()) token_ = option_of(options, "token");
+    if (token_.empty()) token_ = setting_or(options, "token");
     if (!token_.empty() && clock_.now_ms() < renew_at_ms_) return token_;
   }
   const size_t colon = credential.find(':');  // "ID:SECRET" or "SECRET"
   std::string form =
-      "grant_type=client_credentials&scope=" + lake::url_encode(option_of(options, "scope", "catalog"));
+      "grant_type=client_credentials&scope=" + lake::url_encode(setting_or(options, "scope", "catalog"));
   if (colon != std::string::npos) form += "&client_id=" + lake::url_encode(credential.substr(0, colon));
   form += "&client_secret=" + lake::url_encode(credential.substr(colon + 1));
   const Result<IssuedToken> issued = request_token(options, std::move(form), "");
@@ -152,11 +152,11 @@ Result<std::string> RestClient::table_token(const model::Properties& table,
                                             const model::Properties& options) {
   const auto typed = std::ranges::find_if(
       table, [](const auto& entry) { return entry.first.starts_with(kTokenTypePrefix); });
-  if (table.contains("token") || typed == table.end()) return option_of(table, "token");
+  if (table.contains("token") || typed == table.end()) return setting_or(table, "token");
   std::string actor = STROM_TRY(token(options, false));
   std::string form = fmt::format("grant_type={}&scope={}&subject_token={}&subject_token_type={}",
                                  lake::url_encode("urn:ietf:params:oauth:grant-type:token-exchange"),
-                                 lake::url_encode(option_of(options, "scope", "catalog")),
+                                 lake::url_encode(setting_or(options, "scope", "catalog")),
                                  lake::url_encode(typed->second), lake::url_encode(typed->first));
   if (!actor.empty()) {
     form += fmt::format("&actor_token={}&actor_token_type={}access_token", lake::url_encode(actor),
@@ -168,10 +168,10 @@ Result<std::string> RestClient::table_token(const model::Properties& table,
 Result<IssuedToken> RestClient::request_token(const model::Properties& options, std::string form,
                                               std::string bearer) {
   for (const char* key : {"audience", "resource"}) {
-    if (options.contains(key)) form += fmt::format("&{}={}", key, lake::url_encode(option_of(options, key)));
+    if (options.contains(key)) form += fmt::format("&{}={}", key, lake::url_encode(setting_or(options, key)));
   }
-  const std::string uri = without_final_slashes(option_of(options_, "uri"));
-  const std::string url = option_of(options, "oauth2-server-uri", uri + "/v1/oauth/tokens");
+  const std::string uri = without_final_slashes(setting_or(options_, "uri"));
+  const std::string url = setting_or(options, "oauth2-server-uri", uri + "/v1/oauth/tokens");
   const auto failed = [&](ErrorCode code, const std::string& reason) {
     return make_error(code, "failed to get an OAuth2 token from {}: {}", printable_url(url), reason);
   };
@@ -201,7 +201,7 @@ Result<lake::HttpRequest> RestClient::prepare(const Call& call, const model::Pro
   if (!call.bearer.empty()) own.set("header.Authorization", "Bearer " + call.bearer);
   const bool signs = call.to_catalog && uses_sigv4(options);
   lake::HttpRequest request{
-      .url = call.url, .body = call.body, .ca_path = option_of(options, "ssl.cabundle")};
+      .url = call.url, .body = call.body, .ca_path = setting_or(options, "ssl.cabundle")};
   for (const auto& [key, value] : call.to_catalog ? overlay(options, own) : own) {
     if (!key.starts_with(kHeaderPrefix) || value.empty()) continue;
     // The signature takes the place of a token, which then travels where Iceberg's Java client puts it.
@@ -221,13 +221,13 @@ Result<RestResponse> RestClient::send_with_retries(const Call& call, const model
     if (reason.contains("cert")) reason += "; check datalake.iceberg.ssl.cabundle";
     if (call.asks_for_token) return Error{error.code, reason};
     return make_error(error.code, "request to the Iceberg REST catalog {} failed: {}",
-                      printable_url(option_of(options, "uri")), reason);
+                      printable_url(setting_or(options, "uri")), reason);
   };
   const auto quiet_ms = [this] {
     const std::scoped_lock lock(mutex_);
     return std::max<int64_t>(quiet_until_ms_ - clock_.now_ms(), 0);
   };
-  const int64_t retries = parse_integer(option_of(options, kMaxRetriesOption)).value_or(kDefaultRetries);
+  const int64_t retries = parse_integer(setting_or(options, kMaxRetriesOption)).value_or(kDefaultRetries);
   int64_t pause_ms = quiet_ms();
   if (pause_ms > kMaxRequestWaitMs)
     return failed(
@@ -270,7 +270,7 @@ Error RestClient::failure(std::string_view action, const RestResponse& response)
         "datalake.iceberg.rest.signing-region";
   }
   return make_error(code, "the Iceberg REST catalog {} failed to {}: HTTP {} {}{}",
-                    printable_url(option_of(options_, "uri")), action, response.status, response.message,
+                    printable_url(setting_or(options_, "uri")), action, response.status, response.message,
                     remedy);
 }
 

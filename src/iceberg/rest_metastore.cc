@@ -180,7 +180,7 @@ class RestMetastore final : public Metastore {
     Json body = STROM_TRY(table_body(path, response));
     TableAccess access = STROM_TRY(naming_table(path, parse_table_access(body)));
     if (uses_own_store_) access = {without_store_options(access.config), {}};
-    if (lower_case(option_of(overlay(catalog.options, access.config), "scan-planning-mode")) == "server") {
+    if (lower_case(setting_or(overlay(catalog.options, access.config), "scan-planning-mode")) == "server") {
       return naming_table<Json>(path, Error{ErrorCode::kInvalidConfig,
                                             "it requires server-side scan planning, which is not supported; "
                                             "grant this principal access to all rows and columns"});

@@ -49,22 +49,17 @@ bool is_same_option(const std::string& one, const std::string& other) {
 
 }  // namespace
 
-std::string option_of(const model::Properties& options, std::string_view key, std::string_view absent) {
-  const std::string* value = options.find(key);
-  return value == nullptr ? std::string(absent) : *value;
-}
-
 bool is_enabled(const model::Properties& options, std::string_view key) {
-  return lower_case(option_of(options, key)) == "true";
+  return lower_case(setting_or(options, key)) == "true";
 }
 
 bool uses_sigv4(const model::Properties& options) {
   return is_enabled(options, "rest.sigv4-enabled") ||
-         lower_case(option_of(options, "rest.auth.type")) == "sigv4";
+         lower_case(setting_or(options, "rest.auth.type")) == "sigv4";
 }
 
 bool has_store_keys(const model::Properties& options) {
-  return !option_of(model::own_store_settings(options), "s3.access-key").empty();
+  return !setting_or(model::own_store_settings(options), "s3.access-key").empty();
 }
 
 const std::string* delegation_header(const model::Properties& options) {
@@ -96,6 +91,7 @@ std::string_view unmet_expectation(std::string_view key, const std::string& valu
   if ((key == "uri" || key == "oauth2-server-uri") && !value.starts_with("http://") &&
       !value.starts_with("https://"))
     return "an http or https URL";
+  if (key.starts_with("rest.signing-") && value.empty()) return "a value that is not empty";
   if (key == "rest.auth.type" && word != "none" && word != "oauth2" && word != "sigv4")
     return "none, oauth2 or sigv4";
   if ((key == "rest.sigv4-enabled" || key == kTagOption) && word != "true" && word != "false")
@@ -114,8 +110,8 @@ Status check_rest_options(const model::Properties& options) {
     if (const std::string_view expected = unmet_expectation(key, value); !expected.empty())
       return make_error(ErrorCode::kInvalidConfig, "invalid datalake.iceberg.{}; expected {}", key, expected);
   }
-  if (option_of(options, "rest.access-key-id").empty() !=
-      option_of(options, "rest.secret-access-key").empty()) {
+  if (setting_or(options, "rest.access-key-id").empty() !=
+      setting_or(options, "rest.secret-access-key").empty()) {
     return make_error(ErrorCode::kInvalidConfig,
                       "set both datalake.iceberg.rest.access-key-id and "
                       "datalake.iceberg.rest.secret-access-key, or neither");

@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "model/properties.h"
+#include "model/store_settings.h"
 
 namespace strom::iceberg {
 
@@ -21,7 +22,6 @@ inline constexpr const char* kBaseLocationOption = "strom.base-location";
 inline constexpr const char* kMaintenanceOption = "strom.maintenance";
 inline constexpr const char* kTagOption = "strom.tag-enabled";
 
-std::string option_of(const model::Properties& options, std::string_view key, std::string_view absent = "");
 bool is_enabled(const model::Properties& options, std::string_view key);
 bool uses_sigv4(const model::Properties& options);
 // Whether the options have S3 keys, in any spelling.

@@ -33,7 +33,7 @@ TableStore::Route TableStore::new_route(const model::Properties& options, bool i
               .wants_remote_signing = is_enabled(options, "s3.remote-signing-enabled")};
   if (!is_vended) return route;
   route.renew_at_ms = now_ms() + kUndatedRenewalMs;
-  if (const std::optional<int64_t> expiry = parse_integer(option_of(options, kKeyExpiryOption))) {
+  if (const std::optional<int64_t> expiry = parse_integer(setting_or(options, kKeyExpiryOption))) {
     route.expires_at_ms = *expiry;
     route.renew_at_ms = *expiry - std::clamp<int64_t>((*expiry - now_ms()) / 2, 0, kRenewalMarginMs);
   }

@@ -50,7 +50,7 @@ struct ScriptedCloud final : lake::Cloud {
 
   std::shared_ptr<lake::Store> open_store(const model::Properties& options) override {
     last_options = options;
-    return stores.try_emplace(option_of(options, kAccessKeyOption), std::make_shared<lake::MemoryStore>())
+    return stores.try_emplace(setting_or(options, kAccessKeyOption), std::make_shared<lake::MemoryStore>())
         .first->second;
   }
   Status sign(lake::HttpRequest& request, const model::Properties& /*options*/) override {

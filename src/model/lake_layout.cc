@@ -92,11 +92,6 @@ Result<std::vector<LakeLayout::SortKey>> parse_lake_sort_keys(std::string_view t
   return keys;
 }
 
-bool wants_iceberg_version_3(const TableDescriptor& table) {
-  const std::string* version = table.custom_properties.find(kIcebergVersionKey);
-  return version != nullptr && *version == "3";
-}
-
 Result<TypeRoot> layout_column_type(const Schema& schema, std::string_view key, const std::string& name) {
   if (const Column* column = schema.find(name)) return column->type.root;
   if (name == kLakeCommitTime) return TypeRoot::kTimestampLtz;
@@ -169,8 +164,8 @@ Status check_lake_layout(const TableDescriptor& table) {
   const std::optional<LakeFormat> format = STROM_TRY(TableOptions::parse(table.properties)).lake_format;
   for (const std::string_view key :
        {kLakePartitionByKey, kLakePartitionRetentionKey, kLakeSortByKey, kIcebergVersionKey}) {
-    const bool is_set =
-        key == kIcebergVersionKey ? format && wants_iceberg_version_3(table) : table.properties.contains(key);
+    const bool is_set = key == kIcebergVersionKey ? format && wants_iceberg_version_3(table.custom_properties)
+                                                  : table.properties.contains(key);
     if (!is_set || format == LakeFormat::kIceberg) continue;
     return make_error(
         ErrorCode::kInvalidConfig,
@@ -193,9 +188,14 @@ Status check_lake_layout(const TableDescriptor& table) {
   return {};
 }
 
+bool wants_iceberg_version_3(const Properties& custom_properties) {
+  const std::string* version = custom_properties.find(kIcebergVersionKey);
+  return version != nullptr && *version == "3";
+}
+
 bool uses_lake_layout(const TableDescriptor& table) {
   return table.properties.contains(kLakePartitionByKey) || table.properties.contains(kLakeSortByKey) ||
-         wants_iceberg_version_3(table);
+         wants_iceberg_version_3(table.custom_properties);
 }
 
 std::optional<std::string> lake_layout_warning(std::string_view key, std::string_view value,

@@ -53,6 +53,7 @@ struct LakeLayout {
 
 // Returns kInvalidConfig, with the remedy, unless the options fit the table's kind, format and columns.
 Status check_lake_layout(const TableDescriptor& table);
+bool wants_iceberg_version_3(const Properties& custom_properties);
 // Whether the table needs feature::kLakeLayout.
 bool uses_lake_layout(const TableDescriptor& table);
 // Returns what a user must know who sets this option to this value, if anything.

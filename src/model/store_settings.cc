@@ -34,6 +34,11 @@ std::string_view store_option_of(std::string_view key) {
 
 }  // namespace
 
+std::string setting_or(const Properties& settings, std::string_view key, std::string_view absent) {
+  const std::string* value = settings.find(key);
+  return value != nullptr ? *value : std::string(absent);
+}
+
 Properties lake_settings(const Options& options) {
   Properties settings;
   for (const auto& [given, setting] : options.settings()) {

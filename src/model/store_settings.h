@@ -14,6 +14,9 @@ namespace strom::model {
 // A client's general settings override those, but not the catalog's own.
 inline constexpr std::string_view kInheritedStoreKeys = "strom.inherited";
 
+// Returns the value of the key, or `absent`.
+std::string setting_or(const Properties& settings, std::string_view key, std::string_view absent = "");
+
 // The settings that a process needs to reach the lake of a server with these options, secrets included:
 // datalake.*, s3.*, strom.s3.* and strom.lake.*, in their current spellings.
 Properties lake_settings(const Options& options);

@@ -100,4 +100,10 @@ Result<Config> Config::from(const Options& options, const Environment& environme
   return config;
 }
 
+Result<Config> Config::of_warehouse(std::span<const std::pair<std::string, std::string>> store) {
+  std::vector<OptionSetting> settings;
+  for (const auto& [key, value] : store) settings.push_back({key, value, "the warehouse's store"});
+  return from(STROM_TRY(Options::from_settings(settings)), process_environment);
+}
+
 }  // namespace strom::s3

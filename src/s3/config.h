@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ struct Config {
   static bool is_enabled(const Options& options);
   // kInvalidConfig names the option.
   static Result<Config> from(const Options& options, const Environment& environment);
+  // As from(), for the s3.* options of a lake's store and the environment of this process.
+  static Result<Config> of_warehouse(std::span<const std::pair<std::string, std::string>> store);
 
   std::vector<Location> roots;  // those of remote.data.dir and remote.data.dirs that are on S3
   Endpoint endpoint;

@@ -5,7 +5,6 @@
 #include <thread>
 
 #include "async/run_blocking.h"
-#include "base/options.h"
 #include "lake/file_store.h"
 #include "model/store_settings.h"
 #include "s3/aws_transport.h"
@@ -16,18 +15,6 @@ namespace strom::tier {
 namespace {
 
 constexpr size_t kMaxKeptTransports = 16;
-
-std::string catalog_option(const model::Properties& options, std::string_view key,
-                           std::string_view absent = "") {
-  const std::string* value = options.find(key);
-  return value == nullptr || value->empty() ? std::string(absent) : *value;
-}
-
-Result<s3::Config> s3_config_of(const model::Properties& store) {
-  std::vector<OptionSetting> settings;
-  for (const auto& [key, value] : store) settings.push_back({key, value, "the warehouse's store"});
-  return s3::Config::from(STROM_TRY(Options::from_settings(settings)), s3::process_environment);
-}
 
 s3::Request request_to_sign(const lake::HttpRequest& request) {
   const size_t start = request.url.find("://") + 3;
@@ -68,8 +55,8 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
   Status sign(lake::HttpRequest& request, const model::Properties& options) override {
     s3::Signer* signer = STROM_TRY(open_signer());
     s3::Request plain = request_to_sign(request);
-    plain.service = catalog_option(options, "rest.signing-name", "execute-api");
-    const std::string region = catalog_option(options, "rest.signing-region", signer->config().region);
+    plain.service = setting_or(options, "rest.signing-name", "execute-api");
+    const std::string region = setting_or(options, "rest.signing-region", signer->config().region);
     async::EventLoop& loop = runtime_.loop(0);
     const s3::Headers headers =
         STROM_TRY(async::run_blocking(loop, [&] { return signer->sign(loop, std::move(plain), region); }));
@@ -87,15 +74,15 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
         region != nullptr && !settings.contains("s3.region"))
       settings.set("s3.region", *region);
     // The process's web identity token must not go to an endpoint that a catalog has named.
-    const s3::Endpoint sts = STROM_TRY(s3_config_of(settings)).sts_endpoint;
+    const s3::Endpoint sts = STROM_TRY(s3::Config::of_warehouse(settings)).sts_endpoint;
     // The server's own identity stays with the endpoint that is configured for it.
     if (const model::Properties own = model::own_store_settings(options);
         own.contains("s3.access-key") || !store_.contains("s3.endpoint")) {
       for (const auto& [key, value] : own) settings.set(key, value);
     }
-    s3::Config config = STROM_TRY(s3_config_of(settings));
+    s3::Config config = STROM_TRY(s3::Config::of_warehouse(settings));
     config.sts_endpoint = config.web_identity ? sts : config.endpoint;
-    if (config.credentials) config.credentials->session_token = catalog_option(options, "s3.session-token");
+    if (config.credentials) config.credentials->session_token = setting_or(options, "s3.session-token");
     return config;
   }
 
@@ -119,9 +106,9 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
   Result<s3::Signer*> open_signer() {
     if (const std::scoped_lock lock(mutex_); signer_ != nullptr) return signer_.get();
     s3::Config config = STROM_TRY(config_with(catalog_));
-    if (const std::string key = catalog_option(catalog_, "rest.access-key-id"); !key.empty()) {
-      config.credentials = s3::Credentials{key, catalog_option(catalog_, "rest.secret-access-key"),
-                                           catalog_option(catalog_, "rest.session-token")};
+    if (const std::string key = setting_or(catalog_, "rest.access-key-id"); !key.empty()) {
+      config.credentials = s3::Credentials{key, setting_or(catalog_, "rest.secret-access-key"),
+                                           setting_or(catalog_, "rest.session-token")};
     }
     auto transport = STROM_TRY(transport_for(config));
     const std::scoped_lock lock(mutex_);

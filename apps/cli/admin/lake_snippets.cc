@@ -22,13 +22,6 @@ Result<admin::LakeEngines> read_lake_engines(Session& session, const model::Tabl
   return admin::lake_engines(table, catalog);
 }
 
-Json lake_engines_json(const admin::LakeEngines& engines) {
-  Json list = Json::array();
-  for (const admin::EngineSnippet& snippet : engines.snippets)
-    list.push_back({{"engine", snippet.engine}, {"language", snippet.language}, {"code", snippet.code}});
-  return {{"snippets", std::move(list)}, {"notes", engines.notes}};
-}
-
 std::string lake_engines_text(const admin::LakeEngines& engines) {
   std::string text = "\nRead it from other engines:\n";
   for (const std::string& note : engines.notes) text += printable(note) + '\n';

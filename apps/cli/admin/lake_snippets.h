@@ -2,7 +2,6 @@
 #pragma once
 
 #include "admin/lake_engines.h"
-#include "cli/output/listing.h"
 #include "cli/session.h"
 
 namespace strom::app {
@@ -10,7 +9,6 @@ namespace strom::app {
 // An empty `catalog_url` stands for the active coordinator's.
 Result<admin::LakeEngines> read_lake_engines(Session& session, const model::TablePath& path,
                                              const std::string& catalog_url);
-Json lake_engines_json(const admin::LakeEngines& engines);
 std::string lake_engines_text(const admin::LakeEngines& engines);
 // Prints only the code for one engine, whose name may have any case.
 Status print_engine_snippet(const admin::LakeEngines& engines, std::string_view engine);

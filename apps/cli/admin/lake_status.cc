@@ -126,7 +126,7 @@ Status print_lake_status(Session& session, const std::optional<model::TablePath>
     const auto engines =
         found.ok() ? *found
                    : admin::LakeEngines{.notes = {fmt::format("No snippets: {}.", found.error().message)}};
-    tables.back()["engines"] = lake_engines_json(engines);
+    tables.back()["engines"] = admin::lake_engines_json(engines);
     details += lake_engines_text(engines);
   }
   if (output == Output::kJson) {

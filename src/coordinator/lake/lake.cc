@@ -25,9 +25,9 @@ TieringSchedule::Spec tiering_spec_of(const TableState& table, Timestamp now) {
   const model::TableOptions options = model::TableOptions::parse(table.registration.properties).value();
   const Timestamp since =
       table.lake && table.lake->commit_time ? *table.lake->commit_time : table.registration.modified;
-  const std::string* version = table.registration.custom_properties.find(model::kIcebergVersionKey);
-  const bool needs_vectors = options.lake_format == model::LakeFormat::kIceberg && version != nullptr &&
-                             *version == "3" && !table.schema.primary_key().empty();
+  const bool needs_vectors = options.lake_format == model::LakeFormat::kIceberg &&
+                             model::wants_iceberg_version_3(table.registration.custom_properties) &&
+                             !table.schema.primary_key().empty();
   return {.freshness = bounded_lake_duration(options.lake_freshness.count()),
           .flink_only = options.lake_format == model::LakeFormat::kLance,
           .strom_only = needs_vectors || table.registration.properties.contains(model::kLakePartitionByKey),

@@ -13,10 +13,7 @@ ApiTask list_engines(ApiCall& call) {
   const std::string url = STROM_CO_TRY(admin::parse_catalog_url(call.text("catalog_url").value_or(own)));
   const auto table = STROM_CO_TRY(co_await call.table());
   const admin::LakeEngines engines = admin::lake_engines(table, {url, is_secured(call.host)});
-  Json list = Json::array();
-  for (const admin::EngineSnippet& snippet : engines.snippets)
-    list.push_back({{"engine", snippet.engine}, {"language", snippet.language}, {"code", snippet.code}});
-  co_return Json{{"snippets", std::move(list)}, {"notes", engines.notes}};
+  co_return admin::lake_engines_json(engines);
 }
 
 }  // namespace strom::http
