@@ -49,8 +49,10 @@ Status check_options_without_catalog(const TableState& table, const model::Table
     const std::string* found = properties.find(key);
     return found != nullptr && *found == value;
   };
-  if (has_value(table.registration.custom_properties, model::kIcebergVersionKey, "3") &&
-      !has_value(next.custom_properties, model::kIcebergVersionKey, "3") && table.lake)
+  // A raise that waited for the lake to be enabled could not be withdrawn.
+  const bool had_version_3 = model::wants_iceberg_version_3(table.registration.custom_properties);
+  if (table.lake && had_version_3 != model::wants_iceberg_version_3(next.custom_properties) &&
+      (had_version_3 || !enabled))
     return needs_enabled_lake(table, fmt::format("change '{}'", model::kIcebergVersionKey));
   if (enabled) return {};
   // These options keep the columns of the lake table's partition spec and sort order from being dropped.

@@ -62,6 +62,13 @@ def test_a_disabled_lake_can_be_enabled_again(server):
     alter(server, "paused", "--set", f"{ENABLED}=true")
 
 
+def test_the_format_version_is_not_raised_while_the_lake_is_disabled(server):
+    create_tiered(server, "second", ICEBERG)
+    alter(server, "second", "--set", f"{ENABLED}=false")
+    assert f"set {ENABLED}=true first" in refusal(server, "second", "--set", f"{VERSION}=3")
+    alter(server, "second", "--set", f"{ENABLED}=true", "--set", f"{VERSION}=3")
+
+
 def test_a_former_partition_column_that_is_dropped_while_the_lake_is_disabled(server):
     create_tiered(server, "former", BY_DAY)
     for change in (["--unset", PARTITION_BY], ["--set", f"{ENABLED}=false"], ["--drop-column", "ts"]):
