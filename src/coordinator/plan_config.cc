@@ -108,6 +108,20 @@ Status check_iceberg_catalog_change(const Options& altered, const AlterClusterCo
                     kUriOption);
 }
 
+// A catalog's options for its store take the values of the server's options of the same meaning.
+Status check_lake_store_changes(const AlterClusterConfigs& event) {
+  for (const AlterClusterConfigs::Change& change : event.changes) {
+    if (change.kind != AlterClusterConfigs::Change::Kind::kSet || !change.value) continue;
+    for (const model::LakeFormat format : {model::LakeFormat::kPaimon, model::LakeFormat::kIceberg}) {
+      for (const auto& [key, value] : model::store_settings({{change.key, *change.value}}, format)) {
+        const auto parsed = Options::from_settings(std::vector<OptionSetting>{{key, value, change.key}});
+        if (!parsed.ok()) return Error{ErrorCode::kConfig, parsed.error().message};
+      }
+    }
+  }
+  return {};
+}
+
 // With a lower minimum there may be enough in-sync replicas, so that nobody else needs to stay eligible.
 void let_watermarks_go(const State& state, const Settings& settings, const Options& altered, Plan& plan) {
   const auto minimum = static_cast<size_t>(altered.get(option::kMinInSyncReplicas));
@@ -144,6 +158,7 @@ Plan plan_alter_cluster_configs(const State& state, const Settings& settings,
     return plan;
   }
   plan.reply = check_iceberg_catalog_change(*options, event);
+  if (plan.reply.ok()) plan.reply = check_lake_store_changes(event);
   if (!plan.reply.ok()) return plan;
   const auto current = settings.options.altered(state.config.entries);
   // This also validates users and quotas.

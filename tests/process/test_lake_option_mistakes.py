@@ -131,3 +131,9 @@ def test_a_misspelled_catalog_is_refused(server):
                                               "--set", "datalake.iceberg.uri=htp://127.0.0.1")
     cli.strom(server, *configure, "datalake.iceberg.type=hive")
     cli.strom(server, "cluster", "config", "--unset", "datalake.iceberg.type")
+
+
+@pytest.mark.parametrize("option", ["iceberg.strom.s3.client-tokens", "paimon.s3.path.style.access"])
+def test_an_invalid_option_of_the_warehouses_store_is_refused(server, option):
+    refused = cli.failure(server, "cluster", "config", "--set", f"datalake.{option}=flase")
+    assert f"datalake.{option}" in refused and "true or false" in refused
