@@ -222,8 +222,14 @@ Status check_in_catalog(const model::TableInfo& table) {
   const std::string kind = setting_or(table.properties, "table.datalake.iceberg.catalog-impl",
                                       to_lower(setting_or(table.properties, "table.datalake.iceberg.type")));
   if (kind == "hadoop" || kind == "org.apache.iceberg.hadoop.HadoopCatalog") return {};
-  return absent(fmt::format("it is in an outside catalog ({}); attach engines to that one",
-                            setting_or(table.properties, "table.datalake.iceberg.uri", kind)));
+  std::string selection;
+  for (const char* option : {"warehouse", "prefix"}) {
+    const std::string value = setting_or(table.properties, fmt::format("table.datalake.iceberg.{}", option));
+    if (!value.empty())
+      selection += fmt::format(" {} {}={}", selection.empty() ? "with" : "and", option, value);
+  }
+  return absent(fmt::format("it is in an outside catalog ({}); attach engines to that one{}",
+                            setting_or(table.properties, "table.datalake.iceberg.uri", kind), selection));
 }
 
 Result<std::string> parse_catalog_url(std::string_view text) {

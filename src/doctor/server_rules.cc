@@ -39,7 +39,9 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"client_tokens_unavailable",
      "Correct the role or the STS endpoint, or set strom.s3.client-tokens to false."},
     {"catalog_credentials_unavailable",
-     "Correct the role or the STS endpoint, or set datalake.iceberg.strom.s3.client-tokens to false."},
+     "Correct the role or the STS endpoint; options with the prefix datalake.iceberg. take precedence. Or "
+     "set "
+     "datalake.iceberg.strom.s3.client-tokens to false, and give the engines S3 keys. Then load a table."},
     {"server_missing",
      "Start the server. If it is gone permanently, tag it with `strom cluster tag` and run `strom cluster "
      "rebalance`."},

@@ -146,6 +146,8 @@ def test_tables_of_an_outside_catalog_and_servers_without_the_api_say_so(make_se
     cli.strom(server, "cluster", "config", "--set", "datalake.iceberg.type=rest", "--set", f"datalake.iceberg.uri={uri}")
     assert f"outside catalog ({uri})" in table.refusal(400) and table.catalog.tables("fluss") == []
     assert f"outside catalog ({uri})" in cli.strom(server, "lake", "status", "t")
+    cli.strom(server, "cluster", "config", "--set", "datalake.iceberg.prefix=lake")
+    assert "prefix=lake" in cli.strom(server, "lake", "status", "t")
     cli.strom(server, "cluster", "config", "--unset", "datalake.iceberg.type")
     server.stop()
     server.with_options({"strom.http.api.enabled": "false"}).start()
