@@ -154,7 +154,10 @@ class KeyedBucket:
         killed, _ = self.cluster.leader("db.t")
         self.cluster.kill(killed)
         self.lookup([0])
-        line = re.findall(r"KV store recovered .*", self.cluster.log(self.cluster.leader("db.t")[0]))[-1]
+        # The successor is the server that answered, since the metadata of another may still name the killed leader.
+        port = self.way.leader().socket.getpeername()[1]
+        (successor,) = (name for name in self.cluster.tablet_servers() if self.cluster.port_of(name) == port)
+        line = re.findall(r"KV store recovered .*", self.cluster.log(successor))[-1]
         self.cluster.revive(killed)
         self.cluster.wait_until_in_sync()
         return dict(re.findall(r"(standby|replayed_records|snapshot_bytes)=(\w+)", line))
