@@ -11,6 +11,7 @@ from harness import error_of, poll
 from kv_snapshot_reader import read_with_java
 from rows import INSERT, Gone, Table
 from snapshot_steps import GET_KV_SNAPSHOT_METADATA, QUICK, ROWS, lose_store, wait_for_snapshot
+from way import Way, to
 
 HOUR_MS = 3_600_000
 KEYED = ["--column", "k INT", "--column", "t BIGINT", "--column", "v STRING", "--primary-key", "k"]
@@ -112,8 +113,7 @@ def test_a_new_leader_expires_the_same_rows(make_cluster, clock):
     clock.advance(HOUR_MS - 1)
     cluster.kill(leader)
     poll(lambda: cluster.serves("db.t"), "no failover", 60)
-    with cluster.client(cluster.leader("db.t")[0]) as client:
-        assert table.with_client(client).first() == [(2, "younger")]
+    assert Way(cluster, "db.t").ask(to(table, Table.first)) == [(2, "younger")]
 
 
 @pytest.mark.full
