@@ -24,7 +24,8 @@ struct IssueRemedy {
 constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
     {"no_coordinator", "Start a coordinator, and check that it reaches the metadata store."},
     {"leaderless_buckets",
-     "Start a server that holds their replicas; diskless buckets need only object storage. If none can "
+     "Start a server that holds their replicas; diskless buckets need only intact object storage. If none "
+     "can "
      "return, run `strom cluster elect DATABASE.TABLE "
      "BUCKET --accept-loss` for each, with `--partition KEY=VALUE` in a partitioned table."},
     {"under_min_isr_buckets",
@@ -75,6 +76,8 @@ constexpr auto kIssueRemedies = std::to_array<IssueRemedy>({
      "accepts the loss instead."},
     {"wal_backlog", "Check that the bucket has a leader, and that its uploads to remote storage succeed."},
     {"wal_replaced", "Remove any lifecycle rule on remote.data.dir. After a restore, stop the old servers."},
+    {"wal_only_copy",
+     "Keep the leader and its disk until this ends, and check that its uploads to remote storage succeed."},
     {"backup_failing",
      "Correct the cause; backups resume by themselves. No remote file is deleted meanwhile."},
     {"descriptors_failing", "Give the coordinators access to remote.data.dir."},

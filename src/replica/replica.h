@@ -253,6 +253,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool is_diskless() const { return config_.wal != nullptr; }
   // Null unless it leads.
   const WalTerm* wal_term() const { return is_leader() ? wal_.get() : nullptr; }
+  // Whether it leads, and has yet to upload committed rows that the write-ahead log may have lost.
+  bool has_only_copy() const;
   bool has_batches_for_wal() const {
     return wal_term() != nullptr && !wal_->awaits_schema && wal_->sent < log_->end_offset();
   }

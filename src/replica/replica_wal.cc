@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "base/logging.h"
 #include "replica/replica.h"
 #include "replica/wal_recovery.h"
 
@@ -30,15 +31,23 @@ Task<Status> Replica::attach_to_wal(model::LeaderEpoch epoch, async::StopSource&
                                            .schema = attached.schema,
                                            .counted_bytes = log_->counters().appended_bytes});
   if ((config_.has_only_copy || tail.consolidated < tail.spans.front().start) &&
-      tail.consolidated < attachment.start)
+      tail.consolidated < attachment.start) {
     wal_->upload_first = attachment.start;
+    log_warn("replica", "uploading rows that only the cache may have bucket={} table={} start={} end={}",
+             bucket(), path(), tail.consolidated, attachment.start);
+  }
   // The streams of earlier terms can be deleted once their rows are in remote segments.
   co_return co_await log_->roll();
 }
 
-Status Replica::check_wal_has_room() const {
+bool Replica::has_only_copy() const {
+  if (wal_term() == nullptr || wal_->upload_first == Offset(0)) return false;
   const auto& copy = tiers_.last_remote();
-  if (wal_->upload_first > Offset(0) && (copy == nullptr || copy->manifest.copied_end < wal_->upload_first)) {
+  return copy == nullptr || copy->manifest.copied_end < wal_->upload_first;
+}
+
+Status Replica::check_wal_has_room() const {
+  if (has_only_copy()) {
     return make_error(ErrorCode::kNotEnoughReplicas,
                       "bucket {} is uploading rows that object storage has lost; retry", bucket());
   }

@@ -2,6 +2,7 @@
 
 import shutil
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -184,6 +185,11 @@ def test_old_copy_of_the_metadata_is_reported_and_restored(make_diskless, tmp_pa
     tables.check_and_continue()
 
 
+def await_upload_of_caches(site):
+    """The new stream must have taken a write, which proves the upload only for the buckets that it has reached."""
+    poll(lambda: issues(site).keys() <= {"wal_replaced", "wal_damaged"}, "the rows are not uploaded", LIMIT_S, 0.1)
+
+
 @pytest.mark.parametrize("lost", ["wal/", pytest.param("/000000000000", marks=full)])
 def test_running_server_replaces_lost_files_from_its_cache(make_diskless, lost):
     """A write notices a missing seal, and the audit a missing object."""
@@ -196,8 +202,36 @@ def test_running_server_replaces_lost_files_from_its_cache(make_diskless, lost):
     tables.fill()
     poll(lambda: "wal_replaced" in issues(site), "the loss is not noticed", 2 * LIMIT_S, 0.2)
     tables.check_and_continue()
+    await_upload_of_caches(site)
     destroy_and_restore(site, tables.log)
     tables.check_and_continue()
+
+
+@pytest.mark.parametrize(("servers", "failures"), [(0, 0), pytest.param(1, 3, marks=full)])
+def test_health_names_a_bucket_until_its_cache_is_uploaded(make_diskless, servers, failures):
+    site = make_diskless({"remote.log.task-interval-duration": "1h"}, servers).start()
+    released, refusals = threading.Event(), iter([(403, "<Error><Code>AccessDenied</Code></Error>")] * failures)
+    for table in ("idle", "busy", "empty"):
+        strom(site, "table", "create", table, *COLUMNS, "--buckets", 1, *DISKLESS)
+    write(site, "append", "idle", rows(0, 3))
+
+    def hold_segments(call):
+        if call.operation != "PUT" or "/idle-" not in call.key or not call.key.endswith(".log"):
+            return None
+        released.wait(2 * LIMIT_S)
+        return next(refusals, None)
+
+    with site.cloud.answering(hold_segments), ThreadPoolExecutor() as pool:
+        for key in site.files("wal/"):
+            site.access("DELETE", key)
+        written = pool.submit(write, site, "append", "busy", rows(0, 1))
+        await_issue(site, "wal_only_copy", "fluss.idle bucket 0")
+        assert "fluss.empty" not in issues(site).get("wal_only_copy", "")
+        released.set()
+        written.result()
+        await_upload_of_caches(site)
+    destroy_and_restore(site, "idle")
+    assert (scan(site, "idle"), scan(site, "busy")) == (rows(0, 3), rows(0, 1))
 
 
 @pytest.mark.parametrize(
@@ -257,6 +291,7 @@ def test_audit_notices_a_truncated_object(make_diskless):
     site.access("PUT", key, site.access("GET", key)[:100])
     poll(lambda: "has 100 bytes" in issues(site).get("wal_replaced", ""), "the damage is not noticed", 2 * LIMIT_S, 0.2)
     tables.check_and_continue()
+    await_upload_of_caches(site)
     destroy_and_restore(site, tables.log)
     tables.check()
 

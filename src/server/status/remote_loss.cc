@@ -19,6 +19,14 @@ struct BucketLossText {
 
 using DescribeReplica = std::optional<std::string> (*)(replica::Replica&);
 
+std::optional<std::string> describe_only_copy(replica::Replica& replica) {
+  if (!replica.has_only_copy()) return std::nullopt;
+  return fmt::format(
+      "{} bucket {} has rows that may exist only on its leader's disk, and refuses writes until they are "
+      "uploaded",
+      replica.path(), replica.bucket().bucket);
+}
+
 std::vector<BucketLossText> describe_on_shard(TabletShard& shard, DescribeReplica describe) {
   std::vector<BucketLossText> losses;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
@@ -71,6 +79,9 @@ async::Task<void> add_remote_loss_issues(const Services& services, std::vector<K
                                      lost.path, lost.bucket.bucket, lost.reason)});
   }
   add_bucket_losses("kv_snapshot_lost", losses, services.facts().server, status);
+  losses = co_await describe_replicas(services, describe_only_copy);
+  add_bucket_losses("wal_only_copy", losses, services.facts().server, status,
+                    "have rows that may exist only on its disk");
   losses = co_await describe_replicas(services, describe_compaction_failure);
   add_bucket_losses("compaction_failing", losses, services.facts().server, status, "are not being compacted");
 }

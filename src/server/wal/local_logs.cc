@@ -142,4 +142,15 @@ Task<void> LocalLogs::end_terms(std::set<std::string> streams) {
         i, [streams](TabletShard& shard) { return end_terms_on_shard(shard, streams); }, false);
 }
 
+Task<bool> LocalLogs::has_only_copy() const {
+  const auto on_shard = [](TabletShard& shard) {
+    return std::ranges::any_of(shard.replicas.replicas(),
+                               [](const auto& one) { return one.second->has_only_copy(); });
+  };
+  for (size_t i = 0; i < home_.tablet_shards(); ++i) {
+    if (co_await home_.tablet(i, on_shard, false)) co_return true;
+  }
+  co_return false;
+}
+
 }  // namespace strom::server

@@ -25,6 +25,8 @@ class LocalLogs final : public remote::wal::Source {
   async::Task<void> roll(remote::wal::Backlog::Ends ends);
   // Ends the terms that write to one of these streams.
   async::Task<void> end_terms(std::set<std::string> streams);
+  // Whether any leader has yet to upload rows that the write-ahead log may have lost.
+  async::Task<bool> has_only_copy() const;
 
  private:
   const Services& home_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/logging.h"
-#include "model/server_registration.h"
 #include "remote/wal/scanner.h"
 #include "rpc/proto/status.pb.h"
 #include "server/status/costs.h"
@@ -22,6 +21,7 @@ constexpr async::Duration kTailRequestTimeout = std::chrono::seconds(30);
 constexpr async::Duration kSealCheckTimeout = std::chrono::seconds(5);
 constexpr async::Duration kStreamWatchInterval = std::chrono::milliseconds(250);
 constexpr async::Duration kFloorInterval = std::chrono::seconds(5);
+constexpr async::Duration kOnlyCopyRetryInterval = std::chrono::seconds(5);
 // Health reports a failure once it has lasted this long, and a replaced stream for that long.
 constexpr async::Duration kWalPatience = std::chrono::seconds(5);
 constexpr async::Duration kTroubleMemory = std::chrono::minutes(1);
@@ -35,10 +35,6 @@ remote::wal::WriterMetrics writer_metrics(const MetricScope& scope) {
           scope.counter("wal_bytes_total", "Bytes written to the write-ahead log."),
           scope.counter("wal_seal_checks_total",
                         "Number of checks for a seal of the write-ahead log; each takes two GET requests.")};
-}
-
-std::string floor_node(std::string_view stream) {
-  return fmt::format("{}/{}", model::kWalFloorsNode, stream);
 }
 
 Status check_term(const Term& term, const TailState& state) {
@@ -58,6 +54,7 @@ WalService::WalService(Surroundings around)
       backlog_(cost_metrics(around_.home.facts())
                    .gauge("wal_backlog_bytes", "Size of the write-ahead log, which a failover has to read.")),
       logs_(around_.home),
+      floors_(around_.metastore),
       updates_(around_.home.loop(), kUpdateLinger, std::bind_front(&WalService::send_updates, this)),
       replays_(around_.home.loop(), kReplayLinger, std::bind_front(&WalService::run_replays, this)),
       scope_(around_.home.loop()) {
@@ -84,7 +81,8 @@ Status WalService::open_files() {
   if (files_ != nullptr) return {};
   files_ = STROM_TRY(around_.open_files(kWalConnections));
   scope_.spawn(watch_stream());
-  scope_.spawn(record_floors());
+  scope_.spawn(keep_recording_floors());
+  scope_.spawn(retry_only_copies());
   return {};
 }
 
@@ -124,6 +122,8 @@ Task<void> WalService::watch_stream() {
                 writer_->end_reason());
       lost_stream_ = Trouble{writer_->end_reason(), loop().now(), loop().now()};
       ended_streams_.insert(writer_->stream().name());
+      // Any server may recover these buckets as soon as their terms have ended.
+      co_await record_floors();
       co_await close_stream();
     }
     // A bucket that was attached to such a stream may begin to lead much later.
@@ -137,26 +137,29 @@ Task<void> WalService::watch_stream() {
   }
 }
 
-// Nothing in the store shows that its last objects are gone, as after a rollback.
-Task<void> WalService::record_floors() {
-  std::pair<std::string, uint64_t> recorded;
+// Such a bucket refuses writes, so it does not wait for the next regular round of log tiering.
+Task<void> WalService::retry_only_copies() {
+  while (co_await async::sleep_for(loop(), kOnlyCopyRetryInterval, &scope_.stop_source()) ==
+         async::WaitResult::kTimeout) {
+    if (co_await logs_.has_only_copy()) around_.upload_soon();
+  }
+}
+
+Task<void> WalService::keep_recording_floors() {
   while (!scope_.stopping()) {
     co_await async::sleep_for(loop(), kFloorInterval, &scope_.stop_source());
-    if (writer_ == nullptr || !around_.metastore.connected()) continue;
-    const std::pair now(writer_->stream().name(), writer_->committed_objects());
-    if (now == recorded || now.second == 0) continue;
-    std::vector<metastore::Operation> writes{metastore::Operation::put(
-        floor_node(now.first), model::encode_counter(static_cast<int64_t>(now.second)))};
-    const auto outcome = co_await around_.metastore.commit(std::move(writes));
-    if (outcome.ok() && outcome->committed()) recorded = now;
+    co_await record_floors();
   }
+}
+
+Task<void> WalService::record_floors() {
+  if (writer_ != nullptr) floors_.raise(writer_->stream().name(), writer_->committed_objects());
+  return floors_.record();
 }
 
 Task<Result<uint64_t>> WalService::read_floor(std::string stream) {
   STROM_CO_TRY(open_files());
-  const auto node = STROM_CO_TRY(co_await around_.metastore.get(floor_node(stream)));
-  if (!node) co_return uint64_t{0};
-  co_return static_cast<uint64_t>(STROM_CO_TRY(model::decode_counter(node->data)));
+  co_return co_await floors_.read(std::move(stream));
 }
 
 Error WalService::delay_recovery(const Error& failure) {

@@ -6,6 +6,7 @@
 #include "replica/wal_port.h"
 #include "server/wal/batcher.h"
 #include "server/wal/consolidation.h"
+#include "server/wal/stream_floors.h"
 
 namespace strom::proto {
 class PbServerStatus;
@@ -53,6 +54,8 @@ class WalService {
   async::Task<Status> open_stream();
   async::Task<void> close_stream();
   async::Task<void> watch_stream();
+  async::Task<void> retry_only_copies();
+  async::Task<void> keep_recording_floors();
   async::Task<void> record_floors();
   async::Task<Result<uint64_t>> read_floor(std::string stream);
   async::Task<std::vector<Result<TailState>>> send_updates(std::vector<TailUpdate> updates);
@@ -67,6 +70,7 @@ class WalService {
   const Gauge backlog_;
   replica::WalLoad load_;
   LocalLogs logs_;
+  StreamFloors floors_;
   std::unique_ptr<fs::FileSystem> files_;
   std::shared_ptr<remote::wal::Writer> writer_;
   std::unique_ptr<Consolidation> consolidation_;  // of that writer

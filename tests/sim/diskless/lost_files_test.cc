@@ -11,6 +11,16 @@ using namespace std::chrono_literals;
 
 enum class WalDamage { kMiddleObject, kLastObject, kWholeStream, kCorruptIndex, kCorruptBatch };
 
+void expect_offline(DisklessCluster& cluster, const model::TableBucket& bucket, const std::string& file) {
+  SimClient& client = cluster.inspector.client();
+  cluster.wait_for("an error that names the file", [&] {
+    const auto end = sim::run(cluster.world, client.loop(), client.latest_offset(bucket));
+    if (end.ok()) cluster.history.violated("the bucket is served up to offset {}", *end);
+    return !end.ok() && end.error().message.contains(file);
+  });
+  cluster.world.run_for(100ms);
+}
+
 // The stream has five objects with one row each, and its floor is recorded.
 class DisklessLostFiles : public ::testing::TestWithParam<WalDamage>, public DisklessCluster {
  protected:
@@ -40,12 +50,7 @@ class DisklessLostFiles : public ::testing::TestWithParam<WalDamage>, public Dis
 
   void fail_over_and_expect_offline() {
     destroy(server_of(bucket));
-    wait_for("an error that names the stream", [this] {
-      const auto end = sim::run(world, inspector.client().loop(), inspector.client().latest_offset(bucket));
-      if (end.ok()) history.violated("the bucket is served up to offset {}", *end);
-      return !end.ok() && end.error().message.contains(stream);
-    });
-    world.run_for(100ms);
+    expect_offline(*this, bucket, stream);
   }
 
   Result<model::ServerId> elect(bool accept_loss) {
@@ -98,6 +103,43 @@ INSTANTIATE_TEST_SUITE_P(Diskless, DisklessLostFiles,
                          ::testing::Values(WalDamage::kMiddleObject, WalDamage::kLastObject,
                                            WalDamage::kWholeStream, WalDamage::kCorruptIndex,
                                            WalDamage::kCorruptBatch));
+
+// The audit has found the last object missing before the first floor was due, so only the writer knows of the
+// loss.
+class DisklessLostEnd : public ::testing::Test, public DisklessCluster {
+ protected:
+  DisklessLostEnd() : DisklessCluster(seeds(1, 1).front(), {.consolidation_interval = "3 s"}) {
+    store.travel_time = [](const std::string& method, const std::string& uri) -> async::Duration {
+      return method == "PUT" && uri.contains("root/log/") ? 24h : 0s;
+    };
+    append(bucket, 3);
+    lost = objects().back();
+    run(files().remove(loop(), lost)).value();
+    wait_for("the audit", [this] { return health().contains(lost); });
+  }
+
+  const model::TableBucket bucket = create("log", 1).front();
+  std::string lost;
+};
+
+TEST_F(DisklessLostEnd, LeaderRefusesWritesUntilItsCacheIsUploaded) {
+  wait_for("health", [this] { return health().contains("only on its leader's disk"); });
+  const Batch batch = next_batch(bucket);
+  EXPECT_EQ(send(batch).code(), ErrorCode::kNotEnoughReplicas);
+  store.travel_time = nullptr;
+  deliver(batch);
+  destroy(server_of(bucket));
+  check_rows();
+}
+
+TEST_F(DisklessLostEnd, SuccessorLearnsOfTheLoss) {
+  SimServer& first = servers.tablet_server(model::wal_stream_owner(tail(bucket).spans.at(0).stream)->value);
+  store.begin_outage();
+  world.run_for(6s);
+  destroy(first);
+  store.end_outage();
+  expect_offline(*this, bucket, lost);
+}
 
 }  // namespace
 }  // namespace strom::sim
