@@ -30,11 +30,10 @@ Result<ServerId> choose(const State& state, const TableBucket& name, const Bucke
     if (best != model::kNoServer)
       return contains(whole, now.leader) && !state.is_incomplete(now.leader, name) ? now.leader : best;
     if (accept_loss) {
-      return make_error(
-          ErrorCode::kIneligibleReplica,
-          "bucket {}: no replica is online; start a server that holds one, or drop the table or "
-          "partition",
-          name);
+      return make_error(ErrorCode::kIneligibleReplica,
+                        "bucket {}: no replica is online; start a server that holds one, or retry if it "
+                        "runs. Drop the table or partition only if none can return",
+                        name);
     }
     return make_error(
         ErrorCode::kIneligibleReplica,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/logging.h"
 #include "remote/log_audit.h"
 #include "remote/segment_reader.h"
 #include "remote/tiered_log.h"
@@ -78,6 +79,11 @@ Task<Status> WalRecovery::recover() {
     co_return make_error(ErrorCode::kCorruptRecord,
                          "the write-ahead log ends at offset {}, before the KV snapshot at {}", verified_,
                          request_.order.snapshot_offset);
+  }
+  if (verified_ < log_->end_offset()) {
+    log_info("replica",
+             "discarding cached rows that the write-ahead log lacks bucket={} table={} start={} end={}",
+             request_.order.bucket, request_.order.path, verified_, log_->end_offset());
   }
   co_return co_await log_->truncate_to(verified_);
 }

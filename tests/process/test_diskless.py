@@ -13,7 +13,7 @@ from diskless_site import CONSOLIDATING, DISKLESS, LIMIT_S, STORAGE, wipe
 from diskless_writers import Java, Kafka, Python, await_progress, create_table, stored_keys, writing
 from flink_lake import FlinkLake
 from harness import error_of, poll
-from restoring import COLUMNS, ON_DEMAND, Tables, by_key, rows
+from restoring import COLUMNS, ON_DEMAND, Tables, by_key, rows, try_restore
 from role_cluster import await_green, await_issue, issues
 
 full = pytest.mark.full
@@ -280,6 +280,20 @@ def test_last_leader_keeps_its_cache_for_each_accepted_loss(make_diskless):
         await_issue(cluster, "wal_damaged", f"tablet server {cluster.tablets.index(last)} cannot read")
         strom(cluster, "cluster", "elect", "t", 0, "--accept-loss")
         assert scan(cluster, "t") == rows(0, end)
+
+
+def test_refused_restore_points_to_the_election_that_keeps_the_cache(make_diskless):
+    site = make_diskless(servers=0).start()
+    strom(site, "table", "create", "t", *COLUMNS, "--buckets", 1, *DISKLESS)
+    write(site, "append", "t", rows(0, 3))
+    site.coordinator.stop()
+    for key in site.files("wal/"):
+        site.access("DELETE", key)
+    assert "strom cluster elect" in try_restore(site.coordinator.options, directory=site.directory).stderr
+    site.start()
+    poll(lambda: "--accept-loss" in failure(site, "scan", "t", "--timeout", "1s"), "the bucket is not offline", LIMIT_S)
+    strom(site, "cluster", "elect", "t", 0, "--accept-loss")
+    assert scan(site, "t") == rows(0, 3)
 
 
 @full

@@ -28,6 +28,10 @@ namespace node_paths = model::node_paths;
 
 namespace {
 
+constexpr std::string_view kCacheAdvice =
+    ". That discards the rows of diskless buckets that only a server's disk has. If the metadata and that "
+    "disk survive, start the servers instead, and run `strom cluster elect TABLE BUCKET --accept-loss` for "
+    "each bucket that stays offline";
 constexpr size_t kListedDamage = 10;
 
 Error foreign_source(std::string_view source, std::string_view found, const RestoreRequest& request,
@@ -314,8 +318,8 @@ Status Planner::conclude() {
       ErrorCode::kCorruptRecord,
       "the backup is incomplete or corrupt, and nothing was changed:\n  {}\nPut the files back and "
       "check that remote.data.dirs lists every remote directory, or restore the rest with "
-      "--accept-loss",
-      fmt::join(damage, "\n  "));
+      "--accept-loss{}",
+      fmt::join(damage, "\n  "), findings_.has_wal_damage ? kCacheAdvice : "");
 }
 
 Task<Result<RestorePlan>> Planner::run() {

@@ -65,6 +65,7 @@ inline constexpr std::string_view kRestoringNode = "/strom/restoring";
 struct Findings {
   std::vector<std::string> damage;
   std::vector<std::string> warnings;
+  bool has_wal_damage = false;
 };
 
 // Brings `nodes` up to date with the descriptors below `root`, and raises its ID counters and coordinator

@@ -251,8 +251,10 @@ Status TableRestore::adopt_tail(const BucketQuery& query, const BucketFiles& fou
   } else {
     table.is_whole = false;
   }
-  if (!damage.empty())
+  if (!damage.empty()) {
     findings_.damage.push_back(fmt::format("bucket {} of {}: {}", query.bucket.bucket, query.path, damage));
+    findings_.has_wal_damage = true;
+  }
   node = state.to_json();
   return {};
 }

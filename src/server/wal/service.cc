@@ -54,7 +54,7 @@ WalService::WalService(Surroundings around)
       backlog_(cost_metrics(around_.home.facts())
                    .gauge("wal_backlog_bytes", "Size of the write-ahead log, which a failover has to read.")),
       logs_(around_.home),
-      floors_(around_.metastore),
+      floors_(around_.home.loop(), around_.metastore),
       updates_(around_.home.loop(), kUpdateLinger, std::bind_front(&WalService::send_updates, this)),
       replays_(around_.home.loop(), kReplayLinger, std::bind_front(&WalService::run_replays, this)),
       scope_(around_.home.loop()) {
@@ -81,7 +81,7 @@ Status WalService::open_files() {
   if (files_ != nullptr) return {};
   files_ = STROM_TRY(around_.open_files(kWalConnections));
   scope_.spawn(watch_stream());
-  scope_.spawn(keep_recording_floors());
+  scope_.spawn(record_floors());
   scope_.spawn(retry_only_copies());
   return {};
 }
@@ -110,7 +110,10 @@ Task<void> WalService::close_stream() {
   const auto consolidation = std::exchange(consolidation_, nullptr);
   if (writer == nullptr) co_return;
   co_await writer->stop();
+  floors_.raise(writer->stream().name(), writer->committed_objects());
   co_await consolidation->stop();
+  // Any server may recover the stream's buckets as soon as their terms have ended.
+  co_await floors_.record();
 }
 
 // The leaders of a stream that has ended succeed themselves on a new one, and upload their caches.
@@ -122,8 +125,6 @@ Task<void> WalService::watch_stream() {
                 writer_->end_reason());
       lost_stream_ = Trouble{writer_->end_reason(), loop().now(), loop().now()};
       ended_streams_.insert(writer_->stream().name());
-      // Any server may recover these buckets as soon as their terms have ended.
-      co_await record_floors();
       co_await close_stream();
     }
     // A bucket that was attached to such a stream may begin to lead much later.
@@ -145,16 +146,12 @@ Task<void> WalService::retry_only_copies() {
   }
 }
 
-Task<void> WalService::keep_recording_floors() {
+Task<void> WalService::record_floors() {
   while (!scope_.stopping()) {
     co_await async::sleep_for(loop(), kFloorInterval, &scope_.stop_source());
-    co_await record_floors();
+    if (writer_ != nullptr) floors_.raise(writer_->stream().name(), writer_->committed_objects());
+    co_await floors_.record();
   }
-}
-
-Task<void> WalService::record_floors() {
-  if (writer_ != nullptr) floors_.raise(writer_->stream().name(), writer_->committed_objects());
-  return floors_.record();
 }
 
 Task<Result<uint64_t>> WalService::read_floor(std::string stream) {

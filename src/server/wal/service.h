@@ -55,7 +55,6 @@ class WalService {
   async::Task<void> close_stream();
   async::Task<void> watch_stream();
   async::Task<void> retry_only_copies();
-  async::Task<void> keep_recording_floors();
   async::Task<void> record_floors();
   async::Task<Result<uint64_t>> read_floor(std::string stream);
   async::Task<std::vector<Result<TailState>>> send_updates(std::vector<TailUpdate> updates);

@@ -14,6 +14,7 @@ std::string floor_node(std::string_view stream) {
 }  // namespace
 
 async::Task<void> StreamFloors::record() {
+  const auto turn = co_await turns_.next();  // An older count must not overtake a newer one.
   for (auto& [stream, floor] : own_) {
     const uint64_t objects = floor.committed;
     if (objects == floor.recorded || !store_.connected()) continue;

@@ -5,13 +5,14 @@
 
 #include <map>
 
+#include "async/turns.h"
 #include "metastore/metastore.h"
 
 namespace strom::server {
 
 class StreamFloors {
  public:
-  explicit StreamFloors(metastore::Metastore& store) : store_(store) {}
+  StreamFloors(async::EventLoop& loop, metastore::Metastore& store) : store_(store), turns_(loop) {}
 
   // Notes the count of one of this process's streams.
   void raise(const std::string& stream, uint64_t objects) { own_[stream].committed = objects; }
@@ -27,6 +28,7 @@ class StreamFloors {
   };
 
   metastore::Metastore& store_;
+  async::Turns turns_;
   std::map<std::string, Floor> own_;  // Entries are never erased, because record() suspends on them.
 };
 
