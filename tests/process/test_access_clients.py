@@ -48,6 +48,7 @@ def test_pyfluss(target):
 
 
 @pytest.mark.full
+@pytest.mark.timeout(1800)  # The first run compiles the client.
 def test_rust(target):
     check_native_client([COMPAT / "rust/program", "--example", "login"], target.port)
 

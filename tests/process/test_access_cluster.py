@@ -7,7 +7,7 @@ import pytest
 import access
 import wire
 from access import NOT_AUTHORIZED, Shell, acl, code_of, log_in
-from harness import error_of, poll
+from harness import poll
 from roles import Role
 from stores import DEFAULT_ROOT, STORE_ADDRESS, Store
 
@@ -96,5 +96,5 @@ def test_server_without_a_login_of_its_own_does_not_start(tmp_path):
 def test_wrong_passwords_from_a_servers_address_do_not_lock_it_out(roles):
     for server in roles:
         for _ in range(12):
-            assert "invalid user name or password" in error_of(log_in, server.port, "peer", "guess").message
+            assert "invalid user name or password" in access.error_of(log_in, server.port, "peer", "guess").message
         assert code_of(log_in, server.port, "peer") is None

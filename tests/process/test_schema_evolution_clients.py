@@ -12,7 +12,8 @@ from server import ROOT, Server
 from tiering import wait_until_tiered
 
 PROGRAMS = ROOT / "tests/compat/schema_evolution"
-CLIENTS = ["python", *(pytest.param(name, marks=pytest.mark.full) for name in ("rust", "1.0.0", "0.9.1-incubating"))]
+COMPILED = [pytest.mark.full, pytest.mark.timeout(1800)]  # The first run builds the program.
+CLIENTS = ["python", *(pytest.param(name, marks=COMPILED) for name in ("rust", "1.0.0", "0.9.1-incubating"))]
 ROW_FORMATS = [pytest.param(name, marks=pytest.mark.full) for name in FORMATS[1:]]
 
 
