@@ -88,6 +88,11 @@ class CompactionScenario {
     store_.before_delete = [this](const std::string& uri) {
       if (is_committed(uri)) history_.violated("{} is deleted, but the committed manifest needs it", uri);
     };
+    store_.before_write = [this](const std::string& machine, const std::string& uri) {
+      const model::ServerId leader = cluster_.leadership(bucket_)->leader;
+      if (leader != model::kNoServer && cluster_.tablet_server(leader.value).machine().name() != machine)
+        of_deposed_leaders_.insert(uri);
+    };
     faults_.set_object_store(&store_);
     faults_.set_clients({"kafka-client"});
     for (const ClusterFault fault :
@@ -105,12 +110,12 @@ class CompactionScenario {
 
   void wait_for_orphans(bool written_late) {
     for (const std::string& uri : store_.uris_under("s3://bucket/root/log/")) {
-      if (store_.was_written_late(uri) && !written_late) continue;
+      if ((store_.was_written_late(uri) || of_deposed_leaders_.contains(uri)) && !written_late) continue;
       wait_for("the deletion of " + uri, [&] { return store_.find(uri) == nullptr || is_committed(uri); });
     }
   }
 
-  // A write that the store applies late leaves a file to the next leader.
+  // A write that the store applies late, or that a deposed leader makes, leaves a file to the next leader.
   void restart_tablet_servers() {
     constexpr auto kLatestWrite = 4s;  // SimObjectStore delays a request by up to 3 s.
     for (const async::Instant end = world_.now() + kLatestWrite; world_.now() < end;) pass_time();
@@ -231,6 +236,7 @@ class CompactionScenario {
 
   async::SimWorld world_;
   History history_;
+  std::set<std::string> of_deposed_leaders_;  // the URIs that they have written
   SimObjectStore store_;
   SimCluster cluster_;
   Auditor auditor_;

@@ -47,6 +47,7 @@ void SimObjectStore::send(const std::string& machine, s3::Request request, Done 
   using Fault = s3::SimulatedStore::Fault;
   const std::string uri = "s3:/" + s3::percent_decode(request.target);
   const async::Duration travel = travel_time ? travel_time(request.method, uri) : async::Duration(0);
+  if (before_write && request.method == "PUT") before_write(machine, uri);
   if (crash_point_ && uri.contains(crash_scope) && crash_point_->requests_before-- == 0) {
     const CrashPoint point = *std::exchange(crash_point_, std::nullopt);
     point.crash(machine);

@@ -43,6 +43,8 @@ class SimObjectStore {
   std::vector<std::string> uris_under(std::string_view directory) const;
   // Called just before an object is deleted.
   std::function<void(const std::string& uri)> before_delete = [](const std::string&) {};
+  // Called when a machine sends a write.
+  std::function<void(const std::string& machine, const std::string& uri)> before_write;
   size_t faults() const { return faults_; }
   // Whether a write of this object was delayed, so that it may have taken effect after its sender gave up.
   bool was_written_late(const std::string& uri) const { return late_writes_.contains(uri); }
