@@ -10,11 +10,14 @@
 namespace strom::kv {
 namespace {
 
+// All files that end with their plain CRC32C have the same CRC32C, and snapshots would take one for another.
+uint32_t file_checksum(ByteView bytes) { return crc32c(bytes) * 2654435761U; }
+
 // The keys as text, whose order is that of its bytes.
 using Rows = std::map<std::string, Slice, std::less<>>;
 
 // `db/CURRENT` names the file with all rows: for each the lengths of key and value (4 bytes each) and their
-// bytes; then the CRC32C of all. Files have RocksDB's names, so that snapshots are made of them in the same
+// bytes; then a checksum of all. Files have RocksDB's names, so that snapshots are made of them in the same
 // way.
 constexpr std::string_view kCurrent = "CURRENT";
 
@@ -31,7 +34,7 @@ Buffer encode(const Rows& rows) {
     add(value.view());
   }
   uint8_t checksum[4];
-  store_le(checksum, crc32c(bytes));
+  store_le(checksum, file_checksum(bytes));
   append(bytes, checksum);
   return bytes;
 }
@@ -39,7 +42,7 @@ Buffer encode(const Rows& rows) {
 std::optional<Rows> decode(ByteView bytes) {
   if (bytes.size() < 4) return std::nullopt;
   ByteView rest = bytes.first(bytes.size() - 4);
-  if (load_le<uint32_t>(bytes.data() + rest.size()) != crc32c(rest)) return std::nullopt;
+  if (load_le<uint32_t>(bytes.data() + rest.size()) != file_checksum(rest)) return std::nullopt;
   const auto take = [&] {
     const size_t size = load_le<uint32_t>(rest.data());
     const ByteView part = rest.subspan(4, size);
