@@ -82,7 +82,12 @@ class StoreCheck::Session final : public Metastore {
     // A check that runs meanwhile may already count this commit.
     const uint32_t before = check_.commits_.value_or(0);
     const metastore::CommitOutcome outcome = STROM_CO_TRY(co_await inner_->commit(std::move(operations)));
-    if (outcome.committed()) check_.note_commits(before + 1);
+    if (outcome.committed()) {
+      // That is too low after concurrent or ambiguous commits, or another coordinator's, so a check follows.
+      check_.note_commits(before + 1);
+      has_committed_ = true;
+      changes_.notify_all();
+    }
     if (outcome.committed() || outcome.failed < count) co_return outcome;
     STROM_CO_TRY(co_await confirm());
     co_return make_error(ErrorCode::kNetwork, "the metadata store was being replaced; retry");
@@ -136,8 +141,10 @@ class StoreCheck::Session final : public Metastore {
       const auto id_watch = inner_->watch(std::string(model::ClusterMarker::kNode), changed);
       const auto features_watch = inner_->watch(std::string(model::kFeaturesNode), changed);
       while (changes == changes_seen_ && !scope_.stopping()) {
+        has_committed_ = false;
         (void)co_await confirm();  // The next round repeats a check that could not read the store.
-        if (changes == changes_seen_) co_await changes_.wait(scope_.deadline_after(kStoreCheckInterval));
+        if (changes == changes_seen_ && !has_committed_)
+          co_await changes_.wait(scope_.deadline_after(kStoreCheckInterval));
       }
     }
   }
@@ -147,6 +154,7 @@ class StoreCheck::Session final : public Metastore {
   std::function<void()> expired_ = [] {};
   Mismatch refusal_;
   bool ended_ = false;
+  bool has_committed_ = false;  // since the last check began
   // A result is held back while these differ. ZooKeeper announces a change before any read shows it. etcd
   // does not, so there only the session key, each commit's check and the periodic check protect the process.
   uint64_t changes_seen_ = 0;

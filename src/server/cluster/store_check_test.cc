@@ -52,8 +52,18 @@ class StoreCheckTest : public ::testing::Test {
     EXPECT_EQ(identity_.issues(loop().now()).size(), store.ok() ? 0U : 1U);
     return store.ok() ? "" : store.error().message;
   }
+  // Rolls the counter back by one commit, and then forward again.
+  void expect_last_commit_is_known() {
+    const int32_t version = service_.tree().find(counter_)->node.version;
+    change(Operation::remove(counter_));
+    for (int32_t older = 0; older < version; ++older) change(Operation::put(counter_, {}));
+    EXPECT_THAT(refusal(), ::testing::HasSubstr("rolled back"));
+    change(Operation::put(counter_, {}));
+    EXPECT_EQ(refusal(), "");
+  }
   async::EventLoop& loop() { return runtime_->loop(0); }
 
+  const std::string counter_ = "/strom/commits/3";
   async::SimWorld world_{1};
   std::unique_ptr<async::SimRuntime> runtime_ = world_.add_machine("machine").boot();
   metastore::SimMetastoreService service_{world_};
@@ -90,7 +100,6 @@ TEST_F(StoreCheckTest, EndsTheSessionOfAnEmptiedStoreAndWritesNothing) {
 
 // Commits interleave with the periodic checks. None is counted twice, and the loss of the last is noticed.
 TEST_F(StoreCheckTest, TellsARollbackByOneCommitFromTheCurrentStore) {
-  const std::string counter = "/strom/commits/3";
   for (int round = 0; round < 20; ++round) {
     const Store store = open().value();
     for (uint64_t left = world_.random(1, 8); left > 0; --left) {
@@ -98,13 +107,30 @@ TEST_F(StoreCheckTest, TellsARollbackByOneCommitFromTheCurrentStore) {
       ASSERT_TRUE(run(store->commit({Operation::put("/table", {})})).value().committed());
     }
     run(store->close()).value();
-    const int32_t version = service_.tree().find(counter)->node.version;
-    change(Operation::remove(counter));
-    for (int32_t older = 0; older < version; ++older) change(Operation::put(counter, {}));
-    EXPECT_THAT(refusal(), ::testing::HasSubstr("rolled back"));
-    change(Operation::put(counter, {}));
-    EXPECT_EQ(refusal(), "");
+    expect_last_commit_is_known();
   }
+}
+
+TEST_F(StoreCheckTest, CountsConcurrentCommitsBeforeThePeriodicCheck) {
+  const Store store = open().value();
+  world_.run_for(1s);
+  std::array<std::optional<Result<metastore::CommitOutcome>>, 3> outcomes;
+  for (auto& outcome : outcomes)
+    scope_.spawn(keep_result(store->commit({Operation::put("/table", {})}), &outcome));
+  world_.run_for(1s);
+  run(store->close()).value();
+  expect_last_commit_is_known();
+}
+
+// All coordinators share one counter.
+TEST_F(StoreCheckTest, CountsItsCommitAfterThoseOfAPredecessor) {
+  const Store store = open().value();
+  world_.run_for(1s);
+  change(Operation::put(counter_, {}));
+  ASSERT_TRUE(run(store->commit({Operation::put("/table", {})})).value().committed());
+  world_.run_for(1s);
+  run(store->close()).value();
+  expect_last_commit_is_known();
 }
 
 }  // namespace
