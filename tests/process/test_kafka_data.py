@@ -16,7 +16,7 @@ from kafka_clients import LIMIT_S, error_of
 from kafka_fixtures import with_kafka_listener
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
-ROUND_TRIP = pathlib.Path(__file__).with_name("java") / "KafkaRoundTrip.java"
+ROUND_TRIP = pathlib.Path(__file__).with_name("kafka_java") / "KafkaRoundTrip.java"
 
 
 def offset_at(broker, topic, timestamp):
