@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "async/scope.h"
 #include "metastore/simulated.h"
 #include "model/cluster_marker.h"
 
