@@ -110,7 +110,7 @@ def test_both_paths_match_a_model_of_a_keyed_table(site, key, seed):
     """Each round leaves a newer sorted run in Paimon, position deletes in Iceberg, and a tail."""
     table, generator, model = f"keyed{seed}", random.Random(seed), {}
     create_lake_table(site, table, ["day STRING", "id INT", "name STRING", "n INT"], "--primary-key", f"day,{key}",
-                      "--partition-by", "day", "--buckets", "2", properties=UNCOMPACTED)
+                      "--partition-by", "day", "--buckets", "2", "--bucket-by", key.split(",")[0], properties=UNCOMPACTED)
     everything = [(day, i, "aA"[i % 2] + str(i // 2)) for day in "ab" for i in range(120)]
 
     def change(count, deletes):
