@@ -1,7 +1,8 @@
 # Third-party libraries. Which directory may include which is fixed in docs/architecture.md. Each is found here: what is
 # missing stops the configuring, not the link.
+include(pinned)
 find_package(Threads REQUIRED)
-find_package(Boost 1.81 REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED)
 find_package(Protobuf REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(roaring REQUIRED)
@@ -17,15 +18,15 @@ pkg_check_modules(strom_pc_isal REQUIRED IMPORTED_TARGET libisal)
 pkg_check_modules(strom_pc_jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 
 # The preset `optimized` names the source that tools/fetch_rocksdb downloads; other builds use the distribution's library.
-set(STROM_ROCKSDB_SOURCE "" CACHE PATH "Source directory of RocksDB 7.8 to build, instead of using an installed RocksDB")
+strom_source_option(STROM_ROCKSDB_SOURCE rocksdb "Source directory of RocksDB to build, instead of using an installed RocksDB")
 if(NOT STROM_ROCKSDB_SOURCE)
   find_package(RocksDB CONFIG QUIET)
-  set(STROM_ROCKSDB_SOURCE ${PROJECT_SOURCE_DIR}/build/rocksdb-7.8.3)
+  set(STROM_ROCKSDB_SOURCE ${STROM_ROCKSDB_SOURCE_PINNED})
 endif()
 if(NOT RocksDB_FOUND)
   if(NOT EXISTS ${STROM_ROCKSDB_SOURCE}/CMakeLists.txt)
     message(FATAL_ERROR "RocksDB not found, neither installed nor as source in ${STROM_ROCKSDB_SOURCE}: install its "
-                        "development package, set STROM_ROCKSDB_SOURCE to the source of 7.8.3, or on Debian run ./dev setup")
+                        "development package, set STROM_ROCKSDB_SOURCE to its source, or on Debian run tools/fetch_rocksdb")
   endif()
   add_subdirectory(${PROJECT_SOURCE_DIR}/cmake/rocksdb)
 endif()

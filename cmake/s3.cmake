@@ -1,8 +1,8 @@
 # The AWS Common Runtime's HTTP, TLS and signing libraries, as the target AWS::aws-c-auth: installed ones if there are any, else
 # built from the source that tools/fetch_awscrt downloads, which the presets name. Without either, Strom has no S3 support.
-set(STROM_AWSCRT_SOURCE "" CACHE PATH "Source directory of the AWS Common Runtime, used if aws-c-auth is not installed")
-if(NOT STROM_AWSCRT_SOURCE AND EXISTS ${PROJECT_SOURCE_DIR}/build/awscrt-0.38.3)
-  set(STROM_AWSCRT_SOURCE ${PROJECT_SOURCE_DIR}/build/awscrt-0.38.3)
+strom_source_option(STROM_AWSCRT_SOURCE awscrt "Source directory of the AWS Common Runtime, used if aws-c-auth is not installed")
+if(NOT STROM_AWSCRT_SOURCE AND EXISTS ${STROM_AWSCRT_SOURCE_PINNED})
+  set(STROM_AWSCRT_SOURCE ${STROM_AWSCRT_SOURCE_PINNED})
 endif()
 find_package(aws-c-auth CONFIG QUIET)
 if(aws-c-auth_FOUND)

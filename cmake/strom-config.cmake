@@ -8,7 +8,7 @@ endif()
 
 include(CMakeFindDependencyMacro)
 find_dependency(Threads)
-find_dependency(Boost 1.81)
+find_dependency(Boost 1.81 CONFIG)
 find_dependency(Protobuf)
 find_dependency(OpenSSL 3.0)
 find_dependency(spdlog)

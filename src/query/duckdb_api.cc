@@ -2,14 +2,12 @@
 
 #include <dlfcn.h>
 
+#include "query/pinned.h"
 #include "query/query_errors.h"
 
 namespace strom::query {
 
 namespace {
-
-// The version 2 API is not stable yet. Also in tools/fetch_duckdb.
-constexpr std::string_view kDuckdbVersion = "v2.0.0";
 
 const Result<void*>& duckdb_library() {
   static const Result<void*> library = []() -> Result<void*> {
@@ -28,6 +26,7 @@ Status load_duckdb() {
   if (dlsym(*duckdb_library(), "duckdb_v2_library_version") != nullptr) {
     STROM_TRY(STROM_DUCKDB_CALL(library_version, &version));
   }
+  // The version 2 API is not stable yet.
   if (view_of(version) == kDuckdbVersion) return {};
   return make_error(kQueryFailed, "libduckdb.so is {}, expected {}; reinstall Strom's package",
                     view_of(version), kDuckdbVersion);

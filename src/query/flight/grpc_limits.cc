@@ -1,19 +1,21 @@
 // Arrow's Flight library contains gRPC, but comes with neither gRPC's headers nor its symbols. The types here
-// therefore have the layout of the few gRPC types that hold a server's options. Arrow is pinned by its
-// checksum, and tests/process/test_flight.py checks the effect.
+// therefore have the layout of the few gRPC types that hold a server's options. They are valid only for the
+// build that tools/fetch_arrow pins, and tests/process/test_flight.py checks the effect.
 #include "query/flight/grpc_limits.h"
 
 #include <climits>
 #include <memory>
+#include <span>
 #include <vector>
 
-#include <arrow/util/config.h>
+#include <link.h>
+
+#include "base/bytes.h"
+#include "query/pinned.h"
 
 namespace strom::query {
 
 namespace {
-
-static_assert(ARROW_VERSION_MAJOR == 27, "compare the layouts in this file with the new version's gRPC");
 
 // Pings end the calls of a client that has vanished without closing its connection.
 constexpr int kGrpcPingIntervalMs = 300'000;
@@ -50,9 +52,37 @@ struct GrpcBuilder {
   std::vector<std::unique_ptr<GrpcOption>> options;
 };
 
+// Returns whether the notes of a loaded library have the pinned build ID.
+bool has_flight_build_id(const dl_phdr_info& library) {
+  const std::string expected = std::string(ELF_NOTE_GNU) + '\0' + to_string(from_hex(kFlightBuildId));
+  for (const auto& segment : std::span(library.dlpi_phdr, library.dlpi_phnum)) {
+    if (segment.p_type != PT_NOTE) continue;
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader reports addresses as integers.
+    const auto* notes = reinterpret_cast<const char*>(library.dlpi_addr + segment.p_vaddr);
+    if (!kFlightBuildId.empty() && std::string_view(notes, segment.p_memsz).contains(expected)) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
+Status check_flight_build() {
+  dl_phdr_info flight{.dlpi_name = "libarrow_flight"};
+  const auto find = [](dl_phdr_info* library, size_t /*size*/, void* found) {
+    if (!std::string_view(library->dlpi_name).contains("/libarrow_flight.so")) return 0;
+    *static_cast<dl_phdr_info*>(found) = *library;
+    return 1;
+  };
+  dl_iterate_phdr(find, &flight);
+  if (has_flight_build_id(flight)) return {};
+  return make_error(ErrorCode::kUnknownServerError,
+                    "cannot limit Flight requests with {}: expected the library of pyarrow {} with build ID "
+                    "{}; use the one from Strom's package or tools/fetch_arrow",
+                    flight.dlpi_name, kArrowVersion, kFlightBuildId);
+}
+
 Status apply_grpc_limits(void* builder, const GrpcLimits& limits) {
+  STROM_TRY(check_flight_build());
   auto& members = *static_cast<GrpcBuilder*>(builder);
   // Arrow has lifted the limit for received messages, and added one option.
   if (members.max_receive_bytes != -1 || members.max_send_bytes != INT_MIN || members.options.size() != 1) {

@@ -284,6 +284,7 @@ Status serve_flight(const FlightOptions& options, const std::function<void(int)>
   // A call may wait for its turn up to the time limit, and then run for as long.
   settings.middleware.emplace_back("call limit", make_call_limit(options.max_queries + kMaxWaitingFlightCalls,
                                                                  2 * options.sandbox.time_limit));
+  STROM_TRY(check_flight_build());  // The hook cannot keep the port from opening.
   Status limited = make_error(ErrorCode::kUnknownServerError, "cannot limit Flight requests");
   settings.builder_hook = [&](void* builder) {
     limited = apply_grpc_limits(builder, {.message_bytes = options.max_message_bytes,
