@@ -9,6 +9,9 @@
 #include <rocksdb/sst_file_manager.h>
 #include <rocksdb/table.h>
 #include <sched.h>
+#if __has_include(<rocksdb/advanced_cache.h>)  // It defines Cache since RocksDB 8.
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include "base/logging.h"
 

@@ -1,6 +1,7 @@
 #include "metastore/embedded.h"
 
 #include <rocksdb/db.h>
+#include <rocksdb/table.h>
 #include <sys/stat.h>
 
 #include "async/turns.h"
@@ -28,6 +29,10 @@ rocksdb::Options store_options() {
   // A last record that is cut is a commit that nobody was told of. Damage before it must not pass for that.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   options.stats_dump_period_sec = 0;
+  // RocksDB 9 defaults to a format that the packages' RocksDB cannot read.
+  rocksdb::BlockBasedTableOptions table;
+  table.format_version = 5;
+  options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }
 

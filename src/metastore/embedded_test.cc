@@ -101,5 +101,17 @@ TEST_F(EmbeddedStore, DamageIsNotTakenForLess) {
   damage(crashed, true);
 }
 
+// The packages have RocksDB 7.8, and must open what a build with a newer RocksDB has written.
+TEST_F(EmbeddedStore, WritesSstFormatVersion5) {
+  Image crashed;
+  test_->run([&] { return fill(crashed); });
+  std::vector<int> versions;
+  for (const auto& [name, content] : image_of(directory_)) {
+    // The footer ends with a 4-byte version and an 8-byte magic number.
+    if (name.ends_with(".sst")) versions.push_back(content.at(content.size() - 12));
+  }
+  EXPECT_EQ(versions, std::vector{5});
+}
+
 }  // namespace
 }  // namespace strom::metastore

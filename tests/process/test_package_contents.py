@@ -73,7 +73,8 @@ def test_the_copyright_file_covers_every_header_and_static_library(notices):
     headers = ninja("deps", *{word for word in commands if word.endswith(".o")})
     used = {os.path.realpath(BUILD / word) for word in {*headers, *(word for word in commands if word.endswith(".a"))}}
     packages = packages_of(path for path in used if path.startswith(("/usr/include/", "/usr/lib/")))
-    assert {"nlohmann-json3-dev", "libcli11-dev", "libprotozero-dev", "libboost1.81-dev"} <= packages
+    assert {"nlohmann-json3-dev", "libcli11-dev", "libprotozero-dev"} <= packages
+    assert fnmatch.filter(packages, "libboost1.*-dev")
     assert_covers(notices, packages)
     assert "The libbacktrace library is licensed" in notices
     assert "The LevelDB Authors" in notices
@@ -113,7 +114,7 @@ def test_the_copyright_file_covers_every_bundled_library_and_says_where_its_sour
     bundled = {path.name for path in (trees["archive"] / "lib/strom").iterdir()} - own
     assert packages_of(path for name, path in loaded(trees["archive"]).items() if name not in bundled | own) == {"libc6"}
     packages = packages_of(path for name, path in loaded(trees["deb"]).items() if name in bundled)
-    assert {"libgnutls30", "libgmp10"} <= packages
+    assert {"libgnutls30", "libgmp10"} <= {name.removesuffix("t64") for name in packages}
     assert_covers(notices, packages)
     for source in output_of("dpkg-query", "--show", "--showformat", "${source:Package}=${source:Version} ", *packages).split():
         assert f"apt-get source {source}`" in notices
