@@ -12,6 +12,10 @@ import struct
 import sys
 import time
 
+import search_path  # noqa: F401
+
+from ports import unreserved_ports
+
 API_VERSIONS, GET_METADATA = 1000, 1012
 TABLET_SERVERS = 2  # field of the metadata response
 DEADLINE_S = 60
@@ -94,10 +98,8 @@ def wait(port, pid):
 
 
 def free_ports(count):
-    held = [socket.create_server(("localhost", 0)) for _ in range(count)]
-    print(*[s.getsockname()[1] for s in held])
-    for s in held:
-        s.close()
+    first = unreserved_ports(count)
+    print(*range(first, first + count))
     return 0
 
 

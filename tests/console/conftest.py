@@ -99,10 +99,3 @@ def make_server(tmp_path):
     """Returns a function that takes options and starts the test's standalone server."""
     with Server(tmp_path).with_options({"strom.http.listen": f"localhost:{free_port()}"}) as server:
         yield lambda options=None: server.with_options(options or {}).start()
-
-
-def pytest_unconfigure(config):
-    """Prints the summary line that tools/run_parts counts."""
-    stats = config.pluginmanager.get_plugin("terminalreporter").stats
-    passed, failed, errors = (len(stats.get(kind, ())) for kind in ("passed", "failed", "error"))
-    print(f"{passed} passed, {failed + errors} failed")

@@ -1,12 +1,10 @@
 """Real Iceberg REST catalogs on loopback, installed into the cache directory at first use: Nessie and SeaweedFS."""
 
 import contextlib
-import fcntl
 import json
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import urllib.error
 import urllib.request
@@ -14,27 +12,30 @@ import urllib.request
 import pytest
 
 from harness import poll
-from minio_server import CACHE, ROOT_KEYS
+from installs import conda_prefix, maven_jar
+from minio_server import ROOT_KEYS
 from server import free_port
 
 NESSIE_VERSION, SEAWEEDFS_VERSION, OLDEST_JAVA = "0.99.0", "4.18", 21
 START_LIMIT_S = 180
 
 
-def install(prefix, *command):
-    """Skips the test if the installer is missing or fails."""
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with open(f"{prefix}.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if (prefix / "ready").exists():
-            return
-        if not shutil.which(command[0]):
-            pytest.skip(f"{command[0]} is needed to install {prefix.name}")
-        shutil.rmtree(prefix, ignore_errors=True)
-        done = subprocess.run(command, capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            pytest.skip(f"{command[0]} cannot install {prefix.name}: {' '.join((done.stderr + done.stdout).split())[:300]}")
-        (prefix / "ready").touch()
+@contextlib.contextmanager
+def skipped_unless_installed(name):
+    try:
+        yield
+    except (FileNotFoundError, subprocess.CalledProcessError) as error:
+        pytest.skip(f"failed to install {name}: {error}")
+
+
+def nessie_jar():
+    with skipped_unless_installed("Nessie"):
+        return maven_jar(f"org.projectnessie.nessie:nessie-quarkus:{NESSIE_VERSION}:jar:runner")
+
+
+def seaweedfs_program():
+    with skipped_unless_installed("SeaweedFS"):
+        return conda_prefix(f"seaweedfs-{SEAWEEDFS_VERSION}", f"seaweedfs={SEAWEEDFS_VERSION}") / "bin/weed"
 
 
 def recent_java():
@@ -77,9 +78,7 @@ def running(command, directory, uri, variables):
 @contextlib.contextmanager
 def nessie(directory, minio):
     """Yields the catalog's address. It vends credentials from MinIO."""
-    java, prefix, port = recent_java(), CACHE / f"nessie-{NESSIE_VERSION}", free_port()
-    install(prefix, "mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy",
-            f"-Dartifact=org.projectnessie.nessie:nessie-quarkus:{NESSIE_VERSION}:jar:runner", f"-DoutputDirectory={prefix}")
+    java, port = recent_java(), free_port()
     store = {"endpoint": minio.endpoint, "sts-endpoint": minio.endpoint, "region": "us-east-1", "path-style-access": "true",
              "access-key": "urn:nessie-secret:quarkus:keys", "request-signing-enabled": "false", "client-iam.enabled": "true",
              "client-iam.assume-role": "arn:aws:iam::111122223333:role/lake"}
@@ -89,7 +88,7 @@ def nessie(directory, minio):
                 "keys.name": ROOT_KEYS.access, "keys.secret": ROOT_KEYS.secret, "java.io.tmpdir": directory,
                 **{f"nessie.catalog.service.s3.default-options.{key}": value for key, value in store.items()}}
     command = [java, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m",
-               *(f"-D{key}={value}" for key, value in settings.items()), "-jar", next(prefix.glob("*.jar"))]
+               *(f"-D{key}={value}" for key, value in settings.items()), "-jar", nessie_jar()]
     uri = f"http://127.0.0.1:{port}/iceberg"
     with running(command, directory, uri, minio.environment()):
         yield {"uri": uri, "warehouse": "lake"}
@@ -98,12 +97,9 @@ def nessie(directory, minio):
 @contextlib.contextmanager
 def seaweedfs(directory):
     """Yields the address of the catalog of a table bucket, and the S3 endpoint. The catalog does not enforce signatures."""
-    prefix = CACHE / f"seaweedfs-{SEAWEEDFS_VERSION}"
-    install(prefix, "micromamba", "create", "--quiet", "--yes", "--prefix", prefix, "--override-channels", "--channel",
-            "conda-forge", f"seaweedfs={SEAWEEDFS_VERSION}")
     names = [f"{role}.port{kind}" for role in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")]
     ports = {name: free_port() for name in [*names, "s3.port.iceberg"]}
-    command = [prefix / "bin/weed", "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3.ip.bind=127.0.0.1", f"-dir={directory}",
+    command = [seaweedfs_program(), "server", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3.ip.bind=127.0.0.1", f"-dir={directory}",
                "-s3", "-master.telemetry=false", "-master.peers=none", "-master.volumeSizeLimitMB=16", "-volume.max=64",
                "-volume.minFreeSpace=0", "-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock",
                *(f"-{name}={port}" for name, port in ports.items())]

@@ -4,7 +4,7 @@ import json
 import re
 import urllib.parse
 
-from json_tool import tool_output
+from installs import maven_jar
 from minio_server import ROOT_KEYS, Keys
 from secured import UserApi, password
 from server import ROOT
@@ -84,15 +84,12 @@ def start_engine(name, variables=None):
     return Engine(name, ROOT / "tests/process" / ENVIRONMENTS[name], TOOLS / "run_python.py", spark | (variables or {}))
 
 
-def filled_in(snippet, user, directory):
+def filled_in(snippet, user):
     """Replaces the placeholders. Spark gets the packages that the snippet names from Maven, which knows the user's mirror."""
     secrets = {"user": user, "password": password(user), "access-key": ROOT_KEYS.access, "secret-key": ROOT_KEYS.secret}
     if packages := re.search(r'"spark.jars.packages": "(.*?)"', snippet):
-        jars = directory / "jars"
-        for artifact in [] if jars.exists() else packages[1].split(","):
-            goal = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
-            tool_output("mvn", "-q", "-B", goal, f"-Dartifact={artifact}", f"-DoutputDirectory={jars}")
-        snippet = snippet.replace(packages[0], f'"spark.driver.extraClassPath": "{jars}/*"')
+        jars = ":".join(str(maven_jar(artifact)) for artifact in packages[1].split(","))
+        snippet = snippet.replace(packages[0], f'"spark.driver.extraClassPath": "{jars}"')
     return re.sub(r"<([a-z-]+)>", lambda found: secrets[found[1]], snippet)
 
 

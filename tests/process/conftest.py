@@ -1,6 +1,5 @@
 """Fixtures for tests of real processes: a standalone server and a cluster, stopped when the test ends."""
 
-import collections
 import contextlib
 import itertools
 
@@ -12,6 +11,7 @@ from harness import poll
 from ingest_fixtures import ingest_server  # noqa: F401 (registers the fixture)
 from kafka_fixtures import broker, kafka_cluster, kafka_process, listener, make_listener, oracle, topic  # noqa: F401 (fixtures)
 from lake_site import other_engines  # noqa: F401 (registers the fixture)
+from manual_site import reader, standalone  # noqa: F401 (registers the fixtures)
 from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixtures)
 from minio_server import why_no_minio
 from server import Server
@@ -64,15 +64,3 @@ def cluster(make_cluster):
 def pytest_runtest_setup(item):
     if (marker := item.get_closest_marker("needs_minio")) and (reason := why_no_minio()):
         pytest.skip(f"MinIO is needed for {marker.args[0]}; {reason}")
-
-
-def pytest_unconfigure(config):
-    """Prints the reasons for skipped tests, which tools/run_parts shows, and the summary line that it counts."""
-    reporter = config.pluginmanager.get_plugin("terminalreporter")
-    if reporter is None:
-        return
-    reasons = collections.Counter(report.longrepr[2].removeprefix("Skipped: ") for report in reporter.stats.get("skipped", ()))
-    for reason, count in reasons.items():
-        reporter.write_line(f"skipped: {reason} (tests: {count})")
-    passed, failed, errors, skipped = (len(reporter.stats.get(kind, ())) for kind in ("passed", "failed", "error", "skipped"))
-    reporter.write_line(f"{passed} passed, {failed + errors} failed" + (f", {skipped} skipped" if skipped else ""))

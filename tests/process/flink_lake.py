@@ -9,15 +9,13 @@
 """
 
 import collections
-import fcntl
-import os
 import pathlib
-import shutil
 import subprocess
+
+from installs import maven_prefix
 
 HERE = pathlib.Path(__file__).resolve().with_suffix("")
 ROOT = HERE.parents[2]
-JARS = pathlib.Path(os.environ.get("STROM_CACHE", pathlib.Path.home() / ".cache/strom")) / "flink-lake-0.9.1"
 CATALOGS = {"paimon": {"metastore": "filesystem"}, "iceberg": {"type": "hadoop"}, "lance": {}}
 # Starts quickly and runs slowly: a benchmark must pass its own options.
 TEST_JVM = ("-Xmx1500m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")
@@ -29,16 +27,8 @@ class FlinkError(Exception):
 
 def lake_jars(name):
     """The jars of one execution of pom.xml, with a lake's own runtime before Fluss's plugin."""
-    JARS.mkdir(parents=True, exist_ok=True)
-    with open(JARS / "lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (JARS / name).exists():
-            partial = JARS / f"{name}.part"
-            shutil.rmtree(partial, ignore_errors=True)
-            subprocess.run(["mvn", "-q", "-B", "-f", HERE / "pom.xml", f"dependency:copy@{name}",
-                            f"-DoutputDirectory={partial}"], check=True)
-            partial.rename(JARS / name)
-    return sorted(map(str, (JARS / name).glob("*.jar")), reverse=True)
+    jars = maven_prefix(f"flink-lake-0.9.1-{name}", "-f", HERE / "pom.xml", f"dependency:copy@{name}")
+    return sorted(map(str, jars.glob("*.jar")), reverse=True)
 
 
 def class_path(formats):

@@ -1,21 +1,16 @@
 """What a Java program needs to read S3 as a Fluss client, without ever leaving loopback."""
 
 import os
-import subprocess
 
-from minio_server import CACHE, free_port
+from installs import maven_jar
+from ports import free_port
 
 VERSION = "0.9.1-incubating"  # serves client 1.0.0 too, whose own plugin the tests cannot fetch
 
 
 def s3_plugin():
     """Returns the jar of Fluss's S3 file system, from Maven Central."""
-    jar = CACHE / f"java/plugins/fluss-fs-s3-{VERSION}.jar"
-    if not jar.exists():
-        goal = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
-        artifact = f"-Dartifact=org.apache.fluss:fluss-fs-s3:{VERSION}"
-        subprocess.run(["mvn", "-q", "-B", goal, artifact, f"-DoutputDirectory={jar.parent}"], check=True)
-    return jar
+    return maven_jar(f"org.apache.fluss:fluss-fs-s3:{VERSION}")
 
 
 def s3_class_path(directory):

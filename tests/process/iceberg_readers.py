@@ -10,6 +10,7 @@ import os
 import pathlib
 import subprocess
 
+from installs import maven_jar
 from json_tool import JsonTool, tool_output
 from server import ROOT
 
@@ -60,9 +61,7 @@ class JavaEngine:
 
 def spark_sql(warehouse, directory, *statements):
     """The rows of each statement. The Hadoop catalog in `warehouse` is named `lake`."""
-    tool_output("mvn", "-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy", f"-Dartifact={SPARK_RUNTIME}",
-                f"-DoutputDirectory={directory}/jars")
-    jars = f"{directory}/jars/*"
+    jars = maven_jar(SPARK_RUNTIME)
     python = python_in("requirements-spark.txt")
     environment = {**os.environ, "SPARK_LOCAL_IP": "127.0.0.1", "SPARK_LOCAL_DIRS": str(directory), "PYSPARK_PYTHON": python}
     done = subprocess.run([python, TOOLS / "read_with_spark.py", jars, warehouse, *statements], cwd=directory, env=environment,

@@ -7,7 +7,6 @@ Where MinIO cannot be installed, or with STROM_TEST_S3_STAND_IN=1, minio_stand_i
 
 import contextlib
 import datetime
-import fcntl
 import functools
 import hashlib
 import hmac
@@ -17,7 +16,6 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import sys
@@ -27,8 +25,13 @@ import urllib.parse
 from typing import NamedTuple
 from xml.etree import ElementTree
 
-CACHE = pathlib.Path(os.environ.get("STROM_CACHE", pathlib.Path.home() / ".cache/strom"))
+import search_path  # noqa: F401
+
+from installs import CACHE, conda_prefix, installed
+from ports import free_port
+
 HERE = pathlib.Path(__file__).resolve().parent
+VERSION = "2025.01.20.14.49.07"
 GO_MODULE = "github.com/minio/minio@v0.0.0-20260212201848-7aac2a2c5b7c"
 OLDEST_GO = (1, 24)
 START_LIMIT_S = 60
@@ -52,11 +55,15 @@ def go_version():
     return (int(found[1]), int(found[2])) if found else (0, 0)
 
 
+def has_conda_package():
+    return (CACHE / f"minio-{VERSION}/ready").exists() or shutil.which("micromamba")
+
+
 def why_no_minio():
     """Returns the reason why the stand-in is used, or None if MinIO is installed or can be."""
     if os.environ.get("STROM_TEST_S3_STAND_IN") == "1":
         return "STROM_TEST_S3_STAND_IN=1 selects the stand-in"
-    if (CACHE / "minio/ready").exists() or shutil.which("micromamba") or go_version() >= OLDEST_GO:
+    if has_conda_package() or go_version() >= OLDEST_GO:
         return None
     return "installing MinIO needs micromamba, or Go {}.{} or later, on PATH".format(*OLDEST_GO)
 
@@ -68,26 +75,17 @@ def install_stand_in():
     return [f"{venv}/bin/python", HERE / "minio_stand_in.py"]
 
 
+def build_with_go(prefix):
+    subprocess.run(["go", "install", GO_MODULE], check=True, env={**os.environ, "GOBIN": str(prefix / "bin")})
+
+
 def install():
-    """Returns the path of the MinIO program."""
-    prefix = CACHE / "minio"
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with (CACHE / "minio.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (prefix / "ready").exists():
-            shutil.rmtree(prefix, ignore_errors=True)
-            if shutil.which("micromamba"):
-                command = ["micromamba", "create", "-y", "-q", "-p", str(prefix), "--override-channels", "-c", "conda-forge"]
-                subprocess.run([*command, "minio-server"], check=True, stdout=subprocess.DEVNULL)
-            else:
-                subprocess.run(["go", "install", GO_MODULE], check=True, env={**os.environ, "GOBIN": str(prefix / "bin")})
-            (prefix / "ready").touch()
-    return prefix / "bin/minio"
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as held:
-        return held.getsockname()[1]
+    """Returns the command that starts MinIO or its stand-in."""
+    if why_no_minio():
+        return install_stand_in()
+    if has_conda_package():
+        return [conda_prefix(f"minio-{VERSION}", f"minio-server={VERSION}") / "bin/minio"]
+    return [installed(f"minio-{GO_MODULE.partition('@')[2]}", build_with_go) / "bin/minio"]
 
 
 def xml_values(document, name):
@@ -124,9 +122,9 @@ class Minio:
         certificates = self.directory / "certs"
         if why_no_minio():
             tls = [self.certificate, certificates / "private.key"] if self.certificate else []
-            return [*install_stand_in(), str(self.port), *tls]
+            return [*install(), str(self.port), *tls]
         addresses = ["--address", f"127.0.0.1:{self.port}", "--console-address", f"127.0.0.1:{free_port()}"]
-        return [install(), "server", "--quiet", *addresses, "--certs-dir", certificates, self.directory / "data"]
+        return [*install(), "server", "--quiet", *addresses, "--certs-dir", certificates, self.directory / "data"]
 
     def start(self):
         """Returns when the bucket exists."""

@@ -1,9 +1,6 @@
 """Debian's MariaDB and conda-forge's MySQL as sources of pipelines. STROM_MYSQL_VERSION selects another MySQL."""
 
-import fcntl
 import os
-import pathlib
-import shutil
 import subprocess
 
 import pymysql
@@ -12,6 +9,7 @@ from mariadb import MariaDb
 
 from harness import poll
 from ingest_fixtures import LIMIT_S, Pipeline, worker_pids
+from installs import conda_prefix
 
 FLAVORS = ["mariadb", pytest.param("mysql", marks=pytest.mark.full)]
 MYSQL_VERSION = os.environ.get("STROM_MYSQL_VERSION", "8.4.2")
@@ -19,21 +17,10 @@ PASSWORD = "s3cret of the source"
 
 
 def installed_mysqld():
-    cache = pathlib.Path(os.environ.get("STROM_CACHE", pathlib.Path.home() / ".cache/strom"))
-    cache.mkdir(parents=True, exist_ok=True)
-    prefix = cache / f"mysql-{MYSQL_VERSION}"
-    with open(f"{prefix}.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (prefix / "ready").exists():
-            if not shutil.which("micromamba"):
-                pytest.skip("micromamba is needed to install MySQL from conda-forge")
-            channel = ["--override-channels", "--channel", "conda-forge"]
-            subprocess.run(
-                ["micromamba", "create", "--quiet", "--yes", "--prefix", prefix, *channel, f"mysql-server={MYSQL_VERSION}"],
-                check=True,
-            )
-            (prefix / "ready").touch()
-    return prefix / "bin/mysqld"
+    try:
+        return conda_prefix(f"mysql-{MYSQL_VERSION}", f"mysql-server={MYSQL_VERSION}") / "bin/mysqld"
+    except FileNotFoundError:
+        pytest.skip("micromamba is needed to install MySQL from conda-forge")
 
 
 class SourceServer(MariaDb):

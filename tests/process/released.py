@@ -3,6 +3,7 @@
 import os
 import subprocess
 
+from installs import report_use
 from server import ROOT
 
 RELEASE = "1d96b60"
@@ -12,6 +13,7 @@ def released_binary():
     """$STROM_RELEASED_BIN, or else a build of that commit in build/, which takes as long as a first build."""
     if given := os.environ.get("STROM_RELEASED_BIN"):
         return given
+    report_use(f"strom-{RELEASE}")
     source = ROOT / f"build/strom-{RELEASE}"
     binary = source / "build/release/strom"
     if not binary.exists():

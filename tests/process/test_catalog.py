@@ -47,13 +47,13 @@ def site(tmp_path_factory):
         server.stop()
 
 
-def snippet(site, table, engine, directory):
-    return filled_in(User(site.server, "alice").strom("lake", "status", table, "--engine", engine), "alice", directory)
+def snippet(site, table, engine):
+    return filled_in(User(site.server, "alice").strom("lake", "status", table, "--engine", engine), "alice")
 
 
 @pytest.mark.parametrize("name", ["duckdb", "pyiceberg", "clickhouse", SPARK])
-def test_an_engine_runs_its_snippet_and_reads_exactly_what_the_user_may(site, name, tmp_path):
-    keyed, log, hidden = (snippet(site, table, name, tmp_path) for table in (KEYED, LOG, HIDDEN))
+def test_an_engine_runs_its_snippet_and_reads_exactly_what_the_user_may(site, name):
+    keyed, log, hidden = (snippet(site, table, name) for table in (KEYED, LOG, HIDDEN))
     with start_engine(name, site.minio.environment()) as engine:
         assert pairs(engine.rows(keyed)) == CHANGED
         assert pairs(engine.rows(log)) == pairs(ROWS)
@@ -64,9 +64,9 @@ def test_an_engine_runs_its_snippet_and_reads_exactly_what_the_user_may(site, na
 
 
 @pytest.mark.parametrize("name", [pytest.param("pypaimon", marks=pytest.mark.full), "clickhouse", SPARK])
-def test_paimon_tables_are_read_by_path(site, name, tmp_path):
+def test_paimon_tables_are_read_by_path(site, name):
     try:
-        log = snippet(site, PAIMON_LOG, name, tmp_path)
+        log = snippet(site, PAIMON_LOG, name)
     except subprocess.CalledProcessError as failure:
         if "Unable to find artifact" not in failure.stdout:
             raise
@@ -76,12 +76,12 @@ def test_paimon_tables_are_read_by_path(site, name, tmp_path):
         if name == "clickhouse":
             assert "valid values: pypaimon, spark\n" in site.admin.failure("lake", "status", PAIMON_KEYED, "--engine", name)
         else:
-            assert pairs(engine.rows(snippet(site, PAIMON_KEYED, name, tmp_path))) == CHANGED
+            assert pairs(engine.rows(snippet(site, PAIMON_KEYED, name))) == CHANGED
 
 
 @pytest.mark.full
 @pytest.mark.parametrize("name", ["duckdb", "pyiceberg", "spark"])
-def test_deletion_vectors_are_read_through_the_catalog(site, name, tmp_path):
+def test_deletion_vectors_are_read_through_the_catalog(site, name):
     table, admin = f"fluss.vectors_{name}", site.admin
     admin.fill(table, ROWS + [{"k": k, "v": ""} for k in range(4, 10)], *ICEBERG, "--primary-key", "k")
     admin.strom("lake", "sync", table)
@@ -92,7 +92,7 @@ def test_deletion_vectors_are_read_through_the_catalog(site, name, tmp_path):
     assert any(key.endswith(".puffin") for key in site.minio.objects(f"root/warehouse/fluss/vectors_{name}/"))
     assert "valid values: duckdb, pyiceberg, spark\n" in admin.failure("lake", "status", table, "--engine", "clickhouse")
     with start_engine(name, site.minio.environment()) as engine:
-        found = engine.rows(filled_in(admin.strom("lake", "status", table, "--engine", name), "admin", tmp_path))
+        found = engine.rows(filled_in(admin.strom("lake", "status", table, "--engine", name), "admin"))
     assert pairs(found) == CHANGED + [(k, "") for k in range(4, 10)]
     admin.strom("table", "drop", table)
 

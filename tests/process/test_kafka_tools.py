@@ -1,21 +1,18 @@
 """Kafka's command-line tools, and the clients kcat, kafka-python and franz-go. Each test also runs on Apache Kafka."""
 
 import json
-import os
-import pathlib
 import re
-import shutil
 import subprocess
 
 import pytest
 
 import kafka
 import secured
-from deploy_tools import conda_program, installed
 from harness import poll
 from kafka_broker import output_of
 from kafka_clients import LIMIT_S
 from kafka_fixtures import with_kafka_listener
+from kafka_programs import franz_program, kcat_command
 
 CONSOLE_CONSUMER, GROUPS = "consumer.ConsoleConsumer", "consumer.group.ConsumerGroupCommand"
 
@@ -66,19 +63,7 @@ def test_the_tools_for_groups_and_brokers(broker, topic):
 
 @pytest.fixture(scope="session")
 def kcat():
-    """The command for Debian's kcat, whose librdkafka 2.0.2 is the oldest that is tested. Its packages are only unpacked."""
-
-    def unpack(prefix):
-        prefix.mkdir()
-        subprocess.run(["apt-get", "download", "-q", "kcat", "librdkafka1", "libyajl2", "libsasl2-2"], cwd=prefix, check=True)
-        for package in list(prefix.glob("*.deb")):
-            subprocess.run(["dpkg-deb", "--extract", package, prefix], check=True)
-            package.unlink()
-
-    if found := shutil.which("kcat"):
-        return [found]
-    prefix = installed("kcat", unpack)
-    return ["env", f"LD_LIBRARY_PATH={next(prefix.glob('usr/lib/*-linux-gnu'))}", prefix / "usr/bin/kcat"]
+    return kcat_command()
 
 
 @pytest.mark.full
@@ -123,8 +108,7 @@ def test_kafka_python_resumes_from_its_commit(broker, topic):
 @pytest.mark.full
 @pytest.mark.timeout(900)
 def test_franz_go_writes_and_reads_in_a_group(broker, topic):
-    command = [conda_program("go"), "-C", pathlib.Path(__file__).with_name("kafka_franz"), "run", ".", broker.address, topic]
     broker.create(topic, 2)
-    printed = subprocess.check_output(command, text=True, env=os.environ | {"CGO_ENABLED": "0", "GOFLAGS": "-buildvcs=false"})
+    printed = subprocess.check_output([franz_program(), broker.address, topic], text=True)
     assert sorted(map(int, printed.split())) == list(range(100))
     assert sum(broker.offsets(topic, partition)[1] for partition in range(2)) == 100

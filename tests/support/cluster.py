@@ -4,33 +4,18 @@ import os
 import pathlib
 import random
 import signal
-import socket
 import subprocess
 
 import wire
 from etcd import ETCD
 from harness import expect, poll
-from server import BINARY, CLUSTER_PORTS
+from ports import free_ports
+from server import BINARY
 from stores import STORE
 
 REPLICATED = {"table.replication.factor": "3"}  # a table's
 SAFE = {"log.replica.min-in-sync-replicas-number": "2"}  # a cluster's
 GIVEN_UP_S = 3  # The store ends the session of a process that is gone: after two seconds, and a tick of its clock
-
-
-def free_ports(count):
-    """The first of so many that follow each other, below those that connections get: one would take that of a dead server."""
-    for first in CLUSTER_PORTS[os.getpid() % 5000::count]:
-        held = []
-        try:
-            held = [socket.create_server(("localhost", first + i)) for i in range(count)]
-            return first
-        except OSError:
-            continue
-        finally:
-            for one in held:
-                one.close()
-    raise AssertionError("no free ports")
 
 
 def state_of(task):

@@ -10,6 +10,7 @@ import time
 import traceback
 
 import wire
+from slices import own_slice
 
 CASES = []
 
@@ -100,6 +101,7 @@ def run_one(name, function, limit_s):
 def main(wanted):
     """`wanted`: how the names of the cases begin; behind a dash, how those begin that are left out."""
     chosen = [entry for entry in CASES if entry[0].startswith(wanted.removeprefix("-")) != wanted.startswith("-")]
+    chosen = own_slice(chosen, lambda entry: entry[0])
     results = [run_one(*entry) for entry in chosen]
     skipped = results.count("skip")
     print(f"{results.count('ok')} passed, {results.count('FAIL')} failed" + (f", {skipped} skipped" if skipped else ""))

@@ -1,13 +1,12 @@
 """Apache Kafka from Maven Central: one broker as a process, and its command-line tools."""
 
-import fcntl
 import hashlib
-import os
 import pathlib
 import socket
 import subprocess
 
 from harness import poll
+from installs import maven_prefix
 from server import free_port
 
 POMS = pathlib.Path(__file__).with_name("kafka")
@@ -17,19 +16,10 @@ SMALL_JVM = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 
 def jars(name="broker"):
-    """Returns the directory with the dependencies of kafka/NAME.xml, which are downloaded at first use."""
+    """Returns the directory with the dependencies of kafka/NAME.xml."""
     pom = POMS / f"{name}.xml"
-    cache = pathlib.Path(os.environ.get("STROM_CACHE", pathlib.Path.home() / ".cache/strom")) / "java"
-    directory = cache / f"jars-kafka-{name}-{hashlib.sha256(pom.read_bytes()).hexdigest()[:8]}"
-    cache.mkdir(parents=True, exist_ok=True)
-    with directory.with_suffix(".lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not directory.exists():
-            partial = directory.with_suffix(".partial")
-            goal = ["dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={partial}"]
-            subprocess.run(["mvn", "-q", "-B", "-f", pom, *goal], check=True)
-            partial.rename(directory)
-    return directory
+    digest = hashlib.sha256(pom.read_bytes()).hexdigest()[:8]
+    return maven_prefix(f"kafka-{name}-{digest}", "-f", pom, "dependency:copy-dependencies", "-DincludeScope=runtime")
 
 
 def java_command(main, *arguments, jvm=SMALL_JVM, pom="broker"):

@@ -1,35 +1,18 @@
 """Strom as a process: started in a directory of its own, asked, stopped, killed. Whatever was started ends with the case."""
-import contextlib
-import itertools
 import os
 import pathlib
-import random
 import resource
 import signal
-import socket
 import subprocess
 import time
 import urllib.request
 
 import wire
+from ports import free_port
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BINARY = os.environ.get("STROM_BIN", str(ROOT / "build/release/strom"))
 START_LIMIT_S, STOP_LIMIT_S = 30, 20
-
-
-# Below the ephemeral range, where an outgoing connection could take a port before its server starts. The two suites that
-# tools/run_parts runs at the same time have separate ranges, so that neither takes the port of the other's stopped server.
-FIRST_PORT = 10_000 + 11_000 * int(os.environ.get("STROM_TEST_LANE", "0"))
-CLUSTER_PORTS = range(FIRST_PORT + 5000, FIRST_PORT + 11_000)
-PORTS = itertools.cycle(random.SystemRandom().sample(range(FIRST_PORT, CLUSTER_PORTS.start), 5000))
-
-
-def free_port():
-    for port in itertools.islice(PORTS, 5000):
-        with contextlib.suppress(OSError), socket.create_server(("localhost", port)):
-            return port
-    raise AssertionError("no free port")
 
 
 def read_page(port, page):

@@ -1,0 +1,60 @@
+"""Installs what tests need into the cache directory. The pool does so before the tests: see [installs] in tests/suites.toml."""
+
+import fcntl
+import os
+import pathlib
+import shutil
+import subprocess
+
+CACHE = pathlib.Path(os.environ.get("STROM_CACHE", pathlib.Path.home() / ".cache/strom"))
+
+
+def report_use(name):
+    """Tells the pool, which fails a job that uses an undeclared install even if the cache has it."""
+    with open(os.environ.get("STROM_INSTALL_LOG", os.devnull), "a") as log:
+        print(name, file=log)
+
+
+def installed(name, fill):
+    """Returns the directory that `fill` has created, now or earlier."""
+    report_use(name)
+    prefix = CACHE / name
+    prefix.parent.mkdir(parents=True, exist_ok=True)
+    with open(f"{prefix}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (prefix / "ready").exists():
+            shutil.rmtree(prefix, ignore_errors=True)
+            fill(prefix)
+            (prefix / "ready").touch()
+    return prefix
+
+
+def conda_prefix(name, *packages):
+    """Returns an environment with these packages of conda-forge. Raises FileNotFoundError if that needs a missing micromamba."""
+    command = ["micromamba", "create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", *packages]
+    return installed(name, lambda prefix: subprocess.run([*command, "--prefix", prefix], check=True))
+
+
+def debian_prefix(name, *packages):
+    """Returns a directory into which these packages are unpacked. Installing them might start a service."""
+
+    def unpack(prefix):
+        prefix.mkdir()
+        subprocess.run(["apt-get", "download", "-q", *packages], cwd=prefix, check=True)
+        for package in list(prefix.glob("*.deb")):
+            subprocess.run(["dpkg-deb", "--extract", package, prefix], check=True)
+            package.unlink()
+
+    return installed(name, unpack)
+
+
+def maven_prefix(name, *arguments):
+    """Returns the output directory of a goal of Maven's dependency plugin."""
+    command = ["mvn", "-q", "-B", *arguments]
+    return installed(f"java/{name}", lambda prefix: subprocess.run([*command, f"-DoutputDirectory={prefix}"], check=True))
+
+
+def maven_jar(artifact):
+    """Returns the jar GROUP:NAME:VERSION, without its dependencies."""
+    goal = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
+    return next(maven_prefix(artifact.replace(":", "-"), goal, f"-Dartifact={artifact}").glob("*.jar"))
