@@ -1,0 +1,1 @@
+"""The test pool behind ./dev test. docs/testing.md describes its use, and decision 82 its design."""

@@ -1,0 +1,54 @@
+"""The rules of tools/check that keep the manifest complete."""
+
+import collections
+import re
+from collections.abc import Iterator
+
+from pool.manifest import MANIFEST, Manifest, matches
+
+INSTALLER = re.compile(r"""["'](mvn|micromamba|pip|cargo|npm|apt-get)["'],|^[^#\n]*\b(mvn -|cargo build|-m pip |npm ci)""", re.M)
+
+
+def unselected_tests(manifest: Manifest, paths: list[str]) -> Iterator[str]:
+    default = "".join(f"{job.command} " for job in manifest.group("default"))
+    anywhere = "".join(f"{job.command} " for job in manifest.jobs)
+    files = {group: {job.file or job.suite.covers for job in manifest.group(group)} for group in ("default", "full")}
+    for path in paths:
+        missing = []
+        if re.fullmatch(r"tests/(.*/)?test_\w+\.py", path):
+            groups = ["default", "full"] if "mark.full" in (manifest.root / path).read_text() else ["default"]
+            missing = [f"{group} job" for group in groups if not matches(path, files[group])]
+        elif re.fullmatch(r"tests/cluster/cases_\w+\.py", path):
+            missing = ["default job"] * (path not in files["default"])
+        elif found := re.fullmatch(r"(?:(?:src|tests)/(\w+)|apps)/.*_test\.cc", path):
+            is_built = not path.startswith("apps/strom-lake/")
+            missing = ["default job"] * (not is_built or f"tools/unit release {found[1] or 'app'} " not in default)
+        elif path.endswith("CMakeLists.txt"):
+            names = re.findall(r"add_test\(NAME (\w+)", (manifest.root / path).read_text())
+            missing = [f"default job for {name}" for name in names if f"tools/unit release {name} " not in default]
+        elif found := re.fullmatch(r"tests/compat/(.*)/program", path):
+            missing = ["job"] * (f"tests/compat/run {found[1]} " not in anywhere)
+        elif re.fullmatch(r"tests/(?!bench/).*/run", path):
+            missing = ["job"] * (f"{path} " not in anywhere)
+        yield from (f"{path}:1: {MANIFEST} has no {what} that runs it" for what in missing)
+
+
+def manifest_mistakes(manifest: Manifest, paths: list[str]) -> Iterator[str]:
+    rules, names = manifest.rules, collections.Counter(job.name for job in manifest.jobs)
+    yield from (f"{MANIFEST}: duplicate job {name}" for name, count in names.items() if count > 1)
+    lists = [rules.smoke, rules.alone, rules.low_priority, rules.never_repeated, *rules.locks.values()]
+    lists += [install.jobs for install in manifest.installs.values()] + [area.jobs for area in manifest.areas.values()]
+    for pattern in sorted({pattern for patterns in lists for pattern in patterns}):
+        if not any(matches(name, [pattern]) for name in names):
+            yield f"{MANIFEST}: no job matches {pattern}"
+    for pattern in (pattern for area in manifest.areas.values() for pattern in area.sources):
+        if not any(matches(path, [pattern]) for path in paths):
+            yield f"{MANIFEST}: no file matches {pattern}"
+
+
+def hidden_installs(manifest: Manifest, paths: list[str]) -> Iterator[str]:
+    for path in paths:
+        if re.fullmatch(r"tests/(process|support|console|cluster|compat)/[\w/.-]*?(\.py|(?<=/)\w+)", path):
+            text = (manifest.root / path).read_text(errors="replace")
+            if (found := INSTALLER.search(text)) and not re.search(r"STROM_INSTALL_LOG|\b(installed|report_use)\(", text):
+                yield f"{path}:1: the pool cannot see its use of {found[1] or found[2]}; use tests/support/installs.py"

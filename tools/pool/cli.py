@@ -1,0 +1,146 @@
+"""Runs the jobs of tests/suites.toml in parallel. Ends with `N passed, N failed`.
+
+./dev test [PART...]                  the default jobs, or these; a part may be a job's name or a pattern
+./dev test changed [REV]              the default jobs that the changes since REV (HEAD) can affect
+./dev test full PART...               long jobs
+./dev test due [MINUTES [PART...]]    the long jobs that have waited longest, for so long (20)
+./dev test ci                         the default jobs and lint
+./dev test list                       the names of the parts
+"""
+
+import argparse
+import os
+import random
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from pool.changes import affected_jobs
+from pool.history import changed_paths, git, head
+from pool.manifest import Job, Manifest, UsageError, matches
+from pool.plan import Plan, set_up
+from pool.records import COSTS, LAST_PASSED, read_costs, read_records, write_costs
+from pool.report import Report
+from pool.rotation import outcome_of, print_overdue, record_attempt, run_due
+from pool.runner import Runner, scratch_directory
+
+MOST_REPEATED = 5
+
+
+def parse(arguments: list[str]) -> argparse.Namespace:
+    parser = argparse.ArgumentParser("./dev test", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("words", nargs="*", help=argparse.SUPPRESS)
+    parser.add_argument("--no-flink", action="store_true", help="omit the Flink parts")
+    parser.add_argument("--dry-run", action="store_true", help="only print the selected jobs and their expected costs")
+    parser.add_argument("--record", action="store_true", help=f"update {COSTS} and, if all is committed, {LAST_PASSED}")
+    parser.add_argument("--setup", action="store_true", help=argparse.SUPPRESS)  # ./dev passes it.
+    return parser.parse_intermixed_args(arguments)
+
+
+def select(manifest: Manifest, words: list[str], no_flink: bool) -> list[Job]:
+    match words:
+        case []:
+            jobs = manifest.group("default")
+        case ["ci"]:
+            jobs = manifest.group("default", "ci")
+        case ["changed", *revision] if len(revision) <= 1:
+            base = git(manifest.root, "merge-base", "HEAD", *(revision or ["HEAD"]))
+            paths = changed_paths(manifest.root, base)
+            print(f"{len(paths)} files differ from {base[:10]}")
+            jobs = affected_jobs(manifest, paths)
+        case ["full"] if not no_flink:
+            raise UsageError(f"./dev test full PART...: {manifest.parts('full')}")
+        case ["full", *parts]:
+            jobs = manifest.select(parts or ["*"], full=True)
+        case _:
+            jobs = manifest.select(words)
+    jobs = [job for job in jobs if not (no_flink and matches(job.name, ["flink*", "full/flink*"]))]
+    return sorted(jobs, key=lambda job: (matches(job.name, manifest.rules.alone), -job.cost.wall_seconds))
+
+
+def repeat_alone(manifest: Manifest, runner: Runner, report: Report) -> None:
+    """Runs a few failed jobs again on the idle machine, in case the pool's load made them fail. Their first logs are kept."""
+    failures = report.failures()
+    if len(failures) > MOST_REPEATED or runner.interrupted:
+        return
+    for result in failures:
+        if (
+            result.task.job
+            and not result.problem.startswith("timed out")
+            and not matches(result.task.name, manifest.rules.never_repeated)
+        ):
+            print(f"+ {result.task.name} again, alone")
+            result.log = result.log.replace(result.log.with_suffix(".first.log"))
+            runner.run([result.task], report.add)
+
+
+def tested_commit(root: Path) -> str | None:
+    """Returns the commit, unless the work tree or the binary may differ from it."""
+    return None if "STROM_BIN" in os.environ or set(changed_paths(root, "HEAD")) - {COSTS, LAST_PASSED} else head(root)
+
+
+def record(manifest: Manifest, report: Report, commit: str | None) -> None:
+    root = manifest.root
+    passed = {name: result for name, result in report.results.items() if result.task.job and result.ok}
+    costs = read_costs(root) | {name: result.cost for name, result in passed.items()}
+    write_costs(root, {job.name: costs[job.name] for job in manifest.group("default", "full") if job.name in costs})
+    unresolved = {
+        name for name, last in read_records(root).items() if last.failed_seed not in ("-", os.environ.get("STROM_SEED"))
+    }
+    if commit and commit == tested_commit(root):
+        for job in manifest.group("ci", "full"):
+            if job.name in passed and (job.group == "ci" or job.name not in unresolved):
+                record_attempt(root, manifest, passed[job.name].task, commit, outcome_of(passed[job.name]))
+
+
+def run(manifest: Manifest, jobs: list[Job], options: argparse.Namespace) -> int:
+    root, is_whole = manifest.root, options.words in ([], ["ci"])
+    if options.setup:
+        set_up(manifest, jobs)
+    # A job that is repeated must meet the same faults.
+    os.environ.setdefault("STROM_CRASH_SEED", os.environ.get("STROM_SEED", str(random.randrange(1, 1 << 31))))
+    commit, runner, report = tested_commit(root) if options.record else None, Runner(root), Report()
+    with scratch_directory(root) as scratch:
+        tasks = sorted(Plan(manifest, jobs, scratch).tasks, key=lambda task: task.job is not None)
+        if left := [task for task in runner.run(tasks, report.add) if task.job]:
+            print(f"{len(left)} jobs did not run")
+        elif is_whole:
+            repeat_alone(manifest, runner, report)
+    if options.record:
+        record(manifest, report, commit)
+    report.print_costs(manifest.rules.budget_cpu_minutes if is_whole else None)
+    if options.words == ["ci"]:
+        print_overdue(root, manifest)
+    return report.conclude(runner.interrupted)
+
+
+def dispatch(root: Path, options: argparse.Namespace) -> int:
+    if options.words[:1] == ["due"]:
+        minutes, *parts = options.words[1:] or ["20"]
+        if not re.fullmatch(r"\d+(\.\d+)?", minutes) or options.dry_run or options.no_flink or options.record:
+            raise UsageError("expected ./dev test due [MINUTES [PART...]], without options")
+        return run_due(root, float(minutes), parts)
+    manifest = Manifest(root)
+    if options.words == ["list"]:
+        print(f"./dev test [PART...]: {manifest.parts('default')}\n./dev test full PART...: {manifest.parts('full')}")
+        return 0
+    jobs = select(manifest, options.words, options.no_flink)
+    print(f"{len(jobs)} jobs, about {sum(job.cost.cpu_seconds for job in jobs) / 60:.1f} CPU minutes")
+    if not options.dry_run:
+        return run(manifest, jobs, options)
+    for job in jobs:
+        print(f"{job.name}\t{job.cost.cpu_seconds:.0f} s CPU\t{job.cost.wall_seconds:.0f} s\t{job.command}")
+    return 0
+
+
+def main(root: Path, arguments: list[str]) -> int:
+    try:
+        return dispatch(root, parse(arguments))
+    except UsageError as error:
+        print(error, file=sys.stderr)
+    except subprocess.CalledProcessError as error:
+        print(error.stderr or error, file=sys.stderr)
+    except KeyboardInterrupt:
+        return 130
+    return 2

@@ -1,0 +1,127 @@
+"""Reads tests/suites.toml, whose first comment describes the format, into jobs."""
+
+import tomllib
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from pathlib import Path
+
+from pool.records import Cost, read_costs
+
+MANIFEST = "tests/suites.toml"
+PRODUCT = "release strom_product"
+
+
+class UsageError(Exception):
+    pass
+
+
+def matches(name: str, patterns: Iterable[str]) -> bool:
+    """A pattern selects the names that it matches, and everything below them."""
+    return any(fnmatchcase(name, pattern + rest) for pattern in patterns for rest in ("", "/*"))
+
+
+@dataclass
+class Suite:
+    name: str
+    command: str
+    files: str = ""
+    covers: str = ""
+    exclude: list[str] = field(default_factory=list)
+    each: list[str] = field(default_factory=lambda: [""])
+    slices: int | dict[str, int] = 1
+    build: str = PRODUCT
+    cpu: float = 30
+    wall: float = 60
+    timeout_minutes: float = 30
+    counted: bool = True
+
+
+@dataclass
+class Job:
+    name: str
+    group: str  # It is "default", "ci" or "full".
+    command: str
+    file: str
+    slice: tuple[int, int]
+    build: str
+    cost: Cost
+    suite: Suite
+
+    @property
+    def preset(self) -> str:
+        return self.build.partition(" ")[0]
+
+
+@dataclass
+class Install:
+    jobs: list[str]
+    setup: str = ""
+    lock: str = "download"
+    commands: list[str] = field(default_factory=list)
+    calls: list[str] = field(default_factory=list)
+
+
+@dataclass
+class Area:
+    sources: list[str]
+    jobs: list[str]
+
+
+@dataclass
+class Rules:
+    budget_cpu_minutes: float = 25
+    smoke: list[str] = field(default_factory=list)
+    alone: list[str] = field(default_factory=list)
+    low_priority: list[str] = field(default_factory=list)
+    never_repeated: list[str] = field(default_factory=list)
+    locks: dict[str, list[str]] = field(default_factory=dict)
+    build: str = "true"
+    setup: str = "true"
+
+
+class Manifest:
+    def __init__(self, root: Path) -> None:
+        self.root, self.costs = root, read_costs(root)
+        try:
+            tables = tomllib.loads((root / MANIFEST).read_text())
+            self.installs = {name: Install(**table) for name, table in tables.pop("installs", {}).items()}
+            self.areas = {name: Area(**table) for name, table in tables.pop("areas", {}).items()}
+            suites = [(group, Suite(**table)) for group in ("default", "ci", "full") for table in tables.pop(group, [])]
+            self.rules = Rules(**tables)
+        except (tomllib.TOMLDecodeError, TypeError) as error:
+            raise UsageError(f"invalid {MANIFEST}: {error}") from None
+        self.jobs = [job for group, suite in suites for job in self._expand(group, suite)]
+
+    def _expand(self, group: str, suite: Suite) -> Iterator[Job]:
+        files = dict.fromkeys(suite.each, "")
+        if suite.files:
+            files = {
+                path.stem.partition("_")[2]: str(path.relative_to(self.root)) for path in sorted(self.root.glob(suite.files))
+            }
+        for value, file in files.items():
+            if matches(value, suite.exclude):
+                continue
+            base, command, build = (text.replace("{}", value) for text in (suite.name, suite.command, suite.build))
+            count = suite.slices if isinstance(suite.slices, int) else suite.slices.get(value, 1)
+            for number in range(1, count + 1):
+                name = ("full/" if group == "full" else "") + base + (f"/{number}" if count > 1 else "")
+                cost = self.costs.get(name, Cost(suite.cpu, suite.wall))
+                yield Job(name, group, command, file, (number, count), build, cost, suite)
+
+    def group(self, *groups: str) -> list[Job]:
+        return [job for job in self.jobs if job.group in groups]
+
+    def parts(self, *groups: str) -> str:
+        return " ".join(dict.fromkeys(job.name.removeprefix("full/").split("/")[0] for job in self.group(*groups)))
+
+    def select(self, patterns: list[str], full: bool = False) -> list[Job]:
+        """A part that only `full` has can be named without that word."""
+        chosen: dict[str, Job] = {}
+        for pattern in patterns:
+            found = [] if full else [job for job in self.group("default", "ci") if matches(job.name, [pattern])]
+            found = found or [job for job in self.group("full") if matches(job.name, ["full/" + pattern.removeprefix("full/")])]
+            if not found:
+                raise UsageError(f"part '{pattern}' not found; valid values: {self.parts('full' if full else 'default')}")
+            chosen |= {job.name: job for job in found}
+        return list(chosen.values())
