@@ -9,6 +9,7 @@
 
 #include <coroutine>
 #include <exception>
+#include <new>
 #include <optional>
 #include <utility>
 
@@ -44,15 +45,25 @@ struct PromiseBase : PooledFrame {
   [[noreturn]] void unhandled_exception() const noexcept { std::terminate(); }
 };
 
+// The result is in a plain union, because a std::optional per result type is slow to compile.
 template <class T>
 struct Promise : PromiseBase {
-  std::optional<T> result;
+  union {
+    T result;
+  };
+  bool has_result = false;
+
+  Promise() {}
+  ~Promise() {
+    if (has_result) result.~T();
+  }
   Task<T> get_return_object();
   template <class U>
   void return_value(U&& value) {
-    result.emplace(std::forward<U>(value));
+    ::new (static_cast<void*>(&result)) T(std::forward<U>(value));
+    has_result = true;
   }
-  T take() { return std::move(*result); }
+  T take() { return std::move(result); }
 };
 
 template <>

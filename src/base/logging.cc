@@ -49,6 +49,10 @@ void write_log(LogLevel level, std::string_view module, std::string_view message
   logger().log(to_spdlog(level), "{} {}", module, printable(message));
 }
 
+void vlog(LogLevel level, std::string_view module, fmt::string_view format, fmt::format_args args) {
+  if (log_enabled(level)) write_log(level, module, fmt::vformat(format, args));
+}
+
 void flush_log() { logger().flush(); }
 
 }  // namespace strom

@@ -18,28 +18,30 @@ bool log_enabled(LogLevel level);
 void write_log(LogLevel level, std::string_view module, std::string_view message);
 // Writes what is buffered; called before the process ends.
 void flush_log();
+// Formats and writes the line if its level is enabled.
+void vlog(LogLevel level, std::string_view module, fmt::string_view format, fmt::format_args args);
 
 template <class... Args>
 void log_at(LogLevel level, std::string_view module, fmt::format_string<Args...> format, Args&&... args) {
-  if (log_enabled(level)) write_log(level, module, fmt::format(format, std::forward<Args>(args)...));
+  vlog(level, module, format, fmt::make_format_args(args...));
 }
 
 // log_info("replica", "became leader bucket={} epoch={}", bucket, epoch)
 template <class... Args>
 void log_debug(std::string_view module, fmt::format_string<Args...> format, Args&&... args) {
-  log_at(LogLevel::kDebug, module, format, std::forward<Args>(args)...);
+  vlog(LogLevel::kDebug, module, format, fmt::make_format_args(args...));
 }
 template <class... Args>
 void log_info(std::string_view module, fmt::format_string<Args...> format, Args&&... args) {
-  log_at(LogLevel::kInfo, module, format, std::forward<Args>(args)...);
+  vlog(LogLevel::kInfo, module, format, fmt::make_format_args(args...));
 }
 template <class... Args>
 void log_warn(std::string_view module, fmt::format_string<Args...> format, Args&&... args) {
-  log_at(LogLevel::kWarn, module, format, std::forward<Args>(args)...);
+  vlog(LogLevel::kWarn, module, format, fmt::make_format_args(args...));
 }
 template <class... Args>
 void log_error(std::string_view module, fmt::format_string<Args...> format, Args&&... args) {
-  log_at(LogLevel::kError, module, format, std::forward<Args>(args)...);
+  vlog(LogLevel::kError, module, format, fmt::make_format_args(args...));
 }
 
 }  // namespace strom

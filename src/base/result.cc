@@ -8,4 +8,14 @@ void no_value(const Error& error) {
 
 void no_error() { check_failed(__FILE__, __LINE__, "!ok()", "error of a successful result"); }
 
+Error format_error(ErrorCode code, fmt::string_view format, fmt::format_args args) {
+  return Error{code, fmt::vformat(format, args)};
+}
+
+void construct(Error* storage, const Error& error) { ::new (storage) Error(error); }
+
+void construct(Error* storage, Error&& error) noexcept { ::new (storage) Error(std::move(error)); }
+
+void destroy(Error* error) noexcept { error->~Error(); }
+
 }  // namespace strom::internal_result

@@ -19,17 +19,24 @@ struct Error {
   std::string message;
 };
 
+// Error paths are compiled once, because inline copies at every call are a large part of the build time.
+namespace internal_result {
+// These abort like STROM_CHECK.
+[[noreturn]] void no_value(const Error& error);
+[[noreturn]] void no_error();
+
+[[gnu::cold]] Error format_error(ErrorCode code, fmt::string_view format, fmt::format_args args);
+// `storage` must not hold an error yet.
+[[gnu::cold]] void construct(Error* storage, const Error& error);
+[[gnu::cold]] void construct(Error* storage, Error&& error) noexcept;
+[[gnu::cold]] void destroy(Error* error) noexcept;
+}  // namespace internal_result
+
 // error(ErrorCode::kTableNotExist, "table {} does not exist", path)
 template <class... Args>
 [[nodiscard]] Error make_error(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
-  return Error{code, fmt::format(format, std::forward<Args>(args)...)};
+  return internal_result::format_error(code, format, fmt::make_format_args(args...));
 }
-
-namespace internal_result {
-// These abort like STROM_CHECK. They are out of line, so that the accessors stay small.
-[[noreturn]] void no_value(const Error& error);
-[[noreturn]] void no_error();
-}  // namespace internal_result
 
 // The state is a plain union, because a std::variant per result type makes every file slower to compile.
 template <class T>
@@ -37,22 +44,25 @@ class [[nodiscard]] Result {
  public:
   using value_type = T;
 
-  Result(T value) : value_(std::move(value)), ok_(true) {}       // NOLINT: implicit on purpose
-  Result(Error error) : error_(std::move(error)), ok_(false) {}  // NOLINT: implicit on purpose
+  // NOLINTBEGIN: implicit on purpose
+  Result(T value) : value_(std::move(value)), ok_(true) {}
+  Result(const Error& error) : ok_(false) { internal_result::construct(&error_, error); }
+  Result(Error&& error) noexcept : ok_(false) { internal_result::construct(&error_, std::move(error)); }
+  // NOLINTEND
   Result(const Result& other)
     requires std::is_copy_constructible_v<T>
       : ok_(other.ok_) {
     if (ok_) {
       ::new (static_cast<void*>(&value_)) T(other.value_);
     } else {
-      ::new (&error_) Error(other.error_);
+      internal_result::construct(&error_, other.error_);
     }
   }
   Result(Result&& other) noexcept : ok_(other.ok_) {
     if (ok_) {
       ::new (static_cast<void*>(&value_)) T(std::move(other.value_));
     } else {
-      ::new (&error_) Error(std::move(other.error_));
+      internal_result::construct(&error_, std::move(other.error_));
     }
   }
   // Taking a copy first makes it safe to assign a result that this one owns.
@@ -64,7 +74,7 @@ class [[nodiscard]] Result {
     if (ok_) {
       value_.~T();
     } else {
-      error_.~Error();
+      internal_result::destroy(&error_);
     }
   }
 
@@ -106,21 +116,40 @@ class [[nodiscard]] Result<void> {
  public:
   using value_type = void;
 
-  Result() = default;
-  Result(Error error) : error_(std::move(error)) {}  // NOLINT: implicit on purpose
-
-  bool ok() const { return !error_; }
-  explicit operator bool() const { return ok(); }
-  void value() const {
-    if (!ok()) [[unlikely]]
-      internal_result::no_value(*error_);
+  Result() noexcept : ok_(true) {}
+  // NOLINTBEGIN: implicit on purpose
+  Result(const Error& error) : ok_(false) { internal_result::construct(&error_, error); }
+  Result(Error&& error) noexcept : ok_(false) { internal_result::construct(&error_, std::move(error)); }
+  // NOLINTEND
+  Result(const Result& other) : ok_(other.ok_) {
+    if (!ok_) internal_result::construct(&error_, other.error_);
   }
-  const Error& error() const& { return *error_; }
-  Error&& error() && { return *std::move(error_); }
-  ErrorCode code() const { return ok() ? ErrorCode::kNone : error_->code; }
+  Result(Result&& other) noexcept : ok_(other.ok_) {
+    if (!ok_) internal_result::construct(&error_, std::move(other.error_));
+  }
+  Result& operator=(Result other) noexcept {
+    this->~Result();
+    return *::new (this) Result(std::move(other));
+  }
+  ~Result() {
+    if (!ok_) internal_result::destroy(&error_);
+  }
+
+  bool ok() const { return ok_; }
+  explicit operator bool() const { return ok_; }
+  void value() const {
+    if (!ok_) [[unlikely]]
+      internal_result::no_value(error_);
+  }
+  const Error& error() const& { return error_; }
+  Error&& error() && { return std::move(error_); }
+  ErrorCode code() const { return ok_ ? ErrorCode::kNone : error_.code; }
 
  private:
-  std::optional<Error> error_;
+  union {
+    Error error_;
+  };
+  bool ok_;
 };
 
 using Status = Result<void>;

@@ -61,6 +61,26 @@ TEST(Result, CopiesAndMovesLikeAValue) {
   }
 }
 
+TEST(Result, StatusKeepsItsErrorThroughCopiesAndMoves) {
+  std::vector<Status> statuses(4);
+  std::vector<std::string> messages(4);
+  std::mt19937 random(1);
+  for (int step = 0; step < 1000; ++step) {
+    const size_t from = random() % 4;
+    const size_t to = random() % 4;
+    if (const auto kind = random() % 4; kind < 2) {
+      messages[to] = std::string(kind * (1 + random() % 40), 'e');
+      statuses[to] = kind == 0 ? Status() : make_error(ErrorCode::kStorage, "{}", messages[to]);
+    } else {
+      Status copy = statuses[from];
+      statuses[to] = kind == 2 ? statuses[from] : std::move(copy);
+      messages[to] = messages[from];
+    }
+    ASSERT_EQ(statuses[to].code(), messages[to].empty() ? ErrorCode::kNone : ErrorCode::kStorage);
+    ASSERT_EQ(statuses[to].ok() ? "" : statuses[to].error().message, messages[to]);
+  }
+}
+
 // Values that can only be moved go through a Result and STROM_TRY.
 TEST(Result, CarriesMoveOnlyValues) {
   auto make = []() -> Result<std::unique_ptr<int>> { return std::make_unique<int>(5); };
