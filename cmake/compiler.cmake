@@ -16,18 +16,29 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
-option(STROM_QUICK_BUILD "Compile control code at -O1, which shortens the build (cmake/module.cmake)" OFF)
+option(STROM_QUICK_BUILD "Shorten the build with precompiled headers and less optimization off the data path" OFF)
+
+# Clang spends much of its time on allocations and page faults, which jemalloc with huge pages reduces.
+set(STROM_COMPILER_ENVIRONMENT)
+find_library(STROM_COMPILER_ALLOCATOR libjemalloc.so.2)
+if(STROM_COMPILER_ALLOCATOR)
+  set(STROM_COMPILER_ENVIRONMENT LD_PRELOAD=${STROM_COMPILER_ALLOCATOR} MALLOC_CONF=thp:always)
+endif()
 
 find_program(STROM_CCACHE ccache)
 if(STROM_CCACHE)
   # A clone in another folder hits the same cache: paths are taken relative to the source directory, and the working
-  # directory is not part of the hash (debug information gets relative paths by -ffile-prefix-map).
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${STROM_CCACHE})
-  set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
+  # directory is not part of the hash (debug information gets relative paths by -ffile-prefix-map). The depend mode saves
+  # a run of the preprocessor on each miss.
+  set(_ccache CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 ${STROM_CCACHE})
+  set(CMAKE_C_COMPILER_LAUNCHER env ${_ccache})
+  set(CMAKE_CXX_COMPILER_LAUNCHER env ${STROM_COMPILER_ENVIRONMENT} CCACHE_IGNOREOPTIONS=-Werror CCACHE_PCH_EXTSUM=1
+                                  CCACHE_SLOPPINESS=pch_defines,time_macros ${_ccache})
 endif()
 
-add_compile_options(-Wall -Wextra -Werror -Wno-missing-field-initializers -Wno-gnu-statement-expression
+add_compile_options(-Wall -Wextra -Wno-missing-field-initializers -Wno-gnu-statement-expression
                     -fno-omit-frame-pointer -fstack-protector-strong -ffile-prefix-map=${PROJECT_SOURCE_DIR}=.)
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64|amd64)$")
   set(STROM_X86_64 ON)

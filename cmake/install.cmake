@@ -28,6 +28,8 @@ foreach(module IN LISTS client_modules)
 endforeach()
 install(DIRECTORY ${PROJECT_BINARY_DIR}/src/rpc/proto DESTINATION include/strom/rpc COMPONENT client
         FILES_MATCHING PATTERN "*.pb.h")
+install(FILES ${PROJECT_BINARY_DIR}/src/base/option_names.inc DESTINATION include/strom/base COMPONENT client)
+install(FILES ${PROJECT_BINARY_DIR}/src/rpc/api_names.inc DESTINATION include/strom/rpc COMPONENT client)
 
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/strom)
 write_basic_package_version_file(strom-config-version.cmake COMPATIBILITY AnyNewerVersion)

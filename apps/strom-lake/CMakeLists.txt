@@ -1,10 +1,16 @@
 # The second executable: build/<preset>/strom-lake. It links Arrow and Parquet, which the server never loads.
 file(GLOB sources CONFIGURE_DEPENDS *.cc */*.cc)
 pkg_check_modules(strom_pc_libedit REQUIRED IMPORTED_TARGET libedit)
-add_executable(strom-lake ${sources})
-strom_unity(strom-lake CONTROL)
-target_link_libraries(strom-lake PRIVATE ${STROM_DATA_PATH_LIBRARIES} strom_cli strom_tier strom_query strom_ingest
-                      strom_registry PkgConfig::strom_pc_libedit)
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
+add_library(strom_lake_app STATIC ${sources})
+strom_unity(strom_lake_app PCH cli)
+target_link_libraries(strom_lake_app PUBLIC strom_cli strom_tier strom_query strom_ingest strom_registry
+                      PkgConfig::strom_pc_libedit)
+
+add_executable(strom-lake main.cc)
+strom_unity(strom-lake LEVEL COLD PCH cli)
+target_link_libraries(strom-lake PRIVATE ${STROM_DATA_PATH_LIBRARIES} strom_lake_app)
+strom_link_by_level(strom-lake)
 if(NOT STROM_SANITIZE)
   target_link_libraries(strom-lake PRIVATE PkgConfig::strom_pc_jemalloc)
 endif()

@@ -42,12 +42,12 @@ namespace option {
 using Duration = std::chrono::milliseconds;
 enum Row : size_t {
 #define STROM_OPTION(name, ...) name##Row,
-#include "base/options.inc"
+#include "base/option_names.inc"
 #undef STROM_OPTION
   kRowCount
 };
-#define STROM_OPTION(name, key, type, ...) inline constexpr Option<type> name{name##Row};
-#include "base/options.inc"
+#define STROM_OPTION(name, type) inline constexpr Option<type> name{name##Row};
+#include "base/option_names.inc"
 #undef STROM_OPTION
 }  // namespace option
 

@@ -1,5 +1,5 @@
 // STROM_OPTION(constant, key, type, default as text, scope, constraint, description)
-// Included by options.{h,cc}. An option is here when code reads it; docs/config.md and the sample
+// Included by options.cc. An option is here when code reads it; docs/config.md and the sample
 // configuration are made from these rows (./dev gen). The scope is who reads it in a cluster of several
 // processes: `strom server` plays all roles and reads them all.
 

@@ -1,4 +1,4 @@
-strom_module(format DEPS base model UNITS arrow APART bitmap_containers.cc key/key_encoder.cc
+strom_module(format LEVEL DATA DEPS base model UNITS arrow APART bitmap_containers.cc key/key_encoder.cc
              OWN corrupt kLengthSize kSlotSize kVersion read_field
              LIBS PkgConfig::strom_pc_zstd PkgConfig::strom_pc_lz4
              TEST_UNITS "message projection key_encoder" row_layout)

@@ -1,1 +1,1 @@
-strom_module(fs DEPS base async)
+strom_module(fs PCH libraries DEPS base async)

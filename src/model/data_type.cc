@@ -56,8 +56,8 @@ std::string quoted(std::string_view name, char quote) {
 }
 
 std::string print_field(const DataField& field) {
-  std::string text = fmt::format("{} {}", quoted(field.name, '`'), field.type);
-  if (field.description) text += fmt::format(" {}", quoted(*field.description, '\''));
+  std::string text = fmt::format("{} {}", model::quoted(field.name, '`'), field.type);
+  if (field.description) text += fmt::format(" {}", model::quoted(*field.description, '\''));
   return text;
 }
 

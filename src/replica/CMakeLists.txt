@@ -1,1 +1,1 @@
-strom_module(replica DEPS base async model format kafka fs rpc log kv remote)
+strom_module(replica LEVEL DATA DEPS base async model format kafka fs rpc log kv remote)

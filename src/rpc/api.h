@@ -14,7 +14,7 @@ namespace strom::rpc {
 // A number outside of this list can arrive in a frame; find_api tells.
 enum class ApiKey : int16_t {
 #define STROM_API(enumerator, key, ...) enumerator = key,
-#include "rpc/api.inc"
+#include "rpc/api_names.inc"
 #undef STROM_API
 };
 

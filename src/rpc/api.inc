@@ -1,5 +1,5 @@
 // STROM_API(enumerator, key, name in Fluss, min version, max version, served by, kind, required operation, on
-// which resource, message name without Request). Included by api.h and api_messages.h. Versions are those
+// which resource, message name without Request). Included by api.cc. Versions are those
 // that Strom implements, not all that a client may know. permission.h applies the operation and resource.
 STROM_API(kApiVersions, 1000, "API_VERSIONS", 0, 0, kBoth, kHandshake, kNone, kNone, ApiVersions)
 STROM_API(kCreateDatabase, 1001, "CREATE_DATABASE", 0, 0, kCoordinator, kAdmin, kCreate, kCluster,

@@ -6,11 +6,10 @@
 #include "rpc/api.h"
 
 namespace strom::proto {
-#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, operation, resource, \
-                  message)                                                                               \
-  class message##Request;                                                                                \
+#define STROM_API(enumerator, key, message) \
+  class message##Request;                   \
   class message##Response;
-#include "rpc/api.inc"
+#include "rpc/api_names.inc"
 #undef STROM_API
 }  // namespace strom::proto
 
@@ -19,14 +18,13 @@ namespace strom::rpc {
 template <ApiKey>
 struct ApiMessages;
 
-#define STROM_API(enumerator, key, name, min_version, max_version, served_by, kind, operation, resource, \
-                  message)                                                                               \
-  template <>                                                                                            \
-  struct ApiMessages<ApiKey::enumerator> {                                                               \
-    using Request = proto::message##Request;                                                             \
-    using Response = proto::message##Response;                                                           \
+#define STROM_API(enumerator, key, message)    \
+  template <>                                  \
+  struct ApiMessages<ApiKey::enumerator> {     \
+    using Request = proto::message##Request;   \
+    using Response = proto::message##Response; \
   };
-#include "rpc/api.inc"
+#include "rpc/api_names.inc"
 #undef STROM_API
 
 }  // namespace strom::rpc

@@ -1,4 +1,4 @@
-strom_module(s3 CONTROL DEPS base async fs APART aws_transport.cc)
+strom_module(s3 DEPS base async fs APART aws_transport.cc)
 target_link_libraries(strom_s3 PRIVATE nlohmann_json::nlohmann_json)
 if(TARGET AWS::aws-c-auth)
   target_link_libraries(strom_s3 PRIVATE AWS::aws-c-auth)

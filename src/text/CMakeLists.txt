@@ -1,1 +1,1 @@
-strom_module(text DEPS base model format LIBS nlohmann_json::nlohmann_json)
+strom_module(text LEVEL DATA DEPS base model format LIBS nlohmann_json::nlohmann_json)

@@ -131,8 +131,8 @@ Result<Values> ColumnReader::read_variable(const DataType& type, size_t count, c
   for (size_t i = 0; i < count; ++i) {
     if (!valid[i]) continue;
     ByteView datum = bytes.subspan(offsets[i], offsets[i + 1] - offsets[i]);
-    values[i] =
-        type.root == TypeRoot::kBytes ? Value(Buffer(datum.begin(), datum.end())) : Value(to_string(datum));
+    values[i] = type.root == TypeRoot::kBytes ? Value(Buffer(datum.begin(), datum.end()))
+                                              : Value(strom::to_string(datum));
   }
   return values;
 }

@@ -49,7 +49,7 @@ Result<Value> field_value(RowFormat format, const DataType& type, FieldBytes fie
                            .scale = type.scale});
     case TypeRoot::kChar:
     case TypeRoot::kString:
-      return Value(to_string(text_value(format, type, field)));
+      return Value(strom::to_string(text_value(format, type, field)));
     default:
       if (scalar_size(type) > 0) return load_scalar(field.data, type);
       return decode_payload(format, type, field.view());

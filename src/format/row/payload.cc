@@ -68,7 +68,7 @@ Result<Value> decode_payload(RowFormat container, const DataType& type, ByteView
   switch (type.root) {
     case TypeRoot::kChar:
     case TypeRoot::kString:
-      return Value(to_string(bytes));
+      return Value(strom::to_string(bytes));
     case TypeRoot::kBinary:
     case TypeRoot::kBytes:
       return Value(copy(bytes));
