@@ -10,7 +10,7 @@ from pool.schedule import Task
 
 # A job that mostly waits still needs a core at times. This admits five jobs on two cores.
 MIN_LOAD = 0.4
-LOW_PRIORITY = 10
+LOW_PRIORITY = 19  # The lake workers under test have a niceness of 10.
 INSTALL_TIMEOUT_S = 3600
 
 
@@ -97,5 +97,5 @@ class Plan:
         commands = install.commands + ([shlex.join(["tests/support/call", *install.calls])] if install.calls else [])
         command = "\n".join(f"{{ {line}; }} || {{ {line}; }}" for line in commands)
         task = Task(f"install/{name}", command, locks={install.lock}, load=MIN_LOAD, timeout_s=INSTALL_TIMEOUT_S)
-        task.niceness = LOW_PRIORITY
+        task.niceness = LOW_PRIORITY if install.lock == "compile" else 0
         return self._once(task)

@@ -98,6 +98,7 @@ class Rotation:
         for task, job in self._unrecorded.items():
             seed = seed_for(job, self.commit, records.get(job.name, Record()))
             task.variables |= {"STROM_SEED": seed, "STROM_CRASH_SEED": seed}
+            task.niceness = 0  # The developer's builds would starve it.
         oldest = [task for task, job in self._unrecorded.items() if job.group == "full"][:1]
         self.runner.run([plan.product] if plan.product else [], self.report.add)
         if self.report.failures():
