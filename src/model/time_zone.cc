@@ -146,7 +146,7 @@ Result<TimeZone> TimeZone::find(std::string_view id) {
   }
   return make_error(ErrorCode::kInvalidConfig,
                     "unknown time zone '{}': expected an offset such as 'GMT+8', or a name such as "
-                    "'Europe/Berlin' from the system's database (package tzdata)",
+                    "'Europe/Berlin' from the system's database (packages tzdata and tzdata-legacy)",
                     id);
 }
 

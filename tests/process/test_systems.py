@@ -7,11 +7,14 @@ import subprocess
 
 import pytest
 
+import cli
 from server import BINARY, ROOT
 
 DEBIAN_12 = {"libboost1.81-dev", "libicu72", "openjdk-17-jdk-headless", "chromium", "rustc-web", "cargo-web"}
 DEBIAN_13 = {"libboost1.83-dev", "libicu76", "openjdk-21-jdk-headless", "chromium", "rustc", "cargo"}
 UBUNTU_24 = {"libboost1.83-dev", "libicu74", "openjdk-21-jdk-headless", "chromium-browser", "rustc-1.85", "cargo-1.85"}
+DEBIAN_13.add("tzdata-legacy")
+UBUNTU_24.add("tzdata-legacy")
 DEFAULTS = {"libboost-dev", "libicu-dev", "default-jdk-headless", "chromium", "rustc", "cargo"}
 SYSTEMS = {
     "debian-12": ('ID=debian\nVERSION_ID="12"\nVERSION_CODENAME=bookworm', DEBIAN_12),
@@ -58,8 +61,16 @@ def test_setup_installs_and_lists_the_packages_of_the_release(bare_setup, os_rel
 def test_a_pinned_version_is_only_in_its_script(name):
     [version] = re.findall(r"^version=(\S+)", (ROOT / f"tools/fetch_{name}").read_text(), re.M)
     paths = ["CMake*", "cmake", "dev", "tools", "src", "docs/install.md", ":!*requirements.txt", ":!*_test.cc"]
-    found = subprocess.check_output(["git", "grep", "-lF", version, "--", *paths], cwd=ROOT, text=True)
+    pattern = rf"(^|[^0-9.]){re.escape(version)}"
+    found = subprocess.check_output(["git", "grep", "-lE", pattern, "--", *paths], cwd=ROOT, text=True)
     assert found.split() == [f"tools/fetch_{name}"]
+
+
+@pytest.mark.parametrize("zone", ["US/Pacific", "Asia/Calcutta"])
+def test_tables_accept_the_older_names_of_time_zones(server, zone):
+    options = ["--property", "table.auto-partition.enabled=true", "--property", f"table.auto-partition.time-zone={zone}"]
+    cli.strom(server, "table", "create", "t", "--column", "day STRING", "--column", "v INT", "--partition-by", "day", *options)
+    assert zone in cli.strom(server, "table", "info", "t")
 
 
 def test_flight_refuses_another_build_of_arrow(server, tmp_path):
