@@ -14,7 +14,7 @@ FILES = {
     "CMakeLists.txt": rf"""
 cmake_minimum_required(VERSION 3.25)
 project(sample CXX)
-foreach(name compiler pch catalogue)
+foreach(name compiler pch module catalogue)
   include("{ROOT}/cmake/${{name}}.cmake")
 endforeach()
 strom_pch(lower CODEGEN -O1)
@@ -22,7 +22,7 @@ strom_pch(upper EXTENDS lower)
 strom_catalogue_names(rows.inc names.inc [[STROM_ROW\(([^,]+),]] [[+\1]])
 add_executable(sample main.cc)
 target_include_directories(sample PRIVATE ${{PROJECT_BINARY_DIR}})
-strom_use_pch(upper main.cc)
+strom_unity(sample LEVEL COLD PCH upper)
 strom_pch_code(sample lower)
 """,
     "src/value.h": "constexpr int kValue = 10;\n",
