@@ -92,6 +92,20 @@ def test_every_type_is_the_same_on_both_paths(site):
     assert found == [[(1,), (4,)]] * 3 + [[(0,), (3,)]]
 
 
+def test_floating_point_extremes_are_values_and_not_the_bounds_of_a_file(site):
+    create_lake_table(site, "floats", ["d DOUBLE", "f FLOAT", "n DOUBLE"], "--buckets", "1")
+    create_lake_table(site, "fields", ["r ROW<x DOUBLE>"], "--buckets", "1")
+    cli.write(site, "append", "floats", [{"d": 21.5, "f": 21.5, "n": 1}, {"d": 0, "f": 0, "n": "NaN"}])
+    cli.write(site, "append", "fields", [{"r": {"x": 21.5}}])
+    sync(site, "floats")
+    sync(site, "fields")
+    expected = {"max(d) FROM floats": 21.5, "max(f) FROM floats": 21.5, "max(n) FROM floats": "NaN", "min(n) FROM floats": 1,
+                "min(d)::VARCHAR FROM floats": "0.0", "max(r.x) FROM fields": 21.5, "max(d) FROM floats WHERE d > -1": 21.5,
+                "count(*) FROM floats WHERE n > 5": 1, "count(*) FROM floats WHERE n <= 1": 1,
+                "n FROM floats ORDER BY n DESC LIMIT 1": "NaN", "f FROM floats ORDER BY d DESC LIMIT 1": 21.5}
+    assert on_both_paths(site, *(f"SELECT {query}" for query in expected)) == [[(value,)] for value in expected.values()]
+
+
 def test_what_duckdb_cannot_read_alike_takes_stroms_reader(site):
     create_lake_table(site, "nanos", ["id INT", "at TIMESTAMP(9)"])
     create_lake_table(site, "shadow", ["id INT", "file_index INT"], "--primary-key", "id")

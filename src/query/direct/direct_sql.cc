@@ -46,6 +46,21 @@ std::string key_condition(const model::TableInfo& table) {
   return condition;
 }
 
+bool has_floating_point(const model::DataType& type) {
+  return type.root == model::TypeRoot::kFloat || type.root == model::TypeRoot::kDouble ||
+         std::ranges::any_of(type.children, has_floating_point) ||
+         std::ranges::any_of(type.fields, has_floating_point, &model::DataField::type);
+}
+
+// DuckDB takes min() and max() of a single file from its statistics, but those of floating-point numbers are
+// only bounds: can_have_nan makes the upper one NaN, and Parquet stores a lower one of 0 as -0. A union, even
+// with an empty stream, makes DuckDB read the values. Filters still skip row groups.
+bool needs_union(const DirectPlan& plan) {
+  return std::ranges::any_of(plan.branches,
+                             [](const FileBranch& branch) { return branch.files.size() == 1; }) &&
+         std::ranges::any_of(plan.request.table.schema.columns(), has_floating_point, &model::Column::type);
+}
+
 std::string branch_query(const DirectContext& context, const FileBranch& branch,
                          const PublishStream& publish) {
   std::vector<std::string> inner;
@@ -81,7 +96,8 @@ std::string direct_query(const DirectContext& context, const PublishStream& publ
   std::vector<std::string> queries;
   queries.reserve(plan.branches.size() + 1);
   for (const FileBranch& branch : plan.branches) queries.push_back(branch_query(context, branch, publish));
-  if (!plan.rest.empty()) queries.push_back("SELECT true, * FROM " + publish(rest_stream(context)));
+  if (!plan.rest.empty() || needs_union(plan))
+    queries.push_back("SELECT true, * FROM " + publish(rest_stream(context)));
   std::vector<std::string> columns;
   for (const model::Column& column : plan.request.table.schema.columns())
     columns.push_back(fmt::format("u.c{} AS {}", columns.size(), quoted_name(column.name)));
