@@ -4,12 +4,22 @@
 
 #include <fmt/ranges.h>
 
+#include "base/options_value.h"
+
 namespace strom::http {
 
 namespace {
 
 bool segment_matches(const std::string& pattern, const std::string& segment) {
   return pattern.starts_with('{') ? !segment.empty() : pattern == segment;
+}
+
+// Other APIs spell it `dry_run` or `dryRun`, and whoever sends those expects no change either.
+bool asks_for_dry_run(const Request& request) {
+  return std::ranges::any_of(request.query, [](const auto& parameter) {
+    const std::string name = to_lower(parameter.first);
+    return (name == "dry-run" || name == "dry_run" || name == "dryrun") && parameter.second != "false";
+  });
 }
 
 }  // namespace
@@ -20,9 +30,10 @@ void Router::add(std::string method, std::string_view pattern, Access access, Ha
   routes_.push_back({std::move(method), std::move(parsed.segments), access, std::move(handler)});
 }
 
-void Router::add_upload(std::string_view pattern, Handler handler) {
+void Router::add_upload(std::string_view pattern, Handler handler, DryRun dry_run) {
   add("POST", pattern, Access::kApi, std::move(handler));
   routes_.back().upload = true;
+  routes_.back().dry_run = dry_run;
 }
 
 bool Router::is_upload(const Request& request) const {
@@ -51,6 +62,11 @@ async::Task<Response> Router::dispatch(Request request, async::StopSource& stop)
     }
     if (auto refusal = co_await guard_(request, route.access))
       co_return restated(request, *std::move(refusal));
+    if (route.dry_run == DryRun::kRefused && asks_for_dry_run(request)) {
+      co_return restated(
+          request, error_response(400, fmt::format("dry-run is not supported by {} {}; nothing was changed",
+                                                   request.method, path)));
+    }
     for (size_t i = 0; i < route.segments.size(); ++i) {
       const std::string& name = route.segments[i];
       if (name.starts_with('{'))

@@ -21,6 +21,10 @@ using Handler = std::function<async::Task<Response>(const Request& request, asyn
 // checks the login itself.
 enum class Access { kOpen, kMetrics, kPage, kApi, kCatalog, kLogin };
 
+// Whether a route's handler applies the parameter `dry-run`. If not, the router refuses a request that has
+// it.
+enum class DryRun { kRefused, kSupported };
+
 // Returns the response to a request that must not reach its handler.
 using Guard = std::function<async::Task<std::optional<Response>>(Request& request, Access access)>;
 
@@ -32,7 +36,7 @@ class Router {
   void add(std::string method, std::string_view pattern, Access access, Handler handler);
 
   // Adds a POST route of the API whose handler reads a body of any size from Request::upload.
-  void add_upload(std::string_view pattern, Handler handler);
+  void add_upload(std::string_view pattern, Handler handler, DryRun dry_run = DryRun::kRefused);
   bool is_upload(const Request& request) const;
 
   // Passes the error responses of the router and its guard through `restate`, for clients that expect another
@@ -42,7 +46,7 @@ class Router {
     restated_root_ = std::move(root);
   }
 
-  // 404 for an unknown path, 405 for another method.
+  // 404 for an unknown path, 405 for another method, 400 for a dry run that the route does not support.
   async::Task<Response> dispatch(Request request, async::StopSource& stop) const;
 
  private:
@@ -52,6 +56,7 @@ class Router {
     Access access;
     Handler handler;
     bool upload = false;
+    DryRun dry_run = DryRun::kRefused;
   };
 
   Response restated(const Request& request, Response refusal) const;

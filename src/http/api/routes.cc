@@ -78,7 +78,7 @@ constexpr ApiRoute kSlowApiRoutes[] = {
     {"DELETE", "/api/v1/tables/{database}/{table}/partitions/{partition}", kWriteTable, drop_partition},
     {"POST", "/api/v1/tables/{database}/{table}/sync", kWriteTable, start_sync}};
 
-// Ignoring `partition=…` or `dry-run=true` in a DELETE would drop more than the caller meant.
+// Ignoring `partition=…` in a DELETE would drop more than the caller meant.
 Status check_change_arguments(const ApiRoute& route, const Request& request) {
   for (const auto& [name, value] : request.query) {
     if (route.takes_id && name == "id" && !value.empty()) continue;

@@ -223,9 +223,12 @@ class UploadRunner {
 void add_write_routes(Router& router, const Host& host, async::EventLoop& loop) {
   const auto runner = std::make_shared<UploadRunner>(host, loop);
   for (const UploadRoute& route : kUploadRoutes) {
-    router.add_upload(route.pattern, [runner, &route](const Request& request, async::StopSource& stop) {
-      return runner->run(route, request, stop);
-    });
+    router.add_upload(
+        route.pattern,
+        [runner, &route](const Request& request, async::StopSource& stop) {
+          return runner->run(route, request, stop);
+        },
+        DryRun::kSupported);
   }
 }
 
