@@ -148,7 +148,7 @@ class DuckdbEngine final : public SqlEngine, private StatementContext {
     if (!options_.sandbox && starts_with(tokens, {"USE"})) return names_.use(text, tokens);
     if (!options_.sandbox && SqlNameScope::sets_search_path(tokens))
       return names_.set_search_path(text, parameters_);
-    return runner_.run(STROM_TRY(prepare(text, tokens)), parameters_);
+    return runner_.run(STROM_TRY(prepare(text, tokens)), tokens, parameters_);
   }
 
   const SqlOptions options_;

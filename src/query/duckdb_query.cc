@@ -167,12 +167,15 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
   return result;
 }
 
-Result<SqlResult> QueryRunner::run(const std::string& text, const columnar::Batch& parameters) {
+Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& written,
+                                   const columnar::Batch& parameters) {
   const DuckdbStatement statement = STROM_TRY(session_.parse(text));
   const SqlTokens tokens = STROM_TRY(session_.tokenize(text));
   access_.only_counted = counted_name(tokens);
+  access_.statement = &written;
   Result<SqlResult> result = run_parsed(statement, tokens, parameters);
   access_.only_counted.clear();
+  access_.statement = nullptr;
   access_.direct.end();
   return result;
 }

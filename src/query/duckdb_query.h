@@ -19,7 +19,8 @@ class QueryRunner {
   // Makes the tables visible in the session, and applies the settings.
   Status start();
   // The caller passes errors, also those of the rows, through SqlCatalog::explain().
-  Result<SqlResult> run(const std::string& text, const columnar::Batch& parameters);
+  // `written` has the tokens of the statement before it was rewritten to `text`.
+  Result<SqlResult> run(const std::string& text, const SqlTokens& written, const columnar::Batch& parameters);
 
   std::optional<double> progress() { return session_.progress(); }
   // This is also safe in a signal handler.

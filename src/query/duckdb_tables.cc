@@ -12,6 +12,7 @@
 #include "query/duckdb_filter.h"
 #include "query/duckdb_scan.h"
 #include "query/query_errors.h"
+#include "query/rewrite/column_spelling.h"
 #include "query/union_scan.h"
 
 namespace strom::query {
@@ -80,13 +81,30 @@ Result<TableReference> reference_of_call(duckdb_v2_function_bind_info_handle inf
   return reference;
 }
 
+// Returns the table's columns under their SQL names, unless the statement would confuse two of them.
+Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, TableAccess& access) {
+  const std::vector<model::Column>& columns = reference.schema().columns();
+  const auto is_other_table = [&](const SqlName& name) {
+    const auto path = access.catalog.path_of(name);
+    if (!path) return false;
+    const auto table = access.catalog.find(*path);
+    return table.ok() && table->has_value() && (*table)->path != reference.table().path;
+  };
+  if (access.statement != nullptr) {
+    const Status checked =
+        check_column_spelling(*access.statement, {reference.name(), columns, is_other_table});
+    if (!checked.ok()) return access.catalog.refuse(checked.error());
+  }
+  return columnar::from_arrow(columnar::row_schema(columns)->WithNames(sql_column_names(columns)));
+}
+
 Status bind_table(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle result,
                   duckdb_v2_context_handle context, TableAccess& access) {
   BoundTable bound{STROM_TRY(reference_of_call(info, access.catalog)), std::make_shared<PushedFilters>()};
   bound.only_count = STROM_TRY(integer_argument(info, 4)) == 1 && bound.reference.is_plain();
   if (!bound.only_count) access.direct.note_scan(bound.reference, bound.filters);
   const columnar::SchemaPtr schema =
-      bound.only_count ? counting_schema() : columnar::row_schema(bound.reference.schema().columns());
+      bound.only_count ? counting_schema() : STROM_TRY(declared_schema(bound.reference, access));
   STROM_TRY(declare_columns(result, context, *schema));
   STROM_TRY(STROM_DUCKDB_CALL(table_function_bind_set_order_preservation, result,
                               DUCKDB_V2_ORDER_PRESERVATION_NO_ORDER));

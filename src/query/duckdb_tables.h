@@ -19,7 +19,8 @@ struct TableAccess {
 
   SqlCatalog& catalog;
   DirectScans direct;
-  SqlName only_counted;  // The statement does nothing but count the rows of this name.
+  SqlName only_counted;                  // The statement does nothing but count the rows of this name.
+  const SqlTokens* statement = nullptr;  // These are its tokens before any rewriting, while it is bound.
 };
 
 // `access` outlives the connection.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include <strings.h>
-
 #include "client/own_rights.h"
 #include "query/query_errors.h"
 #include "query/row_estimate.h"
@@ -17,14 +15,6 @@ using model::TableInfo;
 using model::TablePath;
 
 namespace {
-
-// The exact name, else the first that differs only in case.
-std::optional<std::string> closest_name(const std::vector<std::string>& names, const std::string& wanted) {
-  if (std::ranges::count(names, wanted) > 0) return wanted;
-  const auto found = std::ranges::find_if(
-      names, [&](const std::string& name) { return strcasecmp(name.c_str(), wanted.c_str()) == 0; });
-  return found != names.end() ? std::optional(*found) : std::nullopt;
-}
 
 Result<std::vector<std::string>> database_names(const Source& source) {
   return source.ask(
@@ -62,7 +52,9 @@ Result<std::optional<TableReference>> SqlCatalog::reference(const SqlName& name)
   std::optional<TablePath> path = path_of(name);
   if (!path) return std::optional<TableReference>();
   const TableReference::View view = TableReference::take_suffix(path->table);
-  std::optional<TableInfo> table = STROM_TRY(find(*path));
+  auto found = find(*path);
+  if (found.code() == kQueryInvalid) return refuse(found.error());
+  std::optional<TableInfo> table = STROM_TRY(std::move(found));
   if (!table) return std::optional<TableReference>();
   return std::optional(STROM_TRY(TableReference::make(*std::move(table), view)));
 }
@@ -84,9 +76,11 @@ Result<std::optional<TableInfo>> SqlCatalog::fetch(const TablePath& path) const 
   if (!denied && table.code() != ErrorCode::kTableNotExist && table.code() != ErrorCode::kDatabaseNotExist) {
     return std::optional(STROM_TRY(std::move(table)));
   }
-  const auto database = closest_name(STROM_TRY(database_names(source_)), path.database);
-  const auto name =
-      database ? closest_name(STROM_TRY(table_names(source_, *database)), path.table) : std::nullopt;
+  const std::vector<std::string> databases = STROM_TRY(database_names(source_));
+  const auto database = STROM_TRY(find_name(databases, path.database));
+  std::vector<std::string> names;
+  if (database) names = STROM_TRY(table_names(source_, *database));
+  const auto name = STROM_TRY(find_name(names, path.table));
   if (name) return std::optional(STROM_TRY(get({*database, *name})));
   if (denied) return table.error();
   return std::optional<TableInfo>();
@@ -119,7 +113,7 @@ Result<std::optional<int64_t>> SqlCatalog::estimate_rows(const TableInfo& table)
 Result<std::vector<std::string>> SqlCatalog::databases() const { return database_names(source_); }
 
 Result<std::optional<std::string>> SqlCatalog::find_database(const std::string& name) const {
-  return closest_name(STROM_TRY(database_names(source_)), name);
+  return find_name(STROM_TRY(database_names(source_)), name);
 }
 
 Result<std::vector<TablePath>> SqlCatalog::tables() const {
@@ -133,9 +127,12 @@ Result<std::vector<TablePath>> SqlCatalog::tables() const {
   return paths;
 }
 
-void SqlCatalog::fail(const Error& error) {
+void SqlCatalog::fail(const Error& error) { refuse(query_failure(error)); }
+
+Error SqlCatalog::refuse(Error error) {
   const std::lock_guard lock(mutex_);
-  if (!failure_) failure_ = query_failure(error);
+  if (!failure_) failure_ = error;
+  return error;
 }
 
 void SqlCatalog::forget_failure() {

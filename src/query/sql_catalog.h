@@ -39,20 +39,22 @@ class SqlCatalog {
   Result<std::optional<TableReference>> reference(const SqlName& name);
   // The same for the text of TableReference::name(). A missing table is an error.
   Result<TableReference> require(const std::string& name);
-  // The table with this name or, if there is none, with this name in another case.
+  // Returns the table that find_name() selects.
   Result<std::optional<model::TableInfo>> find(const model::TablePath& path);
   // See estimate_table_rows(). It orders joins, so it is only fetched if the statement has named several
   // tables, and then once.
   Result<std::optional<int64_t>> estimate_rows(const model::TableInfo& table);
   // Those that the user may describe, or of which they may describe a table.
   Result<std::vector<std::string>> databases() const;
-  // The database with this name or, if there is none, with this name in another case.
+  // Returns the database that find_name() selects.
   Result<std::optional<std::string>> find_database(const std::string& name) const;
   // Those that the user may describe, in all databases.
   Result<std::vector<model::TablePath>> tables() const;
 
   // Keeps the first error of a callback, which DuckDB would pass on only as text.
   void fail(const Error& error);
+  // Keeps an error of the statement itself with its code, and returns it.
+  Error refuse(Error error);
   // Call it before a statement is retried.
   void forget_failure();
   // The better explanation of an error that DuckDB returned.

@@ -1,6 +1,10 @@
 #include "query/sql_tokens.h"
 
 #include <algorithm>
+#include <map>
+
+#include "base/display_text.h"
+#include "query/query_errors.h"
 
 namespace strom::query {
 
@@ -36,6 +40,38 @@ std::string upper_case(std::string_view text) {
   std::string upper(text);
   std::ranges::transform(upper, upper.begin(), upper_letter);
   return upper;
+}
+
+Result<std::optional<std::string>> find_name(const std::vector<std::string>& names,
+                                             const std::string& wanted) {
+  if (std::ranges::count(names, wanted) > 0) return std::optional<std::string>(wanted);
+  std::optional<std::string> found;
+  for (const std::string& name : names) {
+    if (!same_name(name, wanted)) continue;
+    if (found) {
+      return make_error(kQueryInvalid, "{} could mean {} or {}; write the name in its exact case",
+                        excerpt(wanted, 200), *found, name);
+    }
+    found = name;
+  }
+  return found;
+}
+
+std::vector<std::string> distinct_names(std::vector<std::string> names) {
+  std::map<std::string, size_t> next_suffix;  // The keys are all taken names, in upper case.
+  for (const std::string& name : names) next_suffix.emplace(upper_case(name), 0);
+  for (std::string& name : names) {
+    size_t& suffix = next_suffix.at(upper_case(name));
+    if (suffix == 0) {
+      suffix = 1;
+      continue;
+    }
+    const std::string prefix = name + "_";
+    do {
+      name = prefix + std::to_string(suffix++);
+    } while (!next_suffix.emplace(upper_case(name), 0).second);
+  }
+  return names;
 }
 
 std::string string_literal(std::string_view text) { return enclose(text, '\''); }

@@ -4,10 +4,13 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "base/result.h"
 
 namespace strom::query {
 
@@ -30,6 +33,23 @@ bool starts_with(std::span<const SqlToken> tokens, std::initializer_list<std::st
 // Compares as SQL compares names, without regard to the case of ASCII letters.
 bool same_name(std::string_view a, std::string_view b);
 std::string upper_case(std::string_view text);
+
+// Returns the exact name or else the one that differs only in case. Several of those are kQueryInvalid.
+Result<std::optional<std::string>> find_name(const std::vector<std::string>& names,
+                                             const std::string& wanted);
+
+// Returns names that DuckDB can tell apart. A name that an earlier one equals in any case gets the first of
+// the suffixes _1, _2, … that makes it differ from all others.
+std::vector<std::string> distinct_names(std::vector<std::string> names);
+
+// Returns the names that these columns have in a query.
+template <class Column>
+std::vector<std::string> sql_column_names(const std::vector<Column>& columns) {
+  std::vector<std::string> names;
+  names.reserve(columns.size());
+  for (const Column& column : columns) names.push_back(column.name);
+  return distinct_names(std::move(names));
+}
 
 std::string string_literal(std::string_view text);
 std::string list_literal(const std::vector<std::string>& texts);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "query/rewrite/column_spelling.h"
 #include "query/rewrite/rewrite.h"
 
 namespace strom::fuzz {
@@ -38,6 +39,16 @@ class TablesWithT final : public query::NameResolver {
   std::optional<std::string> current_database() const override { return "d"; }
 };
 
+// Only a statement that has the second spelling of a column may be refused for it.
+void check_spelling(std::string_view text, const query::SqlTokens& tokens) {
+  const std::vector<model::Column> columns{{"N", model::DataType::integer()},
+                                           {"n", model::DataType::integer()}};
+  const auto is_other = [](const query::SqlName& name) { return name.back() == "t2"; };
+  const Status checked = query::check_column_spelling(tokens, {"d.t", columns, is_other});
+  STROM_CHECK(checked.ok() || text.contains('n'),
+              "a statement was refused for a column that it does not name");
+}
+
 }  // namespace
 
 void sql_statements(ByteView input) {
@@ -45,6 +56,7 @@ void sql_statements(ByteView input) {
   const query::SqlTokens tokens = spaced_tokens(text);
   TablesWithT resolver;
   const auto first = query::rewrite_statement(text, tokens, resolver, query::MetadataOwner::kClusterTables);
+  if (first.ok()) check_spelling(text, tokens);
   if (!first.ok() || first->owner_matters) return;
   const auto second = query::rewrite_statement(text, tokens, resolver, query::MetadataOwner::kOtherSources);
   STROM_CHECK(second.ok() && second->text == first->text, "the owner of the metadata columns mattered");

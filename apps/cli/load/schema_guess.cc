@@ -165,8 +165,7 @@ std::vector<model::Column> SchemaGuess::columns(LoadNotices& notices) const {
     columns.push_back({record_->members[i].name, without_unknown(origin.type)});
     if (const auto [first, added] = by_lower_name.try_emplace(to_lower(columns[i].name), i); !added) {
       notices.warnings.push_back(
-          fmt::format("columns {} and {} differ only in case; SQL reads the first by either name, and adds a "
-                      "suffix such as _1 to the second",
+          fmt::format("columns {} and {} differ only in case; in SQL, the second has a suffix such as _1",
                       excerpt(columns[first->second].name), excerpt(columns[i].name)));
     }
     if (origin.different.empty()) continue;

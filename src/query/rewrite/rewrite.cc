@@ -34,7 +34,10 @@ class StatementRewriter {
         find_metadata_use(outline_, [this](const NamedTable& table) { return lookup(table); }, owner));
     STROM_TRY(hide_metadata(outline_, use_, edits_));
     for (const QueryBlock& block : outline_.blocks) {
-      for (const NamedTable& table : block.tables) STROM_TRY(rewrite_table(table));
+      for (const NamedTable& table : block.tables) {
+        STROM_TRY(require_distinct_binding(block, table));
+        STROM_TRY(rewrite_table(table));
+      }
       for (const WrittenName& column : block.columns) STROM_TRY(shorten_column(&block, column));
     }
     for (const CatalogCommand& command : outline_.commands) {
@@ -67,6 +70,37 @@ class StatementRewriter {
     if (unknown == 0) return {};
     return make_error(kQueryInvalid,
                       "an AT clause is not supported in this place; write (FROM table AT (…))");
+  }
+
+  // DuckDB would bind `T.x` to a subquery's table `t`, although `T` is another table further out.
+  Status require_distinct_binding(const QueryBlock& block, const NamedTable& table) {
+    if (!same_name(table.binding, table.name.parts.back())) return {};
+    for (auto parent = block.parent; parent; parent = outline_.blocks[*parent].parent) {
+      for (const NamedTable& outer : outline_.blocks[*parent].tables) {
+        if (outer.binding == table.binding || !same_name(outer.binding, table.binding)) continue;
+        const ClusterTable* near = STROM_TRY(lookup(table));
+        const ClusterTable* far = STROM_TRY(lookup(outer));
+        if (near == nullptr || far == nullptr || near->name == far->name ||
+            !same_name(near->name, far->name) || !qualifies_near(table, outer.binding))
+          continue;
+        return make_error(kQueryInvalid,
+                          "the tables {} and {} differ only in case; give one of them an alias", far->name,
+                          near->name);
+      }
+    }
+    return {};
+  }
+
+  // Whether `name.` stands within the subquery that names the table.
+  bool qualifies_near(const NamedTable& table, const std::string& name) const {
+    const TokenReader in(tokens_);
+    const size_t position = table.name.range.begin;
+    size_t begin = position;
+    while (begin > 0 && !(in.holds_query(begin) && in.after(begin) > position)) --begin;
+    for (size_t i = begin; i < in.after(begin); ++i) {
+      if (in.word(i + 1) == "." && in.name(i) == name) return true;
+    }
+    return false;
   }
 
   Status rewrite_table(const NamedTable& table) {
@@ -129,7 +163,10 @@ class StatementRewriter {
       return same_name(column[count - 1], "information_schema");
     if (count == 2 && !same_name(column[0], "strom")) return false;
     const ClusterTable* found = STROM_TRY(lookup(table));
-    return found != nullptr && same_name(column[count - 1], found->database);
+    if (found == nullptr || !same_name(column[count - 1], found->database)) return false;
+    // Another database may have exactly this spelling.
+    return column[count - 1] == found->database ||
+           STROM_TRY(resolver_.database({column[count - 1]})) == found->database;
   }
 
   // DuckDB knows a table function only by its alias, so `database.table.column` becomes `table.column`.

@@ -64,10 +64,14 @@ class TableAlteration {
 
   // SQL could not tell two columns apart whose names differ only in case.
   Status check_unused(const std::string& name, const std::string& except) const {
-    const auto used = column(name);
-    if (!used.ok() || (*used)->name == except) return {};
-    return make_error(kQueryInvalid, "column {} of {} already exists", (*used)->name, table_.path);
+    for (const model::Column& used : table_.schema.columns()) {
+      if (used.name != except && same_name(used.name, name))
+        return make_error(kQueryInvalid, "column {} of {} already exists", used.name, table_.path);
+    }
+    return {};
   }
+
+  bool has_column(const std::string& name) const { return !check_unused(name, "").ok(); }
 
   Status complete(model::ModifyColumn& modified) const {
     const model::Column& old = *STROM_TRY(column(modified.name));
@@ -80,12 +84,12 @@ class TableAlteration {
   Status change_columns() const {
     model::ColumnChanges changes = alter_.columns;
     for (model::AddColumn& added : changes.add) {
-      if (alter_.conditional && column(added.column.name).ok()) return {};
+      if (alter_.conditional && has_column(added.column.name)) return {};
       STROM_TRY(check_unused(added.column.name, ""));
       STROM_TRY(respell(added.position));
     }
     for (std::string& dropped : changes.drop) {
-      if (alter_.conditional && !column(dropped).ok()) return {};
+      if (alter_.conditional && !has_column(dropped)) return {};
       STROM_TRY(respell(dropped));
     }
     for (model::RenameColumn& renamed : changes.rename) {

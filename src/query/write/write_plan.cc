@@ -6,6 +6,7 @@
 #include "model/aggregate_function.h"
 #include "model/names.h"
 #include "query/query_errors.h"
+#include "query/sql_tokens.h"
 
 namespace strom::query {
 
@@ -117,14 +118,12 @@ Result<WritePlan> WritePlan::make(TableInfo table, Action action, std::vector<si
 }
 
 Result<size_t> find_sql_column(const std::vector<model::Column>& columns, const std::string& name) {
-  auto found = std::ranges::find(columns, name, &model::Column::name);
-  if (found == columns.end()) {
-    found = std::ranges::find_if(
-        columns, [&](const model::Column& column) { return model::equal_ignoring_case(column.name, name); });
-  }
-  if (found != columns.end()) return static_cast<size_t>(found - columns.begin());
+  const auto exact = std::ranges::find(columns, name, &model::Column::name);
+  if (exact != columns.end()) return static_cast<size_t>(exact - columns.begin());
   std::vector<std::string> names;
   std::ranges::transform(columns, std::back_inserter(names), &model::Column::name);
+  if (const auto found = STROM_TRY(find_name(names, name)))
+    return static_cast<size_t>(std::ranges::find(names, *found) - names.begin());
   return make_error(kQueryInvalid, "column '{}' not found; valid columns: {}", excerpt(name),
                     excerpt(fmt::format("{}", fmt::join(names, ", ")), 400));
 }
@@ -132,8 +131,10 @@ Result<size_t> find_sql_column(const std::vector<model::Column>& columns, const 
 Result<std::vector<size_t>> find_sql_columns(const std::vector<model::Column>& columns,
                                              const std::vector<std::string>& names) {
   std::vector<size_t> positions;
+  const std::vector<std::string> sql_names = sql_column_names(columns);
   for (const std::string& name : names) {
-    const size_t position = STROM_TRY(find_sql_column(columns, name));
+    auto position = static_cast<size_t>(std::ranges::find(sql_names, name) - sql_names.begin());
+    if (position == columns.size()) position = STROM_TRY(find_sql_column(columns, name));
     if (has_position(positions, position))
       return make_error(kQueryInvalid, "duplicate column '{}'", excerpt(name));
     positions.push_back(position);

@@ -28,9 +28,10 @@ struct WritePlan {
   bool overwrite = false;  // The write bypasses the merge engine.
 };
 
-// Returns the position of the column with this name or, if there is none, with this name in another case.
+// Returns the position of the column that find_name() selects.
 Result<size_t> find_sql_column(const std::vector<model::Column>& columns, const std::string& name);
-// The same for several names, of which no two may be of one column.
+// The same for several names, of which no two may be of one column. It also accepts those of
+// sql_column_names(), so that the result of a query can be written back.
 Result<std::vector<size_t>> find_sql_columns(const std::vector<model::Column>& columns,
                                              const std::vector<std::string>& names);
 

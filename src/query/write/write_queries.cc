@@ -129,8 +129,8 @@ WriteQuery change_query(const ChangeStatement& change, const WritePlan& plan, Qu
   const std::string alias = quoted_name(change.alias.value_or(plan.table.path.table));
   std::vector<std::string> selected;
   selected.reserve(plan.given.size());
-  for (const size_t position : plan.key)
-    selected.push_back(alias + "." + quoted_name(columns[position].name));
+  const std::vector<std::string> names = sql_column_names(columns);
+  for (const size_t position : plan.key) selected.push_back(alias + "." + quoted_name(names[position]));
   const std::string key = fmt::format("{}", fmt::join(selected, ", "));
   STROM_CHECK(plan.given.size() == plan.key.size() + change.values.size(),
               "the plan is of another statement");

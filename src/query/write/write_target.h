@@ -1,6 +1,5 @@
-// Finds the table or database that a write names. As in a query, case does not matter, but a write never
-// guesses between two objects. Calls block; any thread except the connection's loop. Errors have the codes of
-// query_errors.h.
+// Finds the table or database that a write names. As in a query, case matters only if several names match.
+// Calls block; any thread except the connection's loop. Errors have the codes of query_errors.h.
 #pragma once
 
 #include <optional>
