@@ -1,4 +1,4 @@
-"""Debian's PostgreSQL as a process on a free loopback port, ready for logical replication.
+"""PostgreSQL as a process on a free loopback port, ready for logical replication.
 
 with Postgres() as postgres:
     shop = postgres.start().database("shop")
@@ -7,20 +7,26 @@ with Postgres() as postgres:
 """
 
 import contextlib
+import functools
 import os
 import pathlib
 import pwd
+import re
 import shutil
 import signal
 import subprocess
 import tempfile
+from typing import NamedTuple
 
 import psycopg
 
 from harness import poll
+from installs import conda_prefix
 from server import ROOT, free_port
 
-PROGRAMS = "usr/lib/postgresql/15/bin"
+NEWEST_VERSION = "18.6"
+# That build cannot be moved, and `nobody` cannot reach root's home directory, so root installs it here.
+SYSTEM_CACHE = "/var/cache/strom-tests/"
 USER, PASSWORD = "strom", "correct horse's battery"
 SETTINGS = {
     "listen_addresses": "127.0.0.1",
@@ -33,6 +39,41 @@ SETTINGS = {
     "max_replication_slots": 64,
     "max_wal_senders": 64,
 }
+
+
+class Installation(NamedTuple):
+    root: pathlib.Path
+    programs: str  # It is relative to the root.
+    is_private: bool = False  # Other users need a copy.
+
+
+@functools.cache
+def install_packaged():
+    """Returns the distribution's PostgreSQL, which it unpacks into the cache unless it is installed."""
+    # The server's package has the version of libpq, which the product needs, in its name.
+    version = subprocess.check_output(["dpkg-query", "--show", "--showformat=${Version}", "libpq-dev"], text=True)
+    major = re.match(r"\d+", version)[0]
+    programs = f"usr/lib/postgresql/{major}/bin"
+    if pathlib.Path("/", programs, "postgres").exists():
+        return Installation(pathlib.Path("/"), programs)
+    root = subprocess.check_output([ROOT / "tools/fetch_debian_package", f"postgresql-{major}"], text=True).strip()
+    return Installation(pathlib.Path(root), programs, is_private=True)
+
+
+def install_newest():
+    """Returns NEWEST_VERSION from conda-forge, or None if it is not in the cache and micromamba is not on PATH."""
+    directory = SYSTEM_CACHE if os.getuid() == 0 else ""
+    try:
+        prefix = conda_prefix(f"{directory}postgresql-{NEWEST_VERSION}", f"postgresql={NEWEST_VERSION}")
+    except FileNotFoundError:
+        return None
+    return Installation(prefix, "bin")
+
+
+def install():
+    """Installs both versions, so that no test has to."""
+    install_packaged()
+    install_newest()
 
 
 class Database:
@@ -69,7 +110,8 @@ class Database:
 class Postgres:
     """PostgreSQL refuses to run as root, so root runs it as `nobody`, in a directory that this user can reach."""
 
-    def __init__(self, **settings):
+    def __init__(self, installation=None, **settings):
+        root, programs, is_private = installation or install_packaged()
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="strom-postgres."))
         self.data, self.log = self.directory / "data", self.directory / "log"
         self.port = free_port()
@@ -83,9 +125,10 @@ class Postgres:
             nobody = pwd.getpwnam("nobody")
             os.chown(self.directory, nobody.pw_uid, nobody.pw_gid)
             self.account = {"user": nobody.pw_uid, "group": nobody.pw_gid, "extra_groups": []}
-        self.programs = pathlib.Path("/", PROGRAMS)
-        if not (self.programs / "postgres").exists():
-            self.programs = self.unpack()
+            if is_private:
+                unused = shutil.ignore_patterns("bitcode", "locale", "man", "doc")
+                root = shutil.copytree(root, self.directory / "package", symlinks=True, ignore=unused)
+        self.programs = root / programs
 
     def __enter__(self):
         return self
@@ -94,11 +137,6 @@ class Postgres:
         if self.process is not None:
             self.kill()
         shutil.rmtree(self.directory)
-
-    def unpack(self):
-        package = subprocess.check_output([ROOT / "tools/fetch_debian_package", "postgresql-15"], text=True).strip()
-        unused = shutil.ignore_patterns("bitcode", "locale", "man", "doc")
-        return shutil.copytree(package, self.directory / "package", symlinks=True, ignore=unused) / PROGRAMS
 
     def _launch(self, program, *arguments):
         with self.log.open("ab") as log:
