@@ -60,6 +60,7 @@ struct SourceTable {
   int64_t estimated_rows = 0;
   std::string problem = {};  // why the table cannot be ingested, with the statement that remedies it
   std::string marker = {};   // see Source::verify()
+  bool published = true;     // It is false while the stream omits the table's changes.
 };
 
 // A value that the column's type cannot hold. The driver stops the table, or stores null if it is told to.
@@ -133,6 +134,9 @@ class Source {
 
   // Checks the server's settings and the user's privileges, and changes nothing.
   virtual Result<SourceFindings> check() = 0;
+  // Undoes whatever of the pipeline's makes the application's writes fail, even if a table then needs a
+  // resync. The driver calls this first and then every few seconds, with or without a history.
+  virtual Status unblock_writes() { return {}; }
   // Returns the selected tables. The driver calls this every few seconds, and adds and widens columns by it.
   virtual Result<std::vector<SourceTable>> describe() = 0;
   // Called when a table's marker differs from the one that was last accepted. Returns kTableBroken if rows

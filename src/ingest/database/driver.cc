@@ -31,6 +31,8 @@ async::Task<Status> Driver::run() {
 }
 
 async::Task<Status> Driver::load() {
+  // The source must not wait for targets that fail to open.
+  STROM_CO_TRY(co_await ask(&Source::unblock_writes));
   const State stored = STROM_CO_TRY(State::parse_json(worker_.checkpoint().state));
   bool resyncs = false;
   bool needs_log = false;

@@ -12,6 +12,7 @@ constexpr size_t kPageBytes = 2 << 20;
 }  // namespace
 
 async::Task<Status> Driver::read_catalog() {
+  STROM_CO_TRY(co_await ask(&Source::unblock_writes));
   std::vector<SourceTable> described = STROM_CO_TRY(co_await ask(&Source::describe));
   std::map<SourceName, Table*> missing;
   for (Table& table : tables_) missing[table.state.name] = &table;
@@ -78,8 +79,11 @@ Status Driver::add_table(SourceTable described) {
 }
 
 async::Task<Status> Driver::follow_catalog(Table& table) {
-  if (table.stopped() || table.state.phase == Phase::kNew) co_return Status();
+  if (table.state.phase == Phase::kNew) co_return Status();
   const SourceTable& now = table.described;
+  if (now.id == table.state.id && !now.published && !now.problem.empty())
+    stop_until_resync(table, now.problem + ". It has left the publication, so changes are missing");
+  if (table.stopped()) co_return Status();
   if (now.id != table.state.id) {
     stop_until_resync(table, "the source table was replaced by another of the same name");
     co_return Status();

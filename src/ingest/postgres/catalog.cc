@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/crc32c.h"
+#include "ingest/postgres/replica_identity.h"
 
 namespace strom::ingest::postgres {
 
@@ -10,7 +11,8 @@ namespace {
 
 constexpr int kMaxTypeDepth = 32;
 
-// All parts see one snapshot. The tables come first, and the labels before the columns.
+// All parts see one snapshot. The tables come first, and the labels before the columns. The index
+// of a key WITHOUT OVERLAPS has no order, so such a key is sorted by the built-in operators of its types.
 constexpr std::string_view kCatalogQuery = R"(
     SET TRANSACTION ISOLATION LEVEL REPEATABLE READ;
 
@@ -32,10 +34,10 @@ constexpr std::string_view kCatalogQuery = R"(
     SELECT 'label' AS part, enumtypid, enumlabel FROM pg_enum ORDER BY oid;
 
     SELECT 'column' AS part, a.attrelid AS id, a.attnum, a.attname, a.atttypid, a.atttypmod,
-           a.attgenerated <> '' AS generated,
+           a.attgenerated <> '' AND NOT (a.attgenerated = 's' AND {publishes_stored}) AS omitted,
            a.atthasdef OR a.attidentity <> '' OR t.typdefault IS NOT NULL AS has_default,
            k AS key_index, format_type(a.atttypid, a.atttypmod) AS sql_type,
-           o.opcnamespace::regnamespace AS operator_schema
+           CASE WHEN i.indisexclusion THEN 'pg_catalog' ELSE o.opcnamespace::regnamespace END AS operator_schema
     FROM pg_attribute a
     JOIN pg_class c ON c.oid = a.attrelid
     JOIN pg_type t ON t.oid = a.atttypid
@@ -69,15 +71,15 @@ constexpr std::string_view kCatalogQuery = R"(
     SELECT 'storage' AS part, id, member, member::regclass AS sql_name, c.relkind = 'r' AS has_rows,
            c.relfilenode, c.relpersistence = 'p' AS logged, greatest(c.reltuples, 0)::bigint AS estimate,
            c.relreplident IN ('d', 'f') OR i.indisreplident AS logs_key, link,
+           i.indisvalid AND i.indimmediate AS has_key, {identity_fault} AS identity_fault,
            (SELECT string_agg(concat(' ', r.attnum, ' '), '') FROM pg_attribute a JOIN pg_attribute r USING (attname)
             WHERE a.attrelid = member AND a.atthasmissing AND r.attrelid = id) AS filled_columns
     FROM tree JOIN pg_class c ON c.oid = member
     LEFT JOIN pg_index i ON i.indrelid = c.oid AND i.indisprimary)";
 
-// Returns what follows "table NAME ", or an empty string.
-std::string table_problem(const Record& table, const Publication& publication) {
+// These return what follows "table NAME ", or an empty string.
+std::string key_problem(const Record& table) {
   const std::string name = table.text("sql_name");
-  const std::string user = table.text("sql_user");
   const std::string exclude =
       fmt::format("or leave it out with --exclude '{}.{}'", table.text("nspname"), table.text("relname"));
   if (table.text("indnkeyatts").empty())
@@ -86,6 +88,32 @@ std::string table_problem(const Record& table, const Publication& publication) {
     return "has a deferrable primary key, which two rows can share for a time; recreate the key as NOT "
            "DEFERRABLE, " +
            exclude;
+  return "";
+}
+
+std::string identity_problem(const Record& storage, const SourceOptions& options) {
+  const std::string name = storage.text("sql_name");
+  const std::string fault = storage.text("identity_fault");
+  if (!fault.empty() && !storage.flag("has_key")) {
+    return fmt::format(
+        "has a partition without a usable primary key; run `ALTER TABLE {} ADD PRIMARY KEY (...);`", name);
+  }
+  const std::string remedy = fmt::format("run `ALTER TABLE {} REPLICA IDENTITY DEFAULT;`", name);
+  if (!storage.flag("logs_key")) return "does not log its primary key; " + remedy;
+  if (fault.empty()) return "";
+  return fmt::format(
+      "has a {} generated column that the publication omits from its replica identity, so PostgreSQL "
+      "refuses its updates and deletes while it is published; {}{}",
+      fault, remedy,
+      fault == "stored" && Publication::of(options).own
+          ? fmt::format(", or publish such columns and copy all tables again with `strom ingest resync {}`",
+                        options.pipeline.name)
+          : "");
+}
+
+std::string access_problem(const Record& table, const Publication& publication) {
+  const std::string name = table.text("sql_name");
+  const std::string user = table.text("sql_user");
   const bool published = !table.text("membership").empty();
   if (publication.own && !published && !table.flag("owns")) {
     // An ordinary owner would lose its access with the table, and a superuser's role grants too much.
@@ -118,17 +146,17 @@ void note_problem(Relation& relation, const std::string& problem) {
     relation.table.problem = fmt::format("table {} {}", relation.sql_name, problem);
 }
 
-Relation make_relation(const Record& table, const Publication& publication) {
+Relation make_relation(const Record& table) {
   Relation relation;
   relation.table.name = {table.text("nspname"), table.text("relname")};
   relation.table.id = table.text("id");
   relation.sql_name = table.text("sql_name");
   relation.key.resize(table.number<uint8_t>("indnkeyatts"));
   relation.table.key.resize(relation.key.size());
-  relation.published = !table.text("membership").empty();
-  relation.footprint.membership = relation.published ? table.text("membership") : "none";
+  relation.table.published = !table.text("membership").empty();
+  relation.footprint.membership = relation.table.published ? table.text("membership") : "none";
   relation.footprint.partitioned = table.flag("partitioned");
-  note_problem(relation, table_problem(table, publication));
+  note_problem(relation, key_problem(table));
   return relation;
 }
 
@@ -136,10 +164,6 @@ void add_storage(Relation& relation, const Record& storage) {
   const std::string name = storage.text("sql_name");
   if (!storage.flag("logged"))
     note_problem(relation, fmt::format("is unlogged; run `ALTER TABLE {} SET LOGGED;`", name));
-  if (!storage.flag("logs_key"))
-    note_problem(
-        relation,
-        fmt::format("does not log its primary key; run `ALTER TABLE {} REPLICA IDENTITY DEFAULT;`", name));
   if (!storage.flag("has_rows")) return;
   if (relation.footprint.partitioned)
     relation.footprint.links[storage.number<uint32_t>("member")] = storage.number<uint64_t>("link");
@@ -204,15 +228,21 @@ Status Catalog::load(const std::vector<std::string>& ids) {
       session_.major_version() < 15
           ? "NULL"
           : "(SELECT s.oid FROM pg_publication_namespace s WHERE s.pnpubid = p.oid AND s.pnnspid = n.oid)";
-  const std::vector<Record> records = STROM_TRY(session_.query(
-      fmt::format(fmt::runtime(kCatalogQuery), fmt::arg("ids", fmt::to_string(fmt::join(ids, ","))),
-                  fmt::arg("publication", quote_text(publication.name)),
-                  fmt::arg("schema_membership", schema_membership))));
+  const std::string publishes_stored =
+      publication.own && !keeps_publication_
+          ? fmt::to_string(session_.major_version() >= kGeneratedColumnsVersion)
+          : fmt::format("EXISTS (SELECT FROM pg_publication p WHERE pubname = {} AND {})",
+                        quote_text(publication.name), kPublishesStoredSql);
+  const std::vector<Record> records = STROM_TRY(session_.query(fmt::format(
+      fmt::runtime(kCatalogQuery), fmt::arg("ids", fmt::to_string(fmt::join(ids, ","))),
+      fmt::arg("publication", quote_text(publication.name)), fmt::arg("publishes_stored", publishes_stored),
+      fmt::arg("identity_fault", identity_fault_sql(publishes_stored)),
+      fmt::arg("schema_membership", schema_membership))));
   LabelHashes labels;
   std::map<std::string, Relation> loaded;
   for (const Record& record : records) {
     const std::string part = record.text("part");
-    if (part == "table") loaded[record.text("id")] = make_relation(record, publication);
+    if (part == "table") loaded[record.text("id")] = make_relation(record);
     if (part == "column") STROM_TRY(add_column(loaded[record.text("id")], record, labels));
     if (part == "storage") add_storage(loaded[record.text("id")], record);
     if (part == "format") {
@@ -228,18 +258,27 @@ Status Catalog::load(const std::vector<std::string>& ids) {
     relation.table.marker = relation.footprint.to_text();
     if (std::ranges::count(relation.key, "", &Relation::KeyColumn::name) > 0) {
       note_problem(relation,
-                   "has a generated column in its primary key, which PostgreSQL does not stream; leave it "
+                   "has a generated column in its primary key, which the publication omits; leave it "
                    "out with --exclude");
       relation.table.key.clear();
     }
-    relations_[id] = std::move(relation);
   }
+  for (const Record& record : records) {
+    if (record.text("part") == "storage")
+      note_problem(loaded[record.text("id")], identity_problem(record, options_));
+  }
+  // The advice to publish a table comes last, when following it can no longer make the table's writes fail.
+  for (const Record& record : records) {
+    if (record.text("part") == "table")
+      note_problem(loaded[record.text("id")], access_problem(record, publication));
+  }
+  for (auto& [id, relation] : loaded) relations_[id] = std::move(relation);
   return {};
 }
 
 Status Catalog::add_column(Relation& relation, const Record& column, const LabelHashes& labels) {
   const std::string name = column.text("attname");
-  if (column.flag("generated")) {
+  if (column.flag("omitted")) {
     relation.generated_columns.push_back(name);
     relation.footprint.generated.push_back(column.number<int32_t>("attnum"));
     return {};

@@ -7,6 +7,9 @@
 
 namespace strom::ingest::postgres {
 
+// The first version that can publish stored generated columns.
+inline constexpr int kGeneratedColumnsVersion = 18;
+
 struct Publication {
   std::string name;
   bool own = true;  // the pipeline creates, fills and drops it; otherwise the URL names it
@@ -19,14 +22,13 @@ struct Relation {
   struct KeyColumn {
     std::string name;
     std::string type;
-    std::string operator_schema;  // of the operators by which the key's index is sorted
+    std::string operator_schema;  // of the operators by which the key is sorted
   };
 
   SourceTable table;
   std::string sql_name;
   std::vector<KeyColumn> key;
   std::vector<std::string> generated_columns;  // the stream omits them, and so does `table`
-  bool published = false;
   Footprint footprint;
 
   // Returns the comma-separated OIDs of the table and its partitions.
@@ -38,6 +40,10 @@ struct Relation {
 class Catalog {
  public:
   Catalog(Session& session, const SourceOptions& options) : session_(session), options_(options) {}
+
+  // Until this call, tables are judged by the publication that Slot::create() would make, which may stream
+  // more columns than the one that it replaces.
+  void keep_publication() { keeps_publication_ = true; }
 
   // Reads all selected tables, and returns them sorted by name.
   Result<std::vector<SourceTable>> read_all();
@@ -67,6 +73,7 @@ class Catalog {
 
   Session& session_;
   const SourceOptions& options_;
+  bool keeps_publication_ = false;
   std::map<std::string, Relation> relations_;
   std::map<TypeId, ResolvedType> types_;
 };

@@ -1,6 +1,7 @@
 #include "ingest/postgres/slot.h"
 
 #include "base/logging.h"
+#include "ingest/postgres/replica_identity.h"
 
 namespace strom::ingest::postgres {
 
@@ -62,6 +63,23 @@ Status Slot::check_publication(const Record& server, std::vector<std::string>& p
         "publication {0} not found; run `CREATE PUBLICATION {0} WITH (publish_via_partition_root = true);`",
         name));
   } else if (!found.front().flag("complete")) {
+    // Row filters and column lists, too, restrict a table only once its updates are published.
+    const std::vector<Record> endangered = STROM_TRY(
+        session_.query(fmt::format(R"(
+        SELECT c.oid::regclass AS sql_name
+        FROM pg_publication p CROSS JOIN pg_get_publication_tables(p.pubname::text) t
+        LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid = t.relid
+        LEFT JOIN pg_partition_tree(t.relid) part ON true JOIN pg_class c ON c.oid = coalesce(part.relid, t.relid)
+        WHERE p.pubname = {} AND coalesce({}, to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NOT NULL
+        LIMIT 1)",
+                                   quote_text(publication_.name), identity_fault_sql(kPublishesStoredSql))));
+    if (!endangered.empty()) {
+      problems.push_back(
+          fmt::format("publication {} omits changes, and publishing them could make the updates of table {} "
+                      "fail; name a new publication in --from",
+                      name, endangered.front().text("sql_name")));
+      return {};
+    }
     problems.push_back(
         fmt::format("publication {0} omits changes; run `ALTER PUBLICATION {0} SET (publish = 'insert, "
                     "update, delete, truncate');`",
@@ -120,8 +138,14 @@ Status Slot::create(const Catalog& catalog) {
     for (const auto& [id, relation] : catalog.relations()) {
       if (relation.table.problem.empty()) tables += (tables.empty() ? "FOR TABLE " : ", ") + relation.scope();
     }
-    STROM_TRY(session_.query(fmt::format("CREATE PUBLICATION {} {} WITH (publish_via_partition_root = true)",
-                                         quote_name(publication_.name), tables)));
+    const std::string statement = fmt::format(
+        "CREATE PUBLICATION {} {} WITH (publish_via_partition_root = true{})", quote_name(publication_.name),
+        tables,
+        session_.major_version() >= kGeneratedColumnsVersion ? ", publish_generated_columns = stored" : "");
+    if (!STROM_TRY(publish_unblocked(statement)))
+      return make_error(ErrorCode::kRequestTimeOut,
+                        "creating publication {} waits for a table's lock in PostgreSQL; see pg_locks",
+                        name_);
   }
   const auto created = session_.query(
       fmt::format("SET LOCAL lock_timeout = '60s'; SELECT pg_create_logical_replication_slot({}, 'pgoutput')",
@@ -183,13 +207,63 @@ Status Slot::check_database() {
 Result<bool> Slot::publish(const Relation& relation) {
   // The first lock blocks no writer, and waits long enough to cancel an autovacuum. The second ensures that
   // no transaction is published in part.
-  const auto added = session_.query(fmt::format(R"(
+  return publish_unblocked(fmt::format(R"(
       SET LOCAL lock_timeout = '1500ms'; LOCK TABLE {0} IN SHARE UPDATE EXCLUSIVE MODE;
       SET LOCAL lock_timeout = '100ms'; LOCK TABLE {0} IN SHARE MODE;
       ALTER PUBLICATION {1} ADD TABLE {0})",
-                                                relation.scope(), quote_name(publication_.name)));
-  if (!added.ok() && !session_.lock_timed_out()) return added.error();
-  return added.ok();
+                                       relation.scope(), quote_name(publication_.name)));
+}
+
+// A table may have changed since the catalog was read. The statements' locks prevent further changes.
+Result<bool> Slot::publish_unblocked(const std::string& statements) {
+  const auto attempt = [&]() -> Status {
+    STROM_TRY(session_.query("BEGIN; " + statements));
+    for (const Record& table : STROM_TRY(blocked_tables())) STROM_TRY(session_.query(unpublish_sql(table)));
+    STROM_TRY(session_.query("COMMIT"));
+    return {};
+  };
+  const Status published = attempt();
+  if (published.ok()) return true;
+  const bool was_locked = session_.lock_timed_out();
+  if (session_.query("ROLLBACK").ok() && was_locked) return false;
+  return published.error();
+}
+
+// This does not use the catalog, which lacks a table that was renamed or has become a partition.
+Result<std::vector<Record>> Slot::blocked_tables() {
+  return session_.query(fmt::format(R"(
+      WITH RECURSIVE tree(id, member, publishes_stored) AS (
+          SELECT r.prrelid, r.prrelid, {} FROM pg_publication p JOIN pg_publication_rel r ON r.prpubid = p.oid
+          WHERE p.pubname = {}
+          UNION ALL
+          SELECT id, c.oid, publishes_stored FROM tree JOIN pg_inherits h ON h.inhparent = member
+          JOIN pg_class c ON c.oid = h.inhrelid AND c.relispartition)
+      SELECT DISTINCT id::regclass AS sql_name FROM tree JOIN pg_class c ON c.oid = member WHERE {} IS NOT NULL)",
+                                    kPublishesStoredSql, quote_text(publication_.name),
+                                    identity_fault_sql("publishes_stored")));
+}
+
+std::string Slot::unpublish_sql(const Record& table) const {
+  return fmt::format("ALTER PUBLICATION {} DROP TABLE ONLY {}", quote_name(publication_.name),
+                     table.text("sql_name"));
+}
+
+bool Slot::try_unpublish(const Record& table) {
+  const auto dropped = session_.query("SET LOCAL lock_timeout = '1500ms'; " + unpublish_sql(table));
+  if (!dropped.ok())
+    log_warn("ingest", "failed to unpublish a table slot={} table={} reason={}", name_,
+             table.text("sql_name"), dropped.error().message);
+  return dropped.ok();
+}
+
+Status Slot::unpublish_blocked() {
+  if (!publication_.own) return {};
+  for (const Record& table : STROM_TRY(blocked_tables())) {
+    if (!try_unpublish(table)) continue;  // The next call retries.
+    log_warn("ingest", "unpublished a table whose updates PostgreSQL refused slot={} table={}", name_,
+             table.text("sql_name"));
+  }
+  return {};
 }
 
 Status Slot::unpublish_unselected() {
@@ -201,12 +275,7 @@ Status Slot::unpublish_unselected() {
       WHERE p.pubname = )" + quote_text(publication_.name)));
   for (const Record& table : tables) {
     if (options_.selects({table.text("nspname"), table.text("relname")})) continue;
-    const auto dropped = session_.query(
-        fmt::format("SET LOCAL lock_timeout = '1500ms'; ALTER PUBLICATION {} DROP TABLE ONLY {}",
-                    quote_name(publication_.name), table.text("sql_name")));
-    // The driver ignores its changes, and the next worker retries.
-    if (!dropped.ok())
-      log_warn("ingest", "failed to unpublish a table slot={} reason={}", name_, dropped.error().message);
+    try_unpublish(table);  // If it fails, the driver ignores the changes, and the next worker retries.
   }
   return {};
 }

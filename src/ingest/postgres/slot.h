@@ -28,9 +28,11 @@ class Slot {
   Status drop_if_abandoned();
   // kHistoryLost if the slot is in another database of the server.
   Status check_database();
-  // Returns false if the table's lock was not free.
+  // Returns false if the table's lock was not free. A table whose writes would fail stays unpublished.
   Result<bool> publish(const Relation& relation);
   Status unpublish_unselected();
+  // Removes the tables whose updates and deletes it makes fail from the pipeline's own publication.
+  Status unpublish_blocked();
 
   // kHistoryLost if the slot is missing or invalidated.
   Result<LogPosition> confirmed();
@@ -40,6 +42,13 @@ class Slot {
  private:
   Status check_publication(const Record& server, std::vector<std::string>& problems);
   Status release();
+  // Returns the `sql_name` of each table that is listed in the publication and blocked by it.
+  Result<std::vector<Record>> blocked_tables();
+  std::string unpublish_sql(const Record& table) const;
+  bool try_unpublish(const Record& table);
+  // Runs statements that publish tables, but commits without those that would be blocked. Returns false if a
+  // lock was not free.
+  Result<bool> publish_unblocked(const std::string& statements);
 
   Session& session_;
   const SourceOptions& options_;

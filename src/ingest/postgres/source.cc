@@ -30,6 +30,7 @@ class PostgresSource final : public Source {
       : options_(std::move(options)), session_(std::move(session)) {}
 
   Result<SourceFindings> check() override;
+  Status unblock_writes() override { return slot_.unpublish_blocked(); }
   Result<std::vector<SourceTable>> describe() override;
   Result<std::string> verify(const SourceTable& table, const std::string& earlier_marker) override {
     return catalog_.verify(table.id, earlier_marker);
@@ -109,7 +110,7 @@ Result<LogRetention> PostgresSource::retention() {
   if (!generated.empty()) {
     retention.warnings.push_back(
         {.code = "generated_columns",
-         .message = "PostgreSQL does not stream generated columns, so these are left out: " +
+         .message = "PostgreSQL does not stream these generated columns, so they are left out: " +
                     excerpt(fmt::to_string(fmt::join(generated, ", ")), 500),
          .remedy = "compute them in queries"});
   }
@@ -146,6 +147,7 @@ Result<int64_t> PostgresSource::start_time() {
 
 Status PostgresSource::create() {
   STROM_TRY(slot_.create(catalog_));
+  catalog_.keep_publication();
   history_.emplace(STROM_TRY(slot_.identify()));
   history_->note_started(STROM_TRY(start_time()));
   return {};
@@ -156,6 +158,7 @@ Status PostgresSource::resume(const std::string& state) {
   STROM_TRY(check_history(stored));
   restarted_ = stored.note_started(STROM_TRY(start_time()));
   history_ = std::move(stored);
+  catalog_.keep_publication();
   return slot_.unpublish_unselected();
 }
 
@@ -170,13 +173,13 @@ Result<const Relation*> PostgresSource::read_for_start(const std::string& id) {
   const auto retry = next_publish_.find(id);
   if (retry != next_publish_.end() && std::chrono::steady_clock::now() < retry->second) return nullptr;
   const Relation* relation = STROM_TRY(catalog_.read(id));
-  if (relation->table.problem.empty() && !relation->published) {
+  if (relation->table.problem.empty() && !relation->table.published) {
     // Each attempt delays the table's writers.
     if (!STROM_TRY(slot_.publish(*relation)))
       next_publish_[id] = std::chrono::steady_clock::now() + kPublishPause;
     relation = STROM_TRY(catalog_.read(id));
   }
-  return relation->published && relation->table.problem.empty() ? relation : nullptr;
+  return relation->table.published && relation->table.problem.empty() ? relation : nullptr;
 }
 
 // Returns transaction IDs. A transaction keeps its locks until it is visible.
