@@ -135,7 +135,7 @@ Task<Status> Cleaner::remove(model::Garbage garbage) {
   for (const std::string& directory : std::get<model::TableGarbage>(garbage).directories) {
     if (is_in_other_data_dir(directory, files_.root())) continue;
     STROM_CO_TRY(co_await files_.remove_all(loop_, directory));
-    log_info("coordinator", "deleted remote files of a dropped table or partition directory={}", directory);
+    log_info("coordinator", "finished cleanup of a dropped table or partition directory={}", directory);
   }
   co_return Status();
 }

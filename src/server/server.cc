@@ -172,6 +172,7 @@ Task<Status> Server::open_storage(Backends backends) {
   verified_remote_ = verified.get();
   remote_ = std::move(verified);
   STROM_CO_TRY(prepare_backup());
+  STROM_CO_TRY(co_await verified_remote_->load_original_roots(*metastore_, facts_.backup_dir));
   facts_.remote = remote_.get();
   if (roles_.tablet_server) {
     tablet_ = std::make_unique<TabletRole>(runtime_, options_, metrics_);

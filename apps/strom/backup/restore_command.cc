@@ -16,6 +16,7 @@
 #include "model/cluster_marker.h"
 #include "model/local_paths.h"
 #include "server/backup/restore.h"
+#include "server/backup/restore_copy.h"
 #include "server/storage/remote_storage.h"
 #include "strom/backup/commands.h"
 #include "strom/server/private_files.h"
@@ -32,6 +33,7 @@ struct RestoreArguments {
   std::vector<int32_t> servers;
   bool dry_run = false;
   bool accept_loss = false;
+  bool take_over = false;
   Output output = Output::kTable;
 };
 
@@ -99,6 +101,8 @@ Status RestoreRun::open_storage() {
   request_.remote_roots = STROM_TRY(backup::remote_roots(options_, *files_));
   request_.backup_root = STROM_TRY(backup::backup_root(options_, *files_));
   request_.data_dirs = STROM_TRY(data_dirs(options_));
+  request_.locations = backup::written_locations(options_, *files_);
+  request_.take_over = arguments_.take_over;
   request_.accept_loss = arguments_.accept_loss;
   for (const int32_t id : arguments_.servers) request_.servers.emplace_back(id);
   return {};
@@ -260,6 +264,9 @@ std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster) {
                     "Verify the backup and print each table's recovery point, without changing anything.");
   command->add_flag("--accept-loss", arguments->accept_loss,
                     "Restore what is left although files of the backup are missing or corrupt.");
+  command->add_flag("--take-over", arguments->take_over,
+                    "If remote.data.dir is a copy, use the original cluster's other directories and its "
+                    "lake. The original must never run again.");
   add_output_option(*command, arguments->output);
   return {command, [=] { return run_command(*command, [&] { return restore_from_backup(*arguments); }); }};
 }

@@ -12,6 +12,8 @@
 #include "server/access/secret_properties.h"
 #include "server/backup/directory.h"
 #include "server/backup/mirror.h"
+#include "server/backup/restore_copy.h"
+#include "server/storage/original_roots.h"
 #include "server/tablet/id_ranges.h"
 
 namespace strom::server::backup {
@@ -103,6 +105,10 @@ void Descriptors::mark(Subject subject, bool urgent) {
 
 bool Descriptors::note_write(const Operation& write) {
   const bool removes = write.kind == Operation::Kind::kDelete || write.kind == Operation::Kind::kDeleteTree;
+  if (write.path == node_paths::kDynamicConfig) {  // It may change the locations.
+    index_changed_ = true;
+    return true;
+  }
   if (write.path.starts_with(node_paths::kDatabases)) {
     const auto schema = node_paths::parse_schema(write.path);
     const auto path = schema ? schema->path : node_paths::parse_table(write.path);
@@ -313,8 +319,15 @@ Task<Status> Descriptors::write_index() {
   has_uploads_ = false;
   const int64_t previous =
       STROM_CO_TRY(co_await reserve_range(coordinator_.store(), std::string(kIndexVersionNode), 1));
+  const std::string originals =
+      STROM_CO_TRY(co_await coordinator::read_node(coordinator_.store(), std::string(kOriginalRootsNode)));
   const coordinator::State& state = coordinator_.state();
   Nodes index = identity();
+  if (!originals.empty()) index[std::string(kOriginalRootsNode)] = originals;
+  const Options& options = coordinator_.settings().options;
+  const auto altered = options.altered(state.config.entries);
+  index[std::string(kLocationsNode)] =
+      fmt::to_string(fmt::join(written_locations(altered.ok() ? *altered : options, files_), "\n"));
   set_counter(index, kIndexVersionNode, previous + 1);
   set_counter(index, node_paths::kTableIdCounter, state.next_table_id);
   set_counter(index, node_paths::kPartitionIdCounter, state.next_partition_id);

@@ -16,9 +16,11 @@
 #include "model/store_generation.h"
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
+#include "server/backup/restore_copy.h"
 #include "server/backup/restore_tables.h"
 #include "server/backup/restore_wal.h"
 #include "server/schemas/restore.h"
+#include "server/storage/original_roots.h"
 
 namespace strom::server::backup {
 
@@ -172,6 +174,8 @@ Task<Status> Planner::raise_store_generation() {
 
 // remote.data.dirs can change at run time, and files stay in a directory that was removed from it.
 Task<Status> Planner::add_recorded_roots() {
+  const std::vector<std::string> spared =
+      STROM_CO_TRY(co_await separate_from_original(files_, loop_, request_, plan_.nodes, findings_));
   std::set<std::optional<std::string>> recorded;
   for (const auto& [path, table] : STROM_CO_TRY(tables_in(plan_.nodes))) {
     recorded.insert(table.remote_data_dir);
@@ -179,7 +183,7 @@ Task<Status> Planner::add_recorded_roots() {
       recorded.insert(partition.remote_data_dir);
   }
   for (const std::optional<std::string>& given : recorded) {
-    if (!given) continue;
+    if (!given || contains(spared, canonical_location(files_, *given))) continue;
     const auto root = files_.resolve_root(*given);
     if (root.ok() && contains(request_.remote_roots, *root)) continue;
     if (!root.ok() || STROM_CO_TRY(co_await read_marker(files_, loop_, *root)) != plan_.cluster) {
@@ -189,7 +193,7 @@ Task<Status> Planner::add_recorded_roots() {
                       *given));
       continue;
     }
-    // A directory with descriptors is the original of the remote.data.dir that is being restored.
+    // A directory with descriptors is an earlier remote.data.dir, from which the files were moved.
     if (!STROM_CO_TRY(
             co_await files_.read(loop_, fmt::format("{}/{}/{}", *root, kDescriptorDir, kIndexFile))))
       request_.remote_roots.push_back(*root);

@@ -18,7 +18,9 @@ struct RestoreRequest {
   std::vector<std::string> data_dirs;     // of this machine; they must not belong to another cluster
   // The tablet servers of the restored cluster. Empty: the buckets keep their replicas.
   std::vector<model::ServerId> servers;
-  bool accept_loss = false;  // missing and corrupt files become warnings
+  bool accept_loss = false;                 // missing and corrupt files become warnings
+  std::vector<std::string> locations = {};  // These are the written_locations() of the configuration.
+  bool take_over = false;  // A copy may change the original's files outside its remote.data.dir.
 };
 
 struct RestoredTable {

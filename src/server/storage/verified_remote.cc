@@ -1,9 +1,12 @@
 #include "server/storage/verified_remote.h"
 
+#include <algorithm>
 #include <set>
 
+#include "base/logging.h"
 #include "base/remote_dirs.h"
 #include "model/cluster_marker.h"
+#include "server/storage/original_roots.h"
 
 namespace strom::server {
 
@@ -26,6 +29,31 @@ bool is_below_root(std::string_view path, std::string_view root) {
 VerifiedRemote::VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& identity)
     : inner_(std::move(inner)), identity_(identity) {
   roots_[inner_->root()].configured = true;
+}
+
+Task<Status> VerifiedRemote::load_original_roots(metastore::Metastore& store, std::string backup_root) {
+  const auto node = STROM_CO_TRY(co_await store.get(std::string(kOriginalRootsNode)));
+  if (node) original_roots_ = split_locations(as_text(node->data));
+  backup_root_ = std::move(backup_root);
+  for (const std::string& root : original_roots_)
+    log_info("server", "restored from a copy, keeping all files of the original directory={}", root);
+  co_return Status();
+}
+
+// The innermost directory decides, and one that the operator has configured is the cluster's own.
+bool VerifiedRemote::belongs_to_original(const std::string& path) const {
+  if (original_roots_.empty()) return false;
+  const std::string location = canonical_location(*inner_, path);
+  const auto depth_of = [&](const std::string& directory) {
+    const std::string root = canonical_location(*inner_, directory);
+    return is_below_root(location, root) ? root.size() : 0;
+  };
+  size_t own = backup_root_.empty() ? 0 : depth_of(backup_root_);
+  const std::scoped_lock lock(mutex_);
+  for (const auto& [root, state] : roots_) {
+    if (state.configured) own = std::max(own, depth_of(root));
+  }
+  return std::ranges::any_of(original_roots_, [&](const std::string& root) { return depth_of(root) > own; });
 }
 
 void VerifiedRemote::configure(const Options& options) {
@@ -130,6 +158,12 @@ Task<Result<VerifiedRemote::Finding>> VerifiedRemote::inspect(EventLoop& loop, s
 }
 
 Task<Status> VerifiedRemote::check_change(EventLoop& loop, std::string path, Deadline deadline) {
+  if (belongs_to_original(path)) {
+    co_return make_error(ErrorCode::kStorage,
+                         "refused to write {}, which belongs to the cluster from which this one was copied; "
+                         "restore from a complete copy, or drop the table",
+                         path);
+  }
   const std::optional<std::string> found = root_of(path);
   if (!found) co_return Status();
   const Finding finding = STROM_CO_TRY(co_await inspect(loop, *found, deadline));
@@ -158,11 +192,16 @@ Task<Result<fs::Content>> VerifiedRemote::upload(EventLoop& loop, fs::Copy copy,
 }
 
 Task<Status> VerifiedRemote::remove(EventLoop& loop, std::string path, Deadline deadline) {
+  if (belongs_to_original(path)) co_return Status();
   STROM_CO_TRY(co_await check_change(loop, path, deadline));
   co_return co_await inner_->remove(loop, std::move(path), deadline);
 }
 
 Task<Status> VerifiedRemote::remove_all(EventLoop& loop, std::string directory, Deadline deadline) {
+  if (belongs_to_original(directory)) {
+    log_info("server", "keeping remote files of the original cluster directory={}", directory);
+    co_return Status();
+  }
   STROM_CO_TRY(co_await check_change(loop, directory, deadline));
   co_return co_await inner_->remove_all(loop, std::move(directory), deadline);
 }

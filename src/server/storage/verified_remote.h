@@ -20,12 +20,15 @@ namespace strom::server {
 
 // A change fails with kStorage if its root has another cluster's marker, or is configured and has lost the
 // marker that this process saw there. read() and list() fail in another cluster's root as in an outage.
-// Markers themselves, and paths outside all roots, are not checked.
+// Markers themselves, and paths outside all roots, are not checked. In a restored copy, a write below
+// one of the original's roots fails with kStorage, and a deletion there succeeds without any effect.
 class VerifiedRemote final : public fs::FileSystem {
  public:
   // `identity` has the cluster ID, and outlives this object.
   VerifiedRemote(std::unique_ptr<fs::FileSystem> inner, Identity& identity);
 
+  // Reads the original's roots, if there are any. It must precede all changes. On the store's loop.
+  async::Task<Status> load_original_roots(metastore::Metastore& store, std::string backup_root);
   // Sets the configured roots: root() and the entries of remote.data.dirs.
   void configure(const Options& options);
   // Adds the roots that the cluster has ever marked, and checks the configured ones. On the store's loop.
@@ -85,6 +88,7 @@ class VerifiedRemote final : public fs::FileSystem {
   };
   using Finding = std::optional<Mismatch>;
 
+  bool belongs_to_original(const std::string& path) const;
   std::optional<std::string> root_of(const std::string& path) const;
   async::Task<Result<Finding>> inspect(async::EventLoop& loop, std::string root, async::Deadline deadline);
   async::Task<Status> check_change(async::EventLoop& loop, std::string path, async::Deadline deadline);
@@ -94,6 +98,8 @@ class VerifiedRemote final : public fs::FileSystem {
 
   const std::unique_ptr<fs::FileSystem> inner_;
   Identity& identity_;
+  std::vector<std::string> original_roots_;
+  std::string backup_root_;
   mutable std::mutex mutex_;
   std::map<std::string, Root> roots_;
 };

@@ -1,0 +1,247 @@
+"""A cluster that is restored from a copy changes no file of the original. A moved or restored original still cleans up."""
+
+import shutil
+import struct
+
+import pytest
+
+from cli import failure, strom, write
+from harness import expect, find, poll
+from lake import sync
+from restoring import BUSY, COLUMNS, ON_DEMAND, Tables, fingerprint, refused_restore, restore, rows, storage
+from wire import crc32c
+
+LIMIT_S = 90
+CHURN = {**BUSY, **ON_DEMAND, "kv.snapshot.num-retained": 1, "strom.wal.consolidation-interval": "1s"}
+PROMPT_DELETION = {"strom.backup.interval": "100ms"}
+LAKE = ["--set", "table.datalake.enabled=true", "--set", "table.datalake.auto-expire-snapshot=true"]
+ONE_SNAPSHOT = ["--set", "paimon.snapshot.num-retained.min=1", "--set", "paimon.snapshot.num-retained.max=1"]
+
+
+class Sites:
+    """The directories of an original and of its copy."""
+
+    def __init__(self, make_server, directory):
+        self.make_server, self.original, self.copy = make_server, directory / "prod", directory / "prod-copy"
+        self.before = None
+
+    def server(self, directory, options=None, backup=True):
+        prompt = PROMPT_DELETION if directory == self.copy else {}
+        return self.make_server({**storage(directory, backup), **CHURN, **prompt, **(options or {})})
+
+    def take_copy(self, server):
+        strom(server, "backup", "now")
+        server.stop()
+        shutil.copytree(self.original, self.copy)
+        self.before = fingerprint(self.original)
+
+    def assert_original_is_unchanged(self):
+        assert fingerprint(self.original) == self.before
+
+
+@pytest.fixture
+def sites(make_server, tmp_path):
+    return Sites(make_server, tmp_path)
+
+
+def snapshots(directory, table="orders"):
+    return set(find(directory, f"*/kv/*/{table}-*/**/_METADATA"))
+
+
+def snapshotted_tables(server, directory, *arguments, suffix=""):
+    tables = Tables(server, *arguments, suffix=suffix)
+    tables.fill()
+    poll(lambda: len({path.parents[1] for path in snapshots(directory, tables.keyed)}) == 2, "no snapshots", LIMIT_S)
+    return tables
+
+
+def drop_all(server, directory):
+    """Returns when the files below `directory` are gone, and the server has stopped."""
+    strom(server, "database", "drop", "other", "--cascade", "--if-exists")
+    for table in ("events", "orders"):
+        strom(server, "table", "drop", table)
+    patterns = ["*/kv/*/orders-*", "*/log/*/events-*", "*/kv/other/*"]
+    poll(lambda: not any(find(directory, pattern) for pattern in patterns), "the dropped tables' files stay", LIMIT_S)
+    server.stop()
+
+
+def forget_locations(directory):
+    """Makes the descriptors' index like that of the releases that did not record their directories."""
+    index, node = directory / "remote/strom/descriptors/index", b"/strom/locations"
+    head, found, tail = index.read_bytes()[:-4].partition(struct.pack("<I", len(node)) + node)
+    content = head + tail[4 + struct.unpack_from("<I", tail)[0] :] if found else head
+    index.write_bytes(content + struct.pack("<I", crc32c(content)))
+
+
+@pytest.mark.parametrize("source", ["checkpoint", "descriptors"])
+@pytest.mark.parametrize("release", ["current", "earlier"])
+def test_retention_and_drops_spare_the_original(sites, source, release):
+    server = sites.server(sites.original).start()
+    tables = snapshotted_tables(server, sites.original, *(["--set", "table.storage=object"] if release == "current" else []))
+    strom(server, "database", "create", "other")
+    strom(server, "table", "create", "other.daily", *COLUMNS, "--primary-key", "k,v", "--partition-by", "v", "--buckets", 1)
+    write(server, "upsert", "other.daily", [{"k": 1, "v": "a"}, {"k": 1, "v": "b"}])
+    poll(lambda: len(snapshots(sites.original, "daily")) == 2, "a partition has no snapshot", LIMIT_S)
+    sites.take_copy(server)
+    if release == "earlier":
+        forget_locations(sites.copy)
+
+    copy = sites.server(sites.copy, backup=source == "checkpoint")
+    warnings = restore(copy)["stderr"]
+    inherited = snapshots(sites.copy)
+    tables.target = copy.start()
+    tables.check_and_continue()
+    strom(copy, "partition", "drop", "other.daily", "v=a")
+    poll(lambda: inherited.isdisjoint(snapshots(sites.copy)), "the inherited snapshots do not expire", LIMIT_S)
+    poll(lambda: not find(sites.copy, "remote/kv/other/*/a-*"), "the partition's files stay", LIMIT_S)
+    copy.stop()
+    sites.assert_original_is_unchanged()
+    expect(warnings, f"changes nothing in {sites.original}/remote")
+
+    shutil.rmtree(copy.directory / "data/metadata.store")
+    restore(copy)  # This one is in place, but the tables still name the original.
+    copy.start()
+    tables.check()
+    drop_all(copy, sites.copy)
+    sites.assert_original_is_unchanged()
+
+
+def test_a_copy_inside_the_original_prefix_of_an_object_store(make_server, minio):
+    def objects(prefix):
+        return {key: minio.request("GET", f"/{minio.bucket}/{key}")[1] for key in minio.objects(prefix)}
+
+    server = make_server({**minio.options("a/data"), "strom.backup.dir": minio.root("a/backup"), **CHURN}).start()
+    tables = Tables(server, "--set", "table.storage=object")
+    tables.fill()
+    poll(lambda: any(key.endswith("_METADATA") for key in minio.objects("a/data/kv")), "no snapshot", LIMIT_S)
+    strom(server, "backup", "now")
+    server.stop()
+    before, inner = objects("a/"), "a/data/copy/"
+    for key, content in before.items():
+        assert minio.request("PUT", f"/{minio.bucket}/{inner}{key}", body=content)[0] == 200
+    directories = {**minio.options(f"{inner}a/data"), "strom.backup.dir": minio.root(f"{inner}a/backup")}
+    copy = make_server({**directories, **CHURN, **PROMPT_DELETION})
+    restore(copy)
+    tables.target = copy.start()
+    tables.check_and_continue()
+    strom(copy, "table", "drop", tables.keyed)
+    poll(lambda: not minio.objects(f"{inner}a/data/kv"), "the copy keeps its snapshots", LIMIT_S)
+    strom(copy, "backup", "now")
+    copy.stop()
+    assert {key: content for key, content in objects("a/").items() if not key.startswith(inner)} == before
+
+
+def test_garbage_in_the_checkpoint_spares_the_original(sites):
+    server = sites.server(sites.original).start()
+    tables = snapshotted_tables(server, sites.original)
+    dropped = snapshotted_tables(server, sites.original, suffix="2")
+    strom(server, "backup", "now")
+    # The original cannot delete anything while it has no marker, so the garbage stays in its metadata.
+    marker = sites.original / "remote/.strom_cluster"
+    content = marker.read_bytes()
+    marker.unlink()
+    strom(server, "table", "drop", dropped.keyed)
+    queued = f'{sites.original}/remote/kv/fluss/orders2-3"'.encode()
+    poll(lambda: any(queued in read_if_present(path) for path in find(sites.original, "backup/*/*")), "no garbage", LIMIT_S)
+    server.kill()
+    marker.write_bytes(content)
+    shutil.copytree(sites.original, sites.copy)
+    sites.before = fingerprint(sites.original)
+    assert snapshots(sites.original, dropped.keyed)
+    copy = sites.server(sites.copy)
+    restore(copy)
+    tables.target = copy.start()
+    tables.check()
+    drop_all(copy, sites.copy)
+    sites.assert_original_is_unchanged()
+
+
+def read_if_present(path):
+    try:
+        return path.read_bytes()
+    except FileNotFoundError:
+        return b""
+
+
+def further_directories(directory):
+    warehouses = {f"datalake.{name}.warehouse": f"{directory}/{name}" for name in ("paimon", "iceberg")}
+    return {"remote.data.dirs": f"{directory}/second", **warehouses}
+
+
+def test_a_copy_uses_neither_the_directories_nor_the_lake_of_the_original(sites):
+    theirs, ours = further_directories(sites.original), further_directories(sites.copy)
+    server = sites.server(sites.original).start()
+    for key, value in theirs.items():
+        strom(server, "cluster", "config", "--set", f"{key}={value}")
+    tables = snapshotted_tables(server, sites.original, *LAKE, *ONE_SNAPSHOT)
+    strom(server, "table", "create", "ice", *COLUMNS, *LAKE, "--set", "table.datalake.format=iceberg")
+    write(server, "append", "ice", rows(0, 3))
+    for table in (tables.log, tables.keyed, "ice"):
+        sync(server, table)
+    sites.take_copy(server)
+
+    for key, value in {**theirs, "strom.backup.dir": f"{sites.original}/backup"}.items():
+        expect(refused_restore(sites.server(sites.copy, {**ours, key: f"file://{value}/"})), f"also names {value},")
+    expect(refused_restore(sites.server(sites.copy)), "remote.data.dirs lists every remote directory")
+    copy = sites.server(sites.copy, ours)
+    expect(restore(copy)["stderr"], *(f"dynamic option {key}" for key in theirs))
+    tables.target = copy.start()
+    tables.check_and_continue()
+    for table in (tables.log, tables.keyed):
+        sync(copy, table)
+    poll(lambda: not find(sites.copy, "paimon/*/events/snapshot/snapshot-1"), "no lake snapshot expires", LIMIT_S)
+    expect(failure(copy, "lake", "repair", "ice", "--yes"), "cannot be moved or copied")
+    for table in ("ice", tables.keyed, tables.log):
+        strom(copy, "table", "drop", table)
+    poll(lambda: not find(sites.copy, "second/log/*/*") + find(sites.copy, "remote/lake/*/*"), "files stay", LIMIT_S)
+    copy.stop()
+    sites.assert_original_is_unchanged()
+
+
+def test_a_log_that_was_not_copied_is_not_continued_in_the_original(sites):
+    server = sites.server(sites.original).start()
+    tables = snapshotted_tables(server, sites.original)
+    sites.take_copy(server)
+    shutil.rmtree(sites.copy / "remote/log")
+    copy = sites.server(sites.copy)
+    restore(copy, "--accept-loss")
+    tables.target = copy.start()
+    for _ in range(2):
+        tables.fill(200)
+    poll(lambda: "refused to write" in copy.text() or "committed remote log" in copy.text(), "no upload is tried", LIMIT_S)
+    drop_all(copy, sites.copy)
+    sites.assert_original_is_unchanged()
+
+
+@pytest.mark.parametrize("original", ["lost", "retired"])
+def test_a_successor_takes_over_the_other_directories(sites, original):
+    server = sites.server(sites.original).start()
+    strom(server, "cluster", "config", "--set", f"remote.data.dirs={sites.original}/second")
+    tables = snapshotted_tables(server, sites.original)
+    sites.take_copy(server)
+    if original == "lost":
+        shutil.rmtree(sites.original / "remote")
+    successor = sites.server(sites.copy, {"strom.backup.dir": f"{sites.original}/backup"})
+    restore(successor, *(["--take-over"] if original == "retired" else []))
+    tables.target = successor.start()
+    tables.check_and_continue()
+    drop_all(successor, sites.original)
+
+
+@pytest.mark.parametrize("steps", [["move"], ["restore"], ["move", "restore"]], ids="-".join)
+def test_a_moved_or_restored_original_deletes_its_files(sites, steps):
+    server = sites.server(sites.original, PROMPT_DELETION).start()
+    tables = snapshotted_tables(server, sites.original)
+    for step in steps:
+        strom(server, "backup", "now")
+        server.stop()
+        if step == "move":
+            moved = shutil.copytree(sites.original / "remote", sites.original / "moved")
+            server.with_options({"remote.data.dir": str(moved)})
+        else:
+            shutil.rmtree(server.directory / "data")
+            assert restore(server)["stderr"] == ""
+        server.start()
+        tables.check_and_continue()
+    strom(server, "table", "drop", tables.keyed)
+    poll(lambda: not find(sites.original, "*/kv/*/orders-*"), "a directory keeps the snapshots", LIMIT_S)
