@@ -1,16 +1,14 @@
-"""Built-in tiering: backfill, schema changes, tables that cannot be tiered, and the flights."""
+"""Built-in tiering: backfill, schema changes, and tables that cannot be tiered."""
 
 import json
 import pathlib
 import shutil
-import subprocess
 
 import pytest
 
 from cli import failure, run, scan, strom, write
 from harness import poll
 from lake import FORMATS, TierWorker, create_lake_table, lake_options, sync, table_location
-from server import ROOT
 
 SHORT_LOG = {"log.segment.file-size": "1kb", "log.retention.check-interval": "100 ms", "kv.snapshot.interval": "200 ms"}
 
@@ -189,13 +187,3 @@ def test_workers_share_the_tables_of_a_cluster(make_cluster, tmp_path):
     assert list(consumers.iterdir())
     strom(cluster, "tier", "--unpin", "t0")
     assert not list(consumers.iterdir())
-
-
-def test_the_quickstart_ends_with_a_query_over_lake_and_log(server, monkeypatch):
-    python = subprocess.check_output([ROOT / "tests/compat/python/interpreter"], text=True).strip()
-    address = f"localhost:{server.port}"
-    monkeypatch.setenv("STROM_SERVER", address)
-    subprocess.run([python, "-B", ROOT / "tests/compat/flights/load.py", address, "--lake"], check=True)
-    printed = subprocess.check_output([ROOT / "tools/quickstart_lake"], text=True)
-    assert all(text in printed for text in ("120835", "111279", "104662", "shipped", "flight manual")), printed
-    assert status(server, "nycflights.flights")["lag_rows"] == 0

@@ -10,7 +10,8 @@ import flights
 import orders
 
 BATCH_ROWS = 16_384
-LAKE = {"table.datalake.enabled": "true", "table.datalake.freshness": "1min"}
+# tools/quickstart_lake enables the lake, because that needs strom-lake, which may still be compiling.
+LAKE = {"table.datalake.format": "iceberg", "table.datalake.freshness": "1min"}
 
 
 async def loaded_rows(admin, path):
@@ -80,7 +81,7 @@ async def load_order(bootstrap, database, lake=None):
 def main():
     parser = flights.arguments(__doc__)
     parser.add_argument("--replace", action="store_true", help="drop the table first if it exists")
-    parser.add_argument("--lake", action="store_const", const=LAKE, help="create lake tables")
+    parser.add_argument("--lake", action="store_const", const=LAKE, help="prepare the tables for an Iceberg lake")
     options = parser.parse_args()
     flights.limit_time(flights.DEADLINE_S, "load")
     rows = asyncio.run(load(options.bootstrap, options.database, options.replace, options.lake))
