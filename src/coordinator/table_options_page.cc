@@ -25,9 +25,11 @@ constexpr std::string_view kTableOptionsIntroduction = R"(# Table options
 
 Set options when you create a table, and change the alterable ones at any time:
 
-    strom table create clicks --column 'id BIGINT' --set table.log.ttl=30d
-    strom table alter clicks --set table.log.ttl=90d
-    strom table alter clicks --unset table.log.ttl
+```sh
+strom table create clicks --column 'id BIGINT' --set table.log.ttl=30d
+strom table alter clicks --set table.log.ttl=90d
+strom table alter clicks --unset table.log.ttl
+```
 
 In Flink SQL they go into the `WITH` clause. Durations are written as `500ms`, `10 min` or `7d`, and the
 values of an enumeration in any case. [Designing a table](tables.md) explains the choices.

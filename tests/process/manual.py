@@ -54,14 +54,14 @@ def examples(page):
 
 
 def matches(shown, printed):
-    """Compares exactly, except for timestamps, the final line break and `…`.
+    """Compares exactly, except for timestamps, line breaks at either end and `…`.
 
     That stands for any text within a line, or on a line of its own for any number of lines. Since it can change a column's
     width, output that has one is compared without its padding.
     """
 
     def lines(text):
-        text = re.sub(TIMESTAMP, "TIMESTAMP", text)
+        text = re.sub(TIMESTAMP, "TIMESTAMP", text).strip("\n")
         if "…" in shown:
             return [re.sub("--+", "--", " ".join(line.split())) for line in text.splitlines()]
         return text.splitlines()

@@ -1,4 +1,4 @@
-"""What the manual's reader has: a shell with the tools of the examples, and servers on free ports in place of the default ones."""
+"""What the manual's reader has: a shell with the tools of the examples, and servers on free ports."""
 
 import os
 import pathlib
@@ -8,6 +8,7 @@ import pytest
 
 import kafka_broker
 from kafka_fixtures import with_kafka_listener
+from kafka_programs import kcat_command
 from manual import Reader
 from server import BINARY, ROOT, Server, free_port
 
@@ -53,9 +54,10 @@ def standalone(reader):
 
 
 def install_kafka_tools(reader):
-    """Writes the launchers that Kafka's distribution has and its Maven artifacts lack."""
+    """Puts kcat on the reader's PATH, with the launchers that Kafka's distribution has and its Maven artifacts lack."""
+    commands = {name: kafka_broker.java_command(f"org.apache.kafka.tools.{main}") for name, main in KAFKA_TOOLS.items()}
     (reader.directory / "bin").mkdir()
-    for name, main in KAFKA_TOOLS.items():
+    for name, command in {**commands, "kcat": kcat_command()}.items():
         script = reader.directory / "bin" / name
-        script.write_text(f'#!/bin/sh\nexec {shlex.join(kafka_broker.java_command(f"org.apache.kafka.tools.{main}"))} "$@"\n')
+        script.write_text(f'#!/bin/sh\nexec {shlex.join(map(str, command))} "$@"\n')
         script.chmod(0o755)
