@@ -6,7 +6,7 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "(_test|/main)\\.cc$")
 add_library(strom_fuzz_targets STATIC ${sources} ../golden/fixtures.cc)
-strom_test_code(strom_fuzz_targets)
+strom_test_code(strom_fuzz_targets APART documents.cc puts.cc)
 target_include_directories(strom_fuzz_targets PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(strom_fuzz_targets PUBLIC strom_app strom_lake_app strom_iceberg strom_paimon strom_async_simulator
                       strom_base_testing)
