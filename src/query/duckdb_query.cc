@@ -1,6 +1,7 @@
 #include "query/duckdb_query.h"
 
 #include <algorithm>
+#include <list>
 
 #include <arrow/record_batch.h>
 
@@ -171,11 +172,20 @@ Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& wri
                                    const columnar::Batch& parameters) {
   const DuckdbStatement statement = STROM_TRY(session_.parse(text));
   const SqlTokens tokens = STROM_TRY(session_.tokenize(text));
+  std::list<std::pair<std::string, SqlTokens>> quoted_queries;  // The tokens point into the text.
+  for (size_t i = 2; i < written.size(); ++i) {
+    if (written[i].kind != SqlToken::Kind::kString ||
+        !starts_with(std::span(written).subspan(i - 2), {"QUERY", "("}))
+      continue;
+    auto& query = quoted_queries.emplace_back(written[i].name(), SqlTokens());
+    query.second = STROM_TRY(session_.tokenize(query.first));
+  }
   access_.only_counted = counted_name(tokens);
-  access_.statement = &written;
+  access_.written = {&written};
+  for (const auto& query : quoted_queries) access_.written.push_back(&query.second);
   Result<SqlResult> result = run_parsed(statement, tokens, parameters);
   access_.only_counted.clear();
-  access_.statement = nullptr;
+  access_.written.clear();
   access_.direct.end();
   return result;
 }

@@ -84,15 +84,15 @@ Result<TableReference> reference_of_call(duckdb_v2_function_bind_info_handle inf
 // Returns the table's columns under their SQL names, unless the statement would confuse two of them.
 Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, TableAccess& access) {
   const std::vector<model::Column>& columns = reference.schema().columns();
-  const auto is_other_table = [&](const SqlName& name) {
+  const auto other_columns = [&](const SqlName& name) -> std::vector<std::string> {
     const auto path = access.catalog.path_of(name);
-    if (!path) return false;
+    if (!path) return {};
     const auto table = access.catalog.find(*path);
-    return table.ok() && table->has_value() && (*table)->path != reference.table().path;
+    if (!table.ok() || !table->has_value() || (*table)->path == reference.table().path) return {};
+    return sql_column_names((*table)->schema.columns());
   };
-  if (access.statement != nullptr) {
-    const Status checked =
-        check_column_spelling(*access.statement, {reference.name(), columns, is_other_table});
+  for (const SqlTokens* tokens : access.written) {
+    const Status checked = check_column_spelling(*tokens, {reference.name(), columns, other_columns});
     if (!checked.ok()) return access.catalog.refuse(checked.error());
   }
   return columnar::from_arrow(columnar::row_schema(columns)->WithNames(sql_column_names(columns)));

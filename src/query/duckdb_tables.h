@@ -19,8 +19,9 @@ struct TableAccess {
 
   SqlCatalog& catalog;
   DirectScans direct;
-  SqlName only_counted;                  // The statement does nothing but count the rows of this name.
-  const SqlTokens* statement = nullptr;  // These are its tokens before any rewriting, while it is bound.
+  SqlName only_counted;  // The statement does nothing but count the rows of this name.
+  // While it is bound, these are its tokens before any rewriting, and those of each query('…') in it.
+  std::vector<const SqlTokens*> written;
 };
 
 // `access` outlives the connection.

@@ -43,8 +43,10 @@ class TablesWithT final : public query::NameResolver {
 void check_spelling(std::string_view text, const query::SqlTokens& tokens) {
   const std::vector<model::Column> columns{{"N", model::DataType::integer()},
                                            {"n", model::DataType::integer()}};
-  const auto is_other = [](const query::SqlName& name) { return name.back() == "t2"; };
-  const Status checked = query::check_column_spelling(tokens, {"d.t", columns, is_other});
+  const auto others = [](const query::SqlName& name) {
+    return std::vector<std::string>(name.back() == "t2" ? 1 : 0, "N");
+  };
+  const Status checked = query::check_column_spelling(tokens, {"d.t", columns, others});
   STROM_CHECK(checked.ok() || text.contains('n'),
               "a statement was refused for a column that it does not name");
 }

@@ -52,6 +52,11 @@ def test_the_second_spelling_is_refused_and_its_remedy_works(server):
             ("SELECT max({}) FROM c", 2), ('SELECT max(fluss.c."{}") FROM c', 2), ('SELECT max({}) FROM "c$changelog"', 2),
             ("SELECT max(x.{}) FROM c x AT (TIMESTAMP => now())", 2), ("WITH w AS (FROM c) SELECT max(w.{}.abs()) FROM w", 2),
             ("CREATE TEMP VIEW v AS FROM c; SELECT max(v.{}) FROM v", 2), ("SELECT s FROM c ORDER BY {} % 2 LIMIT 1", "keep"),
+            ("SELECT max(c['{}']) FROM c", 2), ("SELECT max((x).{}) FROM (FROM c) x", 2),
+            ("SELECT max(COLUMNS(['{}'])) FROM c", 2),
+            ("SELECT max(COLUMNS(* EXCLUDE (s, '{}'))) FROM c", 7), ("FROM query('SELECT max({}) FROM c')", 2),
+            ("SELECT max(T) FROM (SELECT * REPLACE (0 AS {}) FROM c)", 7),
+            ("SELECT DISTINCT ON (s) {} FROM c WHERE s = 'old'", 1),
             ("UPDATE c SET T = {} + 100", 2), ("DELETE FROM c WHERE {} = 2", 1)]:
         assert 'write them as "T" and "t_1"' in refused(server, statement.format("t")), statement
         assert sql.values(server, "--write", statement.format("t_1")) == [(result,)], statement
@@ -67,6 +72,12 @@ def test_other_uses_of_the_word_are_not_refused(server):
         "SELECT s FROM d JOIN plain p ON p.t = t_1", "INSERT INTO d (t) SELECT t + 8 FROM plain",
         "INSERT INTO mail VALUES (1, 2, 3, 4, 5, 6)", "SELECT max(Max), date '2020-01-01'::date from mail") == [
         [[1]], [[2, 1, "t"]], [["old"]], [[1]], [[1]], [[5, "2020-01-01"]]]
+    assert write(server, "SELECT count(*) t FROM d", "SELECT max(t.s) FROM (SELECT s FROM d) t", "SELECT s t FROM d WHERE T = 7",
+                 "WITH t AS (FROM d) SELECT max(s) FROM t", "SELECT s FROM d WHERE T IN (SELECT t + 1 FROM plain)",
+                 "SELECT s FROM d WHERE s IN ['t', 'old']") == [[[value]] for value in (3, "old", "keep", "old", "old", "old")]
+    for statement in ("FROM d NATURAL JOIN plain", "FROM d JOIN plain USING (t)", "FROM d UNION ALL BY NAME FROM plain",
+                      "FROM d WHERE EXISTS (FROM mail WHERE t = 1)", "FROM plain UNION SELECT t FROM d"):
+        assert "t is ambiguous" in refused(server, statement), statement
     for name in ('"from"', "mail.from", "date", "DATE"):
         assert "is ambiguous" in refused(server, f"SELECT {name} FROM mail")
     assert write(server, "DELETE FROM mail", "FROM mail") == [[[1]], []]
@@ -104,12 +115,14 @@ def test_a_third_spelling_changes_neither_column(server):
 
 
 def test_fields_of_a_row_are_not_confused(server):
-    sql.create(server, "nested", ["k INT", "r ROW<x INT, X INT>"], "--primary-key", "k")
-    row = {"k": 1, "r": {"x": 1, "X": 2}}
+    sql.create(server, "nested", ["k INT", "r ROW<x INT, X INT>", "a ARRAY<ROW<y INT, Y INT>>"], "--primary-key", "k")
+    row = {"k": 1, "r": {"x": 1, "X": 2}, "a": [{"y": 3, "Y": 4}]}
     cli.write(server, "upsert", "nested", [row])
-    for expression in ("r.X", "(r).X", "nested.r['X']", "struct_extract(r, 'X')", "r.*", "unnest(r)"):
+    for expression in ("r.X", "(r).X", "nested.r['X']", "struct_extract(r, 'X')", "r.*", "unnest(r)", "unnest(a[1])",
+                       "unnest(a, recursive := true)", "struct_extract(a[1], 'Y')", "r.struct_extract('X')"):
         assert "select the whole column" in refused(server, f"SELECT {expression} FROM nested"), expression
-    assert write(server, "UPDATE nested SET r = r", "SELECT r, r.x FROM nested") == [[[1]], [[row["r"], 1]]]
+    assert write(server, "UPDATE nested SET r = r", "SELECT r, r.x, unnest(a) FROM nested") == [
+        [[1]], [[row["r"], 1, *row["a"]]]]
     assert cli.scan(server, "nested") == [row]
 
 

@@ -25,6 +25,7 @@ struct Namesakes {
   std::optional<std::string> row;  // This names the column or field that has them as its fields.
   std::vector<std::string> names = {};
   std::vector<std::string> sql_names = {};
+  std::string column = {};  // This is the table's column that contains the fields.
 
   bool misreads(const std::string& written) const {
     return written != names.front() && same_name(written, names.front());
@@ -37,7 +38,11 @@ void find_field_namesakes(const std::string& name, const model::DataType& type,
 template <class Member>
 void find_namesakes(const std::optional<std::string>& row, const std::vector<Member>& members,
                     std::vector<Namesakes>& found) {
-  for (const Member& member : members) find_field_namesakes(member.name, member.type, found);
+  for (const Member& member : members) {
+    const size_t known = found.size();
+    find_field_namesakes(member.name, member.type, found);
+    for (size_t i = known; i < found.size(); ++i) found[i].column = member.name;
+  }
   const std::vector<std::string> sql_names = sql_column_names(members);
   if (std::ranges::equal(sql_names, members, {}, {}, &Member::name)) return;
   std::map<std::string, Namesakes> groups;
@@ -61,64 +66,143 @@ class SpellingCheck {
  public:
   SpellingCheck(const SqlTokens& tokens, const SqlOutline& outline, const SpelledTable& table,
                 std::vector<Namesakes> groups)
-      : in_(tokens), size_(tokens.size()), table_(table), groups_(std::move(groups)) {
-    for (const QueryBlock& block : outline.blocks) {
-      for (const NamedTable& named : block.tables) {
-        table_names_.insert(named.name.range.begin);
-        if (!named.alias.empty()) table_names_.insert(named.alias.begin);
-        const bool is_other = !named.is_cte && table.is_other_table(named.name.parts);
-        binds_other_.try_emplace(upper_case(named.binding), true).first->second &= is_other;
-      }
-    }
+      : tokens_(tokens), in_(tokens), table_(table), groups_(std::move(groups)) {
+    find_places();
+    for (const QueryBlock& block : outline.blocks) add_tables(block);
   }
 
   Status run() const {
-    for (size_t i = 0; i < size_;) {
+    for (size_t i = 0; i < tokens_.size();) {
       const WrittenName name = in_.qualified_name(i);
-      if (!name.parts.empty() && may_be_reference(name)) STROM_TRY(check(name));
+      if (!name.parts.empty() && may_be_reference(i)) STROM_TRY(check(name));
+      if (in_.word(i) == "NATURAL" || (in_.word(i) == "BY" && in_.is(i - 1, {"UNION", "ALL", "DISTINCT"})))
+        STROM_TRY(check_matching_by_name());
       i = std::max(i + 1, name.range.end);
     }
     return {};
   }
 
  private:
-  // Rules out tables, labels, types and keywords, and strings other than those in r['x'] and f(r, 'x').
-  bool may_be_reference(const WrittenName& name) const {
-    const size_t i = name.range.begin;
-    if (in_.is_kind(i, SqlToken::Kind::kString))
-      return in_.word(i - 1) == "[" || (in_.word(i - 1) == "," && is_row(i - 2));
-    if (table_names_.contains(i) || in_.is(i - 1, {"AS", "::"})) return false;
-    return !kReservedWords.contains(fmt::format(" {} ", in_.word(i))) &&
-           !(in_.is(i, {"DATE", "TIME", "TIMESTAMP", "INTERVAL"}) &&
-             (in_.is_kind(i + 1, SqlToken::Kind::kString) || in_.word(i + 1) == "=>"));
+  struct Place {
+    size_t bracket = SIZE_MAX;  // This is the innermost open bracket. A closing one still belongs to it.
+    size_t select = 0;          // This is where the innermost subquery or operand of a set operation starts.
+  };
+
+  void find_places() {
+    std::vector<Place> open(1);
+    for (size_t i = 0; i < tokens_.size(); ++i) {
+      if (in_.is(i, {"UNION", "INTERSECT", "EXCEPT"})) open.back().select = i + 1;
+      places_.push_back(open.back());
+      if (in_.opens(i)) open.push_back({i, in_.holds_query(i) ? i + 1 : open.back().select});
+      if (in_.is(i, {")", "]", "}"})) open.pop_back();
+      if (!in_.holds_query(i)) continue;
+      const size_t alias = in_.after(i) + (in_.word(in_.after(i)) == "AS" ? 1 : 0);
+      if (in_.is_table_alias(alias)) binds_other_[upper_case(in_.name(alias))] = false;
+    }
   }
 
-  bool is_row_of(size_t i, const Namesakes& group) const {
-    return group.row && in_.is_name(i) && same_name(in_.name(i), *group.row);
+  void add_tables(const QueryBlock& block) {
+    bool only_others = !block.has_other_sources;
+    std::vector<std::string> visible;
+    for (const NamedTable& named : block.tables) {
+      table_names_.insert(named.name.range.begin);
+      if (!named.alias.empty()) table_names_.insert(named.alias.begin);
+      const auto columns = named.is_cte ? std::vector<std::string>() : table_.other_columns(named.name.parts);
+      binds_other_.try_emplace(upper_case(named.binding), true).first->second &= !columns.empty();
+      only_others = only_others && !columns.empty() && in_.word(named.alias.end - 1) != ")";
+      visible.insert(visible.end(), columns.begin(), columns.end());
+    }
+    other_columns_.insert(visible.begin(), visible.end());
+    if (!only_others || block.is_aliased_join) return;
+    for (const std::string& column : visible)
+      resolved_elsewhere_.emplace(places_[block.tables.front().name.range.begin].select, upper_case(column));
   }
 
-  bool is_row(size_t i) const {
-    return std::ranges::any_of(groups_, [&](const Namesakes& group) { return is_row_of(i, group); });
+  // Returns the word before the bracket that encloses the token.
+  std::string_view caller(size_t i) const {
+    const size_t word = places_[i].bracket - 1;
+    return word < tokens_.size() ? tokens_[word].word : std::string_view();
+  }
+
+  bool is_string(size_t i) const { return in_.is_kind(i, SqlToken::Kind::kString); }
+  bool is_reserved(size_t i) const { return kReservedWords.contains(fmt::format(" {} ", in_.word(i))); }
+
+  // Whether the token is the x of (r).x, r['x'] or struct_extract(r, 'x').
+  bool is_member(size_t i) const {
+    if (!is_string(i)) return in_.word(i - 1) == ".";
+    const bool follows_value = in_.is(i - 2, {")", "]"}) || (in_.is_name(i - 2) && !is_reserved(i - 2));
+    return (in_.word(i - 1) == "[" && follows_value) || caller(i) == "STRUCT_EXTRACT";
+  }
+
+  // Whether that member is taken from a whole row, which a table's name or alias stands for.
+  bool is_member_of_table(size_t i) const {
+    size_t owner = in_.word(i - 1) == "(" ? i - 4 : i - 2;
+    while (in_.word(owner) == ")") --owner;
+    const auto table =
+        in_.is_name(owner) ? binds_other_.find(upper_case(in_.name(owner))) : binds_other_.end();
+    return table != binds_other_.end() && !table->second;
+  }
+
+  // Whether the token introduces a label, an alias or a common table expression.
+  bool is_definition(size_t i) const {
+    if (in_.word(i - 1) == "AS") return caller(i) != "REPLACE";
+    if (in_.word(i - 1) == ")") return caller(i - 1) != "ON" && caller(i - 1) != "OPERATOR";
+    if (in_.word(i + 1) == "AS") return in_.is(i + 2, {"(", "NOT", "MATERIALIZED"});
+    const bool follows_value = in_.is_kind(i - 1, SqlToken::Kind::kIdentifier) || is_string(i - 1);
+    return follows_value && in_.is(i + 1, {",", "FROM"});
+  }
+
+  bool may_be_reference(size_t i) const {
+    if (is_string(i)) {
+      const size_t bracket = places_[i].bracket;
+      return is_member(i) || in_.is(i - 1, {"EXCLUDE", "RENAME"}) ||
+             (in_.is(bracket - 1, {"EXCLUDE", "RENAME", "USING"}) && in_.word(i - 1) != "AS") ||
+             (in_.word(bracket) == "[" && caller(bracket) == "COLUMNS");
+    }
+    const bool is_type = in_.word(i - 1) == "::" || (in_.is(i, {"DATE", "TIME", "TIMESTAMP", "INTERVAL"}) &&
+                                                     (is_string(i + 1) || in_.word(i + 1) == "=>"));
+    return !is_type && !table_names_.contains(i) && !is_definition(i) && !is_reserved(i);
+  }
+
+  // Whether the name is expanded into the group's fields, which DuckDB does by their names.
+  bool expands(const WrittenName& name, const Namesakes& group) const {
+    const std::string_view next = in_.word(name.range.end);
+    if (!group.row || (next != "." && caller(name.range.begin) != "UNNEST")) return false;
+    const auto is_column = [&](const std::string& part) { return same_name(part, group.column); };
+    return same_name(name.parts.back(), *group.row) ||
+           (next != ")" && next != "." && std::ranges::any_of(name.parts, is_column));
   }
 
   Status check(const WrittenName& name) const {
     const auto [begin, end] = name.range;
-    const bool has_star = in_.word(end) == ".";
-    const bool is_member = in_.word(begin - 1) == "." || in_.is_kind(begin, SqlToken::Kind::kString);
+    const bool member = is_member(begin);
+    const std::string first = upper_case(name.parts.front());
+    if (!member && name.parts.size() == 1 && resolved_elsewhere_.contains({places_[begin].select, first}))
+      return {};
     std::span<const std::string> parts = name.parts;
     if (in_.word(end) == "(") parts = parts.first(parts.size() - 1);  // The last part is a function.
-    const auto table = binds_other_.find(upper_case(name.parts.front()));
-    const bool qualified = !is_member && table != binds_other_.end() && (parts.size() > 1 || has_star);
+    const auto table = binds_other_.find(first);
+    const bool qualified =
+        !member && table != binds_other_.end() && (parts.size() > 1 || in_.word(end) == ".");
     if (qualified && table->second) return {};
     if (qualified) parts = parts.subspan(1);
-    // DuckDB expands a ROW by the names of its fields.
-    const bool expands = has_star || (in_.word(begin - 2) == "UNNEST" && in_.word(begin - 1) == "(");
+    const bool may_be_column = !member || is_member_of_table(begin);
     for (const Namesakes& group : groups_) {
       for (size_t i = 0; i < parts.size(); ++i) {
-        const bool applies = group.row ? is_member || i > 0 : !is_member && (i == 0 || !qualified);
+        const bool applies = group.row ? member || i > 0 : may_be_column && (i == 0 || !qualified);
         if (applies && group.misreads(parts[i])) return refusal(parts[i], group);
       }
-      if (expands && !parts.empty() && is_row_of(end - 1, group)) return refusal(group.names[1], group);
+      if (!parts.empty() && expands(name, group)) return refusal(group.names[1], group);
+    }
+    return {};
+  }
+
+  // NATURAL JOIN and UNION BY NAME use the other tables' column names as if they had been written.
+  Status check_matching_by_name() const {
+    for (const Namesakes& group : groups_) {
+      for (const std::string& column : other_columns_) {
+        if (!group.row && group.misreads(column)) return refusal(column, group);
+      }
     }
     return {};
   }
@@ -131,13 +215,17 @@ class SpellingCheck {
                                 : fmt::format("write them as {}", fmt::join(group.sql_names, " and ")));
   }
 
+  const SqlTokens& tokens_;
   const TokenReader in_;
-  const size_t size_;
   const SpelledTable& table_;
   const std::vector<Namesakes> groups_;
   std::set<size_t> table_names_;  // These are the positions at which tables and their aliases start.
   // For each table name or alias in upper case, this tells whether it stands only for other tables.
   std::map<std::string, bool> binds_other_;
+  std::vector<Place> places_;  // There is one for each token.
+  std::set<std::string> other_columns_;
+  // These are the columns, in upper case, of each Place::select that reads only other tables.
+  std::set<std::pair<size_t, std::string>> resolved_elsewhere_;
 };
 
 }  // namespace
@@ -145,7 +233,7 @@ class SpellingCheck {
 Status check_column_spelling(const SqlTokens& statement, const SpelledTable& table) {
   std::vector<Namesakes> groups;
   find_namesakes(std::nullopt, table.columns, groups);
-  if (groups.empty()) return {};
+  if (groups.empty() || !TokenReader(statement).balanced()) return {};
   return SpellingCheck(statement, STROM_TRY(outline_of(statement)), table, std::move(groups)).run();
 }
 

@@ -16,8 +16,8 @@ namespace strom::query {
 struct SpelledTable {
   std::string name;
   const std::vector<model::Column>& columns;
-  // Whether a name in a FROM clause is that of another table of the cluster.
-  std::function<bool(const SqlName&)> is_other_table;
+  // Returns the column names if a name in a FROM clause is that of another table of the cluster, else none.
+  std::function<std::vector<std::string>(const SqlName&)> other_columns;
 };
 
 // `statement` reads the table, possibly through a view. The error is kQueryInvalid.
