@@ -12,7 +12,6 @@ from pool.records import read_costs, read_records
 from project import HANG, PASS, Project, suite
 
 DAEMON = f"(trap '' INT TERM; setsid {HANG} & echo $! >$OUT/partial; mv $OUT/partial $OUT/pid)"
-FAIL_ONCE = f"if mkdir $OUT/{{}}; then echo FAIL the cause; echo 0 passed, 1 failed; exit 1; fi; {PASS}"
 
 
 def test_every_kind_of_failure_is_counted(tmp_path):
@@ -73,12 +72,9 @@ def test_a_rebuild_does_not_change_the_executables_of_a_run(tmp_path):
     assert (tmp_path / "seen").read_text() == "old\nold\n"
 
 
-def test_a_whole_run_repeats_failed_jobs_unless_they_are_exempt(tmp_path):
-    jobs = [suite("{}", FAIL_ONCE, each=["flaky", "strict"]), suite("broken", "false")]
-    output = Project(tmp_path, 'never_repeated = ["strict"]', *jobs).run(status=1)
-    assert re.search(r"^FLAKY .* flaky: .*flaky.first.log\n  \| FAIL the cause", output, re.M)
-    assert sorted(re.findall(r"^FAILED (\w+)", output, re.M)) == ["broken", "strict"]
-    assert output.endswith("\n1 passed, 2 failed\n")
+def test_a_failure_is_final_and_its_cause_is_repeated_at_the_end(tmp_path):
+    output = Project(tmp_path, suite("a", f"if mkdir $OUT/ran; then echo FAIL the cause; exit 1; fi; {PASS}")).run(status=1)
+    assert output.endswith("see build/test-logs/a.log\n  | FAIL the cause\n0 passed, 1 failed\n")
 
 
 def test_the_costliest_jobs_and_an_exceeded_budget_are_reported(tmp_path):

@@ -36,7 +36,7 @@ def unselected_tests(manifest: Manifest, paths: list[str]) -> Iterator[str]:
 def manifest_mistakes(manifest: Manifest, paths: list[str]) -> Iterator[str]:
     rules, names = manifest.rules, collections.Counter(job.name for job in manifest.jobs)
     yield from (f"{MANIFEST}: duplicate job {name}" for name, count in names.items() if count > 1)
-    lists = [rules.smoke, rules.alone, rules.low_priority, rules.never_repeated, *rules.locks.values()]
+    lists = [rules.smoke, rules.alone, rules.low_priority, *rules.locks.values()]
     lists += [install.jobs for install in manifest.installs.values()] + [area.jobs for area in manifest.areas.values()]
     for pattern in sorted({pattern for patterns in lists for pattern in patterns}):
         if not any(matches(name, [pattern]) for name in names):

@@ -10,7 +10,6 @@
 
 import argparse
 import os
-import random
 import re
 import subprocess
 import sys
@@ -24,8 +23,6 @@ from pool.records import COSTS, LAST_PASSED, read_costs, read_records, write_cos
 from pool.report import Report
 from pool.rotation import outcome_of, print_overdue, record_attempt, run_due
 from pool.runner import Runner, scratch_directory
-
-MOST_REPEATED = 5
 
 
 def parse(arguments: list[str]) -> argparse.Namespace:
@@ -59,22 +56,6 @@ def select(manifest: Manifest, words: list[str], no_flink: bool) -> list[Job]:
     return sorted(jobs, key=lambda job: (matches(job.name, manifest.rules.alone), -job.cost.wall_seconds))
 
 
-def repeat_alone(manifest: Manifest, runner: Runner, report: Report) -> None:
-    """Runs a few failed jobs again on the idle machine, in case the pool's load made them fail. Their first logs are kept."""
-    failures = report.failures()
-    if len(failures) > MOST_REPEATED or runner.interrupted:
-        return
-    for result in failures:
-        if (
-            result.task.job
-            and not result.problem.startswith("timed out")
-            and not matches(result.task.name, manifest.rules.never_repeated)
-        ):
-            print(f"+ {result.task.name} again, alone")
-            result.log = result.log.replace(result.log.with_suffix(".first.log"))
-            runner.run([result.task], report.add)
-
-
 def tested_commit(root: Path) -> str | None:
     """Returns the commit, unless the work tree or the binary may differ from it."""
     return None if "STROM_BIN" in os.environ or set(changed_paths(root, "HEAD")) - {COSTS, LAST_PASSED} else head(root)
@@ -98,15 +79,13 @@ def run(manifest: Manifest, jobs: list[Job], options: argparse.Namespace) -> int
     root, is_whole = manifest.root, options.words in ([], ["ci"])
     if options.setup:
         set_up(manifest, jobs)
-    # A job that is repeated must meet the same faults.
-    os.environ.setdefault("STROM_CRASH_SEED", os.environ.get("STROM_SEED", str(random.randrange(1, 1 << 31))))
+    if seed := os.environ.get("STROM_SEED"):
+        os.environ.setdefault("STROM_CRASH_SEED", seed)
     commit, runner, report = tested_commit(root) if options.record else None, Runner(root), Report()
     with scratch_directory(root) as scratch:
         tasks = sorted(Plan(manifest, jobs, scratch).tasks, key=lambda task: task.job is not None)
         if left := [task for task in runner.run(tasks, report.add) if task.job]:
             print(f"{len(left)} jobs did not run")
-        elif is_whole:
-            repeat_alone(manifest, runner, report)
     if options.record:
         record(manifest, report, commit)
     report.print_costs(manifest.rules.budget_cpu_minutes if is_whole else None)

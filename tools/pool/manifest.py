@@ -74,7 +74,6 @@ class Rules:
     smoke: list[str] = field(default_factory=list)
     alone: list[str] = field(default_factory=list)
     low_priority: list[str] = field(default_factory=list)
-    never_repeated: list[str] = field(default_factory=list)
     locks: dict[str, list[str]] = field(default_factory=dict)
     build: str = "true"
     setup: str = "true"

@@ -36,15 +36,9 @@ def failure_excerpt(result: Result) -> list[str]:
 class Report:
     def __init__(self) -> None:
         self.results: dict[str, Result] = {}
-        self.replaced: list[Result] = []
         self._begin = time.monotonic()
 
     def add(self, result: Result) -> None:
-        """A task's second result replaces its first."""
-        if earlier := self.results.get(result.task.name):
-            if result.unfinished:
-                return
-            self.replaced.append(earlier)
         self.results[result.task.name] = result
         if result.failed:
             for line in result.output().splitlines()[-int(os.environ.get("STROM_TEST_TAIL", "60")) :]:
@@ -73,10 +67,8 @@ class Report:
 
     def conclude(self, interrupted: bool) -> int:
         """Prints the closing lines and returns the exit status. An interruption counts as a failure."""
-        flaky = [first for first in self.replaced if self.results[first.task.name].ok]
-        for label, results in (("FLAKY (it passed alone)", flaky), ("FAILED", self.failures())):
-            for result in results:
-                print(f"{label} {headline(result)}", *failure_excerpt(result), sep="\n  | ")
+        for result in self.failures():
+            print(f"FAILED {headline(result)}", *failure_excerpt(result), sep="\n  | ")
         if interrupted:
             print("interrupted")
         tests = [result for result in self.results.values() if result.task.job and result.task.job.suite.counted]
