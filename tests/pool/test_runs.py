@@ -1,5 +1,6 @@
 """The pool as a process: what it counts, what it prepares, and what it leaves behind."""
 
+import os
 import re
 import signal
 
@@ -34,6 +35,13 @@ def test_every_kind_of_failure_is_counted(tmp_path):
 def test_jobs_run_at_the_same_time(tmp_path):
     meet = f"touch $OUT/{{}}; until [ -e $OUT/a -a -e $OUT/b ]; do sleep 0.05; done; {PASS}"
     assert Project(tmp_path, suite("{}", meet, each=["a", "b"])).run().endswith("\n2 passed, 0 failed\n")
+
+
+def test_only_low_priority_jobs_share_the_session_of_the_pool(tmp_path):
+    job = suite("{}", f"cut -d ' ' -f 6 /proc/$$/stat >$OUT/{{}}; {PASS}", each=["a", "b", "low"])
+    Project(tmp_path, 'low_priority = ["low"]', job).run()
+    sessions = [int((tmp_path / name).read_text()) for name in ("a", "b", "low")]
+    assert len(set(sessions)) == 3 and sessions[2] == os.getsid(0)
 
 
 @pytest.mark.parametrize("number", [None, signal.SIGINT, signal.SIGTERM, signal.SIGKILL])

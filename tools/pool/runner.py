@@ -52,9 +52,18 @@ class Process:
         variables = {name: value for name, value in os.environ.items() if name not in NOT_INHERITED} | task.variables
         variables |= {"TMPDIR": str(self.temporary), "STROM_INSTALL_LOG": str(self.install_log), "PWD": str(root)}
         command = [sys.executable, "-IS", str(SUPERVISOR), str(task.niceness), task.command]
+        # Linux divides the CPU among sessions first, so other jobs cannot starve this one's low-priority lake workers. Tasks
+        # that should yield share the pool's session. So do those that run alone, which may need its terminal for sudo.
+        separate = os.setpgrp if task.niceness or task.alone else os.setsid
         with self.log.open("ab") as log:
             self.child = subprocess.Popen(
-                command, cwd=root, env=variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log, process_group=0
+                command,
+                cwd=root,
+                env=variables,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                preexec_fn=separate,  # noqa: PLW1509 (the pool has no threads)
             )
 
     def stop(self) -> None:
