@@ -213,15 +213,44 @@ def test_a_log_that_was_not_copied_is_not_continued_in_the_original(sites):
     sites.assert_original_is_unchanged()
 
 
+def test_a_copy_that_cannot_see_the_original_spares_its_other_directories(sites):
+    server = sites.server(sites.original).start()
+    strom(server, "cluster", "config", "--set", f"remote.data.dirs={sites.original}/second")
+    tables = snapshotted_tables(server, sites.original)
+    sites.take_copy(server)
+    unmounted = (sites.original / "remote").rename(sites.original.parent / "unmounted")
+    copy = sites.server(sites.copy, {"remote.data.dirs": f"{sites.copy}/second"})
+    restore(copy)
+    tables.target = copy.start()
+    tables.check_and_continue()
+    for table in (tables.keyed, tables.log):
+        strom(copy, "table", "drop", table)
+    poll(lambda: not find(sites.copy, "second/log/*/*"), "the dropped tables' logs stay", LIMIT_S)
+    copy.stop()
+    unmounted.rename(sites.original / "remote")
+    sites.assert_original_is_unchanged()
+
+
+def test_a_former_directory_of_the_original_is_not_shared(sites):
+    server = sites.server(sites.original, {"remote.data.dirs": f"{sites.original}/second"}).start()
+    snapshotted_tables(server, sites.original)
+    server.stop()
+    sites.take_copy(server.with_options({"remote.data.dirs": f"{sites.original}/third"}).start())
+    copy = sites.server(sites.copy, {"remote.data.dirs": f"{sites.copy}/third,{sites.original}/second"})
+    expect(refused_restore(copy), f"also names {sites.original}/second,")
+
+
 @pytest.mark.parametrize("original", ["lost", "retired"])
 def test_a_successor_takes_over_the_other_directories(sites, original):
     server = sites.server(sites.original).start()
     strom(server, "cluster", "config", "--set", f"remote.data.dirs={sites.original}/second")
     tables = snapshotted_tables(server, sites.original)
     sites.take_copy(server)
+    options = {"strom.backup.dir": f"{sites.original}/backup"}
     if original == "lost":
         shutil.rmtree(sites.original / "remote")
-    successor = sites.server(sites.copy, {"strom.backup.dir": f"{sites.original}/backup"})
+        options["remote.data.dirs"] = f"{sites.original}/second"
+    successor = sites.server(sites.copy, options)
     restore(successor, *(["--take-over"] if original == "retired" else []))
     tables.target = successor.start()
     tables.check_and_continue()

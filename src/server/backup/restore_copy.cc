@@ -1,5 +1,6 @@
 #include "server/backup/restore_copy.h"
 
+#include <algorithm>
 #include <set>
 
 #include <fmt/ranges.h>
@@ -112,11 +113,11 @@ Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<
       secondary.insert(root);
     }
   }
-  const bool takes_over = request_.take_over || !may_be_in_use;
-  if (takes_over) {
+  if (request_.take_over) {
     for (const std::string& root : secondary) roots.erase(root);
   } else {
-    STROM_CO_TRY(check_not_shared(written));
+    // A lost original looks like one on another machine, so the copy gets only what its configuration names.
+    if (may_be_in_use) STROM_CO_TRY(check_not_shared(written));
     STROM_CO_TRY(remove_location_options());
   }
   if (roots.empty()) co_return roots;
@@ -124,7 +125,7 @@ Task<Result<Locations>> Separation::leave_original(Locations roots, std::vector<
       "remote.data.dir {} is a copy: the restored cluster changes nothing in {}, and rows that are only "
       "there are not restored{}",
       request_.remote_roots.front(), fmt::join(roots, " and "),
-      takes_over ? ". It takes over any other directory or lake of the original" : ""));
+      request_.take_over ? ". It takes over any other directory or lake of the original" : ""));
   co_return roots;
 }
 
@@ -141,6 +142,8 @@ Task<Result<std::vector<std::string>>> Separation::run() {
     for (const std::string& root : roots) written.insert(written.end(), {root, root + "/warehouse"});
   } else {
     roots.insert(written.front());
+    // Tables stay in a directory that the original's configuration no longer lists.
+    std::ranges::remove_copy(roots, std::back_inserter(written), own);
   }
 
   // The cluster may have been a copy already.
