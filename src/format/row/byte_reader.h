@@ -41,7 +41,8 @@ class ByteReader {
     constexpr int kBits = 8 * sizeof(T);
     T value = 0;
     for (int shift = 0; shift < kBits; shift += 7) {
-      const uint8_t byte = STROM_TRY(fixed<uint8_t>());
+      if (remaining() == 0) return too_short(1);
+      const uint8_t byte = bytes_[position_++];
       const T part = byte & 0x7f;
       if (shift + 7 > kBits && (part >> (kBits - shift)) != 0) break;
       value |= static_cast<T>(part << shift);
