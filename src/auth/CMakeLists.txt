@@ -1,1 +1,1 @@
-strom_module(auth DEPS base model LIBS OpenSSL::Crypto nlohmann_json::nlohmann_json)
+strom_module(auth LEVEL DATA DEPS base model LIBS OpenSSL::Crypto nlohmann_json::nlohmann_json)

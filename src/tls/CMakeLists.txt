@@ -1,1 +1,1 @@
-strom_module(tls PCH libraries DEPS base async LIBS OpenSSL::SSL OpenSSL::Crypto)
+strom_module(tls LEVEL DATA PCH libraries DEPS base async LIBS OpenSSL::SSL OpenSSL::Crypto)
