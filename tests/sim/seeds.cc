@@ -32,12 +32,12 @@ std::vector<uint64_t> seeds(uint64_t quick, uint64_t full) {
 }
 
 SeedsFor::SeedsFor(std::chrono::seconds quick, std::chrono::seconds full)
-    : end_(std::chrono::steady_clock::now() + (full_scale() ? full : quick)) {}
+    : end_(std::clock() + (full_scale() ? full : quick).count() * CLOCKS_PER_SEC) {}
 
 std::optional<uint64_t> SeedsFor::next() {
   const uint64_t seed = ++last_;
   if (const auto chosen = chosen_seed()) return seed == 1 ? chosen : std::nullopt;
-  if (seed > 1 && std::chrono::steady_clock::now() >= end_) return std::nullopt;
+  if (seed > 1 && std::clock() >= end_) return std::nullopt;
   return seed;
 }
 

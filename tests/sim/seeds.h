@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <ctime>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,7 +14,7 @@ namespace strom::sim {
 // That of the environment, else 1 and up: as many as the scale says.
 std::vector<uint64_t> seeds(uint64_t quick, uint64_t full);
 
-// The seeds from 1 on until the time is over, `full` at full scale; one at least.
+// The seeds from 1 on until the CPU time is used, `full` at full scale; one at least.
 //     for (SeedsFor seeds(10s, 10min); const auto seed = seeds.next();) run(*seed);
 class SeedsFor {
  public:
@@ -21,7 +22,7 @@ class SeedsFor {
   std::optional<uint64_t> next();
 
  private:
-  const std::chrono::steady_clock::time_point end_;
+  const std::clock_t end_;
   uint64_t last_ = 0;
 };
 

@@ -40,7 +40,10 @@ def debian_prefix(name, *packages):
 
     def unpack(prefix):
         prefix.mkdir()
-        subprocess.run(["apt-get", "download", "-q", *packages], cwd=prefix, check=True)
+        download = ["apt-get", "download", "-q", *packages]
+        if subprocess.run(download, cwd=prefix, check=False).returncode:  # The package lists may be outdated.
+            subprocess.run([*(["sudo"] if os.geteuid() else []), "apt-get", "update", "-q"], check=True)
+            subprocess.run(download, cwd=prefix, check=True)
         for package in list(prefix.glob("*.deb")):
             subprocess.run(["dpkg-deb", "--extract", package, prefix], check=True)
             package.unlink()
