@@ -118,7 +118,7 @@ Status check_table(const std::optional<LoadedTable>& table, const TableSite& sit
   return make_error(
       kNotServed,
       "the Iceberg table in {} has the location {}; it cannot be moved or copied, so put it back "
-      "or correct datalake.iceberg.warehouse",
+      "or, only if no other cluster will use that location, correct datalake.iceberg.warehouse",
       site.directory, excerpt(location, 200));
 }
 

@@ -174,10 +174,11 @@ class HadoopMetastore final : public Metastore {
           versioned_metadata(parse_json(as_text(*content)), version, *content, files.path(version)));
       // Metadata holds absolute paths, so a copy would write and expire the original's files.
       if (lake::normalize_path(metadata->location) == lake::normalize_path(location(path))) return metadata;
-      return make_error(ErrorCode::kInvalidConfig,
-                        "the Iceberg table in {} was created in {} and cannot be moved or copied; put it "
-                        "back, or set datalake.iceberg.warehouse to its warehouse",
-                        location(path), metadata->location);
+      return make_error(
+          ErrorCode::kInvalidConfig,
+          "the Iceberg table in {} was created in {} and cannot be moved or copied; put it "
+          "back, or, only if no other cluster will use it, set datalake.iceberg.warehouse to its warehouse",
+          location(path), metadata->location);
     }
     return make_error(ErrorCode::kStorage, "file {} is listed but cannot be read", files.path(version));
   }
