@@ -46,6 +46,8 @@ def select(manifest: Manifest, words: list[str], no_flink: bool) -> list[Job]:
             paths = changed_paths(manifest.root, base)
             print(f"{len(paths)} files differ from {base[:10]}")
             jobs = affected_jobs(manifest, paths)
+        case ["changed" | "ci" | "list", *_]:
+            raise UsageError(f"too many arguments for ./dev test {words[0]}; see ./dev test --help")
         case ["full"] if not no_flink:
             raise UsageError(f"./dev test full PART...: {manifest.parts('full')}")
         case ["full", *parts]:
@@ -94,7 +96,15 @@ def run(manifest: Manifest, jobs: list[Job], options: argparse.Namespace) -> int
     return report.conclude(runner.interrupted)
 
 
+def check_environment() -> None:
+    if not re.fullmatch(r"[1-9]\d*(\.\d+)?", cores := os.environ.get("STROM_TEST_CORES", "1")):
+        raise UsageError(f"invalid STROM_TEST_CORES '{cores}'; expected a number of at least 1")
+    if (binary := os.environ.get("STROM_BIN")) and not os.path.isfile(binary):
+        raise UsageError(f"STROM_BIN '{binary}' not found")
+
+
 def dispatch(root: Path, options: argparse.Namespace) -> int:
+    check_environment()
     if options.words[:1] == ["due"]:
         minutes, *parts = options.words[1:] or ["20"]
         if not re.fullmatch(r"\d+(\.\d+)?", minutes) or options.dry_run or options.no_flink or options.record:
@@ -122,4 +132,6 @@ def main(root: Path, arguments: list[str]) -> int:
         print(error.stderr or error, file=sys.stderr)
     except KeyboardInterrupt:
         return 130
+    except BrokenPipeError:
+        return 141
     return 2
