@@ -52,7 +52,8 @@ class Clone:
         """Returns what the program prints, and what ccache did for main.cc."""
         (self.path / "stats").write_text("")
         self.run(ROOT / "tools/build_progress", "build", "sample")
-        return self.run("build/sample"), re.findall(r"^(?:\w+_cache_(?=hit)|cache_)(hit|miss)$", (self.path / "stats").read_text(), re.M)
+        stats = (self.path / "stats").read_text()
+        return self.run("build/sample"), re.findall(r"^(?:\w+_cache_(?=hit)|cache_)(hit|miss)$", stats, re.M)
 
 
 def test_a_second_clone_hits_the_cache_and_an_edited_header_misses(tmp_path):

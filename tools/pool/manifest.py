@@ -121,6 +121,7 @@ class Manifest:
             found = [] if full else [job for job in self.group("default", "ci") if matches(job.name, [pattern])]
             found = found or [job for job in self.group("full") if matches(job.name, ["full/" + pattern.removeprefix("full/")])]
             if not found:
-                raise UsageError(f"part '{pattern}' not found; valid values: {self.parts('full' if full else 'default')}")
+                parts = self.parts("full" if full else "default")
+                raise UsageError(f"part '{pattern}' not found; valid values: {parts}. --dry-run lists a part's jobs")
             chosen |= {job.name: job for job in found}
         return list(chosen.values())
