@@ -61,7 +61,9 @@ CLI::App* add(CLI::App& group, std::string name, std::string what, std::string v
   command
       ->add_option("TABLE", arguments.table, "Table name as database.table; the default database is `fluss`.")
       ->required();
-  command->add_option("KEY=VALUE", arguments.values, std::move(values))->required(name != "list");
+  command->add_option("PARTITION", arguments.values, std::move(values))
+      ->type_name("KEY=VALUE")
+      ->required(name != "list");
   add_server_options(*command, arguments.server);
   return command;
 }
