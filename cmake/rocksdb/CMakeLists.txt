@@ -43,6 +43,8 @@ list(FILTER optional INCLUDE REGEX "^utilities/(${needed})|^env/(env_chroot|fs_r
 list(FILTER sources EXCLUDE REGEX
      "^(tools|utilities)/|^test_util/(testutil|transaction_test_util)|^db/(c|repair|experimental)\\.cc|^table/sst_file_dumper|^env/(env_chroot|fs_remap)")
 set_target_properties(rocksdb PROPERTIES SOURCES "${sources};${optional}" UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 32)
+# Some of its headers use <cstdint> without including it, which fails since libstdc++ 13.
+target_compile_options(rocksdb PRIVATE "$<$<COMPILE_LANGUAGE:CXX>:--include=cstdint>")
 
 add_library(strom_rocksdb INTERFACE)
 target_include_directories(strom_rocksdb SYSTEM INTERFACE ${ROCKSDB_SOURCE}/include)
