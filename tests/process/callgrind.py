@@ -15,6 +15,8 @@ from server import BINARY, Server
 CLOCKS = re.compile(r"clock_gettime|gettimeofday|getcpu|^time$")
 # How often threads sleep and wake each other depends on the scheduler. Asio wakes a shard with epoll_ctl.
 WAITS = re.compile(r"futex|lll_|pthread_|epoll_|^write$|^read$|timerfd")
+# Since glibc 2.41, these make the system call for every function that can block. It counts for their caller.
+CANCELLATION = re.compile(r"^__(internal_)?syscall_cancel")
 ALLOCATORS = re.compile(r"^(operator new|(malloc|calloc|realloc|aligned_alloc|posix_memalign)$)")
 
 Costs = collections.namedtuple("Costs", "instructions io_calls wait_calls allocations")
@@ -22,7 +24,8 @@ Costs = collections.namedtuple("Costs", "instructions io_calls wait_calls alloca
 
 def parse_costs(text):
     """Adds up a callgrind file with the events Ir and sysCount, and with uncompressed names."""
-    instructions = io_calls = wait_calls = allocations = 0
+    instructions = allocations = 0
+    system_calls = collections.Counter()
     function = callee = ""
     lines = iter(text.splitlines())
     for line in lines:
@@ -33,16 +36,16 @@ def parse_costs(text):
         elif line.startswith("calls="):
             if ALLOCATORS.match(callee) and not ALLOCATORS.match(function):
                 allocations += int(line[6:].split()[0])
+            if CANCELLATION.match(callee):
+                system_calls[function] += int(line[6:].split()[0])
             next(lines)  # the cost of the callee, which has lines of its own
         elif line[:1].isdigit():
             _, executed, calls, *_ = (*line.split(), "0", "0")
             instructions += int(executed)
-            if calls != "0" and not CLOCKS.search(function):
-                if WAITS.search(function):
-                    wait_calls += int(calls)
-                else:
-                    io_calls += int(calls)
-    return Costs(instructions, io_calls, wait_calls, allocations)
+            system_calls[function] += int(calls)
+    counted = {name: calls for name, calls in system_calls.items() if not (CLOCKS.search(name) or CANCELLATION.match(name))}
+    wait_calls = sum(calls for name, calls in counted.items() if WAITS.search(name))
+    return Costs(instructions, sum(counted.values()) - wait_calls, wait_calls, allocations)
 
 
 class CountedServer(Server):

@@ -64,6 +64,10 @@ def test_every_header_belongs_to_a_product_package(product_packages):
     read = output_of("ninja", "-C", BUILD, "-t", "deps", *objects) + output_of("ninja", "-C", BUILD / "awscrt", "-t", "deps")
     headers = system_files(read.split())
     assert {"/usr/include/rocksdb/db.h", "/usr/include/histedit.h", "/usr/include/openssl/evp.h"} <= headers
+    # libstdc++ 14 only asks whether this header exists, which clang records as a dependency too.
+    probed = "sanitizer/tsan_interface.h"
+    if subprocess.run(["grep", "-rqF", probed, "src", "apps", "cmake"], cwd=ROOT, check=False).returncode == 1:
+        headers = {path for path in headers if not path.endswith(probed)}
     assert not foreign(headers, product_packages)
 
 

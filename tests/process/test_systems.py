@@ -68,7 +68,7 @@ def test_a_pinned_version_is_only_in_its_script(name):
 
 @pytest.mark.parametrize("zone", ["US/Pacific", "Asia/Calcutta"])
 def test_tables_accept_the_older_names_of_time_zones(server, zone):
-    options = ["--property", "table.auto-partition.enabled=true", "--property", f"table.auto-partition.time-zone={zone}"]
+    options = ["--set", "table.auto-partition.enabled=true", "--set", f"table.auto-partition.time-zone={zone}"]
     cli.strom(server, "table", "create", "t", "--column", "day STRING", "--column", "v INT", "--partition-by", "day", *options)
     assert zone in cli.strom(server, "table", "info", "t")
 
