@@ -33,7 +33,10 @@ function(strom_pch name)
     list(APPEND outputs ${pch}.o)
     add_custom_command(OUTPUT ${pch}.o DEPENDS ${pch} COMMENT "Compiling the code of ${name}.h" VERBATIM
                        COMMAND env ${STROM_COMPILER_ENVIRONMENT} ${compiler} ${arg_CODEGEN} -ffunction-sections -fdata-sections
-                               -Xclang -fno-validate-pch -Qunused-arguments -c ${pch} -o ${pch}.o)
+                               -Xclang -fno-validate-pch -Qunused-arguments -c ${pch} -o ${pch}.o
+                       # An unused inline function of libstdc++ 12 calls this one, which its shared library does not export.
+                       # Users of the client could otherwise link only with --gc-sections.
+                       COMMAND objcopy --weaken-symbol=_ZNSt10filesystem7__cxx114path5_List4typeENS1_5_TypeE ${pch}.o)
   endif()
   add_custom_command(OUTPUT ${pch} BYPRODUCTS ${pch}.sum DEPENDS ${header} ${script} ${inputs} DEPFILE ${pch}.d
                      COMMAND env ${STROM_COMPILER_ENVIRONMENT} ${script} ${PROJECT_SOURCE_DIR} ${pch} ${compiler} ${arg_OPTIONS}

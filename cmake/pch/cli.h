@@ -1,6 +1,8 @@
 // CLI11. What this header defines or instantiates is compiled once, into strom_cli.
 #pragma once
 
+#include <optional>
+
 #include <CLI/CLI.hpp>
 
 // Nothing calls these functions. They instantiate the templates that many commands use.
