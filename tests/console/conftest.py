@@ -22,7 +22,8 @@ TIMEOUT_MS = int(os.environ.get("STROM_CONSOLE_TIMEOUT_MS", "30000"))
 
 @pytest.fixture(scope="session")
 def browser():
-    program = shutil.which(os.environ.get("STROM_CHROMIUM", "chromium"))
+    # The headless shell has no browser window to draw, and so needs far less CPU time.
+    program = shutil.which(os.environ.get("STROM_CHROMIUM") or shutil.which("chromium-headless-shell") or "chromium")
     assert program, "chromium not found: run tools/setup, or set STROM_CHROMIUM"
     expect.set_options(timeout=TIMEOUT_MS)
     with sync_playwright() as playwright:
