@@ -257,6 +257,7 @@ def test_compressed_events_and_columns_that_the_server_computes(site):
         f"CREATE TABLE t (id INT PRIMARY KEY, v TEXT, a INT AS (id * 2) VIRTUAL, b INT AS (id * 3) STORED, "
         f"c INT DEFAULT 4 INVISIBLE, j JSON, {index})"
     )
+    site.add_table("ordinary", "TEXT")
     site.start()
     setting = "log_bin_compress" if site.source.is_mariadb else "binlog_transaction_compression"
     document = (
@@ -269,9 +270,16 @@ def test_compressed_events_and_columns_that_the_server_computes(site):
         *(f"INSERT INTO t (id, v, j) VALUES ({id_}, REPEAT({id_}, 9000), {document})" for id_ in range(3)),
         "UPDATE t SET c = 5 WHERE id = 1",
         "DELETE FROM t WHERE id = 0",
+        "INSERT INTO ordinary VALUES (2, REPEAT(2, 9000))",
+        "UPDATE ordinary SET v = REPEAT(3, 9000)",
+        "DELETE FROM ordinary WHERE id = 1",
         f"SET GLOBAL {setting} = OFF, GLOBAL binlog_checksum = CRC32",
     )
+    if site.execute("SELECT VERSION()")[0][0].startswith("11.8."):  # Its binlog lacks the generated values of an update.
+        expect(site.errors()["t"], "without column a", "generated columns")
+        site.run("resync", "t")
     site.sync()
+    site.assert_mirrors("ordinary")
     assert [tuple(row.values()) for row in site.rows("t")] == site.execute("SELECT id, v, a, b, c, j FROM t ORDER BY id")
 
 

@@ -66,9 +66,12 @@ Status BinlogDecoder::decode(ByteView event) {
   }
   if (header.type == EventType::kRotate) return on_rotate(body);
 
+  // Since MariaDB 11.4, the events between a transaction's first and last have no offset.
+  const uint32_t end_offset =
+      in_transaction() && header.end_offset == 0 ? offset_of(read_to_) + header.size : header.end_offset;
   // A huge transaction can take a file past 4 GiB, where no stream can start. A new file follows it at once.
-  if (in_transaction() && header.end_offset < offset_of(read_to_)) offset_wrapped_ = true;
-  read_to_ = std::max(read_to_, log_position(file_of(read_to_), header.end_offset));
+  if (in_transaction() && end_offset < offset_of(read_to_)) offset_wrapped_ = true;
+  read_to_ = std::max(read_to_, log_position(file_of(read_to_), end_offset));
   event_seconds_ = header.seconds;
   if (header.type == EventType::kTransactionPayload) {
     payload_.emplace(STROM_TRY(compressed_payload(body)));

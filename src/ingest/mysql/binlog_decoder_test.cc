@@ -103,6 +103,19 @@ TEST(BinlogDecoder, HasNoBoundaryPastFourGibibytes) {
   EXPECT_EQ(file_of(stream.decoder.boundary()), 2U);
 }
 
+TEST(BinlogDecoder, AcceptsEventsWithoutOffsetsInsideATransaction) {
+  const auto events = transaction_events(test_columns()[0]);
+  for (const auto& [start, expected] : {std::pair{100U, "u|"}, std::pair{UINT32_MAX - 110, "u"}}) {
+    TestStream stream;
+    stream.offset = start;
+    stream.feed({events[0]}).value();
+    for (const size_t inner : {1, 2}) stream.decoder.decode(events[inner].framed(0)).value();
+    stream.offset = 400;
+    EXPECT_EQ(stream.outline({events[3]}), expected);
+    EXPECT_EQ(stream.decoder.boundary(), log_position(1, start == 100 ? 500 : 100));
+  }
+}
+
 TEST(BinlogDecoder, DecodesACompressedTransactionStepByStep) {
   TestStream stream;
   const Buffer payload = payload_event(transaction_events(test_columns()[0], 10'000)).framed(200);

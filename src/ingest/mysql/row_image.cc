@@ -144,7 +144,8 @@ Result<SourceRow> read_row_image(ByteReader& reader, const TableMap& map, ByteVi
     const bool needed = part == ImagePart::kWholeRow || column.in_key;
     if (needed && !logged) {
       return make_error(kTableBroken,
-                        "a change was logged without column {}; set binlog_row_image=FULL in every session",
+                        "a change was logged without column {}; set binlog_row_image=FULL in every session "
+                        "(MariaDB 11.8 omits generated columns from updates even then)",
                         column.name);
     }
     if (!needed || !has_value) {
