@@ -70,7 +70,7 @@ def ninja(*arguments):
 
 def test_the_copyright_file_covers_every_header_and_static_library(notices):
     commands = ninja("commands", *EXECUTABLES)
-    headers = ninja("deps", *{word for word in commands if word.endswith(".o")})
+    headers = ninja("deps", *{os.path.relpath(BUILD / word, BUILD) for word in commands if word.endswith(".o")})
     used = {os.path.realpath(BUILD / word) for word in {*headers, *(word for word in commands if word.endswith(".a"))}}
     packages = packages_of(path for path in used if path.startswith(("/usr/include/", "/usr/lib/")))
     assert {"nlohmann-json3-dev", "libcli11-dev", "libprotozero-dev"} <= packages
