@@ -9,7 +9,7 @@ Result<bool> MemoryStore::change(const std::string& path,
                                  const std::function<bool(const std::string&)>& apply) {
   ++requests;
   const Fault fault = on_change ? on_change(path) : Fault::kNone;
-  const Error injected = make_error(ErrorCode::kRequestTimeOut, "{}: injected timeout", path);
+  Error injected = make_error(ErrorCode::kRequestTimeOut, "{}: injected timeout", path);
   if (fault == Fault::kFailBefore) return injected;
   const std::scoped_lock lock(mutex_);
   const bool applied = apply(normalize_path(path));

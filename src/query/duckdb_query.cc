@@ -157,7 +157,7 @@ Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, cons
     };
     return result;
   }
-  const Error failure = catalog_.explain(with_expiry_hint(result.error()));
+  Error failure = catalog_.explain(with_expiry_hint(result.error()));
   if (!may_retry || !is_read_failure(failure)) return failure;
   // No row has been returned. Strom's reader plans again, as often as the snapshot expires.
   access_.direct.end();

@@ -150,7 +150,7 @@ Result<columnar::SchemaPtr> SandboxProcess::schema() {
       reader_ = *std::move(reader);
       return reader_->schema();
     }
-    const Error error = failure(reader.error());
+    Error error = failure(reader.error());
     if (input_.empty() || child_->running() || !process::Standby::missed_request(*child_)) return error;
     STROM_TRY(start_child());
   }

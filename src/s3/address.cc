@@ -77,7 +77,7 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
     return make_error(ErrorCode::kInvalidConfig,
                       "the URL contains credentials; set s3.access-key and s3.secret-key instead");
   }
-  const Error invalid =
+  Error invalid =
       make_error(ErrorCode::kInvalidConfig, "invalid URL '{}'; expected http[s]://host[:port]", text);
   const std::string lower = to_lower(text);
   std::string_view rest = lower;

@@ -130,7 +130,7 @@ std::optional<int64_t> parse_timestamp(std::string_view text) {
 }
 
 Result<Listing> parse_listing(std::string_view xml) {
-  const Error invalid = malformed("bucket listing; check s3.endpoint and s3.path-style-access");
+  Error invalid = malformed("bucket listing; check s3.endpoint and s3.path-style-access");
   // Anything else that is returned with status 200 must not pass for an empty directory.
   if (!xml.contains("</ListBucketResult>")) return invalid;
   const bool encoded = xml_text(xml, "EncodingType") == "url";

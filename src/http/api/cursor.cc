@@ -35,8 +35,7 @@ std::string Cursor::to_string() const {
 }
 
 Result<Cursor> Cursor::parse(std::string_view text) {
-  const Error invalid{ErrorCode::kInvalidConfig,
-                      "invalid cursor; expected the cursor of an earlier response"};
+  Error invalid{ErrorCode::kInvalidConfig, "invalid cursor; expected the cursor of an earlier response"};
   Cursor cursor;
   if (const size_t mark = text.find('~'); mark != std::string_view::npos) {
     cursor.partition = text.substr(mark + 1);

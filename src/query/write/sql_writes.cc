@@ -161,8 +161,7 @@ class WriteHook final : public StatementHook {
     statement.path.database = existing.value_or(name);
     if (context_.options().write) return true;
     if (may_be_duckdbs && !existing) return false;
-    const Error refusal =
-        needs_write(fmt::format("{} database {}", creates ? "create" : "drop", excerpt(name)));
+    Error refusal = needs_write(fmt::format("{} database {}", creates ? "create" : "drop", excerpt(name)));
     if (!may_be_duckdbs || !head.conditional) return refusal;
     warn(refusal.message);
     return false;
