@@ -15,8 +15,8 @@ inline constexpr std::string_view kLocationsNode = "/strom/locations";
 std::vector<std::string> written_locations(const Options& options, const fs::FileSystem& files);
 
 // Returns the remote directories that the restored cluster must not change, and records them in `nodes`.
-// While the original may be in use, this also removes the dynamic options that lead to its files, and fails
-// with kInvalidConfig if the request names one of its locations. It changes no file.
+// Without `take_over`, this also removes the dynamic options that lead to the original's files, and fails
+// with kInvalidConfig if the request names a location of an original that may be in use. It changes no file.
 async::Task<Result<std::vector<std::string>>> separate_from_original(fs::FileSystem& files,
                                                                      async::EventLoop& loop,
                                                                      const RestoreRequest& request,
