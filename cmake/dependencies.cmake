@@ -1,4 +1,4 @@
-# Third-party libraries. Which directory may include which is fixed in docs/architecture.md. Each is found here: what is
+# Third-party libraries. Which directory may include which is fixed in docs/internals/architecture.md. Each is found here: what is
 # missing stops the configuring, not the link.
 include(pinned)
 find_package(Threads REQUIRED)

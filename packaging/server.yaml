@@ -7,10 +7,10 @@ data.dir: /var/lib/strom
 # remote.data.dir: /srv/strom-remote
 
 # Anyone who can connect has full access. Before you bind another address, turn on logins, ACLs and TLS: see
-# docs/security.md in share/doc/strom.
+# docs/operations/security.md in share/doc/strom.
 bind.listeners: FLUSS://localhost:9123
 
-# Also serve Kafka clients, on localhost:9092 unless bind.listeners has a listener named KAFKA. See docs/kafka.md.
+# Also serve Kafka clients, on localhost:9092 unless bind.listeners has a listener named KAFKA. See docs/reference/kafka.md.
 # kafka.enabled: true
 
 # The web console, the JSON API, /metrics and /health.

@@ -1,4 +1,4 @@
-// Prints docs/config.md, or with the argument `tables` docs/table-options.md.
+// Prints docs/reference/config.md, or with the argument `tables` docs/reference/table-options.md.
 #include <cstdio>
 #include <string_view>
 

@@ -158,7 +158,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} fails to upload log segments to remote storage."
-          manual: docs/remote-storage.md#failures
+          manual: docs/operations/remote-storage.md#failures
 
       - alert: StromRemoteStorageNotShared
         expr: fluss_tabletserver_remoteLogUnsharedServerCount > 0
@@ -166,7 +166,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has paused uploads because other servers do not see its remote.data.dir."
-          manual: docs/remote-storage.md#failures
+          manual: docs/operations/remote-storage.md#failures
 
       - alert: StromRemoteLogLost
         expr: fluss_tabletserver_remoteLogLostBucketCount > 0
@@ -174,7 +174,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} leads buckets that have lost rows in remote storage."
-          manual: docs/remote-storage.md#lost-files
+          manual: docs/operations/remote-storage.md#lost-files
 
       - alert: StromCertificateExpiring
         expr: fluss_tabletserver_tls_certificateExpiryTime - time() < 14 * 86400
@@ -182,7 +182,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 14 days."
-          manual: docs/tls.md#rotation
+          manual: docs/operations/tls.md#rotation
 
       - alert: StromKvSnapshotsFailing
         expr: fluss_tabletserver_failingKvSnapshotCount > 0
@@ -198,7 +198,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The lake table of {{ $labels.database }}.{{ $labels.table }} is over 30 minutes behind its log."
-          manual: docs/lakehouse.md#status
+          manual: docs/reference/lakehouse.md#status
 
       - alert: StromGroupLagGrowing
         expr: >
@@ -209,7 +209,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.group }} is falling behind in {{ $labels.database }}.{{ $labels.table }}."
-          manual: docs/consumer-groups.md#lag
+          manual: docs/reference/consumer-groups.md#lag
 
       - alert: StromGroupStalled
         expr: >
@@ -221,7 +221,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.group }} has members, but makes no progress in {{ $labels.database }}.{{ $labels.table }}."
-          manual: docs/consumer-groups.md#lag
+          manual: docs/reference/consumer-groups.md#lag
 
       - alert: StromGroupOffsetOutOfRange
         expr: max by (job, group, database, table) (fluss_tabletserver_group_outOfRangeBuckets) > 0
@@ -229,7 +229,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Consumer group {{ $labels.group }} has offsets outside the log of {{ $labels.database }}.{{ $labels.table }}."
-          manual: docs/consumer-groups.md#lag
+          manual: docs/reference/consumer-groups.md#lag
 
   - name: strom-ingest
     rules:
@@ -239,7 +239,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Pipeline {{ $labels.pipeline }} does not advance."
-          manual: docs/ingest.md#monitoring
+          manual: docs/reference/ingest.md#monitoring
 
       - alert: StromIngestTableStopped
         expr: max by (job, pipeline) (fluss_coordinator_ingest_stoppedTables) > 0
@@ -247,7 +247,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Pipeline {{ $labels.pipeline }} has stopped a table."
-          manual: docs/ingest.md#monitoring
+          manual: docs/reference/ingest.md#monitoring
 
       - alert: StromIngestLagging
         expr: max by (job, pipeline) (fluss_coordinator_ingest_lagging) > 0
@@ -255,7 +255,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Pipeline {{ $labels.pipeline }} is more than strom.ingest.max-lag behind its source."
-          manual: docs/ingest.md#monitoring
+          manual: docs/reference/ingest.md#monitoring
 
       - alert: StromIngestRetainsLog
         expr: max by (job, pipeline) (fluss_coordinator_ingest_retainedBytes) > 10e9
@@ -263,4 +263,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Pipeline {{ $labels.pipeline }} makes its source retain more than 10 GB of log."
-          manual: docs/ingest.md#monitoring
+          manual: docs/reference/ingest.md#monitoring

@@ -300,7 +300,7 @@ tests:
           - exp_labels: { job: strom, instance: "a:9249", severity: warning }
             exp_annotations:
               summary: "a:9249 fails to upload log segments to remote storage."
-              manual: docs/remote-storage.md#failures
+              manual: docs/operations/remote-storage.md#failures
 
   - name: StromRemoteLogLost
     interval: 1m
@@ -315,7 +315,7 @@ tests:
           - exp_labels: { job: strom, instance: "a:9249", severity: warning }
             exp_annotations:
               summary: "a:9249 leads buckets that have lost rows in remote storage."
-              manual: docs/remote-storage.md#lost-files
+              manual: docs/operations/remote-storage.md#lost-files
 
   - name: StromRemoteStorageNotShared
     interval: 1m
@@ -330,7 +330,7 @@ tests:
           - exp_labels: { job: strom, instance: "a:9249", severity: warning }
             exp_annotations:
               summary: "a:9249 has paused uploads because other servers do not see its remote.data.dir."
-              manual: docs/remote-storage.md#failures
+              manual: docs/operations/remote-storage.md#failures
 
   - name: StromCertificateExpiring
     interval: 1m
@@ -345,7 +345,7 @@ tests:
           - exp_labels: { job: strom, instance: "a:9249", certificate: server, severity: warning }
             exp_annotations:
               summary: "The server certificate of a:9249 expires within 14 days."
-              manual: docs/tls.md#rotation
+              manual: docs/operations/tls.md#rotation
 
   - name: StromKvSnapshotsFailing
     interval: 1m
@@ -375,7 +375,7 @@ tests:
           - exp_labels: { job: strom, database: shop, table: orders, severity: warning }
             exp_annotations:
               summary: "The lake table of shop.orders is over 30 minutes behind its log."
-              manual: docs/lakehouse.md#status
+              manual: docs/reference/lakehouse.md#status
 
   - name: StromGroupLagGrowing
     interval: 1m
@@ -390,7 +390,7 @@ tests:
           - exp_labels: { job: strom, group: billing, database: shop, table: orders, severity: warning }
             exp_annotations:
               summary: "Consumer group billing is falling behind in shop.orders."
-              manual: docs/consumer-groups.md#lag
+              manual: docs/reference/consumer-groups.md#lag
 
   - name: StromGroupStalled
     interval: 1m
@@ -409,7 +409,7 @@ tests:
           - exp_labels: { job: strom, group: billing, database: shop, table: orders, severity: warning }
             exp_annotations:
               summary: "Consumer group billing has members, but makes no progress in shop.orders."
-              manual: docs/consumer-groups.md#lag
+              manual: docs/reference/consumer-groups.md#lag
 
   - name: StromGroupOffsetOutOfRange
     interval: 1m
@@ -424,7 +424,7 @@ tests:
           - exp_labels: { job: strom, group: billing, database: shop, table: orders, severity: warning }
             exp_annotations:
               summary: "Consumer group billing has offsets outside the log of shop.orders."
-              manual: docs/consumer-groups.md#lag
+              manual: docs/reference/consumer-groups.md#lag
 
   - name: StromIngestFailing
     interval: 1m
@@ -439,7 +439,7 @@ tests:
           - exp_labels: { job: strom, pipeline: shop, severity: warning }
             exp_annotations:
               summary: "Pipeline shop does not advance."
-              manual: docs/ingest.md#monitoring
+              manual: docs/reference/ingest.md#monitoring
 
   - name: StromIngestTableStopped
     interval: 1m
@@ -454,7 +454,7 @@ tests:
           - exp_labels: { job: strom, pipeline: shop, severity: warning }
             exp_annotations:
               summary: "Pipeline shop has stopped a table."
-              manual: docs/ingest.md#monitoring
+              manual: docs/reference/ingest.md#monitoring
 
   - name: StromIngestLagging
     interval: 1m
@@ -469,7 +469,7 @@ tests:
           - exp_labels: { job: strom, pipeline: shop, severity: warning }
             exp_annotations:
               summary: "Pipeline shop is more than strom.ingest.max-lag behind its source."
-              manual: docs/ingest.md#monitoring
+              manual: docs/reference/ingest.md#monitoring
 
   - name: StromIngestRetainsLog
     interval: 1m
@@ -484,4 +484,4 @@ tests:
           - exp_labels: { job: strom, pipeline: shop, severity: warning }
             exp_annotations:
               summary: "Pipeline shop makes its source retain more than 10 GB of log."
-              manual: docs/ingest.md#monitoring
+              manual: docs/reference/ingest.md#monitoring

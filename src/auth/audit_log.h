@@ -1,6 +1,6 @@
 // AuditLog: denials, failed logins, DDL and changes of users and ACLs, one event per line. Values are quoted
 // and escaped, so text from a client cannot forge a field or a line. Any thread. Format:
-// docs/security.md.
+// docs/operations/security.md.
 #pragma once
 
 #include <functional>

@@ -1,7 +1,7 @@
 // The options of a server: Fluss's keys from `server.yaml`, one `key: value` a line, overridden by `-D
 // key=value`.
 //   options.get(option::kDataDir)
-// The catalogue is options.inc; docs/config.md is made from it. Immutable once loaded; any thread.
+// The catalogue is options.inc; docs/reference/config.md is made from it. Immutable once loaded; any thread.
 // Upstream counterpart: config/ConfigOptions, config/GlobalConfiguration.
 #pragma once
 

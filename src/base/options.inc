@@ -1,5 +1,5 @@
 // STROM_OPTION(constant, key, type, default as text, scope, constraint, description)
-// Included by options.cc. An option is here when code reads it; docs/config.md and the sample
+// Included by options.cc. An option is here when code reads it; docs/reference/config.md and the sample
 // configuration are made from these rows (./dev gen). The scope is who reads it in a cluster of several
 // processes: `strom server` plays all roles and reads them all.
 
@@ -314,7 +314,7 @@ STROM_OPTION(
     at_least(1),
     "Interval between auto-partitioning runs, which create upcoming partitions and drop expired ones.")
 
-// Lake tables. Catalog options (`datalake.FORMAT.*`) are passed through: docs/lakehouse.md.
+// Lake tables. Catalog options (`datalake.FORMAT.*`) are passed through: docs/reference/lakehouse.md.
 STROM_OPTION(kDatalakeFormat, "datalake.format", std::string, "", kServer,
              one_of("paimon|iceberg|lance|hudi"),
              "Lake format of new tables, which also determines their key encoding and bucketing. If not set, "
@@ -427,7 +427,7 @@ STROM_OPTION(kWriterIdExpirationTime, "server.writer-id.expiration-time", Durati
 STROM_OPTION(kWriterIdExpirationCheckInterval, "server.writer-id.expiration-check-interval", Duration,
              "10 min", kTablet, at_least(1), "Interval between checks for expired writer IDs.")
 
-// State of primary-key tables. RocksDB's other options have no effect: docs/compat.md.
+// State of primary-key tables. RocksDB's other options have no effect: docs/reference/compat.md.
 STROM_OPTION(kKvBlockCacheSize, "kv.rocksdb.shared-block-cache.size", MemorySize, "256mb", kTablet,
              at_least(1048576),
              "Size of the block cache shared by all KV stores, including index and filter blocks.")

@@ -32,7 +32,7 @@ Startup fails on an invalid value, or on a setting that enables an unsupported f
 accepted, and unknown keys are listed in one warning. With less than 3 GiB of memory, the [memory budgets](limits.md#memory)
 default to smaller values than this table gives.
 
-Options marked "dynamic" can be [changed at run time](operations/deployment.md#dynamic-configuration).
+Options marked "dynamic" can be [changed at run time](../operations/deployment.md#dynamic-configuration).
 
 | Key | Default | Valid values | Read by | Description |
 |---|---|---|---|---|

@@ -244,9 +244,9 @@ TEST(Options, SampleConfigurationLoads) {
   EXPECT_EQ(options->get(option::kMaxRequestSize), Options().get(option::kMaxRequestSize));
 }
 
-// docs/config.md is what the catalogue says now. `./dev gen` writes it.
+// docs/reference/config.md is what the catalogue says now. `./dev gen` writes it.
 TEST(Options, PageIsCurrent) {
-  std::ifstream file(source_path("docs/config.md"));
+  std::ifstream file(source_path("docs/reference/config.md"));
   std::stringstream page;
   page << file.rdbuf();
   EXPECT_EQ(page.str(), render_options_markdown()) << "run ./dev gen";

@@ -1,6 +1,6 @@
 // Consumer groups: their members, committed offsets and lag. Kafka consumers and `strom scan --group` use the
 // same groups. Each call retries until its deadline. Lives on: the connection's loop.
-// Usage: docs/consumer-groups.md. Fluss has no counterpart: its servers return kUnsupportedVersion.
+// Usage: docs/reference/consumer-groups.md. Fluss has no counterpart: its servers return kUnsupportedVersion.
 #pragma once
 
 #include <map>

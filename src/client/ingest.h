@@ -1,6 +1,6 @@
 // Ingest pipelines: the requests of users and of workers. All go to the active coordinator, and fail with
-// kInvalidConfig if the pipeline does not exist. Lives on: the connection's loop. Usage: docs/ingest.md.
-// Fluss has no counterpart.
+// kInvalidConfig if the pipeline does not exist. Lives on: the connection's loop. Usage:
+// docs/reference/ingest.md. Fluss has no counterpart.
 #pragma once
 
 #include "client/connection.h"

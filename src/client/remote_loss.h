@@ -1,5 +1,5 @@
 // Gives up the offsets that a bucket's remote log has lost. Lives on: the connection's loop. Usage:
-// docs/remote-storage.md.
+// docs/operations/remote-storage.md.
 #pragma once
 
 #include <string>

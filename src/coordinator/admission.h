@@ -1,6 +1,7 @@
 // Admission checks: limits that keep new metadata usable on disk, in ZooKeeper and after a restart. They
 // apply to standalone servers too, so that their metadata can move to a cluster. Metadata that already
-// exceeds a limit stays usable. Listed in docs/limits.md. Pure; any thread. No upstream counterpart.
+// exceeds a limit stays usable. Listed in docs/reference/limits.md. Pure; any thread. No upstream
+// counterpart.
 #pragma once
 
 #include <cstddef>

@@ -32,7 +32,7 @@ strom table alter clicks --unset table.log.ttl
 ```
 
 In Flink SQL they go into the `WITH` clause. Durations are written as `500ms`, `10 min` or `7d`, and the
-values of an enumeration in any case. [Designing a table](tables.md) explains the choices.
+values of an enumeration in any case. [Designing a table](../guides/tables.md) explains the choices.
 )";
 
 constexpr std::string_view kCustomPropertiesSection = R"(
@@ -43,7 +43,7 @@ these have an effect:
 
 | Key | Description |
 |---|---|
-| `strom.schema.layout-changes` | `true` allows [dropping, widening and moving columns](changing-tables.md). |
+| `strom.schema.layout-changes` | `true` allows [dropping, widening and moving columns](../guides/changing-tables.md). |
 | `paimon.X`, `iceberg.X` | Becomes the option `X` of the lake table. |
 )";
 

@@ -1,5 +1,5 @@
-// Renders docs/table-options.md. The keys, their defaults and whether they can be altered come from the code
-// that validates tables, and the descriptions from model/option_reference.h. Pure; any thread.
+// Renders docs/reference/table-options.md. The keys, their defaults and whether they can be altered come from
+// the code that validates tables, and the descriptions from model/option_reference.h. Pure; any thread.
 #pragma once
 
 #include <string>

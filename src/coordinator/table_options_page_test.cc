@@ -23,7 +23,7 @@ TEST(TableOptionsPage, DescribesEveryOption) {
 }
 
 TEST(TableOptionsPage, IsCurrent) {
-  const std::ifstream file(source_path("docs/table-options.md"));
+  const std::ifstream file(source_path("docs/reference/table-options.md"));
   std::stringstream page;
   page << file.rdbuf();
   EXPECT_EQ(page.str(), render_table_options_page()) << "run ./dev gen";

@@ -264,7 +264,7 @@ void check_misrouted_keys(const Evidence& evidence, Findings& findings) {
   }
 }
 
-// The faults are described under "Known client issues" in docs/compat.md.
+// The faults are described under "Known client issues" in docs/reference/compat.md.
 void check_clients(const Evidence& evidence, Findings& findings) {
   std::optional<std::string> rust_address;
   std::optional<std::string> java_address;

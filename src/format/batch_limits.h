@@ -1,4 +1,5 @@
-// The size limit that every stage of the write path shares. See docs/limits.md. Constants; any thread.
+// The size limit that every stage of the write path shares. See docs/reference/limits.md. Constants; any
+// thread.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Gate: decides whether a request reaches its route. It checks the origin and, on a secured server, the
-// login. Written down in docs/security.md. Lives on: the HTTP loop.
+// login. Written down in docs/operations/security.md. Lives on: the HTTP loop.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
-// Service: a server's HTTP listener with all its routes (docs/http-api.md), on a thread of its own, away from
-// the shards. Opened and destroyed on a thread that is not an event loop.
+// Service: a server's HTTP listener with all its routes (docs/reference/http-api.md), on a thread of its own,
+// away from the shards. Opened and destroyed on a thread that is not an event loop.
 #pragma once
 
 #include <memory>

@@ -24,7 +24,7 @@ Datum bucket_of(const Range& range, std::string_view transform) {
   const auto key = encode_lower_bound(range.min, Field{.kind = Kind::kLong}, SIZE_MAX);
   if (!count || !key) return {};
   // Files are partitioned by the server's bucket, which the client chose. Where clients' hash functions
-  // differ (docs/compat.md), they do for keys with a byte above 127 after the last group of four.
+  // differ (docs/reference/compat.md), they do for keys with a byte above 127 after the last group of four.
   const ByteView bytes = as_bytes(*key);
   if (std::ranges::any_of(bytes.last(bytes.size() % 4), [](uint8_t byte) { return byte > 127; })) return {};
   const auto bucket = format::iceberg_bucket(bytes, static_cast<int32_t>(*count));

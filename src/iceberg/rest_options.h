@@ -1,5 +1,5 @@
 // The options of a REST catalog: those that the user sets, and the layers that the catalog adds. Pure; any
-// thread. Listed in docs/lakehouse-catalogs.md.
+// thread. Listed in docs/reference/lakehouse-catalogs.md.
 #pragma once
 
 #include <string>

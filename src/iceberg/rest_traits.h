@@ -1,5 +1,6 @@
 // How REST catalogs differ in what they leave to their clients. The protocol has no way to ask, so known ones
-// are recognized and options cover the rest. Pure; any thread. Written down in docs/lakehouse-catalogs.md.
+// are recognized and options cover the rest. Pure; any thread. Written down in
+// docs/reference/lakehouse-catalogs.md.
 #pragma once
 
 #include "iceberg/metadata.h"

@@ -1,4 +1,4 @@
-// Which tables a pipeline selects, and what their targets are called. Pure. Usage: docs/ingest.md.
+// Which tables a pipeline selects, and what their targets are called. Pure. Usage: docs/reference/ingest.md.
 #pragma once
 
 #include <string>

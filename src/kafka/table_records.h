@@ -1,7 +1,7 @@
 // The log of an ordinary table as Kafka batches, at the table's own offsets.
 //   log table            +A: no key, the row as a JSON object
 //   primary-key table    +I, +U: the key columns and the row as JSON objects;  -D: a tombstone;  -U: a gap
-// Values are those of text/json_value.h. Pure; any thread. Described in docs/kafka.md.
+// Values are those of text/json_value.h. Pure; any thread. Described in docs/reference/kafka.md.
 #pragma once
 
 #include "base/bytes.h"

@@ -1,5 +1,5 @@
 // Table properties that only administrators may see stay out of lake tables, whose files every reader of the
-// table can open. The first release copied them. Pure. Written down in docs/security.md.
+// table can open. The first release copied them. Pure. Written down in docs/operations/security.md.
 #pragma once
 
 #include <string>

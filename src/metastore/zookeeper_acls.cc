@@ -1,4 +1,4 @@
-// Digest authentication and znode ACLs. Written down in docs/security.md.
+// Digest authentication and znode ACLs. Written down in docs/operations/security.md.
 #include <zookeeper/zookeeper.h>
 
 #include "async/join.h"

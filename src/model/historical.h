@@ -1,5 +1,5 @@
 // The historical partition: where a lake table takes writes and lookups for partitions that have expired.
-// Pure; any thread. Written down in docs/lakehouse.md.
+// Pure; any thread. Written down in docs/reference/lakehouse.md.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
-// The name of a table in its lake catalog. Pure; any thread. Described in docs/lakehouse.md. Upstream
-// counterpart: utils/LakeTableUtil.
+// The name of a table in its lake catalog. Pure; any thread. Described in docs/reference/lakehouse.md.
+// Upstream counterpart: utils/LakeTableUtil.
 #pragma once
 
 #include "model/properties.h"

@@ -50,21 +50,23 @@ constexpr auto kDocumentedLogOptions = std::to_array<DocumentedOption>({
      "Age at which log segments, or a primary-key table's changelog segments, are **deleted**, locally and "
      "in remote storage. `0ms` keeps them indefinitely."},
     {kLogLocalTtlKey, table_member<&TableOptions::log_local_ttl>,
-     "Age at which a local segment with a [remote copy](remote-storage.md#remote-log) is deleted; at most "
+     "Age at which a local segment with a [remote copy](../operations/remote-storage.md#remote-log) is "
+     "deleted; at most "
      "`table.log.ttl`, which applies if this is not set. `0ms` disables all deletion by age, including that "
      "of `table.log.ttl`."},
     {kTieredLocalSegmentsKey, table_member<&TableOptions::tiered_local_segments>,
      "Number of local segments to keep, including the active one; at least 1. Older segments are deleted "
      "once they have a remote copy."},
     {kReplicationFactorKey, table_member<&TableOptions::replication_factor>,
-     "Number of [replicas](operations/durability.md#replication) per bucket, from 1 to the number of live "
+     "Number of [replicas](../operations/durability.md#replication) per bucket, from 1 to the number of live "
      "tablet servers. The server option `default.replication.factor` sets the default. Altering it [adds or "
-     "removes replicas](operations/scaling.md#change-the-replication-factor)."},
+     "removes replicas](../operations/scaling.md#change-the-replication-factor)."},
     {kStorageKey, table_member<&TableOptions::storage>,
      "Where a row is when it is acknowledged: on the disks of its replicas (`replicated`), or in object "
-     "storage (`object`), which makes the table [diskless](diskless.md)."},
+     "storage (`object`), which makes the table [diskless](../guides/diskless.md)."},
     {kLeaderRackKey, table_member<&TableOptions::leader_rack>,
-     "The `tablet-server.rack` whose servers [lead the buckets](zones.md#keep-leaders-in-one-zone) while "
+     "The `tablet-server.rack` whose servers [lead the "
+     "buckets](../operations/zones.md#keep-leaders-in-one-zone) while "
      "they "
      "are available. Altering it moves the leaders."},
     {kLogFormatKey, table_member<&TableOptions::log_format>,
@@ -88,7 +90,8 @@ constexpr auto kDocumentedKvOptions = std::to_array<DocumentedOption>({
      "Effect of a delete: `allow`, `ignore`, or `disable`, which returns an error. If not set, it is "
      "`ignore` with a merge engine and `allow` without. `first_row` and `versioned` reject `allow`."},
     {kChangelogImageKey, table_member<&TableOptions::changelog_image>,
-     "Content of the [changelog](formats/changelog.md): `FULL` records an update as the old and the new row, "
+     "Content of the [changelog](../formats/changelog.md): `FULL` records an update as the old and the new "
+     "row, "
      "`WAL` as the new row only. The `aggregation` merge engine needs `FULL`."},
     {kKvTtlKey, table_member<&TableOptions::kv_ttl>,
      "Row TTL: the age at which a row is **deleted**, at least 1 ms. If not set, rows never expire."},
@@ -98,16 +101,18 @@ constexpr auto kDocumentedKvOptions = std::to_array<DocumentedOption>({
     {kKvRejectMisroutedKeysKey, table_member<&TableOptions::kv_reject_misrouted_keys>,
      "Whether a write fails if the client sent a key to the [wrong bucket](compat.md#known-client-issues)."},
     {kKvStandbyReplicaKey, table_member<&TableOptions::kv_standby_replica>,
-     "Whether one follower per bucket keeps a [standby KV store](operations/durability.md#standby-replicas) "
+     "Whether one follower per bucket keeps a [standby KV "
+     "store](../operations/durability.md#standby-replicas) "
      "for fast failover. An existing table without the property has none."},
     {kAutoIncrementCacheSizeKey, table_member<&TableOptions::auto_increment_cache_size>,
      "Number of auto-increment values that a bucket reserves at a time, 1 to 10^12."},
     {"table.kv.format", table_member<&TableOptions::kv_format>,
      "Row encoding in the KV store: `COMPACTED` or `INDEXED`. An `INDEXED` log needs `INDEXED`."},
     {kKvFormatVersionKey, table_member<&TableOptions::kv_format_version>,
-     "Version of the [key encoding](formats/key.md), 1 or 2. An existing table without the property has 1."},
+     "Version of the [key encoding](../formats/key.md), 1 or 2. An existing table without the property has "
+     "1."},
     {kKvValueLayoutKey, table_member<&TableOptions::kv_value_layout>,
-     "Version of the [value layout](formats/kv-state.md#keys-and-values): 1 (plain) or 2 (tagged). If not "
+     "Version of the [value layout](../formats/kv-state.md#keys-and-values): 1 (plain) or 2 (tagged). If not "
      "set, it is 2 with a row TTL, which needs that layout, and 1 without."},
 });
 

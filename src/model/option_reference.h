@@ -1,5 +1,5 @@
-// Describes the table options, for docs/table-options.md and the HTTP API. topic_options.h describes those of
-// Kafka topics. Pure; any thread.
+// Describes the table options, for docs/reference/table-options.md and the HTTP API. topic_options.h
+// describes those of Kafka topics. Pure; any thread.
 #pragma once
 
 #include <span>
@@ -14,7 +14,7 @@ struct DocumentedOption {
   std::string_view key;
   // Returns an empty string if the option is not set, or if TableOptions does not hold it.
   std::string (*value_in)(const TableOptions&);
-  std::string_view description;  // Markdown, with links relative to docs/
+  std::string_view description;  // Markdown, with links relative to docs/reference/
 };
 
 enum class OptionGroup : uint8_t { kLog, kKv, kPartition, kLake };

@@ -1,5 +1,5 @@
 // The object store of a lake: the one place that decides which settings its readers and writers get. Pure;
-// any thread. Written down in docs/remote-storage.md.
+// any thread. Written down in docs/operations/remote-storage.md.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
 // TableOptions: the typed view of a table's `table.*` properties, the list of known keys, and which may be
-// altered. Values only, any thread. The keys are described in docs/table-options.md. Upstream
+// altered. Values only, any thread. The keys are described in docs/reference/table-options.md. Upstream
 // counterparts: config/TableConfig, config/FlussConfigUtils, config/ConfigOptions.
 #pragma once
 

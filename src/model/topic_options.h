@@ -1,6 +1,6 @@
 // TopicOptions: the typed view of the `table.kafka.*` properties, which hold the settings of a Kafka topic
 // under Kafka's names and in Kafka's units. Values only, any thread. The keys are described in
-// docs/table-options.md; kafka/config/topic_config.h translates the requests of Kafka clients.
+// docs/reference/table-options.md; kafka/config/topic_config.h translates the requests of Kafka clients.
 #pragma once
 
 #include <cstdint>

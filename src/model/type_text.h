@@ -1,6 +1,6 @@
 // Types and columns as people write them: the words of SQL, as DataType::to_string() prints them. Values
-// only, any thread. Written down in docs/command-line.md. Upstream counterpart: none (Flink parses its own
-// SQL).
+// only, any thread. Written down in docs/reference/command-line.md. Upstream counterpart: none (Flink parses
+// its own SQL).
 #pragma once
 
 #include <string_view>

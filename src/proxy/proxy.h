@@ -1,5 +1,6 @@
 // Proxy: gives TLS to Fluss clients that have none. It has a plaintext loopback listener for bootstrapping,
-// and one for each server address that it has seen in a response. Lives on: one loop. Manual: docs/tls.md.
+// and one for each server address that it has seen in a response. Lives on: one loop. Manual:
+// docs/operations/tls.md.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // ClientSecurity: how outgoing connections are encrypted and how they log in. A value; it may cross threads.
-// Manual: docs/tls.md. Upstream counterpart: the client.security.* options.
+// Manual: docs/operations/tls.md. Upstream counterpart: the client.security.* options.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // Config: the s3.* options, completed from the standard AWS environment variables and defaults. Pure.
-// Written down in docs/remote-storage.md. Upstream counterpart: fs/s3/S3FileSystemPlugin.
+// Written down in docs/operations/remote-storage.md. Upstream counterpart: fs/s3/S3FileSystemPlugin.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
 // Identity: the server's own credentials, and temporary ones for clients from the security token service
 // (STS). The server's credentials are never given to a client. Any loop. Written down in
-// docs/remote-storage.md. Upstream counterpart: fs/s3/token/S3DelegationTokenProvider.
+// docs/operations/remote-storage.md. Upstream counterpart: fs/s3/token/S3DelegationTokenProvider.
 #pragma once
 
 #include <map>

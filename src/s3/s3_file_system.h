@@ -1,6 +1,6 @@
 // S3FileSystem: files as objects, in any bucket of one store. Other paths go to a local file system, so that
 // remote.data.dirs can mix both, and files written before a move to S3 stay readable. Any loop. Written down
-// in docs/remote-storage.md. Upstream counterpart: fs/s3/S3FileSystem.
+// in docs/operations/remote-storage.md. Upstream counterpart: fs/s3/S3FileSystem.
 #pragma once
 
 #include "fs/local_file_system.h"

@@ -1,5 +1,5 @@
 // The IAM session policies that restrict client tokens. A session policy only takes permissions away: the
-// session has those that the role or user has too. Pure. Written down in docs/security.md.
+// session has those that the role or user has too. Pure. Written down in docs/operations/security.md.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // The client's side of a token from GET_FILESYSTEM_SECURITY_TOKEN, issued by Strom or Fluss. Pure. Written
-// down in docs/remote-storage.md. Upstream counterpart: fs/s3/token/S3DelegationTokenReceiver.
+// down in docs/operations/remote-storage.md. Upstream counterpart: fs/s3/token/S3DelegationTokenReceiver.
 #pragma once
 
 #include "fs/file_system.h"

@@ -1,5 +1,5 @@
 // Values as other programs write them into files: the forms of value_text.h, and others that have only one
-// meaning. Pure. Written down in docs/loading-files.md.
+// meaning. Pure. Written down in docs/guides/loading-files.md.
 #pragma once
 
 #include <string>

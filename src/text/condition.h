@@ -1,7 +1,7 @@
 // Conditions on the rows of a table as people write them:
 //     city = 'Berlin' AND (fare > 10.50 OR note IS NULL) AND NOT id IN (1, 2)
 // Values are those of value_text.h, text in 'quotes', others in quotes when they have spaces. Any thread.
-// Written down in docs/command-line.md.
+// Written down in docs/reference/command-line.md.
 #pragma once
 
 #include <string_view>

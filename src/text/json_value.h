@@ -1,4 +1,4 @@
-// Values as JSON, and back. Any thread. Written down in docs/command-line.md.
+// Values as JSON, and back. Any thread. Written down in docs/reference/command-line.md.
 //   numbers are numbers, but DECIMAL, NaN and the infinities are text   BOOLEAN true   ARRAY [1, null]
 //   MAP {"key": 1}, other keys than text as value_text() writes them   ROW {"field": 1}   all others as text
 #pragma once

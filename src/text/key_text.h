@@ -1,6 +1,6 @@
 // Keys of rows as one writes them on the command line: the value of the key's column, or of several columns
 // as in a line of CSV: `7`, `eu,7`. Values are those of value_text.h. Any thread. Written down in
-// docs/command-line.md.
+// docs/reference/command-line.md.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // Dates and times as people write them: 2024-02-29, 13:45:07.123, 2024-02-29 13:45:07.123456. Any thread.
-// Written down in docs/command-line.md.
+// Written down in docs/reference/command-line.md.
 #pragma once
 
 #include <cstdint>

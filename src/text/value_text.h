@@ -1,5 +1,5 @@
 // Values as text, as in the cells of CSV files and tables, and back. Any thread. Written down in
-// docs/command-line.md.
+// docs/reference/command-line.md.
 //   BOOLEAN true   numbers 1, -2.5, NaN   DECIMAL 12.30   CHAR, STRING as they are   BINARY, BYTES 00ff
 //   DATE 2024-02-29   TIME 13:45:07   TIMESTAMP 2024-02-29 13:45:07.123   TIMESTAMP_LTZ the same with a Z
 //   ARRAY, MAP, ROW as JSON (json_value.h)

@@ -1,5 +1,5 @@
 // Context: a certificate, its key and the trusted CAs, which can be reloaded while in use. A connection keeps
-// what was current at its handshake. Any thread. Manual: docs/tls.md.
+// what was current at its handshake. Any thread. Manual: docs/operations/tls.md.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
-"""Puts results into the table of docs/performance.md, and the scaling ratios into docs/benchmarking.md.
+"""Puts results into the table of docs/performance.md, and the scaling ratios into docs/internals/benchmarking.md.
 
 A benchmark replaces the rows of its groups and its line in the list of runs. It also rewrites the introduction and the method,
-whose text is in this file. The rest of docs/benchmarking.md is written by hand.
+whose text is in this file. The rest of docs/internals/benchmarking.md is written by hand.
 """
 import pathlib
 import re
@@ -52,7 +52,7 @@ single Fluss server include its coordinator and ZooKeeper.
 The end-to-end latency ratios are large because Fluss holds a fetch of a single-replica table for up to 500 ms, while Strom responds when
 rows arrive. The failover ratio holds for a crashed process; after a power loss, both wait for the metadata store's session.
 
-[Benchmarking](benchmarking.md) describes each workload. These commands measured the figures:
+[Benchmarking](internals/benchmarking.md) describes each workload. These commands measured the figures:
 """
 
 
@@ -161,7 +161,7 @@ def growth_row(name, found):
 
 
 def with_growth(page, growth, machine, date):
-    """Returns docs/benchmarking.md with a new table of scaling ratios."""
+    """Returns docs/internals/benchmarking.md with a new table of scaling ratios."""
     lines = "".join(growth_row(name, found) for name, found in growth.items())
     old = find(page, rf"^{re.escape(GROWTH_HEADER)}((?:\|.*\n)*\nMeasured on .*)")
     return replaced(old, f"{lines}\nMeasured on {date}: {machine}.")

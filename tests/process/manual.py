@@ -1,6 +1,6 @@
 """Finds the examples of a Markdown page, runs them as a reader would, and compares their output with the page's.
 
-docs/testing.md describes how to write one. This module needs only the standard library, since it also runs on a bare system.
+docs/internals/testing.md describes how to write one. This module needs only the standard library, since it also runs on a bare system.
 """
 
 import contextlib

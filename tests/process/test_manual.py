@@ -230,7 +230,7 @@ def test_a_local_cluster_and_its_consumer_groups(reader, standalone, local_clust
     create_orders(local_cluster, "sales.orders", "--set", "table.replication.factor=1")
     reader.run(until="--group report")
     assert rows_by_id(local_cluster, "sales.orders") == ORDERS
-    [trips] = [example for example in examples("docs/command-line.md") if "create trips" in example.code]
+    [trips] = [example for example in examples("docs/reference/command-line.md") if "create trips" in example.code]
     reader.shell(trips.code)
     reader.run(until="strom acl")
     connect(reader, standalone.with_options(OPEN_ACLS).start())

@@ -167,8 +167,8 @@ def test_the_sample_configuration_is_private_and_points_to_the_security_guide(tr
     config = trees["deb"].parent / "etc/strom/server.yaml"
     assert stat.S_IMODE(config.stat().st_mode) == 0o640
     assert "no authentication" not in config.read_text()
-    assert re.findall(r"docs/\S+\.md", config.read_text()) == ["docs/security.md", "docs/kafka.md"]
-    assert (trees["deb"] / "share/doc/strom/docs/security.md").exists()
+    assert re.findall(r"docs/\S+\.md", config.read_text()) == ["docs/operations/security.md", "docs/reference/kafka.md"]
+    assert (trees["deb"] / "share/doc/strom/docs/operations/security.md").exists()
 
 
 def test_the_service_has_a_private_state_directory_and_survives_a_killed_child(trees):

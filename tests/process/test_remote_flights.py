@@ -140,7 +140,7 @@ def read_with_flink(server, scans, directory):
         yield [line[5:-1].replace(", ", ",") for line in case.splitlines() if line.startswith("  +I[")]
 
 
-# pyfluss and fluss-rs 1.0.0 drop the session token, so no store accepts their downloads (docs/clients.md).
+# pyfluss and fluss-rs 1.0.0 drop the session token, so no store accepts their downloads (docs/guides/clients.md).
 READERS = {
     "strom": (read_with_strom, "client"),
     "java-0.9.1": (read_with_java("0.9.1-incubating"), "client"),

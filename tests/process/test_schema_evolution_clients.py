@@ -96,7 +96,7 @@ def test_log_table(driver, log_format, name):
     for columns in [(), ["c", "b"]][: 1 + bool(projections)]:
         if change.layout:
             assert "open a new connection" in driver.ask("rows", "old", 1, *columns)
-        elif log_format == "COMPACTED" and driver.client == "0.9.1-incubating":  # see docs/compat.md
+        elif log_format == "COMPACTED" and driver.client == "0.9.1-incubating":  # see docs/reference/compat.md
             assert "schemaGetter" in driver.ask("rows", "old", 2 * PHASE + 1)
         else:
             driver.check("rows", "old", [row(key, COLUMNS) for key in range(2 * PHASE + 1)], columns)

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/security.md as they are, except for ports and the path of the installed files."""
+"""Runs the commands of docs/operations/security.md as they are, except for ports and the path of the installed files."""
 
 import re
 

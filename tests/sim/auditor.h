@@ -1,5 +1,5 @@
 // Auditor: looks at all replicas of a cluster at one moment, and holds them to what is always true, whatever
-// goes wrong. (The numbers are those of docs/architecture.md.)
+// goes wrong. (The numbers are those of docs/internals/architecture.md.)
 //     INV-1, 3, 5: what lies below a watermark is what clients have sent, once, and the same everywhere
 //     INV-2, 11: who is in sync, or may have to lead, has all that anybody was told of
 //     INV-4: one process leads in one leader epoch

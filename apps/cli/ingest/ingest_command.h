@@ -1,4 +1,4 @@
-// strom ingest: pipelines from databases and topics into tables. Manual: docs/ingest.md.
+// strom ingest: pipelines from databases and topics into tables. Manual: docs/reference/ingest.md.
 #pragma once
 
 #include "cli/commands.h"

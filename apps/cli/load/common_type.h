@@ -1,5 +1,5 @@
 // The type of a column that several files store with different types. Pure. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include "model/data_type.h"

@@ -1,5 +1,5 @@
 // The column values in Hive-style directory names such as day=2030-03-17. Pure. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // Expands files, directories and globs into the list of files to load. One thread. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include <string>

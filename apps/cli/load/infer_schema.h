@@ -1,5 +1,5 @@
 // Infers a table's columns from a whole text file, choosing types that keep every value. One thread. Written
-// down in docs/loading-files.md.
+// down in docs/guides/loading-files.md.
 #pragma once
 
 #include "cli/load/schema_guess.h"

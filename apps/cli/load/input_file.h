@@ -1,5 +1,5 @@
 // InputFile: a file or standard input with its format, compression and encoding. One thread. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 // InputSet: the files of one command, read as one sequence of records. One thread. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include "cli/load/directory_values.h"

@@ -1,5 +1,5 @@
 // Loads an InputSet into a table and reports what was stored. One thread. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,5 @@
-// RowSource: the records of a file as rows of a table. One thread. Written down in docs/loading-files.md.
+// RowSource: the records of a file as rows of a table. One thread. Written down in
+// docs/guides/loading-files.md.
 #pragma once
 
 #include <algorithm>

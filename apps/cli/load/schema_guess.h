@@ -1,6 +1,6 @@
 // SchemaGuess: the columns that hold all records of one or more files, united by name. The types of text
 // depend only on the values, however they are split into files. One thread. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,6 @@
 // The login and TLS settings of every command that connects to a cluster. Flags take precedence over
-// environment variables, and those over the profile. No flag takes a password. Manual: docs/command-line.md.
+// environment variables, and those over the profile. No flag takes a password. Manual:
+// docs/reference/command-line.md.
 #pragma once
 
 #include <optional>

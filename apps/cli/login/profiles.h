@@ -1,5 +1,5 @@
 // The profiles file of the command line: `[name]` lines, each followed by `key = value` lines. Pure.
-// Manual: docs/command-line.md.
+// Manual: docs/reference/command-line.md.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // RowSink: writes the rows of a scan as a table for people, as CSV, JSON lines, or an Arrow file or stream.
-// One thread. Written down in docs/command-line.md.
+// One thread. Written down in docs/reference/command-line.md.
 #pragma once
 
 #include <cstdio>

@@ -1,5 +1,5 @@
 // What the loads of `strom bench` share: their options, their tables and their rows. Written down in
-// docs/command-line.md.
+// docs/reference/command-line.md.
 #pragma once
 
 #include <functional>

@@ -34,7 +34,7 @@ remoteStorage:
   credentialsSecret: ""
 
 security:
-  # A Secret with the key secrets.yaml, which deploy/make_secrets writes. Turns on logins and ACLs; see docs/security.md.
+  # A Secret with the key secrets.yaml, which deploy/make_secrets writes. Turns on logins and ACLs; see docs/operations/security.md.
   secret: ""
   # A Secret with tls.crt, tls.key and ca.crt. Turns on TLS for the HTTP port and for tlsListeners.
   # The certificate must be valid for *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, and for the service's name.
@@ -43,12 +43,12 @@ security:
   tlsListeners: INTERNAL,CLIENT
 
 kafka:
-  # Serves Kafka clients on port 9092 of the tablet servers; see docs/kafka.md. With security.secret, they must log in.
+  # Serves Kafka clients on port 9092 of the tablet servers; see docs/reference/kafka.md. With security.secret, they must log in.
   enabled: false
   # With security.tlsSecret: whether this listener uses TLS.
   tls: true
 
-# Options of all servers; see docs/config.md.
+# Options of all servers; see docs/reference/config.md.
 config:
   default.replication.factor: 3
   log.replica.min-in-sync-replicas-number: 2

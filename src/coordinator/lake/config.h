@@ -1,5 +1,5 @@
 // LakeConfig: the server options that concern lake tables, with their defaults filled in. Values, any thread.
-// Written down in docs/lakehouse.md. Upstream counterpart: utils/LakeStorageUtils.
+// Written down in docs/reference/lakehouse.md. Upstream counterpart: utils/LakeStorageUtils.
 #pragma once
 
 #include <string>

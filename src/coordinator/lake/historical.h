@@ -1,5 +1,5 @@
 // Which tables can have a historical partition, and when it is created and dropped. Pure. Written down in
-// docs/lakehouse.md.
+// docs/reference/lakehouse.md.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // Lake: the active coordinator's work for lake tables: DDL through the catalog, the tiering schedule,
 // commits, the built-in worker, and the expiry of partitions that the lake has. Lives on: the coordinator's
-// loop. Written down in docs/lakehouse.md. Upstream counterparts: CoordinatorService,
+// loop. Written down in docs/reference/lakehouse.md. Upstream counterparts: CoordinatorService,
 // LakeTableTieringManager.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Keeps table owners from choosing where a tiering worker, with its own credentials, writes and deletes
-// files. Pure. Written down in docs/security.md.
+// files. Pure. Written down in docs/operations/security.md.
 #pragma once
 
 #include "base/options.h"

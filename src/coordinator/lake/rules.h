@@ -1,5 +1,5 @@
 // What CREATE TABLE and ALTER TABLE may do with lake tables, and what the lake catalog must do first. Pure.
-// Written down in docs/lakehouse.md. Upstream counterparts: CoordinatorService, MetadataManager.
+// Written down in docs/reference/lakehouse.md. Upstream counterparts: CoordinatorService, MetadataManager.
 #pragma once
 
 #include "coordinator/lake/config.h"

@@ -1,5 +1,5 @@
 // The headers and query parameters of an upload, as options of the loader. Pure. Written down in
-// docs/http-writes.md.
+// docs/reference/http-writes.md.
 #pragma once
 
 #include <string>

@@ -1,4 +1,5 @@
-// The REST routes of the built-in schema registry (docs/schema-registry.md). Lives on: the registry's loop.
+// The REST routes of the built-in schema registry (docs/guides/schema-registry.md). Lives on: the registry's
+// loop.
 #pragma once
 
 #include "http/host.h"

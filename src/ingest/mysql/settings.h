@@ -1,5 +1,5 @@
-// Settings: a pipeline's options for MySQL, with the parameters of its URL (docs/ingest-mysql.md). Values
-// only.
+// Settings: a pipeline's options for MySQL, with the parameters of its URL (docs/reference/ingest-mysql.md).
+// Values only.
 #pragma once
 
 #include "ingest/mysql/column.h"

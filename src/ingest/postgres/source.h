@@ -1,5 +1,5 @@
 // PostgreSQL as a Source: logical replication through a slot and a publication. Usage:
-// docs/ingest-postgres.md.
+// docs/reference/ingest-postgres.md.
 #pragma once
 
 #include "ingest/source.h"

@@ -1,5 +1,5 @@
 // PostgreSQL's types and the text of their values, under the settings of session.cc. Pure. The mapping is in
-// docs/ingest-postgres.md.
+// docs/reference/ingest-postgres.md.
 #pragma once
 
 #include <span>

@@ -1,5 +1,5 @@
 // The settings of a Kafka topic, and what Strom does with each. Constants and pure functions; any thread.
-// The manual is docs/kafka.md.
+// The manual is docs/reference/kafka.md.
 #pragma once
 
 #include <cstdint>

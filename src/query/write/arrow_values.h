@@ -1,5 +1,5 @@
 // Converts Arrow arrays of any type to values of a column, if nothing is lost. Pure. Written down in
-// docs/loading-files.md.
+// docs/guides/loading-files.md.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,5 @@
-// The S3 tokens of clients: who gets one, and what it covers. Any shard. Written down in docs/security.md.
+// The S3 tokens of clients: who gets one, and what it covers. Any shard. Written down in
+// docs/operations/security.md.
 #pragma once
 
 #include "rpc/context.h"

@@ -1,5 +1,5 @@
 // ServerTls: a server's TLS settings for its listeners and for its connections to other servers, and the
-// periodic reload of the certificate files. Any thread, except where noted. Manual: docs/tls.md.
+// periodic reload of the certificate files. Any thread, except where noted. Manual: docs/operations/tls.md.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // Which directories of remote storage a principal's S3 token covers while access control is on. Pure. Written
-// down in docs/security.md.
+// down in docs/operations/security.md.
 #pragma once
 
 #include <memory>

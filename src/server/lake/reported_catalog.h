@@ -1,4 +1,5 @@
-// What clients are told about a lake's catalog and store. Any shard. Written down in docs/remote-storage.md.
+// What clients are told about a lake's catalog and store. Any shard. Written down in
+// docs/operations/remote-storage.md.
 #pragma once
 
 #include "coordinator/lake/config.h"

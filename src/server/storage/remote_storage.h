@@ -1,5 +1,5 @@
 // How a server opens and checks its remote storage, and which root directory a table uses.
-// Written down in docs/remote-storage.md.
+// Written down in docs/operations/remote-storage.md.
 #pragma once
 
 #include "base/options.h"

@@ -1,6 +1,6 @@
 // Requests that name an original partition: appends, puts and lookups for partitions that have expired. A
 // key's row is its last change in the historical partition's changelog that the lake lacks, or else the
-// lake's. Used on the shard that owns the bucket. Written down in docs/lakehouse.md and
+// lake's. Used on the shard that owns the bucket. Written down in docs/reference/lakehouse.md and
 // decision 30.
 #pragma once
 

@@ -2,7 +2,7 @@
 
 They are written, changed and deleted; what lookups, limited scans and the changelog give is compared with the source, value
 by value. Weather is keyed by its moment: when summer time ends, its calendar columns name an hour twice. It is in one bucket,
-since pyfluss looks for such keys in other buckets than the Java client (docs/compat.md).
+since pyfluss looks for such keys in other buckets than the Java client (docs/reference/compat.md).
 """
 
 import asyncio

@@ -79,7 +79,7 @@ public final class Evolve {
         configuration.setString("bootstrap.servers", bootstrap);
         configuration.setString("client.writer.buffer.memory-size", "8mb");
         configuration.setString("client.writer.batch-timeout", "1ms");
-        // Client 1.0.0 frees INDEXED and COMPACTED rows in the poll that drains a response: docs/compat.md.
+        // Client 1.0.0 frees INDEXED and COMPACTED rows in the poll that drains a response: docs/reference/compat.md.
         configuration.setString("client.scanner.log.max-poll-records", "1");
         Connection connection = ConnectionFactory.createConnection(configuration);
         Handle replaced = HANDLES.put(name, new Handle(connection, connection.getTable(TablePath.of("fluss", table))));

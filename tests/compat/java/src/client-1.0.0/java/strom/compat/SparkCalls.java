@@ -37,7 +37,7 @@ import org.apache.fluss.types.DataTypes;
 import org.apache.fluss.types.RowType;
 import org.apache.fluss.utils.CloseableIterator;
 
-/** The calls that Fluss's Spark connector makes on the Java client, without Spark. See docs/client-tests.md for its features. */
+/** The calls that Fluss's Spark connector makes on the Java client, without Spark. See docs/internals/client-tests.md for its features. */
 final class SparkCalls implements Suite {
     private static final long DEADLINE_MS = 30_000;
 
