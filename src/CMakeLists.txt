@@ -1,10 +1,10 @@
-# In the order of src/MODULES. A directory that does not exist yet is a module that no one has needed yet.
-if(STROM_WITH_LAKE)
-  set(lake_modules columnar iceberg paimon tier query registry ingest)
-endif()
-foreach(module IN ITEMS base async tls process model auth format text kafka fs s3 rpc proxy client admin doctor catalog http
-                        metastore log kv remote replica coordinator server lake ${lake_modules})
-  if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${module}/CMakeLists.txt)
-    add_subdirectory(${module})
+# The modules are those of MODULES, in its order. The ones from columnar on are part of strom-lake only.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS MODULES)
+file(STRINGS MODULES modules REGEX "^[a-z0-9]+:")
+list(TRANSFORM modules REPLACE ":.*" "")
+foreach(module IN LISTS modules)
+  if(module STREQUAL "columnar" AND NOT STROM_WITH_LAKE)
+    break()
   endif()
+  add_subdirectory(${module})
 endforeach()

@@ -92,7 +92,7 @@ Result<std::unique_ptr<Metastore>> open_metastore(const model::Properties& optio
   if (type == "hadoop" || value == "org.apache.iceberg.hadoop.HadoopCatalog")
     return open_hadoop_metastore(options, store);
   if (type == "rest" || value == "org.apache.iceberg.rest.RESTCatalog")
-    return open_rest_metastore(options, store, std::move(cloud), lake::make_http_client());
+    return open_rest_metastore(options, store, std::move(cloud), webclient::make_http_client());
   return make_error(ErrorCode::kInvalidConfig,
                     "the Iceberg catalog '{}' (datalake.iceberg.{}) is not supported; valid values of "
                     "datalake.iceberg.type: hadoop, rest",

@@ -1,5 +1,5 @@
+#include "avro/file.h"
 #include "iceberg/manifest.h"
-#include "lake/avro.h"
 
 namespace strom::iceberg {
 namespace {
@@ -86,7 +86,7 @@ ContentFile file_from_avro(const Members& in, const std::vector<std::string>& pa
   return file;
 }
 
-std::vector<FilePtr> files_from_avro(const lake::AvroFile& avro, const ManifestFile& manifest) {
+std::vector<FilePtr> files_from_avro(const avro::AvroFile& avro, const ManifestFile& manifest) {
   std::vector<std::string> partition_names;
   const Members partition_type(avro_field_type(avro_field_type(avro.schema, "data_file"), "partition"));
   for (const Json& field : partition_type.array("fields"))
@@ -156,12 +156,12 @@ const ColumnMetrics& ContentFile::metrics(int32_t field_id) const {
 }
 
 Result<std::vector<FilePtr>> read_manifest(ByteView bytes, const ManifestFile& manifest) {
-  const lake::AvroFile avro = STROM_TRY(lake::read_avro(bytes));
+  const avro::AvroFile avro = STROM_TRY(avro::read_avro(bytes));
   return guarded("Iceberg manifest", [&] { return files_from_avro(avro, manifest); });
 }
 
 Result<std::vector<ManifestFile>> read_manifest_list(ByteView bytes) {
-  const lake::AvroFile avro = STROM_TRY(lake::read_avro(bytes));
+  const avro::AvroFile avro = STROM_TRY(avro::read_avro(bytes));
   return guarded("Iceberg manifest list", [&] {
     std::vector<ManifestFile> manifests;
     manifests.reserve(avro.records.size());

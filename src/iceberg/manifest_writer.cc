@@ -1,8 +1,8 @@
 #include <algorithm>
 
+#include "avro/file.h"
 #include "iceberg/manifest.h"
 #include "iceberg/manifest_schema.h"
-#include "lake/avro.h"
 
 namespace strom::iceberg {
 namespace {
@@ -133,7 +133,7 @@ Result<NewManifest> write_manifest(std::span<const ManifestEntry> entries, const
                         .sequence = snapshot.sequence,
                         .min_sequence = snapshot.sequence,
                         .snapshot = snapshot.id};
-  lake::AvroFile avro{.schema = manifest_schema(layout),
+  avro::AvroFile avro{.schema = manifest_schema(layout),
                       .metadata = {{"schema", dump_json(schema_to_json(layout.schema))},
                                    {"schema-id", std::to_string(layout.schema.id)},
                                    {"partition-spec", dump_json(spec_to_json(layout.spec))},
@@ -159,14 +159,14 @@ Result<NewManifest> write_manifest(std::span<const ManifestEntry> entries, const
   }
   for (size_t i = 0; i < layout.spec.size(); ++i)
     manifest.partitions.push_back(summarize(entries, i, layout.partition_type[i]));
-  Buffer content = STROM_TRY(lake::write_avro(avro, lake::AvroCodec::kDeflate));
+  Buffer content = STROM_TRY(avro::write_avro(avro, avro::AvroCodec::kDeflate));
   manifest.bytes = std::ssize(content);
   return NewManifest{std::move(manifest), std::move(content)};
 }
 
 Result<Buffer> write_manifest_list(const std::vector<ManifestFile>& manifests, const Snapshot& snapshot) {
   const int32_t version = snapshot.first_row_id ? 3 : 2;
-  lake::AvroFile avro{
+  avro::AvroFile avro{
       .schema = manifest_list_schema(version),
       .metadata = {{"snapshot-id", std::to_string(snapshot.id)},
                    {"parent-snapshot-id", snapshot.parent ? std::to_string(*snapshot.parent) : "null"},
@@ -174,7 +174,7 @@ Result<Buffer> write_manifest_list(const std::vector<ManifestFile>& manifests, c
                    {"format-version", std::to_string(version)}}};
   if (snapshot.first_row_id) avro.metadata["first-row-id"] = std::to_string(*snapshot.first_row_id);
   for (const ManifestFile& manifest : manifests) avro.records.push_back(manifest_to_avro(manifest));
-  return lake::write_avro(avro, lake::AvroCodec::kDeflate);
+  return avro::write_avro(avro, avro::AvroCodec::kDeflate);
 }
 
 }  // namespace strom::iceberg

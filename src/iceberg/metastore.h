@@ -37,6 +37,6 @@ Result<std::unique_ptr<Metastore>> open_hadoop_metastore(const model::Properties
                                                          lake::Store& store);
 Result<std::unique_ptr<Metastore>> open_rest_metastore(const model::Properties& options, lake::Store& store,
                                                        std::shared_ptr<lake::Cloud> cloud,
-                                                       lake::HttpClient http);
+                                                       webclient::HttpClient http);
 
 }  // namespace strom::iceberg

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "lake/bounded_json.h"
+#include "json/bounded_json.h"
 
 namespace strom::iceberg {
 namespace {
@@ -47,7 +47,7 @@ void add_current_names(lake::NameMapping& mapping, const std::vector<Field>& fie
 }  // namespace
 
 Result<lake::NameMapping> parse_name_mapping(std::string_view text) {
-  const Json json = STROM_TRY(lake::parse_bounded_json(text));
+  const Json json = STROM_TRY(strom::json::parse_bounded_json(text));
   return guarded(kNameMappingProperty, [&] { return name_mapping_from_json(json); });
 }
 

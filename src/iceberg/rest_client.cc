@@ -29,7 +29,8 @@ std::string resource_root(const model::Properties& options) {
   std::string url = without_final_slashes(setting_or(options, "uri")) + "/v1/";
   for (const char c : setting_or(options, "prefix")) {
     if (c == '/' && url.ends_with('/')) continue;
-    url += std::string_view("%/:@!$&'()*+,;=").contains(c) ? std::string(1, c) : lake::url_encode({&c, 1});
+    url +=
+        std::string_view("%/:@!$&'()*+,;=").contains(c) ? std::string(1, c) : webclient::url_encode({&c, 1});
   }
   return without_final_slashes(url) + "/";
 }
@@ -37,10 +38,10 @@ std::string resource_root(const model::Properties& options) {
 bool is_transient_status(int status) { return status >= 500 || status == 408 || status == 429; }
 
 // A server may quote the request in its message.
-std::vector<std::string> secrets_of(const lake::HttpRequest& request, const model::Properties& options) {
+std::vector<std::string> secrets_of(const webclient::HttpRequest& request, const model::Properties& options) {
   const std::string credential = setting_or(options, "credential");
   const std::string client_secret = credential.substr(credential.find(':') + 1);
-  std::vector<std::string> secrets = {client_secret, lake::url_encode(client_secret)};
+  std::vector<std::string> secrets = {client_secret, webclient::url_encode(client_secret)};
   for (const auto& [key, value] : options) {
     if (key.starts_with(kHeaderPrefix) || key.contains("token")) secrets.push_back(value);
   }
@@ -67,18 +68,18 @@ model::Properties acceptable_options(const model::Properties& remote, const mode
 }  // namespace
 
 RestClient::RestClient(model::Properties options, lake::Store& clock, lake::Cloud& cloud,
-                       lake::HttpClient http)
+                       webclient::HttpClient http)
     : options_(std::move(options)), clock_(clock), cloud_(cloud), http_(std::move(http)) {
   // An ARN is one path segment, although it has a slash.
   if (const std::string prefix = setting_or(options_, "prefix"); prefix.starts_with("arn:"))
-    options_.set("prefix", lake::url_encode(prefix));
+    options_.set("prefix", webclient::url_encode(prefix));
 }
 
 Result<RestSettingsPtr> RestClient::settings() {
   if (const std::scoped_lock lock(mutex_); settings_ != nullptr) return settings_;
   std::string url = without_final_slashes(setting_or(options_, "uri")) + "/v1/config";
   if (const std::string warehouse = setting_or(options_, "warehouse"); !warehouse.empty())
-    url += "?warehouse=" + lake::url_encode(warehouse);
+    url += "?warehouse=" + webclient::url_encode(warehouse);
   const RestResponse response = STROM_TRY(send_authenticated({url}, options_));
   if (!response.succeeded()) {
     Error error = failure("get its configuration", response);
@@ -129,9 +130,9 @@ Result<std::string> RestClient::token(const model::Properties& options, bool ren
   }
   const size_t colon = credential.find(':');  // "ID:SECRET" or "SECRET"
   std::string form =
-      "grant_type=client_credentials&scope=" + lake::url_encode(setting_or(options, "scope", "catalog"));
-  if (colon != std::string::npos) form += "&client_id=" + lake::url_encode(credential.substr(0, colon));
-  form += "&client_secret=" + lake::url_encode(credential.substr(colon + 1));
+      "grant_type=client_credentials&scope=" + webclient::url_encode(setting_or(options, "scope", "catalog"));
+  if (colon != std::string::npos) form += "&client_id=" + webclient::url_encode(credential.substr(0, colon));
+  form += "&client_secret=" + webclient::url_encode(credential.substr(colon + 1));
   const Result<IssuedToken> issued = request_token(options, std::move(form), "");
   const int64_t now_ms = clock_.now_ms();
   const std::scoped_lock lock(mutex_);
@@ -155,12 +156,12 @@ Result<std::string> RestClient::table_token(const model::Properties& table,
   if (table.contains("token") || typed == table.end()) return setting_or(table, "token");
   std::string actor = STROM_TRY(token(options, false));
   std::string form = fmt::format("grant_type={}&scope={}&subject_token={}&subject_token_type={}",
-                                 lake::url_encode("urn:ietf:params:oauth:grant-type:token-exchange"),
-                                 lake::url_encode(setting_or(options, "scope", "catalog")),
-                                 lake::url_encode(typed->second), lake::url_encode(typed->first));
+                                 webclient::url_encode("urn:ietf:params:oauth:grant-type:token-exchange"),
+                                 webclient::url_encode(setting_or(options, "scope", "catalog")),
+                                 webclient::url_encode(typed->second), webclient::url_encode(typed->first));
   if (!actor.empty()) {
-    form += fmt::format("&actor_token={}&actor_token_type={}access_token", lake::url_encode(actor),
-                        lake::url_encode(kTokenTypePrefix));
+    form += fmt::format("&actor_token={}&actor_token_type={}access_token", webclient::url_encode(actor),
+                        webclient::url_encode(kTokenTypePrefix));
   }
   return STROM_TRY(request_token(options, std::move(form), std::move(actor))).token;
 }
@@ -168,7 +169,8 @@ Result<std::string> RestClient::table_token(const model::Properties& table,
 Result<IssuedToken> RestClient::request_token(const model::Properties& options, std::string form,
                                               std::string bearer) {
   for (const char* key : {"audience", "resource"}) {
-    if (options.contains(key)) form += fmt::format("&{}={}", key, lake::url_encode(setting_or(options, key)));
+    if (options.contains(key))
+      form += fmt::format("&{}={}", key, webclient::url_encode(setting_or(options, key)));
   }
   const std::string uri = without_final_slashes(setting_or(options_, "uri"));
   const std::string url = setting_or(options, "oauth2-server-uri", uri + "/v1/oauth/tokens");
@@ -192,7 +194,7 @@ Result<IssuedToken> RestClient::request_token(const model::Properties& options, 
   return issued;
 }
 
-Result<lake::HttpRequest> RestClient::prepare(const Call& call, const model::Properties& options) {
+Result<webclient::HttpRequest> RestClient::prepare(const Call& call, const model::Properties& options) {
   model::Properties own = {{"header.Accept", "application/json"}};
   if (call.body) {
     own.set("header.Content-Type",
@@ -200,7 +202,7 @@ Result<lake::HttpRequest> RestClient::prepare(const Call& call, const model::Pro
   }
   if (!call.bearer.empty()) own.set("header.Authorization", "Bearer " + call.bearer);
   const bool signs = call.to_catalog && uses_sigv4(options);
-  lake::HttpRequest request{
+  webclient::HttpRequest request{
       .url = call.url, .body = call.body, .ca_path = setting_or(options, "ssl.cabundle")};
   for (const auto& [key, value] : call.to_catalog ? overlay(options, own) : own) {
     if (!key.starts_with(kHeaderPrefix) || value.empty()) continue;

@@ -37,7 +37,7 @@ using RestSettingsPtr = std::shared_ptr<const RestSettings>;
 class RestClient {
  public:
   // `options` have passed check_rest_options(). `clock` and `cloud` outlive it.
-  RestClient(model::Properties options, lake::Store& clock, lake::Cloud& cloud, lake::HttpClient http);
+  RestClient(model::Properties options, lake::Store& clock, lake::Cloud& cloud, webclient::HttpClient http);
 
   // Requests them at the first call, and again after forget_settings().
   Result<RestSettingsPtr> settings();
@@ -62,12 +62,12 @@ class RestClient {
   Result<std::string> table_token(const model::Properties& table, const model::Properties& options);
   Result<IssuedToken> request_token(const model::Properties& options, std::string form, std::string bearer);
   Result<RestResponse> send_with_retries(const Call& call, const model::Properties& options);
-  Result<lake::HttpRequest> prepare(const Call& call, const model::Properties& options);
+  Result<webclient::HttpRequest> prepare(const Call& call, const model::Properties& options);
 
   model::Properties options_;  // the user's; they do not change
   lake::Store& clock_;
   lake::Cloud& cloud_;
-  const lake::HttpClient http_;
+  const webclient::HttpClient http_;
 
   std::mutex mutex_;  // guards the rest, and is not held during a request
   RestSettingsPtr settings_;

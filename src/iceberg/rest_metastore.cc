@@ -20,11 +20,11 @@ constexpr const char* kCredentialsEndpoint =
 constexpr int64_t kDelegationRetryMs = 60'000;
 
 std::string tables_resource(const model::TablePath& path) {
-  return fmt::format("namespaces/{}/tables", lake::url_encode(path.database));
+  return fmt::format("namespaces/{}/tables", webclient::url_encode(path.database));
 }
 
 std::string table_resource(const model::TablePath& path) {
-  return tables_resource(path) + "/" + lake::url_encode(path.table);
+  return tables_resource(path) + "/" + webclient::url_encode(path.table);
 }
 
 template <class T>
@@ -86,7 +86,7 @@ std::string namespace_location(const RestResponse& response) {
 class RestMetastore final : public Metastore {
  public:
   RestMetastore(const model::Properties& options, lake::Store& store, std::shared_ptr<lake::Cloud> cloud,
-                lake::HttpClient http)
+                webclient::HttpClient http)
       : store_(store),
         uses_own_store_(declines_delegation(options)),
         cloud_(std::move(cloud)),
@@ -242,7 +242,7 @@ class RestMetastore final : public Metastore {
   Result<std::string> create_namespace(const std::string& name, const RestSettings& catalog) {
     const bool can_look = offers(catalog, kLoadNamespaceEndpoint);
     if (can_look) {
-      const RestResponse found = STROM_TRY(client_.send({"namespaces/" + lake::url_encode(name)}));
+      const RestResponse found = STROM_TRY(client_.send({"namespaces/" + webclient::url_encode(name)}));
       if (found.status != 404) return namespace_location(found);
     }
     if (!offers(catalog, kCreateNamespaceEndpoint)) return std::string();
@@ -264,7 +264,7 @@ class RestMetastore final : public Metastore {
 
 Result<std::unique_ptr<Metastore>> open_rest_metastore(const model::Properties& options, lake::Store& store,
                                                        std::shared_ptr<lake::Cloud> cloud,
-                                                       lake::HttpClient http) {
+                                                       webclient::HttpClient http) {
   STROM_TRY(check_rest_options(options));
   STROM_CHECK(cloud != nullptr, "a REST catalog needs a cloud");
   return std::unique_ptr<Metastore>(

@@ -38,8 +38,8 @@ MetadataPtr served_metadata(int64_t sequence = 1, StringMap properties = {}) {
       .value();
 }
 
-lake::HttpResponse table_response(Json members = Json::object(),
-                                  const MetadataPtr& table = served_metadata()) {
+webclient::HttpResponse table_response(Json members = Json::object(),
+                                       const MetadataPtr& table = served_metadata()) {
   members["metadata"] = table->document;
   return {200, dump_json(members)};
 }
@@ -53,7 +53,7 @@ struct ScriptedCloud final : lake::Cloud {
     return stores.try_emplace(setting_or(options, kAccessKeyOption), std::make_shared<lake::MemoryStore>())
         .first->second;
   }
-  Status sign(lake::HttpRequest& request, const model::Properties& /*options*/) override {
+  Status sign(webclient::HttpRequest& request, const model::Properties& /*options*/) override {
     request.headers.emplace_back("x-amz-security-token: hunter4");
     return {};
   }
@@ -66,14 +66,15 @@ struct ScriptedCloud final : lake::Cloud {
 
 struct ScriptedCatalog {
   explicit ScriptedCatalog(const model::Properties& options = {})
-      : metastore(open_rest_metastore(overlay({{"uri", "http://localhost"}}, options), store, cloud,
-                                      [this](const lake::HttpRequest& request) { return respond(request); })
-                      .value()) {}
+      : metastore(
+            open_rest_metastore(overlay({{"uri", "http://localhost"}}, options), store, cloud,
+                                [this](const webclient::HttpRequest& request) { return respond(request); })
+                .value()) {}
 
-  Result<lake::HttpResponse> respond(const lake::HttpRequest& request) {
+  Result<webclient::HttpResponse> respond(const webclient::HttpRequest& request) {
     requests.push_back(request);
     if (responses.empty()) return make_error(ErrorCode::kNetwork, "timed out");
-    lake::HttpResponse response = std::move(responses.front());
+    webclient::HttpResponse response = std::move(responses.front());
     responses.pop_front();
     return response;
   }
@@ -93,8 +94,8 @@ struct ScriptedCatalog {
 
   lake::MemoryStore store;
   std::shared_ptr<ScriptedCloud> cloud = std::make_shared<ScriptedCloud>(store);
-  std::deque<lake::HttpResponse> responses;
-  std::vector<lake::HttpRequest> requests;
+  std::deque<webclient::HttpResponse> responses;
+  std::vector<webclient::HttpRequest> requests;
   std::unique_ptr<Metastore> metastore;
 };
 
@@ -105,9 +106,9 @@ Json vended_keys(const std::string& key, int64_t expiry_ms = INT64_MAX) {
 
 TEST(IcebergRest, UsesThePrefixAndRenewsItsToken) {
   ScriptedCatalog catalog({{"uri", "http://localhost/api/"}, {"credential", "id:p&w"}, {"warehouse", "a b"}});
-  const lake::HttpResponse table{200, dump_json({{"metadata", served_metadata()->document}})};
+  const webclient::HttpResponse table{200, dump_json({{"metadata", served_metadata()->document}})};
   const auto token = [](int n) {
-    return lake::HttpResponse{200, fmt::format(R"({{"access_token":"t{}","expires_in":100}})", n)};
+    return webclient::HttpResponse{200, fmt::format(R"({{"access_token":"t{}","expires_in":100}})", n)};
   };
   catalog.responses = {token(1), {200, R"({"defaults":{"prefix":"no"},"overrides":{"prefix":"p"}})"},
                        table,    {401, ""},
@@ -150,7 +151,7 @@ TEST(IcebergRest, FilesAreDeletedAfterARejectionButNotAfterAnUnknownOutcome) {
     ScriptedCatalog catalog(model::Properties{{"uri", "http://localhost"}});
     const MetadataPtr base = served_metadata();
     catalog.store.write(base->current()->manifest_list, write_manifest_list({}, {}).value()).value();
-    const lake::HttpResponse table{200, dump_json({{"metadata", base->document}})};
+    const webclient::HttpResponse table{200, dump_json({{"metadata", base->document}})};
     catalog.responses = {{200, "{}"}, table, {status, ""}, table, {403, ""}, table};
     TableHandle handle(*catalog.metastore, catalog.store, {"db", "t"});
     {
@@ -183,7 +184,7 @@ TEST(IcebergRest, MergesDefaultsOptionsOverridesAndTheTablesConfig) {
   EXPECT_TRUE(is_enabled(store, "s3.path-style-access"));
   EXPECT_FALSE(store.contains("s3.session-token") || store.contains("s3.ca-file"));
   catalog.commit().value();
-  const lake::HttpRequest& commit = catalog.requests[2];
+  const webclient::HttpRequest& commit = catalog.requests[2];
   EXPECT_EQ(commit.url, "http://localhost/v1/main%7Ca%2Fb/c/namespaces/db/tables/t");
   EXPECT_EQ(commit.ca_path, "");
   EXPECT_THAT(commit.headers, ::testing::UnorderedElementsAre(
@@ -250,7 +251,7 @@ TEST(IcebergRest, UsesOnlyListedEndpointsAndLoadsWithoutDelegationIfRefused) {
   EXPECT_THAT(catalog.commit().error().message, HasSubstr("does not offer POST"));
   EXPECT_THAT(catalog.metastore->create(kServedPath, new_table(served_table()).value()).error().message,
               HasSubstr("does not offer POST"));
-  for (const lake::HttpRequest& request : catalog.requests) EXPECT_FALSE(request.body);
+  for (const webclient::HttpRequest& request : catalog.requests) EXPECT_FALSE(request.body);
 }
 
 TEST(IcebergRest, TheLongestPrefixChoosesTheCredentials) {

@@ -5,9 +5,9 @@
 #include <chrono>
 #include <memory>
 
-#include "lake/http.h"
 #include "lake/store.h"
 #include "model/properties.h"
+#include "webclient/http.h"
 
 namespace strom::lake {
 
@@ -19,7 +19,7 @@ class Cloud {
   // Contacts nothing. Invalid options are reported by the store's calls.
   virtual std::shared_ptr<Store> open_store(const model::Properties& options) = 0;
   // Adds the headers of AWS Signature Version 4 to a request that has no Authorization header.
-  virtual Status sign(HttpRequest& request, const model::Properties& options) = 0;
+  virtual Status sign(webclient::HttpRequest& request, const model::Properties& options) = 0;
   // Waits before a retry.
   virtual void pause(std::chrono::milliseconds time) = 0;
 };

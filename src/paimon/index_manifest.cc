@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "lake/avro.h"
+#include "avro/file.h"
 #include "paimon/avro_types.h"
 
 namespace strom::paimon {
@@ -83,7 +83,7 @@ const IndexFiles& IndexManifest::files_of(const BucketKey& bucket) const {
 }
 
 Result<IndexManifest> IndexManifest::parse(ByteView bytes) {
-  lake::AvroFile avro = STROM_TRY(lake::read_avro(bytes));
+  avro::AvroFile avro = STROM_TRY(avro::read_avro(bytes));
   IndexManifest manifest;
   for (const Json& json : avro.records) {
     Status status;
@@ -108,12 +108,12 @@ Result<IndexManifest> IndexManifest::parse(ByteView bytes) {
 }
 
 Result<Buffer> IndexManifest::serialize() const {
-  lake::AvroFile avro{.schema = other_entries.empty() ? index_manifest_schema() : other_schema};
+  avro::AvroFile avro{.schema = other_entries.empty() ? index_manifest_schema() : other_schema};
   avro.records = other_entries;
   for (const auto& [bucket, files] : buckets) {
     for (const IndexFile& file : files) avro.records.push_back(index_record(bucket, file));
   }
-  return lake::write_avro(avro, lake::AvroCodec::kZstandard);
+  return avro::write_avro(avro, avro::AvroCodec::kZstandard);
 }
 
 }  // namespace strom::paimon

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "lake/avro.h"
+#include "avro/file.h"
 #include "paimon/avro_types.h"
 
 namespace strom::paimon {
@@ -146,7 +146,7 @@ Result<std::vector<T>> parse_records(ByteView bytes, Parse parse) {
     records.push_back(parse(record, json));
     return status;
   };
-  STROM_TRY(lake::visit_avro(bytes, visit, kMaxManifestRecordBytes));
+  STROM_TRY(avro::visit_avro(bytes, visit, kMaxManifestRecordBytes));
   return records;
 }
 
@@ -185,9 +185,9 @@ Result<ManifestEntries> parse_manifest(ByteView bytes) {
 }
 
 Result<Buffer> serialize_manifest(std::span<const ManifestEntry> entries) {
-  lake::AvroFile file{.schema = manifest_schema()};
+  avro::AvroFile file{.schema = manifest_schema()};
   for (const ManifestEntry& entry : entries) file.records.push_back(entry_record(entry));
-  return lake::write_avro(file, lake::AvroCodec::kZstandard);
+  return avro::write_avro(file, avro::AvroCodec::kZstandard);
 }
 
 Result<Manifest> describe_manifest(const std::string& name, int64_t bytes,
@@ -236,9 +236,9 @@ Result<Manifests> parse_manifest_list(ByteView bytes) {
 }
 
 Result<Buffer> serialize_manifest_list(const Manifests& manifests) {
-  lake::AvroFile file{.schema = manifest_list_schema()};
+  avro::AvroFile file{.schema = manifest_list_schema()};
   for (const Manifest& manifest : manifests) file.records.push_back(manifest.stored);
-  return lake::write_avro(file, lake::AvroCodec::kZstandard);
+  return avro::write_avro(file, avro::AvroCodec::kZstandard);
 }
 
 }  // namespace strom::paimon

@@ -1,5 +1,5 @@
 // AvroSchema: a validated Avro schema with its names resolved, as section "Schema Declaration" of the Avro
-// 1.11 specification defines it. Unlike lake/avro_schema.h it keeps names, logical types and properties.
+// 1.11 specification defines it. Unlike avro/schema.h it keeps names, logical types and properties.
 // Pure; any thread.
 #pragma once
 

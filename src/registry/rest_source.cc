@@ -24,7 +24,7 @@ Result<std::string> authorization_header(const SchemaSourceOptions& options) {
 
 class RestSource final : public SchemaSource {
  public:
-  RestSource(SchemaSourceOptions options, lake::HttpClient http)
+  RestSource(SchemaSourceOptions options, webclient::HttpClient http)
       : options_(std::move(options)), http_(std::move(http)) {}
 
   Result<std::optional<SchemaText>> find(int32_t id) override {
@@ -46,7 +46,7 @@ class RestSource final : public SchemaSource {
     }
     const FetchReference fetch_version = [this](const Json& reference) {
       return get(fmt::format("/subjects/{}/versions/{}?deleted=true",
-                             lake::url_encode(text_member(reference, "subject")),
+                             webclient::url_encode(text_member(reference, "subject")),
                              count_member(reference, "version")));
     };
     return std::optional(STROM_TRY(resolve_references(*document, fetch_version)));
@@ -55,18 +55,19 @@ class RestSource final : public SchemaSource {
   // A 404 without the registry's own code may come from a proxy or a wrong URL, and says nothing about the
   // ID.
   Result<Json> get(const std::string& path) {
-    lake::HttpRequest request{.url = options_.url + path,
-                              .headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json"},
-                              .ca_path = options_.ca_path,
-                              .timeout = kSourceTimeout};
+    webclient::HttpRequest request{
+        .url = options_.url + path,
+        .headers = {"Accept: application/vnd.schemaregistry.v1+json, application/json"},
+        .ca_path = options_.ca_path,
+        .timeout = kSourceTimeout};
     if (!options_.credentials_path.empty())
       request.headers.push_back(STROM_TRY(authorization_header(options_)));
-    const lake::HttpResponse response = STROM_TRY(http_(request));
+    const webclient::HttpResponse response = STROM_TRY(http_(request));
     if (response.status == 401 || response.status == 403) {
       return make_error(ErrorCode::kAuthenticate, "GET {} returned status {}; check {}", path,
                         response.status, options_.credentials_setting);
     }
-    auto body = lake::parse_bounded_json(response.body);
+    auto body = strom::json::parse_bounded_json(response.body);
     if (response.status == 200) return body;
     const bool absent =
         response.status == 404 && body.ok() &&
@@ -76,12 +77,13 @@ class RestSource final : public SchemaSource {
   }
 
   const SchemaSourceOptions options_;
-  const lake::HttpClient http_;
+  const webclient::HttpClient http_;
 };
 
 }  // namespace
 
-Result<std::unique_ptr<SchemaSource>> open_rest_source(SchemaSourceOptions options, lake::HttpClient http) {
+Result<std::unique_ptr<SchemaSource>> open_rest_source(SchemaSourceOptions options,
+                                                       webclient::HttpClient http) {
   std::string& url = options.url;
   while (url.ends_with('/')) url.pop_back();
   if ((!url.starts_with("http://") && !url.starts_with("https://")) ||

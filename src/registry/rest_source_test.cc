@@ -6,10 +6,10 @@
 namespace strom::registry {
 namespace {
 
-using Responses = std::map<std::string, lake::HttpResponse>;
+using Responses = std::map<std::string, webclient::HttpResponse>;
 
 Result<std::optional<SchemaText>> find_in(const Responses& responses) {
-  const auto http = [&responses](const lake::HttpRequest& request) -> Result<lake::HttpResponse> {
+  const auto http = [&responses](const webclient::HttpRequest& request) -> Result<webclient::HttpResponse> {
     const auto found = responses.find(request.url.substr(std::string_view("http://localhost").size()));
     if (found == responses.end()) return Error{ErrorCode::kNetwork, "connection refused"};
     return found->second;
@@ -22,7 +22,7 @@ constexpr const char* kNoSuchId = R"({"error_code": 40403})";
 TEST(RestSource, TellsAnUnknownIdFromAnUnknownAnswer) {
   EXPECT_FALSE(find_in({{"/schemas/ids/7", {404, kNoSuchId}}}).value());
   EXPECT_FALSE(find_in({}).ok());
-  const std::vector<lake::HttpResponse> others = {
+  const std::vector<webclient::HttpResponse> others = {
       {404, "<html>"},
       {404, R"({"error_code": 404})"},
       {500, kNoSuchId},
@@ -30,7 +30,7 @@ TEST(RestSource, TellsAnUnknownIdFromAnUnknownAnswer) {
       {200, "<html>"},
       {200, "{}"},
       {200, R"({"schema": "x", "ruleSet": {"domainRules": [{}]}})"}};
-  for (const lake::HttpResponse& response : others)
+  for (const webclient::HttpResponse& response : others)
     EXPECT_FALSE(find_in({{"/schemas/ids/7", response}}).ok()) << response.body;
 }
 

@@ -51,7 +51,7 @@ class BuiltinSource final : public SchemaSource {
 
 Result<std::unique_ptr<SchemaSource>> open_schema_source(SchemaSourceOptions options,
                                                          client::Connection& connection) {
-  if (!options.url.empty()) return open_rest_source(std::move(options), lake::make_http_client());
+  if (!options.url.empty()) return open_rest_source(std::move(options), webclient::make_http_client());
   return std::unique_ptr<SchemaSource>(std::make_unique<BuiltinSource>(connection));
 }
 

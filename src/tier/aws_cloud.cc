@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t kMaxKeptTransports = 16;
 
-s3::Request request_to_sign(const lake::HttpRequest& request) {
+s3::Request request_to_sign(const webclient::HttpRequest& request) {
   const size_t start = request.url.find("://") + 3;
   const size_t path = std::min(request.url.find('/', start), request.url.size());
   const std::string authority = request.url.substr(start, path - start);
@@ -52,7 +52,7 @@ class AwsCloud final : public lake::Cloud, public std::enable_shared_from_this<A
     return store;
   }
 
-  Status sign(lake::HttpRequest& request, const model::Properties& options) override {
+  Status sign(webclient::HttpRequest& request, const model::Properties& options) override {
     s3::Signer* signer = STROM_TRY(open_signer());
     s3::Request plain = request_to_sign(request);
     plain.service = setting_or(options, "rest.signing-name", "execute-api");

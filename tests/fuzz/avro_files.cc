@@ -1,22 +1,22 @@
 #include "tests/fuzz/avro_files.h"
 
-#include "lake/avro.h"
+#include "avro/file.h"
 
 namespace strom::fuzz {
 
 void avro_files(ByteView input) {
-  const Result<lake::AvroFile> file = lake::read_avro(input, size_t{1} << 20);
+  const Result<avro::AvroFile> file = avro::read_avro(input, size_t{1} << 20);
   if (!file) return;
   // A union of several object types can make a valid record ambiguous, so writing may fail.
-  const Result<Buffer> written = lake::write_avro(*file, static_cast<lake::AvroCodec>(input.size() % 4));
+  const Result<Buffer> written = avro::write_avro(*file, static_cast<avro::AvroCodec>(input.size() % 4));
   if (!written) return;
-  const Result<lake::AvroFile> again = lake::read_avro(*written);
+  const Result<avro::AvroFile> again = avro::read_avro(*written);
   STROM_CHECK(again.ok() && again->records.size() == file->records.size(),
               "a written file does not read back");
 }
 
 std::vector<Buffer> avro_file_seeds() {
-  lake::AvroFile file;
+  avro::AvroFile file;
   file.schema = nlohmann::json::parse(R"({"type":"record","name":"n.R","fields":[
       {"name":"a","type":{"type":"array","items":["long","double","string","boolean"]}},
       {"name":"m","type":{"type":"map","values":{"type":"enum","name":"E","symbols":["X"]}},"default":{}},
@@ -26,7 +26,7 @@ std::vector<Buffer> avro_file_seeds() {
   std::vector<Buffer> seeds;
   seeds.reserve(4);
   for (int codec = 0; codec < 4; ++codec)
-    seeds.push_back(lake::write_avro(file, static_cast<lake::AvroCodec>(codec)).value());
+    seeds.push_back(avro::write_avro(file, static_cast<avro::AvroCodec>(codec)).value());
   return seeds;
 }
 

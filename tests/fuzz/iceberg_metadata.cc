@@ -1,10 +1,10 @@
 #include "tests/fuzz/iceberg_metadata.h"
 
+#include "avro/file.h"
 #include "iceberg/layout_options.h"
 #include "iceberg/name_mapping.h"
 #include "iceberg/pruning.h"
 #include "iceberg/retention.h"
-#include "lake/avro.h"
 
 namespace strom::fuzz {
 namespace {
@@ -75,7 +75,7 @@ void use_layout_options(std::string_view text) {
 
 // Compression would keep mutations from reaching the records.
 Buffer uncompressed_avro(ByteView file) {
-  return lake::write_avro(lake::read_avro(file).value(), lake::AvroCodec::kNull).value();
+  return avro::write_avro(avro::read_avro(file).value(), avro::AvroCodec::kNull).value();
 }
 
 }  // namespace

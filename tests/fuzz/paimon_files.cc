@@ -1,6 +1,6 @@
 #include "tests/fuzz/paimon_files.h"
 
-#include "lake/avro.h"
+#include "avro/file.h"
 #include "lake/column_map.h"
 #include "paimon/index_manifest.h"
 #include "paimon/partition_path.h"
@@ -28,7 +28,7 @@ paimon::TableSchema paimon_seed_schema() {
 
 // Compression would stop nearly every mutation.
 Buffer uncompressed_avro(const Buffer& file) {
-  return lake::write_avro(lake::read_avro(file).value(), lake::AvroCodec::kNull).value();
+  return avro::write_avro(avro::read_avro(file).value(), avro::AvroCodec::kNull).value();
 }
 
 }  // namespace
@@ -44,7 +44,7 @@ void paimon_files(ByteView input) {
     const Buffer written = schema->serialize(0);
     check_same(written, paimon::TableSchema::parse(written).value().serialize(0), "a Paimon schema");
   }
-  if (!lake::read_avro(input, size_t{1} << 20)) return;  // keeps each run short
+  if (!avro::read_avro(input, size_t{1} << 20)) return;  // keeps each run short
   if (const auto list = paimon::parse_manifest_list(input)) (void)paimon::serialize_manifest_list(*list);
   if (const auto index = paimon::IndexManifest::parse(input)) {
     if (const auto written = index->serialize(); written && index->other_entries.empty())

@@ -1,4 +1,4 @@
-#include "lake/http.h"
+#include "webclient/http.h"
 
 #include <cstdlib>
 #include <memory>
@@ -6,7 +6,7 @@
 
 #include <curl/curl.h>
 
-namespace strom::lake {
+namespace strom::webclient {
 namespace {
 
 constexpr size_t kMaxResponseBytes = size_t{64} << 20;
@@ -96,4 +96,4 @@ HttpClient make_http_client() {
   };
 }
 
-}  // namespace strom::lake
+}  // namespace strom::webclient

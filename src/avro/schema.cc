@@ -1,10 +1,10 @@
-#include "lake/avro_schema.h"
+#include "avro/schema.h"
 
 #include <algorithm>
 #include <array>
 #include <set>
 
-namespace strom::lake {
+namespace strom::avro {
 namespace {
 
 constexpr std::array<std::string_view, 14> kAvroKindNames = {"null",   "boolean", "int",    "long",   "float",
@@ -128,4 +128,4 @@ Status AvroSchema::add_fields(size_t record, const nlohmann::json& fields, const
   return {};
 }
 
-}  // namespace strom::lake
+}  // namespace strom::avro

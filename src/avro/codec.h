@@ -1,9 +1,9 @@
 // Compression of the blocks of an Avro file. Internal to the Avro files. Pure; any thread.
 #pragma once
 
-#include "lake/avro.h"
+#include "avro/file.h"
 
-namespace strom::lake {
+namespace strom::avro {
 
 std::string_view avro_codec_name(AvroCodec codec);
 // kCorruptRecord for a codec that is not supported.
@@ -13,4 +13,4 @@ Buffer compress_avro_block(AvroCodec codec, ByteView block);
 // kCorruptRecord if the block is corrupt or expands to more than `max_bytes`.
 Result<Buffer> decompress_avro_block(AvroCodec codec, ByteView block, size_t max_bytes);
 
-}  // namespace strom::lake
+}  // namespace strom::avro

@@ -10,7 +10,7 @@
 
 #include "base/result.h"
 
-namespace strom::lake {
+namespace strom::webclient {
 
 struct HttpRequest {
   std::string url;
@@ -35,4 +35,4 @@ HttpClient make_http_client();
 // Percent-encodes a path segment or a query value.
 std::string url_encode(std::string_view text);
 
-}  // namespace strom::lake
+}  // namespace strom::webclient

@@ -1,15 +1,15 @@
-#include "lake/avro.h"
+#include "avro/file.h"
 
 #include <algorithm>
 #include <array>
 
+#include "avro/codec.h"
+#include "avro/decoder.h"
+#include "avro/encoder.h"
 #include "base/endian.h"
-#include "lake/avro_codec.h"
-#include "lake/avro_decoder.h"
-#include "lake/avro_encoder.h"
-#include "lake/bounded_json.h"
+#include "json/bounded_json.h"
 
-namespace strom::lake {
+namespace strom::avro {
 namespace {
 
 constexpr std::string_view kAvroMagic = "Obj\x01";
@@ -53,7 +53,7 @@ Result<AvroFile> scan_avro(ByteView bytes, const std::function<Status(nlohmann::
   const std::string& schema_text = file.metadata["avro.schema"];
   if (schema_text.size() > kMaxAvroSchemaBytes)
     return make_error(ErrorCode::kCorruptRecord, "Avro schema is larger than {} bytes", kMaxAvroSchemaBytes);
-  Result<nlohmann::json> json = parse_bounded_json(schema_text);
+  Result<nlohmann::json> json = strom::json::parse_bounded_json(schema_text);
   if (!json) return make_error(ErrorCode::kCorruptRecord, "invalid Avro schema: {}", json.error().message);
   file.schema = *std::move(json);
   file.metadata.erase("avro.codec");
@@ -116,7 +116,7 @@ Status visit_avro(ByteView bytes, const std::function<Status(nlohmann::json&&)>&
 Result<Buffer> write_avro(const AvroFile& file, AvroCodec codec) {
   const AvroSchema schema = STROM_TRY(AvroSchema::compile(file.schema));
   std::map<std::string, std::string> metadata = file.metadata;
-  metadata["avro.schema"] = json_text(file.schema);
+  metadata["avro.schema"] = strom::json::json_text(file.schema);
   metadata["avro.codec"] = avro_codec_name(codec);
 
   Buffer out(kAvroMagic.begin(), kAvroMagic.end());
@@ -143,4 +143,4 @@ Result<Buffer> write_avro(const AvroFile& file, AvroCodec codec) {
   return out;
 }
 
-}  // namespace strom::lake
+}  // namespace strom::avro

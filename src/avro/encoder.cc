@@ -1,4 +1,4 @@
-#include "lake/avro_encoder.h"
+#include "avro/encoder.h"
 
 #include <algorithm>
 #include <cmath>
@@ -7,7 +7,7 @@
 
 #include "base/endian.h"
 
-namespace strom::lake {
+namespace strom::avro {
 namespace {
 
 template <class T>
@@ -187,4 +187,4 @@ Status put_avro_value(Buffer& out, const AvroSchema& schema, const nlohmann::jso
   return AvroEncoder(out, schema).encode(schema.root(), value, 0);
 }
 
-}  // namespace strom::lake
+}  // namespace strom::avro

@@ -1,13 +1,13 @@
 // Writes Avro's binary encoding. Internal to the Avro files. Pure; any thread.
 #pragma once
 
-#include "lake/avro_schema.h"
+#include "avro/schema.h"
 
-namespace strom::lake {
+namespace strom::avro {
 
 void put_avro_long(Buffer& out, int64_t value);
 void put_avro_bytes(Buffer& out, ByteView bytes);
 // kCorruptRecord names the field whose value does not fit. Members that a record's type lacks are ignored.
 Status put_avro_value(Buffer& out, const AvroSchema& schema, const nlohmann::json& value);
 
-}  // namespace strom::lake
+}  // namespace strom::avro

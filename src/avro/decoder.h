@@ -1,9 +1,9 @@
 // AvroDecoder: reads Avro's binary encoding. Internal to the Avro files. Errors are kCorruptRecord.
 #pragma once
 
-#include "lake/avro_schema.h"
+#include "avro/schema.h"
 
-namespace strom::lake {
+namespace strom::avro {
 
 class AvroDecoder {
  public:
@@ -31,4 +31,4 @@ class AvroDecoder {
   size_t budget_ = 0;
 };
 
-}  // namespace strom::lake
+}  // namespace strom::avro

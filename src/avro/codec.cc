@@ -1,4 +1,4 @@
-#include "lake/avro_codec.h"
+#include "avro/codec.h"
 
 #include <algorithm>
 #include <array>
@@ -10,7 +10,7 @@
 
 #include "base/endian.h"
 
-namespace strom::lake {
+namespace strom::avro {
 namespace {
 
 constexpr std::array<std::string_view, 4> kAvroCodecNames = {"null", "deflate", "snappy", "zstandard"};
@@ -146,4 +146,4 @@ Result<Buffer> decompress_avro_block(AvroCodec codec, ByteView block, size_t max
                     avro_codec_name(codec), max_bytes);
 }
 
-}  // namespace strom::lake
+}  // namespace strom::avro

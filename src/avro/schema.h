@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "lake/avro.h"
+#include "avro/file.h"
 
-namespace strom::lake {
+namespace strom::avro {
 
 enum class AvroKind : uint8_t {
   kNull,
@@ -63,4 +63,4 @@ class AvroSchema {
   std::map<std::string, size_t> names_;
 };
 
-}  // namespace strom::lake
+}  // namespace strom::avro

@@ -1,5 +1,5 @@
 // Random schemas and values round-trip through every codec; corrupt files are errors.
-#include "lake/avro.h"
+#include "avro/file.h"
 
 #include <limits>
 #include <random>
@@ -7,9 +7,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lake/avro_encoder.h"
+#include "avro/encoder.h"
 
-namespace strom::lake {
+namespace strom::avro {
 namespace {
 
 using nlohmann::json;
@@ -157,4 +157,4 @@ TEST(Avro, WritesDefaultsAndNamesTheFieldThatDoesNotFit) {
 }
 
 }  // namespace
-}  // namespace strom::lake
+}  // namespace strom::avro

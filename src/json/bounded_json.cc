@@ -1,6 +1,6 @@
-#include "lake/bounded_json.h"
+#include "json/bounded_json.h"
 
-namespace strom::lake {
+namespace strom::json {
 
 Result<nlohmann::json> parse_bounded_json(std::string_view text) {
   constexpr int kMaxDepth = 1000;  // copying, comparing and printing a value recurse
@@ -27,4 +27,4 @@ std::string json_text(const nlohmann::json& json, int indent) {
   return json.dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-}  // namespace strom::lake
+}  // namespace strom::json

@@ -1,11 +1,11 @@
-#include "lake/avro_decoder.h"
+#include "avro/decoder.h"
 
 #include <limits>
 #include <utility>
 
 #include "base/endian.h"
 
-namespace strom::lake {
+namespace strom::avro {
 namespace {
 
 // Approximate memory of a JSON value and of an object's member, without their strings.
@@ -151,4 +151,4 @@ Status AvroDecoder::decode_scalar(const AvroType& type, nlohmann::json& value) {
   }
 }
 
-}  // namespace strom::lake
+}  // namespace strom::avro

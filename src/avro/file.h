@@ -15,7 +15,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 
-namespace strom::lake {
+namespace strom::avro {
 
 enum class AvroCodec : uint8_t { kNull, kDeflate, kSnappy, kZstandard };
 
@@ -37,4 +37,4 @@ Status visit_avro(ByteView bytes, const std::function<Status(nlohmann::json&&)>&
 // kCorruptRecord names the field whose value does not fit the schema.
 Result<Buffer> write_avro(const AvroFile& file, AvroCodec codec);
 
-}  // namespace strom::lake
+}  // namespace strom::avro

@@ -1,0 +1,2 @@
+find_package(CURL REQUIRED)
+strom_module(webclient DEPS base LIBS CURL::libcurl)
