@@ -7,7 +7,7 @@
 #include "avro/decoder.h"
 #include "avro/encoder.h"
 #include "base/endian.h"
-#include "json/bounded_json.h"
+#include "json/json.h"
 
 namespace strom::avro {
 namespace {

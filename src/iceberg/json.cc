@@ -3,7 +3,7 @@
 #include <stdexcept>
 #include <utility>
 
-#include "json/bounded_json.h"
+#include "json/json.h"
 
 namespace strom::iceberg {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "json/bounded_json.h"
+#include "json/json.h"
 
 namespace strom::iceberg {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "json/bounded_json.h"
+#include "json/json.h"
 
 namespace strom::paimon {
 

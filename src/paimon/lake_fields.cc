@@ -1,6 +1,6 @@
 #include "paimon/lake_fields.h"
 
-#include "json/bounded_json.h"
+#include "json/json.h"
 #include "model/schema_mapping.h"
 #include "paimon/types.h"
 

@@ -1,6 +1,6 @@
 #include "paimon/snapshot.h"
 
-#include "json/bounded_json.h"
+#include "json/json.h"
 
 namespace strom::paimon {
 

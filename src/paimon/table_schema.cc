@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "json/bounded_json.h"
+#include "json/json.h"
 #include "paimon/types.h"
 
 namespace strom::paimon {

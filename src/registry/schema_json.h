@@ -1,7 +1,7 @@
 // Reads JSON of any origin without exceptions. Internal to this module. Pure; any thread.
 #pragma once
 
-#include "json/bounded_json.h"
+#include "json/json.h"
 
 namespace strom::registry {
 

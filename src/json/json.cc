@@ -1,4 +1,4 @@
-#include "json/bounded_json.h"
+#include "json/json.h"
 
 namespace strom::json {
 
