@@ -53,7 +53,7 @@ Result<AvroFile> scan_avro(ByteView bytes, const std::function<Status(nlohmann::
   const std::string& schema_text = file.metadata["avro.schema"];
   if (schema_text.size() > kMaxAvroSchemaBytes)
     return make_error(ErrorCode::kCorruptRecord, "Avro schema is larger than {} bytes", kMaxAvroSchemaBytes);
-  Result<nlohmann::json> json = strom::json::parse_bounded_json(schema_text);
+  Result<nlohmann::json> json = json::parse(schema_text);
   if (!json) return make_error(ErrorCode::kCorruptRecord, "invalid Avro schema: {}", json.error().message);
   file.schema = *std::move(json);
   file.metadata.erase("avro.codec");
@@ -116,7 +116,7 @@ Status visit_avro(ByteView bytes, const std::function<Status(nlohmann::json&&)>&
 Result<Buffer> write_avro(const AvroFile& file, AvroCodec codec) {
   const AvroSchema schema = STROM_TRY(AvroSchema::compile(file.schema));
   std::map<std::string, std::string> metadata = file.metadata;
-  metadata["avro.schema"] = strom::json::json_text(file.schema);
+  metadata["avro.schema"] = json::print(file.schema);
   metadata["avro.codec"] = avro_codec_name(codec);
 
   Buffer out(kAvroMagic.begin(), kAvroMagic.end());

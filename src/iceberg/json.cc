@@ -8,12 +8,12 @@
 namespace strom::iceberg {
 
 Result<Json> parse_json(std::string_view text) {
-  Json json = STROM_TRY(strom::json::parse_bounded_json(text));
+  Json json = STROM_TRY(json::parse(text));
   if (!json.is_object()) return make_error(ErrorCode::kCorruptRecord, "expected a JSON object");
   return json;
 }
 
-std::string dump_json(const Json& json) { return strom::json::json_text(json); }
+std::string dump_json(const Json& json) { return json::print(json); }
 
 void throw_malformed(std::string_view member, std::string_view expected) {
   throw std::runtime_error(fmt::format("'{}': expected {}", member, expected));

@@ -47,7 +47,7 @@ void add_current_names(lake::NameMapping& mapping, const std::vector<Field>& fie
 }  // namespace
 
 Result<lake::NameMapping> parse_name_mapping(std::string_view text) {
-  const Json json = STROM_TRY(strom::json::parse_bounded_json(text));
+  const Json json = STROM_TRY(json::parse(text));
   return guarded(kNameMappingProperty, [&] { return name_mapping_from_json(json); });
 }
 

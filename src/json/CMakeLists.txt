@@ -1,1 +1,1 @@
-strom_module(json DEPS base LIBS nlohmann_json::nlohmann_json)
+strom_module(json LEVEL DATA DEPS base LIBS nlohmann_json::nlohmann_json)

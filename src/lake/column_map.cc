@@ -69,7 +69,7 @@ std::string table_identity(model::TableId id, model::Timestamp created) {
 }
 
 Result<ColumnMap> ColumnMap::parse(std::string_view text) {
-  auto json = strom::json::parse_bounded_json(text);
+  auto json = json::parse(text);
   if (auto map = json.ok() ? column_map_of(*std::move(json)) : std::nullopt) return *std::move(map);
   return make_error(ErrorCode::kCorruptRecord, "the lake table's property {} is malformed; {}",
                     kColumnMapProperty, repair_remedy(""));
@@ -81,7 +81,7 @@ std::string ColumnMap::to_text() const {
   if (!nested.empty()) json["nested"] = nested;
   if (!dropped.empty()) json["dropped"] = dropped;
   if (!widened.empty()) json["widened"] = widened;
-  return strom::json::json_text(json);
+  return json::print(json);
 }
 
 const LakeColumns::Field* LakeColumns::find(int32_t id) const { return find_field(fields, id); }

@@ -76,7 +76,7 @@ std::map<std::string, std::string> JsonFields::text_map(const char* name) const 
     return values;
   }
   for (auto member = members.begin(); member != members.end(); ++member)
-    values[member.key()] = member->is_string() ? member->get<std::string>() : strom::json::json_text(*member);
+    values[member.key()] = member->is_string() ? member->get<std::string>() : json::print(*member);
   return values;
 }
 
@@ -86,7 +86,7 @@ bool is_file_name(std::string_view name) {
 }
 
 Buffer json_bytes(const Json& json) {
-  const std::string text = strom::json::json_text(json, 2);
+  const std::string text = json::print(json, {.indent = 2});
   return {text.begin(), text.end()};
 }
 

@@ -45,12 +45,12 @@ lake::LakeField lake_field_of_json(Json members, bool with_ids) {
     field.children[0].required = true;
   }
   if (!field.children.empty()) members.erase("type");
-  field.stored = strom::json::json_text(members);
+  field.stored = json::print(members);
   return field;
 }
 
 Json lake_field_to_json(const lake::LakeField& field) {
-  Json members = strom::json::parse_bounded_json(field.stored).value();
+  Json members = json::parse(field.stored).value();
   const std::string suffix(field.required ? kRequiredSuffix : "");
   const bool unchanged = field.children.empty() && members.contains("type") && [&] {
     const lake::LakeField before = lake_field_of_json(members, true);

@@ -6,7 +6,7 @@ namespace strom::paimon {
 
 Result<Snapshot> Snapshot::parse(ByteView bytes) {
   Snapshot snapshot;
-  snapshot.stored = STROM_TRY(strom::json::parse_bounded_json(as_text(bytes)));
+  snapshot.stored = STROM_TRY(json::parse(as_text(bytes)));
   Status status;
   const JsonFields members(snapshot.stored, status);
   if (members.has("version")) members.integer("version", 1, 3);
@@ -32,7 +32,7 @@ std::optional<lake::TieringSnapshot> Snapshot::tiering() const {
 }
 
 Result<int64_t> parse_consumer(ByteView bytes) {
-  const Json json = STROM_TRY(strom::json::parse_bounded_json(as_text(bytes)));
+  const Json json = STROM_TRY(json::parse(as_text(bytes)));
   Status status;
   const int64_t next = JsonFields(json, status).integer("nextSnapshot");
   STROM_TRY(status);

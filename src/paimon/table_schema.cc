@@ -26,7 +26,7 @@ Status check_keys(const TableSchema& schema, const std::vector<std::string>& key
 }  // namespace
 
 Result<TableSchema> TableSchema::parse(ByteView bytes) {
-  const Json json = STROM_TRY(strom::json::parse_bounded_json(as_text(bytes)));
+  const Json json = STROM_TRY(json::parse(as_text(bytes)));
   Status status;
   const JsonFields members(json, status);
   TableSchema schema{

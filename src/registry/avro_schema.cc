@@ -60,8 +60,7 @@ void read_properties(const Json& json, AvroType& type) {
   const Json& parameters = member(json, "connect.parameters");
   if (!parameters.is_object()) return;
   for (const auto& [key, value] : parameters.items())
-    type.connect_parameters[key] =
-        value.is_string() ? value.get<std::string>() : strom::json::json_text(value);
+    type.connect_parameters[key] = value.is_string() ? value.get<std::string>() : json::print(value);
 }
 
 Result<std::vector<std::string>> read_names(const Json& json, std::string_view key, size_t limit) {
@@ -91,7 +90,7 @@ class AvroParser {
 
   Result<AvroTypeIndex> add_text(std::string_view text) {
     first_of_text_ = types_.size();
-    const Json json = STROM_TRY(strom::json::parse_bounded_json(text));
+    const Json json = STROM_TRY(json::parse(text));
     return add(json, "", 0);
   }
 
@@ -103,8 +102,7 @@ class AvroParser {
       return invalid_schema("the schema has more than {} types", kMaxAvroTypes);
     if (json.is_array()) return add_union(json, space, depth);
     const std::string name = json.is_string() ? json.get<std::string>() : text_member(json, "type");
-    if (name.empty())
-      return invalid_schema("expected a type, found {}", excerpt(strom::json::json_text(json)));
+    if (name.empty()) return invalid_schema("expected a type, found {}", excerpt(json::print(json)));
     if (const auto kind = avro_primitive(name)) return push({.kind = *kind}, json);
     if (json.is_string()) return find(name, space);
     if (name == "record" || name == "error") return add_record(json, space, depth);
@@ -194,7 +192,7 @@ class AvroParser {
         return invalid_schema("duplicate field {} in record {}", excerpt(field.name), excerpt(name));
       field.type = STROM_TRY(add(member(json, "type"), avro_namespace(name), depth + 1));
       field.aliases = STROM_TRY(read_names(json, "aliases", kMaxAvroAliases));
-      if (json.contains("default")) field.default_json = strom::json::json_text(member(json, "default"));
+      if (json.contains("default")) field.default_json = json::print(member(json, "default"));
       types_[record].fields.push_back(std::move(field));
     }
     return {};

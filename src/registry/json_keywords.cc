@@ -35,7 +35,7 @@ Conflict compare_values(Reading<Json> schemas, std::string_view type) {
   if (!written) return stricter("enum");
   for (const Json& value : *written) {
     if (json_type_of(value) == type && !contains(*read, value))
-      return fmt::format("the reader does not allow the value {}", excerpt(strom::json::json_text(value)));
+      return fmt::format("the reader does not allow the value {}", excerpt(json::print(value)));
   }
   return std::nullopt;
 }

@@ -99,7 +99,7 @@ class JsonLinker {
   Status visit(const Json& schema, Scope scope) {
     if (schema.is_boolean() || !visited_.insert(&schema).second) return {};
     if (!schema.is_object())
-      return invalid_schema("expected a schema, found {}", excerpt(strom::json::json_text(schema)));
+      return invalid_schema("expected a schema, found {}", excerpt(json::print(schema)));
     const std::string id = text_member(schema, schema.contains("$id") ? "$id" : "id");
     if (id.starts_with('#')) {
       anchors_[{scope.resource, id.substr(1)}] = &schema;
@@ -115,7 +115,7 @@ class JsonLinker {
 
   Status visit_keyword(std::string_view key, const Json& value, Scope scope) {
     if (!is_valid_keyword(key, value))
-      return invalid_schema("invalid value {} for '{}'", excerpt(strom::json::json_text(value)), key);
+      return invalid_schema("invalid value {} for '{}'", excerpt(json::print(value)), key);
     if (holds_schema_list(key) || holds_schema_map(key) || (key == "items" && value.is_array())) {
       for (const Json& child : value) {
         if (key != "dependencies" || !child.is_array()) STROM_TRY(visit(child, scope));
@@ -159,8 +159,7 @@ Result<JsonSchema> JsonSchema::parse(const SchemaText& schema) {
   JsonSchema parsed;
   JsonLinker linker;
   const auto add = [&](const std::string& name, std::string_view text) -> Status {
-    parsed.documents_.push_back(
-        std::make_shared<const Json>(STROM_TRY(strom::json::parse_bounded_json(text))));
+    parsed.documents_.push_back(std::make_shared<const Json>(STROM_TRY(json::parse(text))));
     return linker.add_document(name, *parsed.documents_.back());
   };
   STROM_TRY(add("#", schema.text));  // No URL has this name.

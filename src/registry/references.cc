@@ -24,7 +24,7 @@ struct ReferenceWalk {
       return invalid_schema("the schema and its references exceed {} bytes", kMaxResolvedBytes);
     for (const Json& reference : member(document, "references")) {
       std::string name = text_member(reference, "name");
-      if (!followed.insert(strom::json::json_text(reference)).second) continue;
+      if (!followed.insert(json::print(reference)).second) continue;
       if (followed.size() > kMaxReferencedSchemas)
         return invalid_schema("the schema refers to more than {} others", kMaxReferencedSchemas);
       const Json next = STROM_TRY(fetch(reference));

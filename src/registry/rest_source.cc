@@ -67,7 +67,7 @@ class RestSource final : public SchemaSource {
       return make_error(ErrorCode::kAuthenticate, "GET {} returned status {}; check {}", path,
                         response.status, options_.credentials_setting);
     }
-    auto body = strom::json::parse_bounded_json(response.body);
+    auto body = json::parse(response.body);
     if (response.status == 200) return body;
     const bool absent =
         response.status == 404 && body.ok() &&

@@ -25,7 +25,7 @@ std::string fingerprint_of(const Json& document, const SchemaForms& forms) {
   for (const Json& reference : member(document, "references"))
     references[text_member(reference, "name")] = count_member(reference, "id");
   const Json identity = Json::array({text_member(document, "schemaType"), forms.normal, references});
-  return auth::to_base64(auth::digest(auth::Hash::kSha256, strom::json::json_text(identity)));
+  return auth::to_base64(auth::digest(auth::Hash::kSha256, json::print(identity)));
 }
 
 Result<std::vector<std::string>> list_conflicts(const SchemaText& schema, const Json& request) {
@@ -52,7 +52,7 @@ Result<std::vector<std::string>> list_conflicts(const SchemaText& schema, const 
 }
 
 Result<Json> run_check(std::string_view text) {
-  const Json request = STROM_TRY(strom::json::parse_bounded_json(text));
+  const Json request = STROM_TRY(json::parse(text));
   const Json& document = member(request, "candidate");
   const SchemaText schema = STROM_TRY(resolve_by_id(document, member(request, "schemas")));
   const SchemaForms forms = STROM_TRY(schema_forms(schema));
@@ -74,7 +74,7 @@ Conflict find_conflict(Reading<SchemaText> schemas) {
 
 std::string check_schema(std::string_view request) {
   const Result<Json> response = run_check(request);
-  return strom::json::json_text(response.ok() ? *response : Json{{"error", response.error().message}});
+  return json::print(response.ok() ? *response : Json{{"error", response.error().message}});
 }
 
 }  // namespace strom::registry

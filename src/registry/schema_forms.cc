@@ -63,9 +63,9 @@ Result<SchemaForms> avro_forms(const SchemaText& schema) {
     for (const AvroField& field : type.fields) STROM_TRY(check_avro_name(field.name));
     for (const std::string& symbol : type.symbols) STROM_TRY(check_avro_name(symbol));
   }
-  Json json = STROM_TRY(strom::json::parse_bounded_json(schema.text));
+  Json json = STROM_TRY(json::parse(schema.text));
   normalize_avro(json, "");
-  return SchemaForms{.text = compact_json(schema.text), .normal = strom::json::json_text(json)};
+  return SchemaForms{.text = compact_json(schema.text), .normal = json::print(json)};
 }
 
 Result<SchemaForms> protobuf_forms(const SchemaText& schema) {
@@ -85,7 +85,7 @@ Result<SchemaForms> schema_forms(const SchemaText& schema) {
   if (schema.type == SchemaType::kAvro) return avro_forms(schema);
   if (schema.type == SchemaType::kProtobuf) return protobuf_forms(schema);
   const JsonSchema parsed = STROM_TRY(JsonSchema::parse(schema));
-  return SchemaForms{.text = compact_json(schema.text), .normal = strom::json::json_text(parsed.root())};
+  return SchemaForms{.text = compact_json(schema.text), .normal = json::print(parsed.root())};
 }
 
 }  // namespace strom::registry
