@@ -4,4 +4,4 @@
 #include <google/protobuf/extension_set.h>
 #include <google/protobuf/generated_message_util.h>
 
-#include "server/handlers.h"
+#include "server/core/handlers.h"

@@ -9,8 +9,8 @@
 #include "base/metrics.h"
 #include "base/options.h"
 #include "server/cluster/election_monitor.h"
-#include "server/context.h"
-#include "server/metrics.h"
+#include "server/core/context.h"
+#include "server/core/metrics.h"
 
 namespace strom::server {
 

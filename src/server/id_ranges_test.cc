@@ -1,5 +1,5 @@
 // Ids from the metadata store's counters: nobody gets one twice, also after a restart (D-54).
-#include "server/tablet/id_ranges.h"
+#include "server/core/id_ranges.h"
 
 #include <gtest/gtest.h>
 

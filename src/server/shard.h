@@ -7,13 +7,13 @@
 #include "rpc/connection_host.h"
 #include "server/cluster/isr_requests.h"
 #include "server/cluster/peers.h"
-#include "server/context.h"
+#include "server/core/context.h"
+#include "server/core/id_ranges.h"
+#include "server/core/scanners.h"
 #include "server/lake/stored_lake.h"
 #include "server/metadata/table_source.h"
 #include "server/storage/stored_logs.h"
 #include "server/storage/stored_snapshots.h"
-#include "server/tablet/id_ranges.h"
-#include "server/tablet/scanners.h"
 #include "server/wal/shard_port.h"
 
 namespace strom::server {

@@ -11,12 +11,12 @@
 #include "rpc/channel.h"
 #include "server/cluster/failure_reports.h"
 #include "server/cluster/membership.h"
+#include "server/maintenance.h"
 #include "server/shard.h"
 #include "server/status/table_metrics.h"
 #include "server/storage/inventory_store.h"
 #include "server/storage/kv_snapshots.h"
 #include "server/storage/log_tiering.h"
-#include "server/storage/maintenance.h"
 
 namespace strom::server {
 

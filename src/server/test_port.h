@@ -13,7 +13,7 @@
 #include <memory>
 #include <string>
 
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/storage/kv_snapshots.h"
 
 namespace strom::server {

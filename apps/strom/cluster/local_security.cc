@@ -11,7 +11,7 @@
 #include "base/options_dynamic.h"
 #include "cli/login/login.h"
 #include "process/descriptor.h"
-#include "server/access/server_tls.h"
+#include "server/cluster/server_tls.h"
 #include "tls/issuer.h"
 
 namespace strom::app {

@@ -3,7 +3,7 @@
 
 #include "metastore/embedded.h"
 #include "model/server_registration.h"
-#include "server/backup/archive.h"
+#include "server/storage/archive.h"
 #include "strom/dump/dump.h"
 
 namespace strom::app::dump {

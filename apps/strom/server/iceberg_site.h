@@ -3,7 +3,7 @@
 #pragma once
 
 #include "catalog/table_site.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::app {
 

@@ -13,7 +13,7 @@
 #include "auth/access_control.h"
 #include "auth/permission_cache.h"
 #include "rpc/typed.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

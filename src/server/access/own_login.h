@@ -3,9 +3,9 @@
 #pragma once
 
 #include "auth/access_control.h"
-#include "server/access/server_tls.h"
 #include "server/cluster/identity.h"
-#include "server/context.h"
+#include "server/cluster/server_tls.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

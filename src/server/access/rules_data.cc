@@ -9,8 +9,8 @@
 #include "rpc/proto/scan.pb.h"
 #include "rpc/proto/table_offsets.pb.h"
 #include "server/access/guard.h"
-#include "server/tablet/client_errors.h"
-#include "server/tablet/scanners.h"
+#include "server/core/client_errors.h"
+#include "server/core/scanners.h"
 
 namespace strom::server {
 

@@ -5,7 +5,7 @@
 #include "rpc/acl_messages.h"
 #include "rpc/typed.h"
 #include "server/access/at_home.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

@@ -1,5 +1,5 @@
 // What every server answers, whatever its role.
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

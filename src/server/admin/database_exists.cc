@@ -1,7 +1,7 @@
 // DATABASE_EXISTS.
 #include "rpc/proto/database.pb.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
 namespace strom::server {

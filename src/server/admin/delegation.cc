@@ -3,7 +3,7 @@
 #include "auth/access_control.h"
 #include "rpc/proto/access.pb.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

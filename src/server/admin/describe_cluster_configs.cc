@@ -2,7 +2,7 @@
 // whole cluster while it runs.
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/storage/reported_roots.h"
 

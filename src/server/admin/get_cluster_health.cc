@@ -2,7 +2,7 @@
 // coordinator: what looks after its process, such as a readiness probe, knows no other address.
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

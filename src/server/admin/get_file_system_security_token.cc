@@ -3,7 +3,7 @@
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
 #include "server/access/client_tokens.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

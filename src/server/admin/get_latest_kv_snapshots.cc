@@ -6,7 +6,7 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
 namespace strom::server {

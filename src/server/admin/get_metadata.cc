@@ -10,7 +10,7 @@
 #include "server/convert/metadata.h"
 #include "server/convert/names.h"
 #include "server/convert/servers.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/metadata/server_list.h"
 

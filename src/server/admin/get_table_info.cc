@@ -4,7 +4,7 @@
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/lake/reported_catalog.h"
 #include "server/metadata/cached_reads.h"
 #include "server/metadata/dynamic_options.h"

@@ -2,7 +2,7 @@
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/cached_reads.h"
 #include "server/metadata/metadata_reader.h"
 

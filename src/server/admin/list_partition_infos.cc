@@ -3,7 +3,7 @@
 #include "rpc/proto/partition.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/cached_reads.h"
 #include "server/metadata/metadata_reader.h"
 #include "server/storage/reported_roots.h"

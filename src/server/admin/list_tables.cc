@@ -1,7 +1,7 @@
 // LIST_TABLES: names of a database's tables.
 #include "rpc/proto/table.pb.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
 namespace strom::server {

@@ -9,7 +9,7 @@
 #include "async/event_loop.h"
 #include "async/task.h"
 #include "metastore/metastore.h"
-#include "server/metadata/metadata_cache.h"
+#include "server/core/metadata_cache.h"
 
 namespace strom::server {
 

@@ -8,7 +8,7 @@
 #include "rpc/channel.h"
 #include "server/backup/checkpoints.h"
 #include "server/backup/descriptors.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::proto {
 class BackupFlushResponse;

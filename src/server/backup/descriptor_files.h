@@ -7,7 +7,7 @@
 
 #include "model/registration.h"
 #include "model/table_path.h"
-#include "server/backup/archive.h"
+#include "server/storage/archive.h"
 
 namespace strom::server::backup {
 

@@ -13,8 +13,8 @@
 #include "server/backup/directory.h"
 #include "server/backup/mirror.h"
 #include "server/backup/restore_copy.h"
+#include "server/core/id_ranges.h"
 #include "server/storage/original_roots.h"
-#include "server/tablet/id_ranges.h"
 
 namespace strom::server::backup {
 

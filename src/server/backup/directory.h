@@ -10,7 +10,7 @@
 #include "base/options.h"
 #include "fs/file_system.h"
 #include "model/ids.h"
-#include "server/backup/archive.h"
+#include "server/storage/archive.h"
 
 namespace strom::server::backup {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "coordinator/coordinator.h"
-#include "server/backup/archive.h"
+#include "server/storage/archive.h"
 
 namespace strom::server::backup {
 

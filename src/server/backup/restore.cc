@@ -17,9 +17,9 @@
 #include "model/topic_options.h"
 #include "server/backup/descriptor_files.h"
 #include "server/backup/restore_copy.h"
+#include "server/backup/restore_schemas.h"
 #include "server/backup/restore_tables.h"
 #include "server/backup/restore_wal.h"
-#include "server/schemas/restore.h"
 #include "server/storage/original_roots.h"
 
 namespace strom::server::backup {

@@ -4,7 +4,7 @@
 
 #include "model/assignment.h"
 #include "remote/wal/stream.h"
-#include "server/backup/archive.h"
+#include "server/storage/archive.h"
 
 namespace strom::server::backup {
 

@@ -5,7 +5,7 @@
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/proto/status.pb.h"
 #include "rpc/typed.h"
-#include "server/access/server_tls.h"
+#include "server/cluster/server_tls.h"
 #include "server/metadata/server_list.h"
 
 namespace strom::server {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "server/cluster/peers.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "rpc/proto/metadata.pb.h"
-#include "server/metadata/metadata_cache.h"
+#include "server/core/metadata_cache.h"
 
 namespace strom::server {
 

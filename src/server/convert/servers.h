@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 #include "rpc/proto/common.pb.h"
-#include "server/metadata/metadata_cache.h"
+#include "server/core/metadata_cache.h"
 
 namespace strom::server {
 

@@ -3,7 +3,7 @@
 #include "rpc/typed.h"
 #include "server/convert/isr.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

@@ -3,7 +3,7 @@
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/dynamic_options.h"
 
 namespace strom::server {

@@ -2,7 +2,7 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/wal/restore_fence.h"
 
 namespace strom::server {

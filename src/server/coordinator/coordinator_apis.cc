@@ -1,5 +1,5 @@
 // What the coordinator changes.
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

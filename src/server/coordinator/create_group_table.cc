@@ -4,7 +4,7 @@
 #include "rpc/proto/groups.pb.h"
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

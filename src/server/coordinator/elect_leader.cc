@@ -6,7 +6,7 @@
 #include "server/convert/names.h"
 #include "server/coordinator/recorded_log.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

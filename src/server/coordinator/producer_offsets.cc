@@ -3,7 +3,7 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

@@ -7,7 +7,7 @@
 #include "server/backup/backup.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/storage/reported_roots.h"
 #include "server/wal/restore_fence.h"

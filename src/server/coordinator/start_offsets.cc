@@ -2,7 +2,7 @@
 #include "rpc/proto/topic.pb.h"
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 

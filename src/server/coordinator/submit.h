@@ -4,7 +4,7 @@
 #pragma once
 
 #include "rpc/proto/common.pb.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -1,8 +1,8 @@
 #include "server/groups/group_metrics.h"
 
+#include "server/core/metrics_text.h"
 #include "server/groups/coordinate.h"
 #include "server/groups/group_report.h"
-#include "server/status/metrics_text.h"
 
 namespace strom::server {
 

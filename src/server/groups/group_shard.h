@@ -5,7 +5,7 @@
 #include "async/turns.h"
 #include "base/options.h"
 #include "rpc/in_process_channel.h"
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/groups/group_coordinator.h"
 
 namespace strom::server {

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 
+#include "server/core/costs.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/partition_errors.h"
 #include "server/kafka/partition_reader.h"
 #include "server/kafka/read_replicas.h"
 #include "server/kafka/requests.h"
-#include "server/status/costs.h"
 #include "server/tablet/fetch_reader.h"
 
 namespace strom::server {

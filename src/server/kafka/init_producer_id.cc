@@ -4,9 +4,9 @@
 
 #include "model/node_paths.h"
 #include "model/topic.h"
+#include "server/core/id_ranges.h"
 #include "server/kafka/kafka_shard.h"
 #include "server/kafka/requests.h"
-#include "server/tablet/id_ranges.h"
 
 namespace strom::server {
 

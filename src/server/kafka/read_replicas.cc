@@ -1,6 +1,6 @@
 #include "server/kafka/read_replicas.h"
 
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/kafka/kafka_shard.h"
 
 namespace strom::server {

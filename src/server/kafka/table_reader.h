@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kafka/stored_batch.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "kafka/error.h"
-#include "server/metadata/metadata_cache.h"
+#include "server/core/metadata_cache.h"
 
 namespace strom::server {
 

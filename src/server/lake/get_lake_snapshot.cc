@@ -3,7 +3,7 @@
 #include "rpc/proto/lake.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
 namespace strom::server {

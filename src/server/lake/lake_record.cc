@@ -4,7 +4,7 @@
 #include "rpc/proto/lake_record.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/lake/on_lake.h"
 #include "server/metadata/metadata_reader.h"
 

@@ -5,8 +5,8 @@
 #include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/control_client.h"
-#include "server/handlers.h"
-#include "server/lake/offsets.h"
+#include "server/core/handlers.h"
+#include "server/tablet/lake_offsets.h"
 
 namespace strom::server {
 

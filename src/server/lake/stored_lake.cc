@@ -7,10 +7,10 @@
 #include "kv/store_loader.h"
 #include "model/lake_recovery_phrases.h"
 #include "model/node_paths.h"
-#include "server/context.h"
+#include "server/core/context.h"
+#include "server/core/id_ranges.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/storage/kv_snapshots.h"
-#include "server/tablet/id_ranges.h"
 
 namespace strom::server {
 

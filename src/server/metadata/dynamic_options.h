@@ -10,7 +10,7 @@
 
 #include "async/turns.h"
 #include "base/options.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

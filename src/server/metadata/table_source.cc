@@ -1,6 +1,6 @@
 #include "server/metadata/table_source.h"
 
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/metadata/metadata_reader.h"
 
 namespace strom::server {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "replica/ports.h"
-#include "server/metadata/metadata_cache.h"
+#include "server/core/metadata_cache.h"
 
 namespace strom::server {
 

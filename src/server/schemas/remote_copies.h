@@ -4,8 +4,8 @@
 #pragma once
 
 #include "fs/file_system.h"
-#include "server/backup/archive.h"
 #include "server/schemas/catalog.h"
+#include "server/storage/archive.h"
 
 namespace strom::server::schemas {
 

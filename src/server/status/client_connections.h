@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rpc/proto/status.pb.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::rpc {
 class ConnectionHost;

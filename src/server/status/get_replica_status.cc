@@ -2,7 +2,7 @@
 #include "rpc/proto/status.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/status/cluster_view.h"
 #include "server/status/replica_readiness.h"
 #include "server/status/sample.h"

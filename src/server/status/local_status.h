@@ -2,7 +2,7 @@
 // Lives on: the home shard.
 #pragma once
 
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/status/client_registry.h"
 
 namespace strom::server {

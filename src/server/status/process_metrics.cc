@@ -1,7 +1,7 @@
 #include "server/status/process_metrics.h"
 
 #include "async/process_usage.h"
-#include "server/status/metrics_text.h"
+#include "server/core/metrics_text.h"
 
 namespace strom::server {
 

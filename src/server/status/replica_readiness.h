@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "rpc/proto/status.pb.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

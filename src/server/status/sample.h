@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

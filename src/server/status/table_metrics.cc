@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
-#include "server/status/metrics_text.h"
+#include "server/core/metrics_text.h"
 
 namespace strom::server {
 

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "server/status/metrics_text.h"
+#include "server/core/metrics_text.h"
 
 namespace strom::server {
 namespace {

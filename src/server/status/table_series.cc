@@ -2,7 +2,7 @@
 
 #include <span>
 
-#include "server/status/metrics_text.h"
+#include "server/core/metrics_text.h"
 
 namespace strom::server {
 

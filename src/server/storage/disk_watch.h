@@ -6,9 +6,9 @@
 
 #include "base/metrics.h"
 #include "base/options.h"
-#include "server/context.h"
-#include "server/metrics.h"
-#include "server/storage/disk_guard.h"
+#include "server/core/context.h"
+#include "server/core/disk_guard.h"
+#include "server/core/metrics.h"
 
 namespace strom::server {
 

@@ -4,7 +4,7 @@
 
 #include "async/scope.h"
 #include "base/options.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

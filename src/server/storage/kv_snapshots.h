@@ -18,7 +18,7 @@
 #include "base/options.h"
 #include "model/kv_snapshot.h"
 #include "rpc/channel.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -16,9 +16,9 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "rpc/typed.h"
 #include "server/cluster/cluster_id.h"
+#include "server/core/id_ranges.h"
 #include "server/storage/kv_snapshots.h"
 #include "server/storage/remote_storage.h"
-#include "server/tablet/id_ranges.h"
 
 namespace strom::server {
 

@@ -12,7 +12,7 @@
 #include "base/options.h"
 #include "remote/log_audit.h"
 #include "remote/log_uploader.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -6,7 +6,7 @@
 #include "base/remote_dirs.h"
 #include "fs/uri.h"
 #include "model/remote_log_paths.h"
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/metadata/dynamic_options.h"
 
 namespace strom::server {

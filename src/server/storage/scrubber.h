@@ -6,7 +6,7 @@
 
 #include "base/metrics.h"
 #include "base/options.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

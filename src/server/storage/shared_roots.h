@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -3,7 +3,7 @@
 #include "coordinator/load.h"
 #include "model/remote_paths.h"
 #include "remote/snapshot_restore.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -9,7 +9,7 @@
 
 #include "async/join.h"
 #include "rpc/context.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -10,7 +10,7 @@
 
 #include "format/batch_filter.h"
 #include "rpc/messages/fetch_log.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -7,9 +7,9 @@
 
 #include "rpc/typed.h"
 #include "server/access/client_tokens.h"
-#include "server/handlers.h"
-#include "server/status/costs.h"
-#include "server/tablet/client_errors.h"
+#include "server/core/client_errors.h"
+#include "server/core/costs.h"
+#include "server/core/handlers.h"
 #include "server/tablet/fetch_reader.h"
 #include "server/tablet/fetch_turns.h"
 

@@ -8,7 +8,7 @@
 
 #include "rpc/context.h"
 #include "rpc/messages/fetch_log.h"
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/tablet/fetch_filter.h"
 #include "server/tablet/reader_layout.h"
 

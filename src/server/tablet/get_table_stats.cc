@@ -4,8 +4,8 @@
 #include "rpc/proto/scan.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
-#include "server/lake/offsets.h"
+#include "server/core/handlers.h"
+#include "server/tablet/lake_offsets.h"
 #include "server/tablet/routing.h"
 
 namespace strom::server {

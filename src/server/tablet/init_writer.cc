@@ -3,8 +3,8 @@
 #include "model/node_paths.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
-#include "server/tablet/id_ranges.h"
+#include "server/core/handlers.h"
+#include "server/core/id_ranges.h"
 
 namespace strom::server {
 

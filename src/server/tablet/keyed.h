@@ -2,7 +2,7 @@
 #pragma once
 
 #include "rpc/api.h"
-#include "server/context.h"
+#include "server/core/context.h"
 #include "server/tablet/routing.h"
 
 namespace strom::server {

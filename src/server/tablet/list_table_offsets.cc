@@ -2,7 +2,7 @@
 #include "rpc/proto/table_offsets.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
 #include "server/tablet/routing.h"
 

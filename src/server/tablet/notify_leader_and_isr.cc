@@ -2,7 +2,7 @@
 #include "rpc/proto/replication.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/control.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/tablet/orders.h"
 
 namespace strom::server {

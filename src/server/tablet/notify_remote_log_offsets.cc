@@ -3,7 +3,7 @@
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/storage/log_tiering.h"
 
 namespace strom::server {

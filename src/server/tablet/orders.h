@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "async/join.h"
-#include "server/context.h"
 #include "server/convert/names.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -3,9 +3,9 @@
 
 #include "rpc/messages/value_lists.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
+#include "server/core/client_errors.h"
+#include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
-#include "server/tablet/client_errors.h"
 #include "server/tablet/keyed.h"
 
 namespace strom::server {

@@ -6,9 +6,9 @@
 
 #include "format/kv_batch.h"
 #include "rpc/typed.h"
-#include "server/handlers.h"
+#include "server/core/client_errors.h"
+#include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
-#include "server/tablet/client_errors.h"
 #include "server/tablet/historical.h"
 #include "server/tablet/keyed.h"
 #include "server/tablet/source_positions.h"

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "replica/replica.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -5,9 +5,9 @@
 #include "rpc/proto/scan.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
+#include "server/core/scanners.h"
 #include "server/tablet/routing.h"
-#include "server/tablet/scanners.h"
 
 namespace strom::server {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "rpc/dispatcher.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

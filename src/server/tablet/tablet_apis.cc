@@ -1,4 +1,4 @@
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/tablet/source_positions.h"
 
 namespace strom::server {

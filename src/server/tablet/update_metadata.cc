@@ -3,7 +3,7 @@
 #include "rpc/proto/metadata.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/metadata.h"
-#include "server/handlers.h"
+#include "server/core/handlers.h"
 #include "server/tablet/orders.h"
 
 namespace strom::server {

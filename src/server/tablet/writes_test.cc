@@ -5,8 +5,8 @@
 
 #include "base/contains.h"
 #include "replica/replica_testing.h"
-#include "server/tablet/client_errors.h"
-#include "server/tablet/scanners.h"
+#include "server/core/client_errors.h"
+#include "server/core/scanners.h"
 
 namespace strom::server {
 namespace {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "rpc/dispatcher.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::proto {
 class UpdateWalTailsRequest;

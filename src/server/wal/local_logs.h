@@ -6,7 +6,7 @@
 #include <set>
 
 #include "remote/wal/writer.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "remote/wal/stream.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -5,7 +5,7 @@
 #include "base/logging.h"
 #include "remote/wal/scanner.h"
 #include "rpc/proto/status.pb.h"
-#include "server/status/costs.h"
+#include "server/core/costs.h"
 
 namespace strom::server {
 

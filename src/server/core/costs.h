@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/metrics.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::proto {
 class PbCosts;

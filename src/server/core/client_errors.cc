@@ -1,4 +1,4 @@
-#include "server/tablet/client_errors.h"
+#include "server/core/client_errors.h"
 
 namespace strom::server {
 

@@ -1,4 +1,4 @@
-#include "server/tablet/scanners.h"
+#include "server/core/scanners.h"
 
 #include <algorithm>
 #include <charconv>

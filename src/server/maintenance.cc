@@ -1,11 +1,11 @@
-#include "server/storage/maintenance.h"
+#include "server/maintenance.h"
 
 #include "base/logging.h"
+#include "server/core/scanners.h"
 #include "server/lake/clearance.h"
-#include "server/lake/offsets.h"
 #include "server/metadata/cached_reads.h"
 #include "server/storage/ingest_holds.h"
-#include "server/tablet/scanners.h"
+#include "server/tablet/lake_offsets.h"
 
 namespace strom::server {
 

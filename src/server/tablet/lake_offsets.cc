@@ -1,4 +1,4 @@
-#include "server/lake/offsets.h"
+#include "server/tablet/lake_offsets.h"
 
 #include "base/logging.h"
 #include "coordinator/lake/snapshot_reader.h"

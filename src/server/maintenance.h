@@ -6,8 +6,8 @@
 
 #include "base/metrics.h"
 #include "base/options.h"
-#include "server/context.h"
-#include "server/metrics.h"
+#include "server/core/context.h"
+#include "server/core/metrics.h"
 #include "server/storage/disk_watch.h"
 #include "server/storage/scrubber.h"
 

@@ -1,5 +1,5 @@
 // A registration is not used once replicas may have released rows that it lacks.
-#include "server/lake/last_registrations.h"
+#include "server/core/last_registrations.h"
 
 #include <gtest/gtest.h>
 

@@ -22,12 +22,12 @@
 #include "model/endpoint.h"
 #include "replica/fetch_wait.h"
 #include "replica/replica_set.h"
-#include "server/lake/last_registrations.h"
-#include "server/metadata/metadata_cache.h"
-#include "server/metrics.h"
-#include "server/placement.h"
-#include "server/storage/disk_guard.h"
-#include "server/tablet/stale_writes.h"
+#include "server/core/disk_guard.h"
+#include "server/core/last_registrations.h"
+#include "server/core/metadata_cache.h"
+#include "server/core/metrics.h"
+#include "server/core/placement.h"
+#include "server/core/stale_writes.h"
 
 namespace strom::auth {
 class AccessControl;

@@ -1,4 +1,4 @@
-#include "server/kafka/lifecycle.h"
+#include "server/kafka_lifecycle.h"
 
 #include "model/table_path.h"
 #include "server/kafka/kafka_shard.h"

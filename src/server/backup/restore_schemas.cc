@@ -1,4 +1,4 @@
-#include "server/schemas/restore.h"
+#include "server/backup/restore_schemas.h"
 
 #include <set>
 

@@ -1,4 +1,4 @@
-#include "server/placement.h"
+#include "server/core/placement.h"
 
 #include <random>
 #include <set>

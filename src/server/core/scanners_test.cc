@@ -1,5 +1,5 @@
 // What becomes of scans between the requests of their clients.
-#include "server/tablet/scanners.h"
+#include "server/core/scanners.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "server/status/metrics_text.h"
+#include "server/core/metrics_text.h"
 
 #include <charconv>
 #include <cmath>

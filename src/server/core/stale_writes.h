@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "server/metadata/metadata_cache.h"
-#include "server/tablet/client_errors.h"
+#include "server/core/client_errors.h"
+#include "server/core/metadata_cache.h"
 
 namespace strom::server {
 

@@ -1,4 +1,4 @@
-#include "server/groups/lifecycle.h"
+#include "server/groups_lifecycle.h"
 
 #include "server/groups/group_apis.h"
 #include "server/groups/group_metrics.h"

@@ -1,4 +1,4 @@
-#include "server/backup/archive.h"
+#include "server/storage/archive.h"
 
 #include <algorithm>
 #include <array>

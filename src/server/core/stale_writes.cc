@@ -1,4 +1,4 @@
-#include "server/tablet/stale_writes.h"
+#include "server/core/stale_writes.h"
 
 namespace strom::server {
 namespace {

@@ -1,8 +1,8 @@
-#include "server/tablet/id_ranges.h"
+#include "server/core/id_ranges.h"
 
 #include "model/node_paths.h"
 #include "model/server_registration.h"
-#include "server/context.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

@@ -1,4 +1,4 @@
-#include "server/access/server_tls.h"
+#include "server/cluster/server_tls.h"
 
 #include <algorithm>
 #include <set>

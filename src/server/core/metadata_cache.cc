@@ -1,4 +1,4 @@
-#include "server/metadata/metadata_cache.h"
+#include "server/core/metadata_cache.h"
 
 #include <algorithm>
 

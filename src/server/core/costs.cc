@@ -1,4 +1,4 @@
-#include "server/status/costs.h"
+#include "server/core/costs.h"
 
 #include <algorithm>
 
