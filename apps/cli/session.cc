@@ -96,34 +96,25 @@ Result<Millis> parse_timeout(const ServerArguments& arguments) {
   return *timeout;
 }
 
-Result<std::unique_ptr<Session>> Session::open(const ServerArguments& arguments) {
+Result<std::unique_ptr<Session>> open_session(const ServerArguments& arguments) {
   const ServerArguments resolved = STROM_TRY(resolve_login(arguments));
   const rpc::ClientSecurity& security = *resolved.login.resolved;
   auto servers = STROM_TRY(parse_servers(resolved.servers));
-  std::unique_ptr<Session> session(new Session(STROM_TRY(parse_timeout(arguments))));
-  auto connection = session->run([&](async::Deadline deadline) {
-    return client::Connection::open(session->runtime_, session->loop(),
-                                    {.servers = std::move(servers),
-                                     .software_version = STROM_VERSION,
-                                     .file_systems = s3::TokenFileSystems(),
-                                     .security = security,
-                                     .pin_cluster = true},
-                                    deadline);
-  });
-  if (!connection.ok()) {
+  const Millis timeout = STROM_TRY(parse_timeout(arguments));
+  auto session = Session::open({.servers = std::move(servers),
+                                .software_version = STROM_VERSION,
+                                .file_systems = s3::TokenFileSystems(),
+                                .security = security,
+                                .pin_cluster = true},
+                               timeout);
+  if (!session.ok()) {
     const bool profile_may_help =
-        connection.code() == ErrorCode::kAuthenticate && (!arguments.login.resolved || security.user.empty());
-    return make_error(connection.code(), "{}{}{}", connection.error().message,
-                      remedy_for(connection.error(), security),
+        session.code() == ErrorCode::kAuthenticate && (!arguments.login.resolved || security.user.empty());
+    return make_error(session.code(), "{}{}{}", session.error().message,
+                      remedy_for(session.error(), security),
                       profile_may_help ? skipped_profile_note(resolved) : "");
   }
-  session->connection_ = std::move(*connection);
-  session->admin_.emplace(*session->connection_);
   return session;
-}
-
-Session::~Session() {
-  if (connection_ != nullptr) async::run_blocking(loop(), [&] { return connection_->close(); });
 }
 
 int run_command(const CLI::App& command, const std::function<Status()>& work) {
@@ -141,7 +132,7 @@ int run_command(const CLI::App& command, const std::function<Status()>& work) {
 int run_with_session(const CLI::App& command, const ServerArguments& arguments,
                      const std::function<Status(Session&)>& work) {
   return run_command(command, [&]() -> Status {
-    auto session = Session::open(arguments);
+    auto session = open_session(arguments);
     return session.ok() ? work(**session) : Status(session.error());
   });
 }
@@ -149,10 +140,6 @@ int run_with_session(const CLI::App& command, const ServerArguments& arguments,
 void add_table_argument(CLI::App& command, std::string& table) {
   command.add_option("TABLE", table, "Table name as database.table; the default database is `fluss`.")
       ->required();
-}
-
-Result<model::TableInfo> table_of(Session& session, const model::TablePath& path) {
-  return session.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
 }
 
 Result<model::TablePath> parse_table(const std::string& text) {

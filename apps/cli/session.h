@@ -1,5 +1,4 @@
-// Session: a connection to a cluster for one run of a command. The command's thread asks and waits; the
-// client's tasks run on a loop of their own.
+// Opens the session of a command, and parses the arguments that many commands share.
 #pragma once
 
 #include <functional>
@@ -11,11 +10,9 @@
 
 #include <CLI/CLI.hpp>
 
-#include "async/run_blocking.h"
-#include "async/system_runtime.h"
+#include "admin/session.h"
 #include "cli/commands.h"
 #include "cli/login/login.h"
-#include "client/admin.h"
 
 namespace strom::app {
 
@@ -33,40 +30,10 @@ void add_server_option(CLI::App& command, ServerArguments& arguments);
 Result<std::vector<async::Address>> parse_servers(std::string_view text);
 Result<Millis> parse_timeout(const ServerArguments& arguments);
 
-class Session {
- public:
-  static Result<std::unique_ptr<Session>> open(const ServerArguments& arguments);
-  ~Session();
+using admin::Session;
 
-  client::Connection& connection() { return *connection_; }
-  async::Runtime& runtime() { return runtime_; }
-  // On the loop: one more, to the same servers. Must be closed before the session goes away.
-  async::Task<Result<std::unique_ptr<client::Connection>>> connect(async::Deadline deadline) {
-    return client::Connection::open(runtime_, loop(), connection_->options(), deadline);
-  }
-  // On the loop: until when the servers may take for what is asked at this moment.
-  async::Deadline deadline() { return async::Deadline::after(loop(), timeout_); }
-
-  // Runs the task that `make(deadline)` makes on the loop, and waits for its value.
-  template <class F>
-  auto run(F make) {
-    return async::run_blocking(loop(), [&] { return make(deadline()); });
-  }
-  // The same with an Admin in front of the deadline.
-  template <class F>
-  auto ask(F make) {
-    return run([&](async::Deadline deadline) { return make(*admin_, deadline); });
-  }
-
- private:
-  explicit Session(Millis timeout) : timeout_(timeout), runtime_({.shards = 1, .pool_threads = 1}) {}
-  async::EventLoop& loop() { return runtime_.loop(0); }
-
-  Millis timeout_;
-  async::SystemRuntime runtime_;
-  std::unique_ptr<client::Connection> connection_;
-  std::optional<client::Admin> admin_;
-};
+// Logs in as the flags, the environment and the profile say. An error names the remedy.
+Result<std::unique_ptr<Session>> open_session(const ServerArguments& arguments);
 
 // The exit status of a command: 0, or 1 after the error of `work` was told.
 int run_command(const CLI::App& command, const std::function<Status()>& work);
@@ -94,7 +61,6 @@ std::pair<CLI::App*, Command> with_session(
 
 // TABLE
 void add_table_argument(CLI::App& command, std::string& table);
-Result<model::TableInfo> table_of(Session& session, const model::TablePath& path);
 // "database.table", or "table" of the database `fluss`.
 Result<model::TablePath> parse_table(const std::string& text);
 // "key=value".

@@ -35,7 +35,7 @@ void print_table_completions() {
   ServerArguments arguments{.timeout = "1 s"};
   CLI::App without_flags;
   add_server_option(without_flags, arguments);  // This applies $STROM_SERVER.
-  const auto session = Session::open(arguments);
+  const auto session = open_session(arguments);
   if (!session.ok()) return;
   const auto paths = visible_table_paths(**session);
   if (!paths.ok()) return;

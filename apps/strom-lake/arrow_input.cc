@@ -10,11 +10,11 @@
 
 #include "arrow_streams.h"
 #include "base/display_text.h"
-#include "cli/load/common_type.h"
-#include "cli/load/schema_guess.h"
 #include "columnar/arrow_status.h"
 #include "columnar/batch.h"
-#include "query/write/arrow_values.h"
+#include "load/common_type.h"
+#include "load/schema_guess.h"
+#include "sql/write/arrow_values.h"
 
 namespace strom::app {
 
@@ -52,9 +52,9 @@ Result<ColumnarInput> open_parquet_input(const std::shared_ptr<arrow::io::Random
                        rows};
 }
 
-Result<ColumnarInput> open_stored_columns(const InputFile& file) {
+Result<ColumnarInput> open_stored_columns(const load::InputFile& file) {
   const auto stream = arrow_stream_of(STROM_TRY(file.bytes()));
-  const bool parquet = file.arguments().format == FileFormat::kParquet;
+  const bool parquet = file.arguments().format == load::FileFormat::kParquet;
   auto options = arrow::ipc::IpcReadOptions::Defaults();
   options.use_threads = false;
   if (!parquet && STROM_TRY(columnar::from_arrow(stream->Peek(6))) != "ARROW1") {
@@ -86,7 +86,7 @@ ColumnarInput with_range_index(ColumnarInput input) {
   if (index.value("kind", "") != "range") return input;
   const bool named = index.contains("name") && index["name"].is_string();
   if (!named && index.value("step", int64_t{1}) == 1 &&
-      RowCounter().is_next(index.value("start", int64_t{0})))
+      load::RowCounter().is_next(index.value("start", int64_t{0})))
     return input;
   const auto field = arrow::field(named ? index["name"].get<std::string>() : std::string("__index_level_0__"),
                                   arrow::int64());
@@ -107,7 +107,7 @@ ColumnarInput with_range_index(ColumnarInput input) {
   return input;
 }
 
-Result<ColumnarInput> open_columnar_input(const InputFile& file) {
+Result<ColumnarInput> open_columnar_input(const load::InputFile& file) {
   return with_range_index(STROM_TRY(open_stored_columns(file)));
 }
 
@@ -130,18 +130,19 @@ R guarding_input(F work) {
 Result<std::optional<std::vector<format::Value>>> scalars_as_text(const std::shared_ptr<arrow::Array>& array,
                                                                   const model::DataType& type) {
   std::optional<std::vector<format::Value>> values;
-  if (!holds_text(type) || !(arrow::is_primitive(array->type_id()) || arrow::is_decimal(array->type_id())))
+  if (!load::holds_text(type) ||
+      !(arrow::is_primitive(array->type_id()) || arrow::is_decimal(array->type_id())))
     return values;
   const auto texts = STROM_TRY(columnar::from_arrow(arrow::compute::Cast(*array, arrow::utf8())));
   bool rounded = false;
-  values = STROM_TRY(query::arrow_values(texts, type, {}, rounded));
+  values = STROM_TRY(sql::arrow_values(texts, type, {}, rounded));
   return values;
 }
 
 // Converts a slice of rows column by column, and row by row only to find which rows of a slice are bad.
-class ColumnarSource final : public RowSource {
+class ColumnarSource final : public load::RowSource {
  public:
-  ColumnarSource(ColumnarInput input, std::vector<std::optional<size_t>> positions, ReadContext context)
+  ColumnarSource(ColumnarInput input, std::vector<std::optional<size_t>> positions, load::ReadContext context)
       : input_(std::move(input)), positions_(std::move(positions)), context_(context) {}
 
   Result<bool> advance() override {
@@ -183,9 +184,9 @@ class ColumnarSource final : public RowSource {
     for (size_t i = 0; i < positions_.size(); ++i) {
       const std::optional<size_t> at = positions_[i];
       if (!at) continue;
-      auto values = query::arrow_values(
+      auto values = sql::arrow_values(
           slice.columns()[i], columns[*at].type, context_.options.cells, context_.notices.rounded_time,
-          context_.options.json_as_text ? scalars_as_text : query::ConversionOverride());
+          context_.options.json_as_text ? scalars_as_text : sql::ConversionOverride());
       if (!values.ok())
         return make_error(values.code(), "column {}: {}", columns[*at].name, values.error().message);
       for (size_t row = 0; row < rows.size(); ++row) rows[row].fields[*at] = std::move((*values)[row]);
@@ -195,7 +196,7 @@ class ColumnarSource final : public RowSource {
 
   ColumnarInput input_;
   const std::vector<std::optional<size_t>> positions_;
-  const ReadContext context_;
+  const load::ReadContext context_;
   columnar::Batch batch_;
   Result<std::vector<format::RowValue>> slice_ = std::vector<format::RowValue>();
   int64_t in_batch_ = 0;
@@ -204,17 +205,18 @@ class ColumnarSource final : public RowSource {
   uint64_t row_ = 0;
 };
 
-Result<std::unique_ptr<RowSource>> read_columnar_input(const InputFile& file, ReadContext context) {
+Result<std::unique_ptr<load::RowSource>> read_columnar_input(const load::InputFile& file,
+                                                             load::ReadContext context) {
   ColumnarInput input = STROM_TRY(guarding_input([&] { return open_columnar_input(file); }));
   auto positions = STROM_TRY(context.columns.match(input.schema->field_names(), context.notices));
-  return std::unique_ptr<RowSource>(
+  return std::unique_ptr<load::RowSource>(
       std::make_unique<ColumnarSource>(std::move(input), std::move(positions), context));
 }
 
-Result<bool> index_counts_rows(const InputFile& file, int position, SchemaGuess& schema) {
+Result<bool> index_counts_rows(const load::InputFile& file, int position, load::SchemaGuess& schema) {
   ColumnarInput input = STROM_TRY(open_columnar_input(file));
   if (input.schema->field(position)->type()->id() != arrow::Type::INT64) return false;
-  RowCounter counter;
+  load::RowCounter counter;
   while (true) {
     const columnar::Batch batch = STROM_TRY(input.batches());
     if (batch == nullptr) return true;
@@ -229,29 +231,29 @@ Result<bool> index_counts_rows(const InputFile& file, int position, SchemaGuess&
 
 // Arrow's null type says nothing about the values in other files.
 void mark_unknown_types(const arrow::DataType& stored, model::DataType& type) {
-  if (stored.id() == arrow::Type::NA) type = unknown_type();
+  if (stored.id() == arrow::Type::NA) type = load::unknown_type();
   if (type.root == model::TypeRoot::kArray && stored.num_fields() == 1)
     mark_unknown_types(*stored.field(0)->type(), type.children[0]);
   for (size_t i = 0; stored.id() == arrow::Type::STRUCT && i < type.fields.size(); ++i)
     mark_unknown_types(*stored.fields()[i]->type(), type.fields[i].type);
 }
 
-Status inspect_columnar_input(const InputFile& file, SchemaGuess& schema) {
+Status inspect_columnar_input(const load::InputFile& file, load::SchemaGuess& schema) {
   const ColumnarInput input = STROM_TRY(guarding_input([&] { return open_columnar_input(file); }));
   const std::vector<std::string> names = input.schema->field_names();
   bool has_index = false;
   for (size_t i = 0; i < names.size(); ++i) {
     const int position = static_cast<int>(i);
     const auto& field = input.schema->field(position);
-    const bool index = is_index_column(names[i], i);
+    const bool index = load::is_index_column(names[i], i);
     has_index = has_index || index;
     if (index && STROM_TRY(guarding_input([&] { return index_counts_rows(file, position, schema); })))
       continue;
-    auto type = query::column_type_of(*field->type());
+    auto type = sql::column_type_of(*field->type());
     if (!type.ok())
       return make_error(type.code(), "column {}: {}", excerpt(field->name()), type.error().message);
     mark_unknown_types(*field->type(), *type);
-    schema.add_typed_column({index ? index_column_name(names, i) : names[i], *std::move(type)});
+    schema.add_typed_column({index ? load::index_column_name(names, i) : names[i], *std::move(type)});
   }
   if (!has_index) schema.count_records(static_cast<uint64_t>(input.rows), 1.0);
   return {};
@@ -259,8 +261,8 @@ Status inspect_columnar_input(const InputFile& file, SchemaGuess& schema) {
 
 }  // namespace
 
-const ArrowReaders& arrow_input_readers() {
-  static constexpr ArrowReaders kReaders{decompress_bytes, read_columnar_input, inspect_columnar_input};
+const load::ArrowReaders& arrow_input_readers() {
+  static constexpr load::ArrowReaders kReaders{decompress_bytes, read_columnar_input, inspect_columnar_input};
   return kReaders;
 }
 

@@ -79,10 +79,10 @@ std::shared_ptr<arrow::io::InputStream> arrow_stream_of(std::unique_ptr<text::By
 }
 
 Result<std::unique_ptr<text::ByteStream>> decompress_bytes(std::unique_ptr<text::ByteStream> bytes,
-                                                           FileCompression compression) {
+                                                           load::FileCompression compression) {
   auto stream = std::make_unique<DecompressedBytes>();
   stream->codec = STROM_TRY(columnar::from_arrow(arrow::util::Codec::Create(
-      compression == FileCompression::kGzip ? arrow::Compression::GZIP : arrow::Compression::ZSTD)));
+      compression == load::FileCompression::kGzip ? arrow::Compression::GZIP : arrow::Compression::ZSTD)));
   stream->compressed = std::make_shared<StreamOfBytes>(std::move(bytes));
   stream->plain = STROM_TRY(
       columnar::from_arrow(arrow::io::CompressedInputStream::Make(stream->codec.get(), stream->compressed)));

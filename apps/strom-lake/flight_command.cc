@@ -7,9 +7,9 @@
 #include "async/resource_limits.h"
 #include "base/options_value.h"
 #include "process/memory_shares.h"
-#include "query/flight/server.h"
-#include "query/query_errors.h"
 #include "query_source.h"
+#include "sql/flight/server.h"
+#include "sql/query_errors.h"
 #include "subcommands.h"
 #include "tls/context.h"
 
@@ -37,10 +37,10 @@ Result<process::QueryMemory> flight_query_memory(const FlightArguments& argument
   process::QueryMemory memory = process::divide_query_memory(available / 4 * 3, arguments.max_queries);
   if (arguments.memory_limit) {
     memory = {.operator_bytes = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory_limit)),
-              .scan_bytes = query::SandboxRequest().scan_memory_bytes};
-    if (memory.operator_bytes < query::kMinSandboxMemoryBytes) {
+              .scan_bytes = sql::SandboxRequest().scan_memory_bytes};
+    if (memory.operator_bytes < sql::kMinSandboxMemoryBytes) {
       return make_error(ErrorCode::kInvalidConfig, "--memory-limit: expected at least {}, found '{}'",
-                        format_memory_size(query::kMinSandboxMemoryBytes), *arguments.memory_limit);
+                        format_memory_size(sql::kMinSandboxMemoryBytes), *arguments.memory_limit);
     }
   }
   if (memory.operator_bytes > static_cast<int64_t>(available / arguments.max_queries) - memory.scan_bytes) {
@@ -60,34 +60,34 @@ Result<int32_t> flight_message_limit(const FlightArguments& arguments) {
   return make_error(ErrorCode::kInvalidConfig, "--max-message-size: expected 4mb to 1gb, found '{}'", text);
 }
 
-Result<query::FlightOptions> flight_options(const FlightArguments& arguments) {
+Result<sql::FlightOptions> flight_options(const FlightArguments& arguments) {
   const auto address = parse_host_port(arguments.listen);
   if (!address.ok()) {
     return make_error(ErrorCode::kInvalidConfig, "--listen: expected host:port, found '{}'",
                       arguments.listen);
   }
   const auto time = parse_duration(arguments.time_limit);
-  if (!time.ok() || *time <= Millis(0) || *time > query::kMaxSandboxTime) {
+  if (!time.ok() || *time <= Millis(0) || *time > sql::kMaxSandboxTime) {
     return make_error(ErrorCode::kInvalidConfig,
                       "--time-limit: expected a duration from 1 ms to {}, found '{}'",
-                      format_duration(query::kMaxSandboxTime), arguments.time_limit);
+                      format_duration(sql::kMaxSandboxTime), arguments.time_limit);
   }
   const process::QueryMemory memory = STROM_TRY(flight_query_memory(arguments));
-  return query::FlightOptions{.host = address->host,
-                              .port = address->port,
-                              .max_queries = arguments.max_queries,
-                              .max_message_bytes = STROM_TRY(flight_message_limit(arguments)),
-                              .version = STROM_VERSION,
-                              .sandbox = {.server = arguments.server.servers,
-                                          .database = arguments.database,
-                                          .time_limit = *time,
-                                          .memory_limit_bytes = memory.operator_bytes,
-                                          .scan_memory_bytes = memory.scan_bytes,
-                                          .options = STROM_TRY(load_lake_options(arguments.lake)),
-                                          .write = arguments.write}};
+  return sql::FlightOptions{.host = address->host,
+                            .port = address->port,
+                            .max_queries = arguments.max_queries,
+                            .max_message_bytes = STROM_TRY(flight_message_limit(arguments)),
+                            .version = STROM_VERSION,
+                            .sandbox = {.server = arguments.server.servers,
+                                        .database = arguments.database,
+                                        .time_limit = *time,
+                                        .memory_limit_bytes = memory.operator_bytes,
+                                        .scan_memory_bytes = memory.scan_bytes,
+                                        .options = STROM_TRY(load_lake_options(arguments.lake)),
+                                        .write = arguments.write}};
 }
 
-Status load_listener_certificate(const FlightArguments& arguments, query::FlightOptions& options) {
+Status load_listener_certificate(const FlightArguments& arguments, sql::FlightOptions& options) {
   if (arguments.certificate.empty()) return {};
   // gRPC does not say what is wrong with a certificate.
   STROM_TRY(tls::Context::load({.role = tls::Role::kServer,
@@ -103,14 +103,14 @@ Status load_listener_certificate(const FlightArguments& arguments, query::Flight
 }
 
 Status with_cluster_as(ServerArguments cluster, const client::BasicCredentials& user,
-                       const query::ClusterWork& work) {
+                       const sql::ClusterWork& work) {
   cluster.login.resolved->user = user.user;
   cluster.login.resolved->password = user.password;
-  const auto session = Session::open(cluster);
+  const auto session = open_session(cluster);
   if (!session.ok()) {
     // Advice about flags is of no use to a Flight client.
     const std::string& message = session.error().message;
-    return query::query_failure({session.code(), message.substr(0, message.rfind(". Check "))});
+    return sql::query_failure({session.code(), message.substr(0, message.rfind(". Check "))});
   }
   return work({.runtime = (*session)->runtime(),
                .connection = (*session)->connection(),
@@ -119,12 +119,12 @@ Status with_cluster_as(ServerArguments cluster, const client::BasicCredentials& 
 }
 
 // Also reports a wrong address now rather than at the first query.
-Status choose_login(const FlightArguments& arguments, query::FlightOptions& options) {
+Status choose_login(const FlightArguments& arguments, sql::FlightOptions& options) {
   const ServerArguments cluster = STROM_TRY(resolve_login(arguments.server, LoginParts::kTlsOnly));
   options.sandbox.server = cluster.servers;
   options.cluster = *cluster.login.resolved;
   options.with_cluster = std::bind_front(with_cluster_as, cluster);
-  const auto anonymous = Session::open(cluster);
+  const auto anonymous = open_session(cluster);
   if (anonymous.ok() && !options.cluster.certificate_file.empty() && !arguments.anonymous) {
     return make_error(
         ErrorCode::kInvalidConfig,
@@ -144,7 +144,7 @@ Status choose_login(const FlightArguments& arguments, query::FlightOptions& opti
   return {};
 }
 
-void warn_if_exposed(const FlightArguments& arguments, const query::FlightOptions& options) {
+void warn_if_exposed(const FlightArguments& arguments, const sql::FlightOptions& options) {
   if (options.host.starts_with("127.") || options.host == "localhost" || options.host == "::1") return;
   if (!options.verify_login) {
     fmt::print(stderr,
@@ -157,14 +157,14 @@ void warn_if_exposed(const FlightArguments& arguments, const query::FlightOption
 }
 
 Status run_flight(const FlightArguments& arguments) {
-  query::FlightOptions options = STROM_TRY(flight_options(arguments));
+  sql::FlightOptions options = STROM_TRY(flight_options(arguments));
   STROM_TRY(load_listener_certificate(arguments, options));
   STROM_TRY(choose_login(arguments, options));
   // There is no state to save, and query processes end with their parent.
   for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { _exit(0); });
   std::signal(SIGPIPE, SIG_IGN);
   warn_if_exposed(arguments, options);
-  return query::serve_flight(options, [&](int port) {
+  return sql::serve_flight(options, [&](int port) {
     fmt::print("Flight SQL is listening on grpc{}://{}:{}\n", options.certificate.empty() ? "" : "+tls",
                arguments.listen.substr(0, arguments.listen.rfind(':')), port);
     std::fflush(stdout);

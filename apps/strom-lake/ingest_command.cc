@@ -39,7 +39,7 @@ Result<IngestChild> open_ingest_child() {
   for (const auto& [key, value] : job.options) settings.push_back({key, value, "configuration"});
   Options options = STROM_TRY(Options::from_settings(settings));
   IngestChild child;
-  child.session = STROM_TRY(Session::open(server));
+  child.session = STROM_TRY(open_session(server));
   const std::string* level = job.options.find("strom.logging.level");
   set_log_level(level != nullptr ? *level : "");
   child.worker =

@@ -19,7 +19,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): reporte
   report_fatal_signals();
   // One allocator, jemalloc, rather than Arrow's own beside it.
   setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 0);
-  set_arrow_readers(arrow_input_readers());
+  strom::load::set_arrow_readers(arrow_input_readers());
   CLI::App app{"Strom's lakehouse commands.", "strom"};
   app.set_version_flag("--version", "strom-lake " STROM_VERSION);
   app.failure_message(usage_error_message);

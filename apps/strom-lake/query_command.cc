@@ -17,14 +17,14 @@ namespace strom::app {
 
 namespace {
 
-using query::SandboxRequest;
+using sql::SandboxRequest;
 
 [[noreturn]] void run_sandboxed(const SandboxRequest& request, const std::string& parameters,
                                 QueryLimits& limits) {
   model::Properties options = request.options;
   const auto session =
-      Session::open({.servers = request.server, .login = {.resolved = rpc::take_login(options)}});
-  if (!session.ok()) end_query(request, query::query_failure(session.error()));
+      open_session({.servers = request.server, .login = {.resolved = rpc::take_login(options)}});
+  if (!session.ok()) end_query(request, sql::query_failure(session.error()));
   const query::Source source{
       .runtime = (*session)->runtime(),
       .connection = (*session)->connection(),
@@ -32,12 +32,12 @@ using query::SandboxRequest;
       .merge_bytes = std::min(size_t{64} << 20, static_cast<size_t>(request.scan_memory_bytes) / 2 /
                                                     async::read_resource_limits().cpu_cores),
       .delegated = true};
-  const auto engine = query::SqlEngine::open(source, {.database = request.database,
-                                                      .sandbox = true,
-                                                      .memory_bytes = request.memory_limit_bytes,
-                                                      .write = request.write,
-                                                      .acknowledged = &limits.acknowledged()});
-  if (!engine.ok()) end_query(request, Error{query::kQueryFailed, engine.error().message});
+  const auto engine = sql::SqlEngine::open(source, {.database = request.database,
+                                                    .sandbox = true,
+                                                    .memory_bytes = request.memory_limit_bytes,
+                                                    .write = request.write,
+                                                    .acknowledged = &limits.acknowledged()});
+  if (!engine.ok()) end_query(request, Error{sql::kQueryFailed, engine.error().message});
   const Result<std::string> response = respond_to_query(request, parameters, **engine, limits);
   end_query(request, response.ok() ? response : limits.explain(response.error()));
 }
@@ -46,7 +46,7 @@ using query::SandboxRequest;
 // parent knows that nothing was done.
 void wait_for_request() {
   // The request's own engine reports a failure.
-  (void)query::SqlEngine::preload();
+  (void)sql::SqlEngine::preload();
   pollfd input{STDIN_FILENO, POLLIN, 0};
   while (poll(&input, 1, -1) < 0 && errno == EINTR) {
   }
@@ -59,15 +59,14 @@ void wait_for_request() {
   std::ofstream("/proc/self/oom_score_adj") << 1000;  // if memory runs out, the kernel spares the server
   if (wait) wait_for_request();
   std::string line;
-  for (int c = 0;
-       line.size() <= query::kMaxSandboxRequestBytes && (c = std::getchar()) != EOF && c != '\n';) {
+  for (int c = 0; line.size() <= sql::kMaxSandboxRequestBytes && (c = std::getchar()) != EOF && c != '\n';) {
     line += static_cast<char>(c);
   }
   const auto request = SandboxRequest::parse_json(line);
   if (!request.ok()) end_query({}, request.error());
   std::string parameters(static_cast<size_t>(request->parameter_bytes), '\0');
   if (std::fread(parameters.data(), 1, parameters.size(), stdin) != parameters.size())
-    end_query(*request, Error{query::kQueryInvalid, "invalid query request: the parameters are incomplete"});
+    end_query(*request, Error{sql::kQueryInvalid, "invalid query request: the parameters are incomplete"});
   QueryLimits limits(*request, parent);
   async::ThreadWorker watchdog(1, "limits");
   watchdog.submit([&] { limits.enforce(); });

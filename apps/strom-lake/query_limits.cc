@@ -21,19 +21,19 @@ std::atomic<bool> query_terminated = false;
 
 }  // namespace
 
-void end_query(const query::SandboxRequest& request, const Result<std::string>& response) {
+void end_query(const sql::SandboxRequest& request, const Result<std::string>& response) {
   static std::mutex first;
   first.lock();
   if (request.arrow && !response.ok()) {
-    (void)write_out(stderr, query::sandbox_error_json(response.error()));
+    (void)write_out(stderr, sql::sandbox_error_json(response.error()));
     _exit(2);
   }
-  const std::string text = response.ok() ? *response : query::sandbox_error_json(response.error());
+  const std::string text = response.ok() ? *response : sql::sandbox_error_json(response.error());
   _exit(write_out(stdout, text).ok() ? 0 : 1);
 }
 
 Error QueryLimits::memory_exceeded() const {
-  return make_error(query::kQueryOutOfMemory,
+  return make_error(sql::kQueryOutOfMemory,
                     "the query exceeded its memory limit of {}; simplify it, or run it with strom sql",
                     format_memory_size(request_.memory_limit_bytes));
 }
@@ -42,11 +42,11 @@ std::optional<Error> QueryLimits::exceeded(std::chrono::steady_clock::time_point
   if (process::anonymous_bytes() > request_.memory_limit_bytes + request_.scan_memory_bytes)
     return memory_exceeded();
   if (std::chrono::steady_clock::now() >= deadline) {
-    return make_error(query::kQueryInterrupted,
+    return make_error(sql::kQueryInterrupted,
                       "the query exceeded its time limit of {}; narrow it, or run it with strom sql",
                       format_duration(request_.time_limit));
   }
-  if (query_terminated) return Error{query::kQueryInterrupted, "the query was cancelled"};
+  if (query_terminated) return Error{sql::kQueryInterrupted, "the query was cancelled"};
   return std::nullopt;
 }
 
@@ -68,7 +68,7 @@ void QueryLimits::enforce() {
     if (!reason) reason = exceeded(deadline);
     if (!reason) continue;
     const auto now = std::chrono::steady_clock::now();
-    end_at = std::min(end_at, now + query::kSandboxWriteGrace);
+    end_at = std::min(end_at, now + sql::kSandboxWriteGrace);
     const std::scoped_lock lock(mutex_);
     stopped_ = reason;
     if (writer_ == nullptr || now >= end_at ||
@@ -80,7 +80,7 @@ void QueryLimits::enforce() {
   }
 }
 
-void QueryLimits::begin_write(query::SqlEngine& engine) {
+void QueryLimits::begin_write(sql::SqlEngine& engine) {
   const std::scoped_lock lock(mutex_);
   writer_ = &engine;
   std::signal(SIGTERM, [](int) { query_terminated = true; });
@@ -94,7 +94,7 @@ Status QueryLimits::check() {
 Error QueryLimits::explain(const Error& error) {
   if (const Status running = check(); !running.ok()) return with_count(running.error());
   // DuckDB's own message recommends settings that the sandbox has locked.
-  return error.code == query::kQueryOutOfMemory ? with_count(memory_exceeded()) : error;
+  return error.code == sql::kQueryOutOfMemory ? with_count(memory_exceeded()) : error;
 }
 
 }  // namespace strom::app

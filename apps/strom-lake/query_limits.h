@@ -8,24 +8,24 @@
 
 #include <sys/types.h>
 
-#include "query/sandbox_protocol.h"
-#include "query/sql_engine.h"
+#include "sql/sandbox_protocol.h"
+#include "sql/sql_engine.h"
 
 namespace strom::app {
 
 // Writes the response, or the error, and ends the process. Only the first caller gets to write.
-[[noreturn]] void end_query(const query::SandboxRequest& request, const Result<std::string>& response);
+[[noreturn]] void end_query(const sql::SandboxRequest& request, const Result<std::string>& response);
 
 class QueryLimits {
  public:
-  QueryLimits(const query::SandboxRequest& request, pid_t parent) : request_(request), parent_(parent) {}
+  QueryLimits(const sql::SandboxRequest& request, pid_t parent) : request_(request), parent_(parent) {}
 
   // Runs on a thread of its own. DuckDB neither counts all its memory nor checks for interrupts everywhere,
   // so the limits end the process.
   [[noreturn]] void enforce();
 
   // From now on a limit or SIGTERM first interrupts the engine, so that the write can report its count.
-  void begin_write(query::SqlEngine& engine);
+  void begin_write(sql::SqlEngine& engine);
   std::atomic<int64_t>& acknowledged() { return acknowledged_; }
   // Fails once the write has been told to stop.
   Status check();
@@ -37,9 +37,9 @@ class QueryLimits {
   Error memory_exceeded() const;
   Error with_count(Error error) const;
 
-  const query::SandboxRequest& request_;
+  const sql::SandboxRequest& request_;
   const pid_t parent_;
-  std::atomic<query::SqlEngine*> writer_ = nullptr;
+  std::atomic<sql::SqlEngine*> writer_ = nullptr;
   std::atomic<int64_t> acknowledged_ = 0;
   std::mutex mutex_;
   std::optional<Error> stopped_;

@@ -6,20 +6,20 @@
 
 #include "batch_sink.h"
 #include "printed_values.h"
-#include "query/flight/batches.h"
+#include "sql/flight/batches.h"
 #include "text/value_text.h"
 
 namespace strom::app {
 
 namespace {
 
-using query::SandboxRequest;
-using ResultReader = std::function<Status(query::SqlResult&)>;
+using sql::SandboxRequest;
+using ResultReader = std::function<Status(sql::SqlResult&)>;
 
 constexpr size_t kMaxResponseBytes = size_t{16} << 20;
 constexpr size_t kBytesPerCell = 4;  // quotes and comma, or null
 
-Result<nlohmann::json> json_response(query::SqlResult& result, int64_t row_limit) {
+Result<nlohmann::json> json_response(sql::SqlResult& result, int64_t row_limit) {
   using nlohmann::json;
   json response{{"columns", json::array()}, {"rows", json::array()}, {"truncated", true}};
   if (result.changed_rows) response["changed_rows"] = std::to_string(*result.changed_rows);
@@ -49,17 +49,17 @@ Result<nlohmann::json> json_response(query::SqlResult& result, int64_t row_limit
 }
 
 struct SandboxStatement {
-  query::SqlEngine& engine;
+  sql::SqlEngine& engine;
   QueryLimits& limits;
   std::string text;
-  query::ParameterRows parameters;
+  sql::ParameterRows parameters;
 };
 
 // Runs the statement once for each parameter row, or once if it has no parameters.
 Status execute_each(SandboxStatement& statement, const ResultReader& read) {
   const auto execute = [&](const columnar::Batch& row) -> Status {
     STROM_TRY(statement.limits.check());
-    query::SqlResult result = STROM_TRY(statement.engine.execute(statement.text, row));
+    sql::SqlResult result = STROM_TRY(statement.engine.execute(statement.text, row));
     return read(result);
   };
   if (!statement.parameters.given) return execute(nullptr);
@@ -87,20 +87,19 @@ Status write_arrow_stream(const columnar::SchemaPtr& schema, const columnar::Bat
 
 Status stream_query_rows(SandboxStatement& statement) {
   if (statement.parameters.given && statement.parameters.rows == 0)
-    return make_error(query::kQueryInvalid, "expected at least one parameter row for a query, found none");
+    return make_error(sql::kQueryInvalid, "expected at least one parameter row for a query, found none");
   columnar::SchemaPtr schema;
   std::unique_ptr<BatchSink> sink;
-  STROM_TRY(execute_each(statement, [&](query::SqlResult& result) -> Status {
+  STROM_TRY(execute_each(statement, [&](sql::SqlResult& result) -> Status {
     if (sink == nullptr) {
       schema = result.schema;
       sink = STROM_TRY(open_batch_sink(RowOutput::kArrowStream, schema));
     } else if (!schema->Equals(*result.schema)) {
-      return make_error(query::kQueryInvalid,
+      return make_error(sql::kQueryInvalid,
                         "the result has other columns than for the first row; cast the parameters");
     }
     while (const columnar::Batch batch = STROM_TRY(result.rows())) {
-      for (const columnar::Batch& part : STROM_TRY(query::split_by_bytes(batch)))
-        STROM_TRY(sink->write(*part));
+      for (const columnar::Batch& part : STROM_TRY(sql::split_by_bytes(batch))) STROM_TRY(sink->write(*part));
     }
     return {};
   }));
@@ -109,18 +108,18 @@ Status stream_query_rows(SandboxStatement& statement) {
 
 Status stream_update_count(SandboxStatement& statement) {
   int64_t count = 0;
-  STROM_TRY(execute_each(statement, [&](query::SqlResult& result) -> Status {
+  STROM_TRY(execute_each(statement, [&](sql::SqlResult& result) -> Status {
     while (STROM_TRY(result.rows()) != nullptr) {
     }
     count += result.changed_rows.value_or(0);
     return {};
   }));
-  const columnar::Batch batch = STROM_TRY(query::count_batch(count));
+  const columnar::Batch batch = STROM_TRY(sql::count_batch(count));
   return write_arrow_stream(batch->schema(), batch);
 }
 
 Status stream_description(SandboxStatement& statement) {
-  query::SqlDescription found = STROM_TRY(statement.engine.describe(statement.text));
+  sql::SqlDescription found = STROM_TRY(statement.engine.describe(statement.text));
   if (found.parameters == nullptr) found.parameters = arrow::schema(arrow::FieldVector());
   if (found.schema == nullptr && !found.writes && found.parameters->num_fields() == 0)
     found.schema = STROM_TRY(statement.engine.execute(statement.text)).schema;
@@ -135,14 +134,13 @@ Status stream_description(SandboxStatement& statement) {
 }  // namespace
 
 Result<std::string> respond_to_query(const SandboxRequest& request, const std::string& parameters,
-                                     query::SqlEngine& engine, QueryLimits& limits) {
+                                     sql::SqlEngine& engine, QueryLimits& limits) {
   const auto begin = std::chrono::steady_clock::now();
   const std::vector<std::string> statements = STROM_TRY(engine.split(request.sql)).statements;
   if (statements.size() != 1) {
-    return make_error(query::kQueryInvalid, "expected one SQL statement, found {}", statements.size());
+    return make_error(sql::kQueryInvalid, "expected one SQL statement, found {}", statements.size());
   }
-  SandboxStatement statement{engine, limits, statements.front(),
-                             STROM_TRY(query::read_parameters(parameters))};
+  SandboxStatement statement{engine, limits, statements.front(), STROM_TRY(sql::read_parameters(parameters))};
   if (request.action == SandboxRequest::Action::kDescribe) {
     STROM_TRY(stream_description(statement));
     return std::string();
@@ -157,8 +155,8 @@ Result<std::string> respond_to_query(const SandboxRequest& request, const std::s
                                                                 : stream_query_rows(statement));
     return std::string();
   }
-  if (statement.parameters.given) return make_error(query::kQueryInvalid, "parameters need the format arrow");
-  query::SqlResult result = STROM_TRY(engine.execute(statement.text));
+  if (statement.parameters.given) return make_error(sql::kQueryInvalid, "parameters need the format arrow");
+  sql::SqlResult result = STROM_TRY(engine.execute(statement.text));
   nlohmann::json response = STROM_TRY(json_response(result, request.row_limit));
   response["elapsed_ms"] =
       std::chrono::duration_cast<Millis>(std::chrono::steady_clock::now() - begin).count();

@@ -7,7 +7,7 @@ namespace strom::app {
 
 // Returns the JSON response, or an empty string after it has written an Arrow stream to standard output.
 // `parameters` is an Arrow IPC stream, or empty.
-Result<std::string> respond_to_query(const query::SandboxRequest& request, const std::string& parameters,
-                                     query::SqlEngine& engine, QueryLimits& limits);
+Result<std::string> respond_to_query(const sql::SandboxRequest& request, const std::string& parameters,
+                                     sql::SqlEngine& engine, QueryLimits& limits);
 
 }  // namespace strom::app

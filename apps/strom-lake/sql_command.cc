@@ -31,10 +31,10 @@ Status run_sql(const SqlArguments& arguments, Session& session) {
   source.use_lake = !arguments.no_lake;
   source.merge_bytes =
       static_cast<size_t>(STROM_TRY(parse_size_option("--merge-memory", arguments.merge_memory)));
-  query::SqlOptions options{.database = arguments.database, .write = arguments.write};
+  sql::SqlOptions options{.database = arguments.database, .write = arguments.write};
   if (arguments.memory)
     options.memory_bytes = STROM_TRY(parse_size_option("--memory-limit", *arguments.memory));
-  const auto engine = STROM_TRY(query::SqlEngine::open(source, options));
+  const auto engine = STROM_TRY(sql::SqlEngine::open(source, options));
   const ScriptOptions script{
       .output = arguments.output, .box_on_terminal = !arguments.output_given, .write = arguments.write};
   if (arguments.sql) return run_sql_script(*engine, *arguments.sql, script);

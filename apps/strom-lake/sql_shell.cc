@@ -28,7 +28,7 @@ std::string_view shell_command(std::string_view input) {
 
 class SqlShell {
  public:
-  SqlShell(query::SqlEngine& engine, const ScriptOptions& options)
+  SqlShell(sql::SqlEngine& engine, const ScriptOptions& options)
       : engine_(engine), runner_(engine, options, true) {}
 
   void run() {
@@ -77,7 +77,7 @@ class SqlShell {
     if (!status.ok()) print_shell_error("warning: ", status.error());
   }
 
-  query::SqlEngine& engine_;
+  sql::SqlEngine& engine_;
   ScriptRunner runner_;
   CompletionNames names_;
   const HistoryFile history_;
@@ -86,11 +86,11 @@ class SqlShell {
 
 }  // namespace
 
-Status run_sql_script(query::SqlEngine& engine, const std::string& text, const ScriptOptions& options) {
+Status run_sql_script(sql::SqlEngine& engine, const std::string& text, const ScriptOptions& options) {
   return ScriptRunner(engine, options, false).run(text);
 }
 
-Status run_sql_shell(query::SqlEngine& engine, const ScriptOptions& options) {
+Status run_sql_shell(sql::SqlEngine& engine, const ScriptOptions& options) {
   if (is_binary_output(options.output)) {
     return make_error(ErrorCode::kInvalidConfig,
                       "the shell prints table, csv or json; pass the query as an argument");

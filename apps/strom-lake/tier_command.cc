@@ -128,7 +128,7 @@ Result<std::vector<model::TableInfo>> tables_to_unpin(Session& session, const mo
 Status unpin_table(const TierArguments& arguments) {
   const model::Properties options = STROM_TRY(load_lake_options(arguments.lake));
   const model::TablePath path = STROM_TRY(parse_table(arguments.unpin));
-  const auto session = STROM_TRY(Session::open(arguments.server));
+  const auto session = STROM_TRY(open_session(arguments.server));
   const std::vector<model::TableInfo> tables = STROM_TRY(tables_to_unpin(*session, path, options));
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1});
   bool found = false;
@@ -159,7 +159,7 @@ Status run_tier(const TierArguments& arguments) {
   std::optional<StartupGuard> starting(std::in_place, blocked);
   ServerArguments server = arguments.server;
   if (arguments.supervised) server.login.resolved = rpc::take_login(options);
-  const auto session = STROM_TRY(Session::open(server));
+  const auto session = STROM_TRY(open_session(server));
   const std::string* level = options.find("strom.logging.level");
   set_log_level(level != nullptr ? *level : "");
   async::SystemRuntime runtime(

@@ -8,7 +8,6 @@
 #include "async/resource_limits.h"
 #include "batch_sink.h"
 #include "cli/data/scan_arguments.h"
-#include "cli/output/progress.h"
 #include "client/row_mapping.h"
 #include "columnar/arrow_status.h"
 #include "format/change_type.h"
@@ -16,6 +15,7 @@
 #include "query/union_scan.h"
 #include "query_source.h"
 #include "subcommands.h"
+#include "text/progress.h"
 
 namespace strom::app {
 
@@ -169,7 +169,7 @@ class ScanPrinter {
   std::unique_ptr<query::UnionScan> scan_;
   columnar::SchemaPtr schema_;
   std::unique_ptr<BatchSink> sink_;
-  Progress progress_{"read"};
+  text::Progress progress_{"read"};
 };
 
 Status run_union_scan(const ScanArguments& arguments, Session& session) {

@@ -10,6 +10,7 @@
 #include "cli/stop_signals.h"
 #include "cli/upload/upload_command.h"
 #include "cli/usage_error.h"
+#include "load/input_file.h"
 #include "strom/backup/commands.h"
 #include "strom/commands.h"
 
@@ -23,6 +24,7 @@ int main(int argc, char** argv) {
   using namespace strom::app;
   end_process_1_on_stop_signals();
   report_fatal_signals();
+  strom::load::set_arrow_fallback([] { return exec_strom_lake(own_command_line()); });
   CLI::App app{"Strom: a streaming storage server that speaks the Apache Fluss protocol.", "strom"};
   app.set_version_flag("--version", "strom " STROM_VERSION);
   app.failure_message(usage_error_message);

@@ -1,3 +1,1 @@
-strom_module(query PCH lake DEPS base async process model format text fs rpc client lake columnar tier LIBS Arrow::arrow_flight ${CMAKE_DL_LIBS}
-             UNITS rewrite write)
-target_include_directories(strom_query SYSTEM PRIVATE ${STROM_DUCKDB_DIR}/include)
+strom_module(query PCH lake DEPS base async model format text fs rpc client lake columnar tier)

@@ -1,13 +1,13 @@
 #include "tests/fuzz/input_files.h"
 
-#include "cli/load/column_parser.h"
-#include "cli/load/infer_schema.h"
+#include "load/column_parser.h"
+#include "load/infer_schema.h"
 
 namespace strom::fuzz {
 
 namespace {
 
-void read_input_rows(app::RowSource& source, const model::Schema& schema) {
+void read_input_rows(load::RowSource& source, const model::Schema& schema) {
   for (auto more = source.advance(); more.ok() && *more; more = source.advance()) {
     const auto row = source.row();
     STROM_CHECK(!row.ok() || row->fields.size() == schema.columns().size(), "a row has the wrong width");
@@ -15,9 +15,9 @@ void read_input_rows(app::RowSource& source, const model::Schema& schema) {
 }
 
 // Parsing into columns gives the rows of the general parser, and accepts no other record.
-void compare_column_parser(app::RowSource& source, app::ReadContext context) {
-  app::ColumnParser parser(context, nullptr);
-  const app::RowCheck check(context.columns, nullptr);
+void compare_column_parser(load::RowSource& source, load::ReadContext context) {
+  load::ColumnParser parser(context, nullptr);
+  const load::RowCheck check(context.columns, nullptr);
   format::ColumnBlock block = parser.make_block();
   for (auto more = source.advance(); more.ok() && *more && !block.full(); more = source.advance()) {
     const bool added = parser.add_record(source, block).ok();
@@ -37,16 +37,16 @@ void input_files(ByteView input) {
     return text::decode_text(text::bytes_of(to_string(input.subspan(1)), chosen(0) ? 3 : SIZE_MAX), "");
   };
   if (!text().ok()) return;
-  const app::ReadOptions options{.cells = {.decimal_comma = chosen(1),
-                                           .date_format = chosen(2) ? "%d/%m/%Y" : "",
-                                           .epoch_unit = chosen(3) ? "ms" : ""}};
-  app::LoadNotices notices;
-  (void)app::infer_csv_layout(**text(), options);
-  app::SchemaGuess guess;
-  (void)app::infer_csv_columns(**text(), options, guess, notices);
-  (void)app::infer_json_columns(**text(), options, guess);
+  const load::ReadOptions options{.cells = {.decimal_comma = chosen(1),
+                                            .date_format = chosen(2) ? "%d/%m/%Y" : "",
+                                            .epoch_unit = chosen(3) ? "ms" : ""}};
+  load::LoadNotices notices;
+  (void)load::infer_csv_layout(**text(), options);
+  load::SchemaGuess guess;
+  (void)load::infer_csv_columns(**text(), options, guess, notices);
+  (void)load::infer_json_columns(**text(), options, guess);
   for (const model::Column& column : guess.columns(notices)) guess.add_typed_column(column);
-  for (const app::DirectoryValue& value : app::directory_values(to_string(input.subspan(1)))) {
+  for (const load::DirectoryValue& value : load::directory_values(to_string(input.subspan(1)))) {
     STROM_CHECK(!value.key.empty(), "a directory's key is empty");
     guess.add_directory_value(value, options.cells);
   }
@@ -62,10 +62,11 @@ void input_files(ByteView input) {
           .column("m", DataType::map(DataType::date(), DataType::array(DataType::float32())))
           .build()
           .value();
-  const app::ColumnMatcher columns(schema, {"i", "d", "t", "z", "b", "m"}, app::ColumnMatcher::Use::kAppend);
-  read_input_rows(*app::read_csv(*text(), {columns, options, notices}), schema);
-  compare_column_parser(*app::read_csv(*text(), {columns, options, notices}), {columns, options, notices});
-  read_input_rows(*app::read_json(*text(), {columns, options, notices}), schema);
+  const load::ColumnMatcher columns(schema, {"i", "d", "t", "z", "b", "m"},
+                                    load::ColumnMatcher::Use::kAppend);
+  read_input_rows(*load::read_csv(*text(), {columns, options, notices}), schema);
+  compare_column_parser(*load::read_csv(*text(), {columns, options, notices}), {columns, options, notices});
+  read_input_rows(*load::read_json(*text(), {columns, options, notices}), schema);
 }
 
 std::vector<Buffer> input_file_seeds() {

@@ -1,29 +1,29 @@
 #include "tests/fuzz/query_requests.h"
 
-#include "query/flight/messages.h"
-#include "query/query_errors.h"
-#include "query/sandbox_protocol.h"
+#include "sql/flight/messages.h"
+#include "sql/query_errors.h"
+#include "sql/sandbox_protocol.h"
 
 namespace strom::fuzz {
 
 void query_requests(ByteView input) {
   const std::string_view text = as_text(input);
-  if (const auto command = query::parse_flight_command(text); command.ok()) {
+  if (const auto command = sql::parse_flight_command(text); command.ok()) {
     STROM_CHECK(
         text.contains(command->sql) && text.contains(command->handle) && text.contains(command->table),
         "a field is not part of the command");
-    (void)query::matches_like_pattern(command->table, command->database);
+    (void)sql::matches_like_pattern(command->table, command->database);
   }
-  if (const auto handle = query::StatementHandle::parse(text); handle.ok()) {
-    const std::string encoded = query::parse_flight_command(query::encode_ticket(*handle))->handle;
-    STROM_CHECK(*query::StatementHandle::parse(encoded) == *handle, "a ticket has changed its handle");
+  if (const auto handle = sql::StatementHandle::parse(text); handle.ok()) {
+    const std::string encoded = sql::parse_flight_command(sql::encode_ticket(*handle))->handle;
+    STROM_CHECK(*sql::StatementHandle::parse(encoded) == *handle, "a ticket has changed its handle");
   }
-  (void)query::parse_sandbox_error(text);
-  const auto request = query::SandboxRequest::parse_json(text);
+  (void)sql::parse_sandbox_error(text);
+  const auto request = sql::SandboxRequest::parse_json(text);
   if (!request.ok()) return;
   const std::string written = request->to_json();
-  if (written.size() > query::kMaxSandboxRequestBytes) return;
-  check_same(as_bytes(written), as_bytes(query::SandboxRequest::parse_json(written)->to_json()),
+  if (written.size() > sql::kMaxSandboxRequestBytes) return;
+  check_same(as_bytes(written), as_bytes(sql::SandboxRequest::parse_json(written)->to_json()),
              "a query request");
 }
 
@@ -35,9 +35,9 @@ std::vector<Buffer> query_request_seeds() {
     return seed({},
                 field(0x0a, "type.googleapis.com/arrow.flight.protocol.sql." + name) + field(0x12, fields));
   };
-  const query::StatementHandle handle{
+  const sql::StatementHandle handle{
       .user = "ada", .sql = "SELECT ?", .parameters = "rows", .changed_rows = 3};
-  query::SandboxRequest request{.sql = "SELECT 1", .server = "localhost:9123"};
+  sql::SandboxRequest request{.sql = "SELECT 1", .server = "localhost:9123"};
   request.options.set("s3.region", "north");
   return {command("CommandStatementQuery", field(0x0a, "SELECT 1")),
           command("CommandGetSqlInfo", field(0x0a, "\x01\x02") + "\x08\x03"),
@@ -46,9 +46,9 @@ std::vector<Buffer> query_request_seeds() {
           command("CommandStatementIngest", field(0x0a, "\x08\x01\x10\x02") + field(0x12, "t") + "\xc2" +
                                                 field(0x3e, field(0x0a, "key") + field(0x12, "value"))),
           seed({}, handle.encode()),
-          seed({}, query::encode_ticket(handle)),
+          seed({}, sql::encode_ticket(handle)),
           seed({}, request.to_json()),
-          seed({}, query::sandbox_error_json({query::kQueryInvalid, "no such table"}))};
+          seed({}, sql::sandbox_error_json({sql::kQueryInvalid, "no such table"}))};
 }
 
 }  // namespace strom::fuzz

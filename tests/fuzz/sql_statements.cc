@@ -3,17 +3,17 @@
 #include <algorithm>
 #include <cctype>
 
-#include "query/rewrite/column_spelling.h"
-#include "query/rewrite/rewrite.h"
+#include "sql/rewrite/column_spelling.h"
+#include "sql/rewrite/rewrite.h"
 
 namespace strom::fuzz {
 
 namespace {
 
 // Spaces separate the tokens, because the fuzzer does not load DuckDB.
-query::SqlTokens spaced_tokens(std::string_view text) {
-  using Kind = query::SqlToken::Kind;
-  query::SqlTokens tokens;
+sql::SqlTokens spaced_tokens(std::string_view text) {
+  using Kind = sql::SqlToken::Kind;
+  sql::SqlTokens tokens;
   for (size_t begin = 0; begin < text.size();) {
     const std::string_view token = text.substr(begin, text.find(' ', begin) - begin);
     begin += token.size() + 1;
@@ -22,31 +22,31 @@ query::SqlTokens spaced_tokens(std::string_view text) {
     Kind kind = first == '\'' ? Kind::kString : Kind::kOther;
     if (std::isupper(first) != 0) kind = Kind::kKeyword;
     if (std::islower(first) != 0 || first == '_' || first == '"') kind = Kind::kIdentifier;
-    tokens.push_back({kind, token, query::upper_case(token)});
+    tokens.push_back({kind, token, sql::upper_case(token)});
   }
   return tokens;
 }
 
 // The cluster has every table whose name begins with `t`.
-class TablesWithT final : public query::NameResolver {
+class TablesWithT final : public sql::NameResolver {
  public:
-  Result<std::optional<query::ClusterTable>> table(const query::SqlName& name) override {
-    if (!name.back().starts_with('t')) return std::optional<query::ClusterTable>();
-    return std::optional(query::ClusterTable{"d", name.back(), {"id"}});
+  Result<std::optional<sql::ClusterTable>> table(const sql::SqlName& name) override {
+    if (!name.back().starts_with('t')) return std::optional<sql::ClusterTable>();
+    return std::optional(sql::ClusterTable{"d", name.back(), {"id"}});
   }
-  Result<bool> is_duckdb_table(const query::SqlName&) override { return false; }
-  Result<std::optional<std::string>> database(const query::SqlName&) override { return current_database(); }
+  Result<bool> is_duckdb_table(const sql::SqlName&) override { return false; }
+  Result<std::optional<std::string>> database(const sql::SqlName&) override { return current_database(); }
   std::optional<std::string> current_database() const override { return "d"; }
 };
 
 // Only a statement that has the second spelling of a column may be refused for it.
-void check_spelling(std::string_view text, const query::SqlTokens& tokens) {
+void check_spelling(std::string_view text, const sql::SqlTokens& tokens) {
   const std::vector<model::Column> columns{{"N", model::DataType::integer()},
                                            {"n", model::DataType::integer()}};
-  const auto others = [](const query::SqlName& name) {
+  const auto others = [](const sql::SqlName& name) {
     return std::vector<std::string>(name.back() == "t2" ? 1 : 0, "N");
   };
-  const Status checked = query::check_column_spelling(tokens, {"d.t", columns, others});
+  const Status checked = sql::check_column_spelling(tokens, {"d.t", columns, others});
   STROM_CHECK(checked.ok() || text.contains('n'),
               "a statement was refused for a column that it does not name");
 }
@@ -55,12 +55,12 @@ void check_spelling(std::string_view text, const query::SqlTokens& tokens) {
 
 void sql_statements(ByteView input) {
   const std::string_view text = as_text(input);
-  const query::SqlTokens tokens = spaced_tokens(text);
+  const sql::SqlTokens tokens = spaced_tokens(text);
   TablesWithT resolver;
-  const auto first = query::rewrite_statement(text, tokens, resolver, query::MetadataOwner::kClusterTables);
+  const auto first = sql::rewrite_statement(text, tokens, resolver, sql::MetadataOwner::kClusterTables);
   if (first.ok()) check_spelling(text, tokens);
   if (!first.ok() || first->owner_matters) return;
-  const auto second = query::rewrite_statement(text, tokens, resolver, query::MetadataOwner::kOtherSources);
+  const auto second = sql::rewrite_statement(text, tokens, resolver, sql::MetadataOwner::kOtherSources);
   STROM_CHECK(second.ok() && second->text == first->text, "the owner of the metadata columns mattered");
 }
 

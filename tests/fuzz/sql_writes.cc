@@ -1,7 +1,7 @@
 #include "tests/fuzz/sql_writes.h"
 
-#include "query/write/table_definition.h"
-#include "query/write/write_statement.h"
+#include "sql/write/table_definition.h"
+#include "sql/write/write_statement.h"
 
 namespace strom::fuzz {
 
@@ -11,7 +11,7 @@ namespace {
 void check_self_contained(std::string_view part) {
   if (part.empty()) return;
   const std::string enclosed = fmt::format("({})", part);
-  auto in = query::SqlCursor::open(enclosed);
+  auto in = sql::SqlCursor::open(enclosed);
   STROM_CHECK(in.has_value(), "a part of a statement is not balanced: {}", part);
   in->skip();
   STROM_CHECK(in->at_end(), "a part of a statement closes a parenthesis: {}", part);
@@ -20,26 +20,26 @@ void check_self_contained(std::string_view part) {
 }  // namespace
 
 void sql_writes(ByteView input) {
-  auto in = query::SqlCursor::open(as_text(input));
-  const auto head = in ? query::parse_head(*in) : std::nullopt;
+  auto in = sql::SqlCursor::open(as_text(input));
+  const auto head = in ? sql::parse_head(*in) : std::nullopt;
   if (!head) return;
-  const auto body = query::parse_body(*head, *in);
+  const auto body = sql::parse_body(*head, *in);
   if (!body.ok()) return;
   STROM_CHECK(in->at_end(), "the end of a statement was ignored");
   check_self_contained(head->with);
-  if (const auto* insert = std::get_if<query::InsertStatement>(&*body)) {
+  if (const auto* insert = std::get_if<sql::InsertStatement>(&*body)) {
     check_self_contained(insert->query);
     for (const auto& row : insert->values) {
-      for (const query::SqlExpression& value : row) check_self_contained(value.text);
+      for (const sql::SqlExpression& value : row) check_self_contained(value.text);
     }
-  } else if (const auto* change = std::get_if<query::ChangeStatement>(&*body)) {
+  } else if (const auto* change = std::get_if<sql::ChangeStatement>(&*body)) {
     STROM_CHECK(change->columns.size() == change->values.size(), "a column of SET has no value");
-    for (const query::SqlExpression& value : change->values) check_self_contained(value.text);
+    for (const sql::SqlExpression& value : change->values) check_self_contained(value.text);
     check_self_contained(change->from);
     check_self_contained(change->condition);
-  } else if (const auto* create = std::get_if<query::CreateTableStatement>(&*body)) {
+  } else if (const auto* create = std::get_if<sql::CreateTableStatement>(&*body)) {
     check_self_contained(create->query);
-    (void)query::table_descriptor(*create);
+    (void)sql::table_descriptor(*create);
   }
 }
 

@@ -32,7 +32,7 @@ def test_the_released_part_names_select_jobs():
 @pytest.mark.parametrize(
     ("path", "selected", "omitted"),
     [
-        ("src/query/direct/new.cc", {"unit/query", "process/sql_direct", "check"}, {"process/kafka_data"}),
+        ("src/sql/direct/new.cc", {"unit/sql", "process/sql_direct", "check"}, {"process/kafka_data"}),
         ("src/server/kafka/new.h", {"unit/server", "process/kafka_data"}, {"process/sql"}),
         ("src/log/new_test.cc", {"unit/log"}, {"cluster/crash"}),
         ("src/log/README.md", {"check"}, {"unit/log"}),

@@ -2,8 +2,8 @@
 // coordinator then verifies the lake.
 #include "admin/lake_worker.h"
 #include "cli/admin/lake_commands.h"
-#include "cli/output/progress.h"
 #include "cli/output/row_sink.h"
+#include "text/progress.h"
 
 namespace strom::app {
 
@@ -150,7 +150,7 @@ Result<LakeTableStatus> LakeSync::run() {
   targets_ = STROM_TRY(lag());
   rows_ = rows_not_in_lake(targets_, {});
   if (rows_ > 0 || before.snapshot_id) STROM_TRY(request_round(rows_));
-  Progress progress("tiered");
+  text::Progress progress("tiered");
   for (async::Duration pause = kFirstSyncPoll;;
        pause = std::min<async::Duration>(2 * pause, kLongestSyncPoll)) {
     const LakeStatus now = STROM_TRY(status());

@@ -11,10 +11,11 @@
 #include "cli/admin/table_info.h"
 #include "cli/admin/table_list.h"
 #include "cli/commands.h"
-#include "cli/load/load_file.h"
+#include "cli/data/load_options.h"
 #include "cli/output/listing.h"
 #include "cli/output/row_sink.h"
 #include "cli/session.h"
+#include "load/load_file.h"
 #include "model/type_text.h"
 
 namespace strom::app {
@@ -43,7 +44,7 @@ struct Arguments {
   bool all_databases = false;
   bool show_buckets = false;
   bool show_sizes = false;
-  FileArguments from;
+  load::FileArguments from;
   std::vector<std::string> paths;
 };
 
@@ -113,7 +114,7 @@ Result<model::TableDescriptor> descriptor_of(const Arguments& arguments, std::ve
 }
 
 Status create_from_file(const Arguments& arguments, const model::TablePath& path, Session& session) {
-  InputSet file = STROM_TRY(InputSet::open(arguments.from, arguments.paths));
+  load::InputSet file = STROM_TRY(load::InputSet::open(arguments.from, arguments.paths));
   // A second run must not load the rows again.
   if (table_of(session, path).ok()) {
     if (arguments.ignore)
@@ -121,9 +122,9 @@ Status create_from_file(const Arguments& arguments, const model::TablePath& path
     return make_error(ErrorCode::kTableAlreadyExist,
                       "table {} already exists: use `strom append` or `strom upsert`", path);
   }
-  auto columns =
-      STROM_TRY(columns_for_file(file, STROM_TRY(parse_columns(arguments.columns)), arguments.primary_key));
-  return create_and_load(path, STROM_TRY(descriptor_of(arguments, std::move(columns))), file, session);
+  auto columns = STROM_TRY(
+      load::columns_for_file(file, STROM_TRY(parse_columns(arguments.columns)), arguments.primary_key));
+  return load::create_and_load(path, STROM_TRY(descriptor_of(arguments, std::move(columns))), file, session);
 }
 
 Status create_table(const Arguments& arguments, Session& session) {

@@ -1,7 +1,8 @@
 // strom append: rows of a file, or of standard input, into a log table.
 #include "cli/commands.h"
-#include "cli/load/load_file.h"
+#include "cli/data/load_options.h"
 #include "cli/session.h"
+#include "load/load_file.h"
 
 namespace strom::app {
 
@@ -10,19 +11,19 @@ namespace {
 struct Arguments {
   ServerArguments server;
   std::string table;
-  FileArguments file;
+  load::FileArguments file;
   std::vector<std::string> paths;
   std::vector<std::string> columns;
 };
 
 Status append(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
-  const auto file = STROM_TRY(InputSet::open(arguments.file, arguments.paths));
+  const auto file = STROM_TRY(load::InputSet::open(arguments.file, arguments.paths));
   const auto table = STROM_TRY(table_of(session, path));
   if (table.has_primary_key()) {
     return make_error(ErrorCode::kInvalidTable, "table {} has a primary key: use `strom upsert`", path);
   }
-  return append_file(file, table, arguments.columns, session);
+  return load::append_file(file, table, arguments.columns, session);
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "cli/data/scan_group.h"
-#include "cli/output/progress.h"
+#include "text/progress.h"
 
 namespace strom::app {
 
@@ -102,7 +102,7 @@ Status write_batches(const std::vector<Batch>& batches, RowSink& sink, const Pri
 template <class Scanner>
 Status copy_rows(Scanner& scanner, RowSink& sink, const PrintOptions& options, Session& session,
                  ScanGroup* group = nullptr) {
-  Progress progress("read");
+  text::Progress progress("read");
   const bool show_progress = ::isatty(STDOUT_FILENO) != 1;
   const uint64_t limit = options.limit == 0 ? UINT64_MAX : options.limit;
   uint64_t left = limit;

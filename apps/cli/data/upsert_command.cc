@@ -3,10 +3,11 @@
 #include <filesystem>
 
 #include "cli/commands.h"
-#include "cli/load/load_file.h"
+#include "cli/data/load_options.h"
 #include "cli/session.h"
 #include "client/table_keys.h"
 #include "client/upsert_writer.h"
+#include "load/load_file.h"
 #include "text/key_text.h"
 
 namespace strom::app {
@@ -19,7 +20,7 @@ namespace {
 struct Arguments {
   ServerArguments server;
   std::string table;
-  FileArguments file;
+  load::FileArguments file;
   std::vector<std::string> paths;
   std::vector<std::string> columns;  // upsert
   std::vector<std::string> keys;     // delete
@@ -34,8 +35,9 @@ Result<model::TableInfo> keyed_table_of(Session& session, const std::string& nam
 }
 
 Status upsert(const Arguments& arguments, Session& session) {
-  const auto file = STROM_TRY(InputSet::open(arguments.file, arguments.paths));
-  return upsert_file(file, STROM_TRY(keyed_table_of(session, arguments.table)), arguments.columns, session);
+  const auto file = STROM_TRY(load::InputSet::open(arguments.file, arguments.paths));
+  return load::upsert_file(file, STROM_TRY(keyed_table_of(session, arguments.table)), arguments.columns,
+                           session);
 }
 
 // Rows of the table that have values in the key's columns only.
@@ -70,7 +72,7 @@ Status delete_keys(const Arguments& arguments, const model::TableInfo& table, Se
 Result<model::TableInfo> table_to_delete_from(Session& session, const std::string& name) {
   auto table = STROM_TRY(keyed_table_of(session, name));
   if (table.schema.auto_increment_columns().empty()) return table;
-  fmt::print(stderr, "warning: {}\n", kept_row_warning(table.path));
+  fmt::print(stderr, "warning: {}\n", load::kept_row_warning(table.path));
   return table;
 }
 
@@ -83,8 +85,8 @@ Status delete_rows(const Arguments& arguments, Session& session) {
                  "warning: the key is also the name of a file; use --file to delete the keys in it\n");
     return delete_keys(arguments, STROM_TRY(table_to_delete_from(session, arguments.table)), session);
   }
-  const auto file = STROM_TRY(InputSet::open(arguments.file, arguments.paths));
-  return delete_file(file, STROM_TRY(table_to_delete_from(session, arguments.table)), session);
+  const auto file = STROM_TRY(load::InputSet::open(arguments.file, arguments.paths));
+  return load::delete_file(file, STROM_TRY(table_to_delete_from(session, arguments.table)), session);
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ Status change_pipeline(PipelineAction action, const IngestArguments& arguments) 
                                .dry_run = arguments.dry_run};
   if (action == PipelineAction::kCreate)
     change.pipeline = STROM_TRY(apply_pipeline_flags(arguments.flags, change.pipeline));
-  const auto session = STROM_TRY(Session::open(arguments.server));
+  const auto session = STROM_TRY(open_session(arguments.server));
   if (STROM_TRY(has_nothing_to_do(arguments, *session)))
     return arguments.output == Output::kJson ? print_change(change, {}, arguments.output) : Status();
   if (action == PipelineAction::kAlter) {

@@ -1,8 +1,8 @@
 #include "cli/ingest/pipeline_sync.h"
 
 #include "base/quantity.h"
-#include "cli/output/progress.h"
 #include "client/ingest.h"
+#include "text/progress.h"
 
 namespace strom::app {
 
@@ -40,7 +40,7 @@ Result<model::PipelineStatus> await_pipeline(Session& session, const std::string
   std::optional<std::chrono::nanoseconds> failing_since;
   auto last_error = began;
   int64_t most_rows = 0;
-  Progress progress("ingested");
+  text::Progress progress("ingested");
   for (model::PipelineSync wait;;) {
     auto next = session.run([&](async::Deadline until) {
       return client::sync_pipeline(session.connection(), name, wait, until);

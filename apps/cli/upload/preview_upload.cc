@@ -2,12 +2,12 @@
 #include <fstream>
 
 #include "base/display_text.h"
-#include "cli/load/file_check.h"
-#include "cli/load/json_reader.h"
-#include "cli/load/load_file.h"
-#include "cli/load/load_hook.h"
-#include "cli/load/row_check.h"
 #include "cli/upload/upload_job.h"
+#include "load/file_check.h"
+#include "load/json_reader.h"
+#include "load/load_file.h"
+#include "load/load_hook.h"
+#include "load/row_check.h"
 #include "model/type_text.h"
 #include "text/value_text.h"
 
@@ -22,7 +22,7 @@ constexpr size_t kMaxPreviewRowsBytes = 2 << 20;
 // Returns the records before the last, as an array.
 std::string whole_json_records(std::string part) {
   const auto bytes = text::bytes_of(std::move(part));
-  JsonReader reader(*bytes);
+  load::JsonReader reader(*bytes);
   std::string array = "[";
   size_t whole = array.size();
   for (auto record = reader.next(); record.ok() && !record->empty(); record = reader.next()) {
@@ -34,7 +34,7 @@ std::string whole_json_records(std::string part) {
 }
 
 // Returns the text up to its last line end outside of quotes.
-std::string whole_csv_records(const std::string& part, const ReadOptions& options) {
+std::string whole_csv_records(const std::string& part, const load::ReadOptions& options) {
   size_t whole = 0;
   bool quoted = false;
   for (size_t i = 0; i < part.size(); ++i) {
@@ -45,8 +45,8 @@ std::string whole_csv_records(const std::string& part, const ReadOptions& option
 }
 
 // Rewrites the first part of a file without the record that the cut may have damaged.
-Status drop_cut_record(const InputFile& file) {
-  const FileArguments& arguments = file.arguments();
+Status drop_cut_record(const load::InputFile& file) {
+  const load::FileArguments& arguments = file.arguments();
   const auto bytes = STROM_TRY(text::open_bytes(arguments.file));
   std::string part;
   while (part.size() < kMaxPartialBytes) {
@@ -58,7 +58,7 @@ Status drop_cut_record(const InputFile& file) {
     return Error{ErrorCode::kInvalidConfig,
                  "partial=true needs uncompressed CSV, TSV or JSON that is not UTF-16; send the whole file"};
   }
-  const bool json = arguments.format == FileFormat::kJson;
+  const bool json = arguments.format == load::FileFormat::kJson;
   if (json && part.starts_with("\xef\xbb\xbf")) part.erase(0, 3);
   std::ofstream out(arguments.file, std::ios::binary);
   out << (json ? whole_json_records(std::move(part)) : whole_csv_records(part, arguments.read));
@@ -86,9 +86,9 @@ struct PreviewRows {
 };
 
 // Converts the first rows, and counts all.
-Result<PreviewRows> read_preview(RowSource& source, const UploadJob& job, const ColumnMatcher& columns,
-                                 LoadNotices& notices) {
-  const RowCheck check(columns, nullptr);
+Result<PreviewRows> read_preview(load::RowSource& source, const UploadJob& job,
+                                 const load::ColumnMatcher& columns, load::LoadNotices& notices) {
+  const load::RowCheck check(columns, nullptr);
   PreviewRows rows;
   for (uint64_t records = 0;; ++records) {
     if (!STROM_TRY(source.advance())) return rows;
@@ -103,22 +103,23 @@ Result<PreviewRows> read_preview(RowSource& source, const UploadJob& job, const 
 }
 
 // Returns the parameters with which a load reads the file as the preview did.
-UploadJson inferred_parameters(const FileArguments& file) {
-  if (file.format == FileFormat::kJson) return {{"format", "json"}, {"json-as-text", "true"}};
-  if (file.format != FileFormat::kCsv)
-    return {{"format", file.format == FileFormat::kArrow ? "arrow" : "parquet"}, {"json-as-text", "true"}};
+UploadJson inferred_parameters(const load::FileArguments& file) {
+  if (file.format == load::FileFormat::kJson) return {{"format", "json"}, {"json-as-text", "true"}};
+  if (file.format != load::FileFormat::kCsv)
+    return {{"format", file.format == load::FileFormat::kArrow ? "arrow" : "parquet"},
+            {"json-as-text", "true"}};
   UploadJson parameters = {{"format", "csv"}, {"skip-lines", std::to_string(file.read.skip_lines)}};
   if (file.read.delimiter) parameters["delimiter"] = std::string(1, *file.read.delimiter);
   return parameters;
 }
 
-Result<UploadJson> make_preview(const UploadJob& job, const LoadHook& hook) {
-  InputFile file = STROM_TRY(InputFile::open(job.file));
+Result<UploadJson> make_preview(const UploadJob& job, const load::LoadHook& hook) {
+  load::InputFile file = STROM_TRY(load::InputFile::open(job.file));
   if (job.partial) STROM_TRY(drop_cut_record(file));
   std::vector<model::Column> given;
   given.reserve(job.column_types.size());
   for (const std::string& text : job.column_types) given.push_back(STROM_TRY(model::parse_column(text)));
-  const auto inferred = STROM_TRY(columns_for_file(file, given, job.primary_key));
+  const auto inferred = STROM_TRY(load::columns_for_file(file, given, job.primary_key));
   model::SchemaBuilder builder;
   std::vector<std::string> names;
   UploadJson columns = UploadJson::array();
@@ -128,29 +129,30 @@ Result<UploadJson> make_preview(const UploadJob& job, const LoadHook& hook) {
     columns.push_back({{"name", column.name}, {"type", column.type.to_string()}});
   }
   if (!job.primary_key.empty()) builder.primary_key(job.primary_key);
-  const ColumnMatcher matcher(STROM_TRY(builder.build()), names, ColumnMatcher::Use::kAppend);
-  LoadNotices notices;
+  const load::ColumnMatcher matcher(STROM_TRY(builder.build()), names, load::ColumnMatcher::Use::kAppend);
+  load::LoadNotices notices;
   notices.warnings = hook.warnings;
   if (job.check) {
     const auto table =
         STROM_TRY(model::normalize({.schema = matcher.schema(), .partition_keys = job.partition_keys}));
     std::optional<size_t> max_partitions;
     if (!table.partition_keys.empty()) {
-      const auto session = STROM_TRY(Session::open(job.server));
-      max_partitions = server_partition_limit(*session);
+      const auto session = STROM_TRY(open_session(job.server));
+      max_partitions = load::server_partition_limit(*session);
     }
-    LoadNotices checked;
-    STROM_TRY(check_file(file, matcher, {.schema = table.schema, .partition_keys = table.partition_keys},
-                         checked, max_partitions));
+    load::LoadNotices checked;
+    STROM_TRY(load::check_file(file, matcher,
+                               {.schema = table.schema, .partition_keys = table.partition_keys}, checked,
+                               max_partitions));
     notices.rounded_time = checked.rounded_time;
   }
   const auto source = STROM_TRY(file.read(matcher, notices));
   const auto rows = read_preview(*source, job, matcher, notices);
   if (!rows.ok()) {
-    return make_error(rows.code(), "{}: {}", InputSet(file).place_text(0, source->position()),
+    return make_error(rows.code(), "{}: {}", load::InputSet(file).place_text(0, source->position()),
                       rows.error().message);
   }
-  if (notices.rounded_time) notices.warnings.emplace_back(kRoundedTimeWarning);
+  if (notices.rounded_time) notices.warnings.emplace_back(load::kRoundedTimeWarning);
   const UploadJson parameters = inferred_parameters(file.arguments());
   return UploadJson{
       {"format", parameters["format"]}, {"columns", columns},           {"rows", rows->first},
@@ -160,7 +162,7 @@ Result<UploadJson> make_preview(const UploadJob& job, const LoadHook& hook) {
 }  // namespace
 
 UploadJson preview_upload(UploadJob job) {
-  LoadHook hook;
+  load::LoadHook hook;
   job.file.hook = &hook;
   const auto preview = make_preview(job, hook);
   return preview.ok() ? *preview : upload_error(400, preview.error().message);

@@ -1,7 +1,8 @@
 #include "cli/upload/upload_job.h"
 
 #include "base/display_text.h"
-#include "cli/load/load_file.h"
+#include "cli/data/load_options.h"
+#include "load/load_file.h"
 #include "process/child.h"
 #include "rpc/login_properties.h"
 

@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "cli/load/input_file.h"
 #include "cli/session.h"
+#include "load/input_file.h"
 
 namespace strom::app {
 
@@ -24,7 +24,7 @@ struct UploadJob {
   std::vector<std::string> arguments;
 
   // The following are parsed from `arguments`.
-  FileArguments file;
+  load::FileArguments file;
   std::vector<std::string> columns;
   std::vector<std::string> primary_key;
   std::vector<std::string> partition_keys;

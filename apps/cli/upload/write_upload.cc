@@ -2,17 +2,17 @@
 #include <fstream>
 
 #include "auth/crypto.h"
-#include "cli/load/load_file.h"
-#include "cli/load/load_hook.h"
 #include "cli/upload/upload_job.h"
 #include "client/retry.h"
+#include "load/load_file.h"
+#include "load/load_hook.h"
 
 namespace strom::app {
 
 namespace {
 
 // Hashes all that decides which rows a request writes. A retry across an upgrade needs the same value.
-Result<std::string> upload_identity(const UploadJob& job, const InputFile& file) {
+Result<std::string> upload_identity(const UploadJob& job, const load::InputFile& file) {
   constexpr size_t kHashedBlockBytes = 64 << 10;
   const auto sha256 = [](std::string_view text) { return auth::digest(auth::Hash::kSha256, text); };
   std::string hash;
@@ -32,27 +32,27 @@ Result<std::string> upload_identity(const UploadJob& job, const InputFile& file)
 }
 
 // Returns the name of the operation.
-Result<std::string> load_upload(const UploadJob& job, LoadHook& hook) {
-  const InputFile file = STROM_TRY(InputFile::open(job.file));
+Result<std::string> load_upload(const UploadJob& job, load::LoadHook& hook) {
+  const load::InputFile file = STROM_TRY(load::InputFile::open(job.file));
   hook.writer.short_lived = true;
   if (!job.key.empty()) {
     std::string identity = STROM_TRY(upload_identity(job, file));
     hook.writer.repeatable = {.identity = std::move(identity), .pin_schema = job.file.read.skip_bad_rows};
   }
-  const auto session = STROM_TRY(Session::open(job.server));
+  const auto session = STROM_TRY(open_session(job.server));
   const model::TablePath path = STROM_TRY(parse_table(job.table));
   const model::TableInfo table = STROM_TRY(table_of(*session, path));
   if (job.action == "delete") {
-    if (!table.schema.auto_increment_columns().empty()) hook.warnings.push_back(kept_row_warning(path));
-    STROM_TRY(delete_file(file, table, *session));
+    if (!table.schema.auto_increment_columns().empty()) hook.warnings.push_back(load::kept_row_warning(path));
+    STROM_TRY(load::delete_file(file, table, *session));
     return job.action;
   }
-  STROM_TRY(table.has_primary_key() ? upsert_file(file, table, job.columns, *session)
-                                    : append_file(file, table, job.columns, *session));
+  STROM_TRY(table.has_primary_key() ? load::upsert_file(file, table, job.columns, *session)
+                                    : load::append_file(file, table, job.columns, *session));
   return std::string(table.has_primary_key() ? "upsert" : "append");
 }
 
-int upload_status(ErrorCode code, const LoadHook& hook) {
+int upload_status(ErrorCode code, const load::LoadHook& hook) {
   switch (code) {
     case ErrorCode::kCorruptRecord:
     case ErrorCode::kCorruptMessage:
@@ -82,7 +82,7 @@ int upload_status(ErrorCode code, const LoadHook& hook) {
 }  // namespace
 
 UploadJson write_upload(UploadJob job) {
-  LoadHook hook;
+  load::LoadHook hook;
   job.file.hook = &hook;
   const auto operation = load_upload(job, hook);
   if (operation.ok()) {

@@ -14,8 +14,8 @@ namespace {
 
 constexpr size_t kMaxCompletedFiles = 10'000;
 
-Result<CompletionNames::List> reserved_keywords(query::SqlEngine& engine) {
-  query::SqlResult result =
+Result<CompletionNames::List> reserved_keywords(sql::SqlEngine& engine) {
+  sql::SqlResult result =
       STROM_TRY(engine.execute("SELECT keyword_name FROM duckdb_keywords() WHERE keyword_category NOT IN "
                                "('unreserved', 'column_name')"));
   CompletionNames::List words;
@@ -30,7 +30,7 @@ CompletionNames::List names_or_none(Result<CompletionNames::List> names) {
   return names.ok() ? *std::move(names) : CompletionNames::List();
 }
 
-CompletionNames::List tables_in(const query::SqlNames& names, const std::string& database) {
+CompletionNames::List tables_in(const sql::SqlNames& names, const std::string& database) {
   CompletionNames::List tables;
   for (const model::TablePath& path : names.tables) {
     if (ascii_lower_case(path.database) == ascii_lower_case(database)) tables.push_back(path.table);
@@ -55,14 +55,14 @@ CompletionNames::List files_starting_with(const std::string& prefix) {
 
 }  // namespace
 
-std::vector<std::string> unqualified_tables(const query::SqlNames& names, const query::SqlEngine& engine) {
+std::vector<std::string> unqualified_tables(const sql::SqlNames& names, const sql::SqlEngine& engine) {
   std::vector<std::string> tables = tables_in(names, engine.database());
   std::ranges::move(tables_in(names, ""), std::back_inserter(tables));
   return tables;
 }
 
-CompletionNames completion_names(query::SqlEngine& engine) {
-  const auto all = [&engine, kept = std::make_shared<query::SqlNames>()]() -> const query::SqlNames& {
+CompletionNames completion_names(sql::SqlEngine& engine) {
+  const auto all = [&engine, kept = std::make_shared<sql::SqlNames>()]() -> const sql::SqlNames& {
     if (!kept->keywords.empty() || TerminalSignals::pending(SIGINT)) return *kept;
     if (auto names = engine.names(); names.ok()) *kept = *std::move(names);
     return *kept;

@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "completion.h"
-#include "query/sql_engine.h"
+#include "sql/sql_engine.h"
 
 namespace strom::app {
 
 // Returns the tables of the engine's current database, and the temporary ones.
-std::vector<std::string> unqualified_tables(const query::SqlNames& names, const query::SqlEngine& engine);
+std::vector<std::string> unqualified_tables(const sql::SqlNames& names, const sql::SqlEngine& engine);
 
 // The result reads the names when it first needs them, and then keeps them. `engine` outlives it.
-CompletionNames completion_names(query::SqlEngine& engine);
+CompletionNames completion_names(sql::SqlEngine& engine);
 
 }  // namespace strom::app

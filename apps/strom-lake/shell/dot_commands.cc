@@ -48,7 +48,7 @@ std::vector<std::string> shell_mode_names() {
 }
 
 Error invalid_argument(std::string_view command, const std::string& argument, const std::string& expected) {
-  return make_error(query::kQueryInvalid, "invalid argument '{}' of {}; expected {}", excerpt(argument),
+  return make_error(sql::kQueryInvalid, "invalid argument '{}' of {}; expected {}", excerpt(argument),
                     command, expected);
 }
 
@@ -89,12 +89,12 @@ Result<std::string> read_script_file(const std::string& path) {
   while (file != nullptr && std::feof(file.get()) == 0 && std::ferror(file.get()) == 0) {
     text.append(block, 0, std::fread(block.data(), 1, block.size(), file.get()));
     if (text.size() > kMaxReadBytes) {
-      return make_error(query::kQueryInvalid, "the script {} is larger than {} MiB", excerpt(path),
+      return make_error(sql::kQueryInvalid, "the script {} is larger than {} MiB", excerpt(path),
                         kMaxReadBytes >> 20);
     }
   }
   if (file != nullptr && std::ferror(file.get()) == 0) return text;
-  return make_error(query::kQueryInvalid, "failed to read the script {}: {}", excerpt(path),
+  return make_error(sql::kQueryInvalid, "failed to read the script {}: {}", excerpt(path),
                     std::generic_category().message(errno));
 }
 
@@ -136,10 +136,10 @@ Status ScriptRunner::run_command(std::string_view line) {
   const std::string argument = command_argument(line.substr(name.size()));
   const auto command = std::ranges::find(commands(), name, &Command::name);
   if (command == commands().end())
-    return make_error(query::kQueryInvalid, "unknown command {}; .help lists the commands", excerpt(name));
+    return make_error(sql::kQueryInvalid, "unknown command {}; .help lists the commands", excerpt(name));
   if (command->argument.empty() && !argument.empty()) return invalid_argument(name, argument, "none");
   if (is_binary_output(display_.output))
-    return make_error(query::kQueryInvalid, "{} is not supported with Arrow or Parquet output", name);
+    return make_error(sql::kQueryInvalid, "{} is not supported with Arrow or Parquet output", name);
   return (this->*command->run)(argument);
 }
 
@@ -172,7 +172,7 @@ Status ScriptRunner::databases(const std::string&) {
 }
 
 Status ScriptRunner::tables(const std::string& argument) {
-  const query::SqlNames all = STROM_TRY(engine_.names());
+  const sql::SqlNames all = STROM_TRY(engine_.names());
   std::vector<std::string> names;
   for (const model::TablePath& path : all.tables) {
     const std::string name = path.database.empty() ? path.table : path.database + '.' + path.table;
@@ -194,7 +194,7 @@ Status ScriptRunner::schema(const std::string& argument) {
     const std::optional<std::string> name = quoted_table_name(argument);
     return name ? describe(*name) : invalid_argument(".schema", argument, "the name of a table");
   }
-  const query::SqlNames all = STROM_TRY(engine_.names());
+  const sql::SqlNames all = STROM_TRY(engine_.names());
   for (const std::string& table : unqualified_tables(all, engine_)) {
     if (TerminalSignals::pending(SIGINT)) break;
     STROM_TRY(write_out(stdout, printable(table) + '\n'));
@@ -245,9 +245,8 @@ Status ScriptRunner::timer(const std::string& argument) {
 Status ScriptRunner::read(const std::string& argument) {
   if (argument.empty()) return invalid_argument(".read", argument, "the path of a file");
   if (read_depth_ == kMaxReadDepth) {
-    return make_error(query::kQueryInvalid,
-                      ".read of {} is nested more than {} deep; does a file read itself?", excerpt(argument),
-                      kMaxReadDepth);
+    return make_error(sql::kQueryInvalid, ".read of {} is nested more than {} deep; does a file read itself?",
+                      excerpt(argument), kMaxReadDepth);
   }
   const std::string text = STROM_TRY(read_script_file(argument));
   ++read_depth_;

@@ -35,7 +35,7 @@ bool is_dot_command(std::string_view line) {
   return line.size() >= 2 && line[0] == '.' && line[1] >= 'a' && line[1] <= 'z';
 }
 
-ScriptRunner::ScriptRunner(query::SqlEngine& engine, const ScriptOptions& options, bool interactive)
+ScriptRunner::ScriptRunner(sql::SqlEngine& engine, const ScriptOptions& options, bool interactive)
     : engine_(engine),
       interactive_(interactive),
       write_(options.write),
@@ -53,7 +53,7 @@ Status ScriptRunner::run(const std::string& text) {
   for (const Step& step : steps) {
     if (quit_) break;
     if (TerminalSignals::pending(SIGINT))
-      return make_error(query::kQueryInterrupted, "the remaining statements were cancelled");
+      return make_error(sql::kQueryInterrupted, "the remaining statements were cancelled");
     if (step.is_command) {
       STROM_TRY(run_command(step.text));
       continue;
@@ -75,13 +75,13 @@ Result<std::vector<ScriptRunner::Step>> ScriptRunner::split_steps(const std::str
     std::string_view line = std::string_view(text).substr(begin, end - begin);
     line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
     if (!is_dot_command(line)) continue;
-    query::SqlScript before = STROM_TRY(engine_.split(text.substr(unsplit, begin - unsplit)));
+    sql::SqlScript before = STROM_TRY(engine_.split(text.substr(unsplit, begin - unsplit)));
     if (!before.terminated) continue;
     for (std::string& statement : before.statements) steps.push_back({.text = std::move(statement)});
     steps.push_back({.text = std::string(line), .is_command = true});
     unsplit = end;
   }
-  query::SqlScript rest = STROM_TRY(engine_.split(text.substr(unsplit)));
+  sql::SqlScript rest = STROM_TRY(engine_.split(text.substr(unsplit)));
   for (std::string& statement : rest.statements) steps.push_back({.text = std::move(statement)});
   return steps;
 }

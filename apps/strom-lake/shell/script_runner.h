@@ -22,7 +22,7 @@ struct ScriptOptions {
 class ScriptRunner {
  public:
   // `engine` outlives the runner. If it is `interactive`, a TerminalSignals exists while it runs.
-  ScriptRunner(query::SqlEngine& engine, const ScriptOptions& options, bool interactive);
+  ScriptRunner(sql::SqlEngine& engine, const ScriptOptions& options, bool interactive);
 
   // Stops at the first error, and at `.quit`.
   Status run(const std::string& text);
@@ -53,7 +53,7 @@ class ScriptRunner {
   Status read(const std::string& argument);
   Status quit(const std::string& argument);
 
-  query::SqlEngine& engine_;
+  sql::SqlEngine& engine_;
   const bool interactive_;
   const bool write_;
   DisplaySettings display_;

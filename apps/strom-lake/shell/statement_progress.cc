@@ -35,7 +35,7 @@ bool is_foreground_job() {
 
 }  // namespace
 
-StatementProgress::StatementProgress(query::SqlEngine& engine) : engine_(engine) {
+StatementProgress::StatementProgress(sql::SqlEngine& engine) : engine_(engine) {
   if (::isatty(STDERR_FILENO) == 1)
     thread_.emplace(1, "sql-progress").submit([this] { draw_until_stopped(); });
 }

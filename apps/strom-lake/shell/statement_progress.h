@@ -7,13 +7,13 @@
 #include <optional>
 
 #include "async/thread_worker.h"
-#include "query/sql_engine.h"
+#include "sql/sql_engine.h"
 
 namespace strom::app {
 
 class StatementProgress {
  public:
-  explicit StatementProgress(query::SqlEngine& engine);
+  explicit StatementProgress(sql::SqlEngine& engine);
   ~StatementProgress() { stop(); }
 
   // Removes the line, and returns once nothing more will be drawn.
@@ -22,7 +22,7 @@ class StatementProgress {
  private:
   void draw_until_stopped();
 
-  query::SqlEngine& engine_;
+  sql::SqlEngine& engine_;
   std::mutex mutex_;
   std::condition_variable changed_;
   bool stopped_ = false;

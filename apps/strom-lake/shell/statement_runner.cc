@@ -31,10 +31,10 @@ class PlanSink final : public BatchSink {
   std::string text_;
 };
 
-Result<std::unique_ptr<BatchSink>> open_result_sink(const query::SqlResult& result,
+Result<std::unique_ptr<BatchSink>> open_result_sink(const sql::SqlResult& result,
                                                     const DisplaySettings& display) {
   if (display.output == RowOutput::kTable) {
-    if (result.kind == query::SqlResult::Kind::kPlan)
+    if (result.kind == sql::SqlResult::Kind::kPlan)
       return std::unique_ptr<BatchSink>(std::make_unique<PlanSink>());
     if (display.layout == DisplaySettings::Layout::kBox) return open_box_sink(result, display.box);
     if (display.layout == DisplaySettings::Layout::kLine) return open_line_sink(result);
@@ -54,15 +54,15 @@ bool is_binary_output(RowOutput output) {
   return output == RowOutput::kArrow || output == RowOutput::kArrowStream || output == RowOutput::kParquet;
 }
 
-Status run_statement(query::SqlEngine& engine, const std::string& statement, const DisplaySettings& display,
+Status run_statement(sql::SqlEngine& engine, const std::string& statement, const DisplaySettings& display,
                      bool print) {
   const auto begin = std::chrono::steady_clock::now();
   const bool boxed = display.output == RowOutput::kTable && display.layout == DisplaySettings::Layout::kBox;
-  query::SqlResult result;  // It is destroyed after the thread that asks for its progress has stopped.
+  sql::SqlResult result;  // It is destroyed after the thread that asks for its progress has stopped.
   StatementProgress progress(engine);
   result = STROM_TRY(engine.execute(statement));
   std::unique_ptr<BatchSink> sink;
-  if (print && result.kind != query::SqlResult::Kind::kNothing) {
+  if (print && result.kind != sql::SqlResult::Kind::kNothing) {
     if (!boxed && !output_is_file()) progress.stop();
     sink = STROM_TRY(open_result_sink(result, display));
   }

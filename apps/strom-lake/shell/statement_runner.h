@@ -19,7 +19,7 @@ struct DisplaySettings {
 bool is_binary_output(RowOutput output);
 
 // With `print` false, the statement runs to its end and the result is discarded.
-Status run_statement(query::SqlEngine& engine, const std::string& statement, const DisplaySettings& display,
+Status run_statement(sql::SqlEngine& engine, const std::string& statement, const DisplaySettings& display,
                      bool print);
 
 }  // namespace strom::app

@@ -14,7 +14,7 @@ namespace strom::app {
 
 namespace {
 
-std::atomic<query::SqlEngine*> signalled_engine = nullptr;
+std::atomic<sql::SqlEngine*> signalled_engine = nullptr;
 std::array<std::atomic<bool>, NSIG> arrived_signals{};
 // Any thread may run the handler, so this descriptor wakes the one that waits for input. It is never closed,
 // because a handler may still be using it.
@@ -25,7 +25,7 @@ void on_terminal_signal(int signal) {
   const int saved = errno;
   if (signal == SIGTERM) signal = SIGINT;
   arrived_signals[static_cast<size_t>(signal)] = true;
-  if (query::SqlEngine* engine = signalled_engine; engine != nullptr && signal == SIGINT) engine->interrupt();
+  if (sql::SqlEngine* engine = signalled_engine; engine != nullptr && signal == SIGINT) engine->interrupt();
   ::eventfd_write(signal_wakeup, 1);
   errno = saved;
 }
@@ -37,8 +37,8 @@ void on_script_signal(int signal) {
 
 }  // namespace
 
-TerminalSignals::TerminalSignals(query::SqlEngine& engine, Mode mode) {
-  const query::SqlEngine* other = signalled_engine.exchange(&engine);
+TerminalSignals::TerminalSignals(sql::SqlEngine& engine, Mode mode) {
+  const sql::SqlEngine* other = signalled_engine.exchange(&engine);
   STROM_CHECK(other == nullptr, "the terminal's signals are already handled");
   if (signal_wakeup < 0) signal_wakeup = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   struct sigaction action{};

@@ -5,7 +5,7 @@
 #include <csignal>
 #include <map>
 
-#include "query/sql_engine.h"
+#include "sql/sql_engine.h"
 
 namespace strom::app {
 
@@ -15,7 +15,7 @@ class TerminalSignals {
 
   // SIGINT interrupts the statement of `engine`, which outlives this object. In a script, SIGTERM counts as
   // SIGINT, and the same signal ends the process if it arrives again.
-  TerminalSignals(query::SqlEngine& engine, Mode mode);
+  TerminalSignals(sql::SqlEngine& engine, Mode mode);
   ~TerminalSignals();
   TerminalSignals(const TerminalSignals&) = delete;
   TerminalSignals& operator=(const TerminalSignals&) = delete;

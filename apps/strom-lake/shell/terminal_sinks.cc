@@ -28,7 +28,7 @@ std::optional<std::string> shown_value(const arrow::RecordBatch& batch, int colu
 
 class BoxSink final : public BatchSink {
  public:
-  BoxSink(const query::SqlResult& result, const BoxLimits& limits)
+  BoxSink(const sql::SqlResult& result, const BoxLimits& limits)
       : width_(std::max(limits.max_width > 0 ? limits.max_width : terminal_size(STDOUT_FILENO).columns,
                         kMinBoxWidth)),
         tail_limit_(static_cast<int64_t>(limits.max_rows / 2)) {
@@ -116,11 +116,11 @@ class LineSink final : public BatchSink {
 
 }  // namespace
 
-std::unique_ptr<BatchSink> open_box_sink(const query::SqlResult& result, const BoxLimits& limits) {
+std::unique_ptr<BatchSink> open_box_sink(const sql::SqlResult& result, const BoxLimits& limits) {
   return std::make_unique<BoxSink>(result, limits);
 }
 
-std::unique_ptr<BatchSink> open_line_sink(const query::SqlResult& result) {
+std::unique_ptr<BatchSink> open_line_sink(const sql::SqlResult& result) {
   return std::make_unique<LineSink>(*result.schema);
 }
 

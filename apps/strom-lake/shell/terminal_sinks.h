@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "query/sql_engine.h"
+#include "sql/sql_engine.h"
 #include "strom-lake/batch_sink.h"
 
 namespace strom::app {
@@ -14,9 +14,9 @@ struct BoxLimits {
   size_t max_rows = 40;
   size_t max_width = 0;
 };
-std::unique_ptr<BatchSink> open_box_sink(const query::SqlResult& result, const BoxLimits& limits);
+std::unique_ptr<BatchSink> open_box_sink(const sql::SqlResult& result, const BoxLimits& limits);
 
 // Prints every value in full, on a line of its own.
-std::unique_ptr<BatchSink> open_line_sink(const query::SqlResult& result);
+std::unique_ptr<BatchSink> open_line_sink(const sql::SqlResult& result);
 
 }  // namespace strom::app

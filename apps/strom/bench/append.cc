@@ -3,11 +3,11 @@
 #include <numeric>
 
 #include "base/crc32c.h"
-#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "client/log_batch_encoder.h"
 #include "format/log_batch.h"
 #include "strom/bench/load.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -30,7 +30,7 @@ struct Run {
   std::vector<client::EncodedRecords> batches;
   uint64_t rows = 0;  // of each writer, at least
   std::vector<Opened<AppendWriter>> writers;
-  Progress progress{"appended"};
+  text::Progress progress{"appended"};
 
   uint64_t rows_written() const {
     return std::transform_reduce(writers.begin(), writers.end(), uint64_t{0}, std::plus(),

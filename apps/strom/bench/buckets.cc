@@ -1,10 +1,10 @@
 // strom bench buckets: many buckets with a row each: how long they take to be made, and what clients wait for
 // the metadata of a table then.
-#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "client/log_batch_encoder.h"
 #include "format/log_batch.h"
 #include "strom/bench/load.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -49,7 +49,7 @@ Task<Status> ask_for_metadata(Session* session, model::TablePath path, std::vect
 Status buckets(const Buckets& arguments, Session& session) {
   const auto name = STROM_TRY(parse_table(arguments.table));
   auto figures = STROM_TRY(Figures::begin(arguments.processes));
-  Progress progress("made", "buckets");
+  text::Progress progress("made", "buckets");
   model::TablePath path = name;
   for (int32_t made = 0; made < arguments.total; made += arguments.buckets) {
     path.table = fmt::format("{}_{}", name.table, made / arguments.buckets);

@@ -2,9 +2,9 @@
 // acknowledged; the others are only there.
 #include "async/join.h"
 #include "cli/file_handles.h"
-#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "strom/bench/load.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -37,7 +37,7 @@ struct Run {
   std::vector<Client> clients = {};
   std::vector<int64_t> connect_times = {};
   std::vector<int64_t> times = {};
-  std::optional<Progress> progress = {};  // of the appended rows
+  std::optional<text::Progress> progress = {};  // of the appended rows
 };
 
 Task<Status> connect(Run* run, Client* client, bool active) {
@@ -52,7 +52,7 @@ Task<Status> connect(Run* run, Client* client, bool active) {
 }
 
 Task<Status> connect_all(Run* run) {
-  Progress progress("opened", "connections");
+  text::Progress progress("opened", "connections");
   run->clients.resize(run->arguments->connections);
   for (size_t next = 0; next < run->clients.size();) {
     std::vector<Task<Status>> tasks;

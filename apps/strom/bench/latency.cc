@@ -2,10 +2,10 @@
 // for them. Time counts from when a row is due, also when the writer is late: a server that stops for a while
 // makes all rows late that would have come meanwhile.
 #include "async/wait_list.h"
-#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "client/log_scanner.h"
 #include "strom/bench/load.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -32,7 +32,7 @@ struct Run {
   AppendWriter* writer;
   async::StopSource failed = {};  // ends what readers wait for
   std::vector<int64_t> times = {};
-  Progress progress{"read"};
+  text::Progress progress{"read"};
 
   int64_t rows() const { return arguments->rate * (kWarmUpSeconds + arguments->seconds); }
 };

@@ -1,9 +1,9 @@
 // strom bench lookup: random rows of the table that `strom bench put` fills, by many callers of which each
 // waits for its row before it asks for the next; by whole keys, or by the beginning that 100 rows have in
 // common.
-#include "cli/output/progress.h"
 #include "client/lookuper.h"
 #include "strom/bench/keyed.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -32,7 +32,7 @@ struct Run {
   int64_t begun = 0;
   uint64_t rows = 0;
   std::vector<int64_t> times = {};
-  Progress progress{"found", "lookups"};
+  text::Progress progress{"found", "lookups"};
 };
 
 Task<Result<size_t>> ask_once(Run* run, int64_t number) {

@@ -1,10 +1,10 @@
 // strom bench mixed: puts and lookups of random rows at steady rates, at the same time, in a table that
 // `strom bench put` has filled. Each counts from when it is due, however late the servers are with others.
 #include "async/scope.h"
-#include "cli/output/progress.h"
 #include "client/lookuper.h"
 #include "client/upsert_writer.h"
 #include "strom/bench/keyed.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -52,7 +52,7 @@ struct Run {
   std::vector<int64_t> put_times;
   std::vector<int64_t> lookup_times;
   Status failed;
-  Progress progress{"upserted and looked up"};
+  text::Progress progress{"upserted and looked up"};
 };
 
 Task<void> look_up(Run* run, int64_t number, Instant due) {

@@ -1,8 +1,8 @@
 // strom bench put: rows into a table with a primary key, as fast as the servers take them: new ones, new
 // versions of rows in random order, single columns of them, or sums.
-#include "cli/output/progress.h"
 #include "client/upsert_writer.h"
 #include "strom/bench/keyed.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -29,7 +29,7 @@ struct Run {
   int64_t begun = 0;
   int64_t acknowledged = 0;
   std::vector<int64_t> times = {};  // from the last sending of a batch to its acknowledgement
-  Progress progress{"put"};
+  text::Progress progress{"put"};
 };
 
 Task<Status> write_rows(Run* run, UpsertWriter* writer) {

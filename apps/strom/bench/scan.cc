@@ -1,9 +1,9 @@
 // strom bench scan: reads a log table to its end, or the rows of one with a primary key; by one reader, or by
 // many of which each gets all. They are checked, not decoded.
-#include "cli/output/progress.h"
 #include "client/kv_scanner.h"
 #include "client/log_scanner.h"
 #include "strom/bench/load.h"
+#include "text/progress.h"
 
 namespace strom::app::bench {
 
@@ -22,7 +22,7 @@ struct Scan : Arguments {
 
 // `bytes`: of the batches. A server may send more: Fluss's cuts an answer in the middle of one.
 template <class Scanner>
-Task<Status> read_all(Scanner* scanner, Session* session, Progress* progress, uint64_t* bytes) {
+Task<Status> read_all(Scanner* scanner, Session* session, text::Progress* progress, uint64_t* bytes) {
   while (!scanner->finished()) {
     const auto batches = STROM_CO_TRY(co_await scanner->poll(session->deadline()));
     if (batches.empty() && !scanner->finished()) {
@@ -43,7 +43,7 @@ Status measure(const Scan& arguments, const model::TablePath& path, const Option
   for (size_t i = 0; i < arguments.readers; ++i) {
     scanners.push_back(STROM_TRY(Opened<Scanner>::open(session, path, options)));
   }
-  Progress progress("read");
+  text::Progress progress("read");
   uint64_t bytes = 0;
   const auto read = [&](size_t number) {
     return read_all(scanners[number].get(), &session, number == 0 ? &progress : nullptr, &bytes);

@@ -61,7 +61,7 @@ Status is_there(Session& session, const model::TablePath& path) {
 Status measure(const Start& arguments) {
   const auto end = std::chrono::steady_clock::now() + STROM_TRY(parse_timeout(arguments.server));
   const ServerArguments server = STROM_TRY(resolve_login(arguments.server));
-  auto session = STROM_TRY(repeat(end, [&] { return Session::open(server); }));
+  auto session = STROM_TRY(repeat(end, [&] { return open_session(server); }));
   STROM_TRY(repeat(end, [&] { return is_whole(*session); }));
   if (!arguments.table.empty()) {
     const auto path = STROM_TRY(parse_table(arguments.table));

@@ -248,7 +248,7 @@ Status run_drill(const DrillArguments& arguments) {
   ServerArguments server{STROM_TRY(local_cluster_address(arguments.directory)), arguments.timeout};
   server.login.resolved = STROM_TRY(local_cluster_login(arguments.directory));
   const Millis timeout = STROM_TRY(parse_timeout(server));
-  const auto session = STROM_TRY(Session::open(server));
+  const auto session = STROM_TRY(open_session(server));
   for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGPIPE}) std::signal(signal, interrupt_drill);
   return Drill(*session, arguments, timeout).run();
 }

@@ -177,7 +177,7 @@ std::vector<Server> servers_of(const LocalCluster& cluster, const fs::path& dire
 
 // Whether the server at `port` tells of all tablet servers.
 Result<bool> is_complete(const LocalCluster& cluster, int port, const rpc::ClientSecurity& login) {
-  auto session = Session::open(
+  auto session = open_session(
       {.servers = fmt::format("localhost:{}", port), .timeout = "5 s", .login = {.resolved = login}});
   if (session.code() == ErrorCode::kAuthenticate) {
     return make_error(

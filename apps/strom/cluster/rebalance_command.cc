@@ -7,11 +7,11 @@
 #include "base/contains.h"
 #include "cli/admin/health_report.h"
 #include "cli/output/listing.h"
-#include "cli/output/progress.h"
 #include "cli/output/report.h"
 #include "cli/session.h"
 #include "strom/commands.h"
 #include "text/abridged_list.h"
+#include "text/progress.h"
 
 namespace strom::app {
 
@@ -78,7 +78,7 @@ Result<RebalanceProgress> look(Session& session) {
 }
 
 Result<RebalanceProgress> wait_for_end(Session& session) {
-  Progress progress("moved", "buckets");
+  text::Progress progress("moved", "buckets");
   while (true) {
     RebalanceProgress now = STROM_TRY(look(session));
     if (!now.rebalance.is_running()) return now;

@@ -206,7 +206,7 @@ Error explained(Error error, const DemoArguments& arguments, Session& session) {
 Status run_demo(const DemoArguments& arguments) {
   STROM_TRY(check_database_name(arguments.database));
   const Millis duration = STROM_TRY(parse_demo_duration(arguments.duration));
-  const auto session = STROM_TRY(Session::open(arguments.server));
+  const auto session = STROM_TRY(open_session(arguments.server));
   text::catch_interrupts();
   const Status status = Demo(arguments, *session).run(duration);
   return status.ok() ? status : explained(status.error(), arguments, *session);

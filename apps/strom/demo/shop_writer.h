@@ -6,10 +6,10 @@
 #include <optional>
 #include <vector>
 
-#include "cli/output/progress.h"
 #include "client/append_writer.h"
 #include "client/upsert_writer.h"
 #include "strom/demo/tables.h"
+#include "text/progress.h"
 
 namespace strom::app::demo {
 
@@ -41,7 +41,7 @@ class ShopWriter {
   std::array<std::unique_ptr<client::UpsertWriter>, kPageViews> keyed_;
   std::unique_ptr<client::AppendWriter> page_views_;
   PerTable<uint64_t> acknowledged_{};
-  std::optional<Progress> progress_;
+  std::optional<text::Progress> progress_;
   uint64_t live_rows_ = 0;  // acknowledged since start_progress()
 };
 

@@ -1,4 +1,4 @@
-// POST /api/v1/sql: runs each query in a `strom-lake query` child process (src/query/README.md), so that a
+// POST /api/v1/sql: runs each query in a `strom-lake query` child process (src/sql/README.md), so that a
 // query cannot crash or exhaust the server. Lives on: the HTTP loop.
 #pragma once
 

@@ -1,0 +1,22 @@
+#include "admin/session.h"
+
+namespace strom::admin {
+
+Result<std::unique_ptr<Session>> Session::open(client::ConnectionOptions options, Millis timeout) {
+  std::unique_ptr<Session> session(new Session(timeout));
+  session->connection_ = STROM_TRY(session->run([&](async::Deadline deadline) {
+    return client::Connection::open(session->runtime_, session->loop(), std::move(options), deadline);
+  }));
+  session->admin_.emplace(*session->connection_);
+  return session;
+}
+
+Session::~Session() {
+  if (connection_ != nullptr) async::run_blocking(loop(), [&] { return connection_->close(); });
+}
+
+Result<model::TableInfo> table_of(Session& session, const model::TablePath& path) {
+  return session.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+}
+
+}  // namespace strom::admin

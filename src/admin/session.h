@@ -1,0 +1,51 @@
+// Session: a connection to a cluster for one run of a command. The command's thread asks and waits; the
+// client's tasks run on a loop of their own.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "async/run_blocking.h"
+#include "async/system_runtime.h"
+#include "client/admin.h"
+
+namespace strom::admin {
+
+class Session {
+ public:
+  static Result<std::unique_ptr<Session>> open(client::ConnectionOptions options, Millis timeout);
+  ~Session();
+
+  client::Connection& connection() { return *connection_; }
+  async::Runtime& runtime() { return runtime_; }
+  // On the loop: one more, to the same servers. Must be closed before the session goes away.
+  async::Task<Result<std::unique_ptr<client::Connection>>> connect(async::Deadline deadline) {
+    return client::Connection::open(runtime_, loop(), connection_->options(), deadline);
+  }
+  // On the loop: until when the servers may take for what is asked at this moment.
+  async::Deadline deadline() { return async::Deadline::after(loop(), timeout_); }
+
+  // Runs the task that `make(deadline)` makes on the loop, and waits for its value.
+  template <class F>
+  auto run(F make) {
+    return async::run_blocking(loop(), [&] { return make(deadline()); });
+  }
+  // The same with an Admin in front of the deadline.
+  template <class F>
+  auto ask(F make) {
+    return run([&](async::Deadline deadline) { return make(*admin_, deadline); });
+  }
+
+ private:
+  explicit Session(Millis timeout) : timeout_(timeout), runtime_({.shards = 1, .pool_threads = 1}) {}
+  async::EventLoop& loop() { return runtime_.loop(0); }
+
+  Millis timeout_;
+  async::SystemRuntime runtime_;
+  std::unique_ptr<client::Connection> connection_;
+  std::optional<client::Admin> admin_;
+};
+
+Result<model::TableInfo> table_of(Session& session, const model::TablePath& path);
+
+}  // namespace strom::admin

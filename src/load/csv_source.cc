@@ -1,0 +1,162 @@
+#include <algorithm>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "load/csv_header.h"
+#include "load/repeated_header.h"
+
+namespace strom::load {
+namespace {
+
+class CsvSource final : public RowSource {
+ public:
+  CsvSource(std::unique_ptr<text::ByteStream> text, ReadContext context)
+      : text_(std::move(text)), reader_(*text_), context_(context) {}
+
+  Result<bool> advance() override {
+    if (!std::exchange(started_, true)) STROM_TRY(start());
+    while (true) {
+      line_ = reader_.line();
+      cells_ = STROM_TRY(peek_record(reader_, dialect_));
+      reader_.advance();
+      if (cells_.empty()) return false;
+      if (is_skipped()) continue;
+      if (STROM_TRY(repeated_header_.matches(cells_)) && skip_repeated_header()) continue;
+      note_doubts();
+      return true;
+    }
+  }
+
+  Result<format::RowValue> row() override {
+    STROM_TRY(check_width());
+    const auto& columns = context_.columns.schema().columns();
+    const text::CellRules& rules = context_.options.cells;
+    format::RowValue row;
+    row.fields.resize(columns.size());
+    for (size_t i = 0; i < std::min(positions_.size(), cells_.size()); ++i) {
+      const text::CsvCell& cell = cells_[i];
+      if (!positions_[i]) continue;
+      const model::Column& column = columns[*positions_[i]];
+      if (is_null_cell(cell, column.type, rules)) continue;
+      auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
+      if (!value.ok()) return make_error(value.code(), "column {}: {}", column.name, value.error().message);
+      row.fields[*positions_[i]] = *std::move(value);
+    }
+    return row;
+  }
+
+  std::optional<CsvRecord> csv_record() const override {
+    if (cells_.size() < positions_.size() || (cells_.size() > positions_.size() && !check_width().ok()))
+      return std::nullopt;
+    return CsvRecord{cells_, positions_};
+  }
+
+  uint64_t position() const override { return line_; }
+  bool ready() const override { return reader_.ready(); }
+  std::optional<double> progress() const override { return text_->progress(); }
+
+ private:
+  Status start() {
+    const ColumnMatcher& columns = context_.columns;
+    for (uint64_t i = 0; i < context_.options.skip_lines && reader_.line() == i + 1; ++i)
+      STROM_TRY(reader_.skip_line());
+    all_nullable_ = std::ranges::all_of(
+        columns.expected(), [&](size_t at) { return columns.schema().columns()[at].type.nullable; });
+    if (context_.options.no_header) {
+      dialect_ = {.delimiter = context_.options.delimiter.value_or(','),
+                  .quotes = !context_.options.no_quotes};
+      positions_.assign(columns.expected().begin(), columns.expected().end());
+      fields_ = positions_.size();
+      return {};
+    }
+    line_ = reader_.line();
+    const CsvHeader header = STROM_TRY(find_header(reader_, context_));
+    if (header.names.empty()) return {};
+    line_ = header.line;
+    dialect_ = header.dialect;
+    fields_ = header.fields;
+    if (fields_ == 1 && context_.options.cells.decimal_comma && !context_.options.delimiter)
+      dialect_.delimiter = ';';
+    auto positions = columns.match(header.names, context_.notices);
+    const bool recognized = std::ranges::any_of(
+        header.names, [&](const std::string& name) { return columns.find(name).has_value(); });
+    if (positions.ok() && !recognized)
+      positions = Error{ErrorCode::kCorruptRecord, "the header names no column of the table"};
+    if (!positions.ok()) {
+      const char* advice =
+          !recognized ? "; use --no-header if the file has no header row, or check --delimiter" : "";
+      return make_error(positions.code(), "{}{}", positions.error().message, advice);
+    }
+    positions_ = *std::move(positions);
+    repeated_header_ = RepeatedHeader(header.names, context_.options);
+    return {};
+  }
+
+  // A row of empty fields is what a spreadsheet leaves at its end, but also how a row of nulls is written.
+  bool is_skipped() {
+    if (cells_.size() == 1 && fields_ != 1)
+      return !cells_[0].quoted && text::trim_spaces(cells_[0].text).empty();
+    if (!std::ranges::all_of(cells_, &text::CsvCell::is_missing)) return false;
+    const bool skipped = context_.options.skip_empty_rows || !all_nullable_;
+    ++(skipped ? context_.notices.empty_rows_skipped : context_.notices.empty_rows_kept);
+    return skipped;
+  }
+
+  // Warns of the first repeated header, and returns whether it is left out.
+  bool skip_repeated_header() {
+    const bool skipped = repeated_header_.is_conclusive();
+    if (skipped) ++context_.notices.headers_skipped;
+    if (std::exchange(noted_header_, true)) return skipped;
+    context_.notices.warnings.push_back(
+        fmt::format("line {} repeats the header and is {}", line_,
+                    skipped ? "skipped; use --keep-header-rows if it is data"
+                            : "read as a row; if files were concatenated, name each of them instead"));
+    return skipped;
+  }
+
+  Status check_width() const {
+    return check_record_width(cells_, {.named = positions_.size(), .fields = fields_}, context_.options);
+  }
+
+  // Warns, once for each cause, of a record that loads but may be split wrongly.
+  void note_doubts() {
+    if (first_width_ == 0) first_width_ = cells_.size();
+    if (cells_.size() > std::max(fields_, first_width_) && !noted_width_ && check_width().ok()) {
+      noted_width_ = true;
+      context_.notices.warnings.push_back(
+          fmt::format("line {}: ignoring an empty field past the header's {}; check that no value in this "
+                      "line contains an unquoted delimiter",
+                      line_, fields_));
+    }
+    if (dialect_.delimiter != '\t' || !dialect_.quotes || noted_quotes_) return;
+    if (const auto doubt = doubt_about_quotes(cells_)) {
+      noted_quotes_ = true;
+      context_.notices.warnings.push_back(fmt::format(
+          "line {}: {}; use --no-quotes if quotes are ordinary characters in this file", line_, *doubt));
+    }
+  }
+
+  const std::unique_ptr<text::ByteStream> text_;
+  text::CsvReader reader_;
+  const ReadContext context_;
+  text::CsvDialect dialect_;
+  std::vector<std::optional<size_t>> positions_;  // in the table, of the file's named fields
+  size_t fields_ = 0;
+  std::span<const text::CsvCell> cells_;
+  uint64_t line_ = 1;
+  size_t first_width_ = 0;
+  RepeatedHeader repeated_header_;
+  bool noted_header_ = false;
+  bool noted_width_ = false;
+  bool noted_quotes_ = false;
+  bool started_ = false;
+  bool all_nullable_ = true;
+};
+
+}  // namespace
+
+std::unique_ptr<RowSource> read_csv(std::unique_ptr<text::ByteStream> text, ReadContext context) {
+  return std::make_unique<CsvSource>(std::move(text), context);
+}
+
+}  // namespace strom::load

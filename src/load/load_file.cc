@@ -1,0 +1,195 @@
+#include "load/load_file.h"
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+#include "base/options.h"
+#include "client/append_writer.h"
+#include "client/row_mapping.h"
+#include "client/upsert_writer.h"
+#include "load/file_check.h"
+#include "load/load_hook.h"
+#include "load/loader.h"
+
+namespace strom::load {
+
+using async::Deadline;
+
+namespace {
+
+template <class Writer>
+using WriteRows = async::Task<Status> (Writer::*)(std::vector<format::RowValue>, Deadline);
+
+template <class Writer>
+Status load_into(Writer& writer, WriteRows<Writer> write, const InputSet& input, const ColumnMatcher& columns,
+                 std::string done, std::string_view preposition, admin::Session& session) {
+  RowWriter rows{.write = [&](std::vector<format::RowValue> some,
+                              Deadline until) { return (writer.*write)(std::move(some), until); },
+                 .flush = [&](Deadline until) { return writer.flush(until); },
+                 .close = [&] { return writer.close(); },
+                 .totals = [&] { return writer.totals(); },
+                 .done = std::move(done),
+                 .where = fmt::format("{} {}", preposition, writer.table().path)};
+  if constexpr (std::is_same_v<Writer, client::AppendWriter>) {
+    rows.write_block = [&](format::ColumnBlock block, Deadline until) {
+      return writer.append_block(std::move(block), until);
+    };
+  }
+  // The writer has made one too, so this cannot fail.
+  const client::RowRouter router = client::RowRouter::make(writer.table()).value();
+  return Loader(input, columns, writer.table().is_partitioned() ? &router : nullptr, rows, session).run();
+}
+
+// All but those whose values the servers assign.
+std::vector<std::string> writable_columns(const model::Schema& schema) {
+  std::vector<std::string> names;
+  for (const model::Column& column : schema.columns()) {
+    if (!contains(schema.auto_increment_columns(), column.name)) names.push_back(column.name);
+  }
+  return names;
+}
+
+client::WriterOptions writer_options_of(const InputSet& input) {
+  const LoadHook* hook = input.arguments().hook;
+  return hook != nullptr ? hook->writer : client::WriterOptions();
+}
+
+Result<std::unique_ptr<client::UpsertWriter>> open_upsert_writer(const InputSet& input,
+                                                                 const model::TableInfo& table,
+                                                                 const std::vector<std::string>& columns,
+                                                                 admin::Session& session) {
+  return session.run([&](Deadline until) {
+    return client::UpsertWriter::open(session.connection(), table.path,
+                                      {.columns = columns, .writer = writer_options_of(input)}, until);
+  });
+}
+
+Status check_before_creating(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                             const InputSet& input, admin::Session& session) {
+  const model::TableInfo table{
+      .path = path, .schema = descriptor.schema, .partition_keys = descriptor.partition_keys};
+  const ColumnMatcher matcher(table.schema, writable_columns(table.schema), ColumnMatcher::Use::kAppend);
+  LoadNotices notices;
+  const auto limit = table.is_partitioned() ? server_partition_limit(session) : std::nullopt;
+  if (const Status checked = check_file(input, matcher, table, notices, limit); !checked.ok())
+    return make_error(checked.code(), "{}. The table was not created", checked.error().message);
+  // The load prints the same warnings.
+  if (!input.arguments().dry_run) return {};
+  if (notices.rounded_time) notices.warnings.emplace_back(kRoundedTimeWarning);
+  for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
+  return {};
+}
+
+}  // namespace
+
+std::optional<size_t> server_partition_limit(admin::Session& session) {
+  const auto set = session.ask([](client::Admin& admin, Deadline until) { return admin.options(until); });
+  if (!set.ok()) return std::nullopt;
+  const auto found =
+      std::ranges::find(*set, std::string_view("max.partition.num"), &client::ClusterOption::key);
+  if (found == set->end() || !found->value)
+    return static_cast<size_t>(Options().get(option::kMaxPartitionNum));
+  size_t limit = 0;
+  const std::string& text = *found->value;
+  if (std::from_chars(text.data(), text.data() + text.size(), limit).ec != std::errc()) return std::nullopt;
+  return limit;
+}
+
+Status append_file(const InputSet& input, const model::TableInfo& table,
+                   const std::vector<std::string>& columns, admin::Session& session) {
+  STROM_TRY(client::columns_of(table, columns));
+  for (const model::Column& column : table.schema.columns()) {
+    if (columns.empty() || column.type.nullable || contains(columns, column.name)) continue;
+    return make_error(ErrorCode::kInvalidTargetColumn, "--columns must include {}, which is NOT NULL",
+                      column.name);
+  }
+  const auto writer = STROM_TRY(session.run([&](Deadline until) {
+    return client::AppendWriter::open(session.connection(), table.path, writer_options_of(input), until);
+  }));
+  const model::Schema& schema = writer->table().schema;
+  const ColumnMatcher matcher =
+      columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kAppend)
+                      : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
+  return load_into(*writer, &client::AppendWriter::append_rows, input, matcher, "appended", "to", session);
+}
+
+Status upsert_file(const InputSet& input, const model::TableInfo& table,
+                   const std::vector<std::string>& columns, admin::Session& session) {
+  const auto writer = STROM_TRY(open_upsert_writer(input, table, columns, session));
+  const model::Schema& schema = writer->table().schema;
+  const ColumnMatcher matcher =
+      columns.empty() ? ColumnMatcher(schema, writable_columns(schema), ColumnMatcher::Use::kReplace)
+                      : ColumnMatcher(schema, columns, ColumnMatcher::Use::kChosen);
+  return load_into(*writer, &client::UpsertWriter::upsert_rows, input, matcher, "upserted", "into", session);
+}
+
+std::string kept_row_warning(const model::TablePath& path) {
+  return fmt::format(
+      "{} has an auto-increment column, so a deleted row stays, with its key and that column; "
+      "its other columns become null",
+      path);
+}
+
+Status delete_file(const InputSet& input, const model::TableInfo& table, admin::Session& session) {
+  const auto writer = STROM_TRY(open_upsert_writer(input, table, {}, session));
+  const model::Schema& schema = writer->table().schema;
+  const ColumnMatcher matcher(schema, schema.primary_key(), ColumnMatcher::Use::kChosen);
+  return load_into(*writer, &client::UpsertWriter::remove_rows, input, matcher, "deleted", "from", session);
+}
+
+Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key) {
+  InputSet input(file);
+  auto columns = columns_for_file(input, given, key);
+  file = input.members()[0].file;  // It now has the inferred layout.
+  return columns;
+}
+
+Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key) {
+  LoadNotices notices;
+  auto columns = input.infer_columns(notices);
+  if (!columns.ok()) return columns;
+  for (const std::string& warning : notices.warnings) fmt::print(stderr, "warning: {}\n", printable(warning));
+  if (LoadHook* hook = input.arguments().hook) hook->warnings = notices.warnings;
+  // As numbers, the keys 1.1 and 1.10 would be one.
+  for (model::Column& column : *columns) {
+    if (input.is_text() && contains(key, column.name) && column.type.root == model::TypeRoot::kDouble)
+      column.type = model::DataType::string();
+  }
+  for (const model::Column& column : given) {
+    auto inferred = std::ranges::find(*columns, column.name, &model::Column::name);
+    if (inferred == columns->end()) {
+      inferred = std::ranges::find(*columns, folded_name(column.name),
+                                   [](const model::Column& one) { return folded_name(one.name); });
+    }
+    if (inferred == columns->end()) {
+      columns->push_back(column);
+    } else {
+      *inferred = column;
+    }
+  }
+  return columns;
+}
+
+Status create_and_load(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                       const InputSet& input, admin::Session& session) {
+  for (const model::Column& column : descriptor.schema.columns())
+    fmt::print("{} {}\n", printable(column.name), printable(column.type.to_string()));
+  std::fflush(stdout);
+  STROM_TRY(check_before_creating(path, descriptor, input, session));
+  if (input.arguments().dry_run) return {};
+  STROM_TRY(session.ask([&](client::Admin& admin, Deadline until) {
+    return admin.create_table(path, descriptor, client::IfExists::kFail, until);
+  }));
+  const model::TableInfo table = STROM_TRY(table_of(session, path));
+  const Status loaded = table.has_primary_key() ? upsert_file(input, table, {}, session)
+                                                : append_file(input, table, {}, session);
+  if (loaded.ok()) return {};
+  return make_error(loaded.code(), "created {}, but loading stopped at {}. Load the rest with `strom {}`",
+                    path, loaded.error().message, table.has_primary_key() ? "upsert" : "append");
+}
+
+}  // namespace strom::load

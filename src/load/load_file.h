@@ -1,0 +1,36 @@
+// Loads an InputSet into a table and reports what was stored. One thread. Written down in
+// docs/guides/loading-files.md.
+#pragma once
+
+#include <functional>
+
+#include "admin/session.h"
+#include "client/writer_options.h"
+#include "load/input_set.h"
+
+namespace strom::load {
+
+// `columns`, if not empty, are the only ones to read.
+Status append_file(const InputSet& input, const model::TableInfo& table,
+                   const std::vector<std::string>& columns, admin::Session& session);
+Status upsert_file(const InputSet& input, const model::TableInfo& table,
+                   const std::vector<std::string>& columns, admin::Session& session);
+Status delete_file(const InputSet& input, const model::TableInfo& table, admin::Session& session);
+// Returns the warning for deletes from a table with an auto-increment column.
+std::string kept_row_warning(const model::TablePath& path);
+
+// The columns for `table create --from`. Those in `given` replace inferred ones of the same name, or are
+// added.
+Result<std::vector<model::Column>> columns_for_file(InputFile& file, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key);
+Result<std::vector<model::Column>> columns_for_file(InputSet& input, const std::vector<model::Column>& given,
+                                                    const std::vector<std::string>& key);
+// Prints the columns, checks every row, creates the table and loads the file. --dry-run stops after the
+// check.
+Status create_and_load(const model::TablePath& path, const model::TableDescriptor& descriptor,
+                       const InputSet& input, admin::Session& session);
+
+// Returns max.partition.num, or nothing if the user may not read the cluster's options.
+std::optional<size_t> server_partition_limit(admin::Session& session);
+
+}  // namespace strom::load

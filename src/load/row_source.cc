@@ -1,0 +1,136 @@
+#include "load/row_source.h"
+
+#include <algorithm>
+#include <cctype>
+
+#include <fmt/ranges.h>
+
+#include "base/contains.h"
+#include "base/display_text.h"
+
+namespace strom::load {
+
+namespace {
+
+constexpr size_t kListedNameBytes = 300;
+constexpr size_t kMaxWarnings = 10;
+
+void warn_once(LoadNotices& notices, std::string warning) {
+  if (notices.warnings.size() < kMaxWarnings && !contains(notices.warnings, warning))
+    notices.warnings.push_back(std::move(warning));
+}
+
+}  // namespace
+
+std::string quantity_of(uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
+}
+
+std::string folded_name(std::string_view name) {
+  std::string folded;
+  for (const unsigned char c : text::trim_spaces(name))
+    folded += c == ' ' || c == '-' ? '_' : static_cast<char>(std::tolower(c));
+  return folded;
+}
+
+bool is_index_column(std::string_view name, size_t position) {
+  return name.starts_with("__index_level_") || (position == 0 && (name.empty() || name == "Unnamed: 0"));
+}
+
+std::string index_column_name(const std::vector<std::string>& names, size_t position) {
+  size_t level = 0;
+  for (size_t i = 0; i < position; ++i) level += is_index_column(names[i], i) ? 1 : 0;
+  std::string name = level == 0 ? std::string("row_index") : fmt::format("row_index_{}", level);
+  while (std::ranges::find(names, name, folded_name) != names.end()) name += '_';
+  return name;
+}
+
+bool RowCounter::is_next(std::string_view value) {
+  if (next_ == 0 && value == "1") next_ = 1;
+  return value == std::to_string(next_++);
+}
+
+ColumnMatcher::ColumnMatcher(model::Schema schema, const std::vector<std::string>& columns, Use use)
+    : schema_(std::move(schema)), use_(use) {
+  for (const std::string& name : columns) wanted_.push_back(schema_.index_of(name).value());
+  expected_ = wanted_;
+  for (size_t i = 0; i < schema_.columns().size(); ++i) {
+    const auto [entry, added] = by_folded_name_.try_emplace(folded_name(schema_.columns()[i].name), i);
+    if (!added) entry->second = std::nullopt;
+  }
+}
+
+std::optional<size_t> ColumnMatcher::find(std::string_view name) const {
+  if (const auto exact = schema_.index_of(name)) return exact;
+  const auto found = by_folded_name_.find(folded_name(name));
+  return found == by_folded_name_.end() ? std::nullopt : found->second;
+}
+
+void ColumnMatcher::note_unsupplied(LoadNotices& notices) const {
+  if (use_ != Use::kAppend || notices.supplied.empty()) return;
+  std::vector<std::string_view> missing;
+  for (const size_t position : expected_) {
+    if (!notices.supplied[position]) missing.push_back(schema_.columns()[position].name);
+  }
+  if (missing.empty()) return;
+  notices.warnings.push_back(
+      fmt::format("the input lacks {}, which becomes null{}",
+                  excerpt(fmt::to_string(fmt::join(missing, ", ")), kListedNameBytes),
+                  new_table_ ? "" : "; use --columns to name the columns that it has"));
+}
+
+Status ColumnMatcher::check_missing(const std::vector<bool>& present, LoadNotices& notices) const {
+  std::vector<std::string_view> missing;
+  for (const size_t position : expected_) {
+    if (!present[position]) missing.push_back(schema_.columns()[position].name);
+  }
+  if (missing.empty() || use_ == Use::kAppend) return {};
+  const std::string names = excerpt(fmt::to_string(fmt::join(missing, ", ")), kListedNameBytes);
+  if (use_ == Use::kChosen)
+    return make_error(ErrorCode::kCorruptRecord, "the input lacks the column {}", names);
+  warn_once(
+      notices,
+      fmt::format("the input lacks {}, which becomes null; use --columns to keep stored values", names));
+  return {};
+}
+
+Result<std::vector<std::optional<size_t>>> ColumnMatcher::match(const std::vector<std::string>& names,
+                                                                LoadNotices& notices) const {
+  std::vector<std::optional<size_t>> positions;
+  std::vector<bool> present(schema_.columns().size());
+  notices.supplied.resize(present.size());
+  for (const std::string& name : names) {
+    std::optional<size_t> position = find(name);
+    const bool index = !position && is_index_column(name, positions.size());
+    if (index) position = find(index_column_name(names, positions.size()));
+    if (position && present[*position]) {
+      return make_error(ErrorCode::kCorruptRecord, "the column '{}' appears twice", excerpt(name));
+    }
+    if (position) {
+      present[*position] = true;
+      notices.supplied[*position] = true;
+    } else if (use_ != Use::kChosen && index) {
+      warn_once(
+          notices,
+          fmt::format("ignoring the input's unnamed index column; to keep it, give the table a column {}",
+                      index_column_name(names, positions.size())));
+    } else if (use_ != Use::kChosen) {
+      if (!is_utf8(name)) {
+        return make_error(
+            ErrorCode::kCorruptRecord,
+            "the column name '{}' is not UTF-8; give the encoding, such as --encoding windows-1252",
+            excerpt(name));
+      }
+      std::vector<std::string_view> valid;
+      for (const model::Column& column : schema_.columns()) valid.push_back(column.name);
+      return make_error(ErrorCode::kCorruptRecord,
+                        "the table has no column '{}'; valid columns: {}; --columns reads only some",
+                        excerpt(name), excerpt(fmt::to_string(fmt::join(valid, ", ")), kListedNameBytes));
+    }
+    positions.push_back(position && contains(wanted_, *position) ? position : std::nullopt);
+  }
+  STROM_TRY(check_missing(present, notices));
+  return positions;
+}
+
+}  // namespace strom::load

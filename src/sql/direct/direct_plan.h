@@ -1,0 +1,51 @@
+// DirectPlan: a scan plan divided into the local files that DuckDB reads itself, the keys that hide rows of
+// those files, and the rest, which Strom reads. Planning blocks; any thread except the connection's loop.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "columnar/split_files.h"
+#include "query/scan_plan.h"
+
+namespace strom::sql {
+
+// What overrides rows of one bucket by key. Keys are compared within a group only, because clients may hash a
+// key to different buckets.
+struct KeyGroup {
+  std::optional<tier::SourceBucket> changes;
+  model::Offset from;
+  std::vector<std::shared_ptr<const columnar::SplitFiles>> with_newer_records = {};
+};
+
+struct DirectFile {
+  std::shared_ptr<const columnar::SplitFiles> split;  // It owns `file`.
+  const columnar::PlainFile* file = nullptr;
+  std::string local_path;
+  std::optional<size_t> group = std::nullopt;
+};
+
+// Files that one call of read_parquet reads.
+struct FileBranch {
+  std::vector<std::string> expressions;  // one for each column of the table
+  std::vector<std::string> conditions;   // They only skip rows that the statement does not want.
+  std::vector<DirectFile> files = {};
+};
+
+struct DirectPlan {
+  std::shared_ptr<query::ScanPlan> scan;  // It owns the lake table, which the other members use.
+  query::ScanRequest request;             // without columns
+  std::vector<KeyGroup> groups = {};
+  std::vector<FileBranch> branches = {};
+  std::vector<query::PlanStep> rest = {};
+};
+
+// Whether the table has a local lake and only types that both readers treat alike. It does no I/O.
+bool is_direct_candidate(const query::Source& source, const model::TableInfo& table);
+
+// `types` are DuckDB's names for the types of the table's columns. The plan may have no branches.
+Result<DirectPlan> plan_direct(const query::ScanParts& parts, const std::vector<std::string>& types);
+
+}  // namespace strom::sql

@@ -1,0 +1,131 @@
+#include "sql/direct/direct_scans.h"
+
+#include <algorithm>
+
+#include <arrow/type.h>
+
+#include "sql/direct/direct_sql.h"
+#include "sql/query_errors.h"
+
+namespace strom::sql {
+
+using format::Predicate;
+
+namespace {
+
+constexpr std::string_view kStreamFunction = "strom_stream";
+
+using StreamPtr = std::shared_ptr<const DirectStream>;
+
+Status bind_stream(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle result,
+                   duckdb_v2_context_handle context, const DirectScans& scans) {
+  StreamPtr stream = scans.stream(STROM_TRY(string_argument(info, 0)));
+  if (stream == nullptr) return make_error(kQueryInvalid, "{} is for Strom's own use", kStreamFunction);
+  STROM_TRY(declare_columns(result, context, *stream->schema));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_bind_set_order_preservation, result,
+                              DUCKDB_V2_ORDER_PRESERVATION_NO_ORDER));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_bind_set_cardinality, result,
+                              static_cast<idx_t>(stream->estimated_rows), false));
+  return set_state(STROM_DUCKDB(function_bind_set_bind_data), info,
+                   std::make_unique<StreamPtr>(std::move(stream)));
+}
+
+Status open_stream(duckdb_v2_table_function_init_global_info_handle info, SqlCatalog& catalog) {
+  const auto& stream = state_of<StreamPtr>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
+  const std::vector<size_t> columns = STROM_TRY(wanted_columns(info));
+  return start_scan(info, STROM_TRY(stream->open(columns)), catalog);
+}
+
+void on_stream_bind(duckdb_v2_function_bind_info_handle info,
+                    duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context,
+                    DuckdbErrorOut error) {
+  const auto& scans = state_of<DirectScans>(STROM_DUCKDB(function_bind_get_user_data), info);
+  report(bind_stream(info, result, context, scans), scans.catalog(), error);
+}
+
+void on_stream_open(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
+                    DuckdbErrorOut error) {
+  const auto& scans = state_of<DirectScans>(STROM_DUCKDB(table_function_init_global_get_user_data), info);
+  report(open_stream(info, scans.catalog()), scans.catalog(), error);
+}
+
+}  // namespace
+
+void DirectScans::begin(Phase phase) {
+  phase_ = phase;
+  replaced_any_ = false;
+  scans_.clear();
+  replacements_.clear();
+  streams_.clear();
+}
+
+void DirectScans::begin_running() {
+  STROM_CHECK(phase_ == Phase::kLearn, "a statement runs directly before its filters are known");
+  phase_ = Phase::kRun;
+}
+
+void DirectScans::note_scan(const TableReference& reference, std::shared_ptr<const PushedFilters> filters) {
+  if (!is_rehearsal()) return;
+  if (!reference.is_plain() || !is_direct_candidate(catalog_.source(), reference.table())) return;
+  scans_[reference.table().path].push_back(std::move(filters));
+}
+
+Predicate DirectScans::learned_filter(const model::TablePath& table) const {
+  PushedFilters all;
+  for (const auto& filters : scans_.at(table)) {
+    if (filters->empty()) return Predicate::all_of({});
+    all.insert(all.end(), filters->begin(), filters->end());
+  }
+  return Predicate::any_of(std::move(all));
+}
+
+Result<std::optional<std::string>> DirectScans::plan_replacement(const model::TableInfo& table,
+                                                                 duckdb_v2_context_handle context) {
+  const std::optional<std::string> none;
+  // If the plan is not used, Strom's reader gives the same warnings.
+  std::vector<std::string> warnings;
+  query::Source quiet = catalog_.source();
+  quiet.warn = [&warnings](const std::string& text) { warnings.push_back(text); };
+  query::ScanRequest request{.table = table, .filter = learned_filter(table.path)};
+  const auto parts = STROM_TRY(query::ScanParts::make(quiet, std::move(request), &catalog_.cancelled()));
+  if (query::filter_names_keys(*parts)) return none;
+  const auto types = STROM_TRY(imported_types(context, *columnar::row_schema(table.schema.columns())));
+  const auto plan = std::make_shared<const DirectPlan>(STROM_TRY(plan_direct(*parts, types)));
+  if (plan->branches.empty()) return none;
+  if (catalog_.source().warn) std::ranges::for_each(warnings, catalog_.source().warn);
+  return std::optional(
+      direct_query({catalog_.source(), catalog_.cancelled(), plan}, [this](DirectStream stream) {
+        const std::string number = std::to_string(streams_.size());
+        streams_[number] = std::make_shared<const DirectStream>(std::move(stream));
+        return fmt::format("system.main.{}('{}')", kStreamFunction, number);
+      }));
+}
+
+std::optional<std::string> DirectScans::replacement(const TableReference& reference,
+                                                    duckdb_v2_context_handle context) {
+  const model::TableInfo& table = reference.table();
+  if (phase_ != Phase::kRun || !reference.is_plain() || !scans_.contains(table.path)) return std::nullopt;
+  const auto [known, added] = replacements_.try_emplace(table.path);
+  if (added) {
+    auto planned = plan_replacement(table, context);
+    if (planned.ok()) known->second = *std::move(planned);
+  }
+  replaced_any_ |= known->second.has_value();
+  return known->second;
+}
+
+StreamPtr DirectScans::stream(const std::string& number) const {
+  const auto found = streams_.find(number);
+  return found != streams_.end() ? found->second : nullptr;
+}
+
+Status register_direct_streams(duckdb_v2_connection_handle connection, DirectScans& scans) {
+  const auto function =
+      STROM_TRY(make_table_function(connection, kStreamFunction, {{"number", "VARCHAR"}}, &scans));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_bind_callback, function.get(), on_stream_bind));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_global_callback, function.get(), on_stream_open));
+  STROM_TRY(set_scan_callbacks(function.get()));
+  return STROM_DUCKDB_CALL(connection_register_table_function, connection, function.get());
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,97 @@
+#include "sql/duckdb_catalog.h"
+
+#include <arrow/type.h>
+
+#include "sql/catalog_rows.h"
+#include "sql/duckdb_callbacks.h"
+#include "sql/duckdb_filter.h"
+
+namespace strom::sql {
+
+namespace {
+
+struct BoundListing {
+  CatalogRows::Kind kind;
+  std::string name;
+  model::Schema schema = CatalogRows::schema_of(kind);
+  std::vector<format::Predicate> filters = {};  // There is one per pushdown, and each holds for some scan.
+};
+
+struct RunningListing {
+  CatalogRows rows;
+  ChunkFeed feed = {};
+};
+
+Status bind_listing(duckdb_v2_function_bind_info_handle info,
+                    duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context) {
+  const CatalogRows::Kind kind = STROM_TRY(CatalogRows::parse_kind(STROM_TRY(string_argument(info, 0))));
+  auto bound = std::make_unique<BoundListing>(BoundListing{kind, STROM_TRY(string_argument(info, 1))});
+  STROM_TRY(declare_columns(result, context, *columnar::row_schema(bound->schema.columns())));
+  return set_state(STROM_DUCKDB(function_bind_set_bind_data), info, std::move(bound));
+}
+
+Status filter_listing(duckdb_v2_table_function_filter_pushdown_info_handle info) {
+  auto& bound = state_of<BoundListing>(STROM_DUCKDB(table_function_filter_pushdown_get_bind_data), info);
+  bound.filters.push_back(STROM_TRY(implied_predicate(info, bound.schema)));
+  return {};
+}
+
+Status start_listing(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle context,
+                     SqlCatalog& catalog) {
+  const auto& bound = state_of<BoundListing>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
+  auto running = std::make_unique<RunningListing>(RunningListing{
+      {catalog, bound.kind, bound.name,
+       bound.filters.empty() ? format::Predicate::all_of({}) : format::Predicate::any_of(bound.filters)}});
+  STROM_TRY(running->feed.open(context, *columnar::row_schema(bound.schema.columns())));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_init_global_set_max_threads, info, idx_t{1}));
+  return set_state(STROM_DUCKDB(table_function_init_global_set_global_state), info, std::move(running));
+}
+
+Status continue_listing(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle context) {
+  auto& running = state_of<RunningListing>(STROM_DUCKDB(table_function_exec_get_global_state), info);
+  return running.feed.produce(info, [&] {
+    return running.rows.next([&](const model::Schema& schema) {
+      return imported_types(context, *columnar::row_schema(schema.columns()));
+    });
+  });
+}
+
+void on_listing_bind(duckdb_v2_function_bind_info_handle info,
+                     duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context,
+                     DuckdbErrorOut error) {
+  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(function_bind_get_user_data), info);
+  report(bind_listing(info, result, context), catalog, error);
+}
+
+void on_listing_filters(duckdb_v2_table_function_filter_pushdown_info_handle info, duckdb_v2_context_handle,
+                        DuckdbErrorOut error) {
+  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(table_function_filter_pushdown_get_user_data), info);
+  report(filter_listing(info), catalog, error);
+}
+
+void on_listing_start(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle context,
+                      DuckdbErrorOut error) {
+  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(table_function_init_global_get_user_data), info);
+  report(start_listing(info, context, catalog), catalog, error);
+}
+
+void on_listing_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle context,
+                      DuckdbErrorOut error) {
+  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(table_function_exec_get_user_data), info);
+  report(continue_listing(info, context), catalog, error);
+}
+
+}  // namespace
+
+Status register_catalog(duckdb_v2_connection_handle connection, SqlCatalog& catalog) {
+  const auto owner = STROM_TRY(make_table_function(
+      connection, "strom_catalog", {{"kind", "VARCHAR"}, {"name", "VARCHAR", true}}, &catalog));
+  duckdb_v2_table_function_handle function = owner.get();
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_bind_callback, function, on_listing_bind));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_filter_pushdown_callback, function, on_listing_filters));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_global_callback, function, on_listing_start));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_exec_callback, function, on_listing_chunk));
+  return STROM_DUCKDB_CALL(connection_register_table_function, connection, function);
+}
+
+}  // namespace strom::sql

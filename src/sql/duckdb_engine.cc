@@ -1,0 +1,181 @@
+// SqlEngine on DuckDB. A statement passes the hook, the sandbox check and the rewriter, and then runs.
+#include <algorithm>
+#include <optional>
+
+#include <arrow/type.h>
+
+#include "sql/duckdb_catalog.h"
+#include "sql/duckdb_query.h"
+#include "sql/spill_directory.h"
+#include "sql/sql_engine.h"
+#include "sql/sql_names.h"
+#include "sql/sql_sandbox.h"
+#include "sql/statement_hook.h"
+#include "sql/write/sql_writes.h"
+
+namespace strom::sql {
+
+namespace {
+
+std::unique_ptr<DuckdbSession>& preloaded_session() {
+  // It is never destroyed, because DuckDB's own statics may be gone by then.
+  static auto* const session = new std::unique_ptr<DuckdbSession>();
+  return *session;
+}
+
+class DuckdbEngine final : public SqlEngine, private StatementContext {
+ public:
+  DuckdbEngine(const query::Source& source, const SqlOptions& options, std::unique_ptr<DuckdbSession> session)
+      : options_(options),
+        spill_(options.sandbox ? nullptr : std::make_unique<SpillDirectory>()),
+        catalog_(source, options.database),
+        session_(std::move(session)),
+        runner_(*session_, catalog_,
+                {.locked = options.sandbox,
+                 .memory_bytes = options.memory_bytes,
+                 .spill_directory = spill_ ? spill_->path() : ""}) {}
+
+  Status start() {
+    hook_ = make_write_hook(*this);
+    STROM_TRY(register_catalog(session_->connection(), catalog_));
+    return runner_.start();
+  }
+
+  Result<SqlScript> split(const std::string& text) override {
+    bool unterminated = false;
+    SqlScript script;
+    const char* begin = nullptr;
+    for (const SqlToken& token : STROM_TRY(session_->tokenize(text, &unterminated))) {
+      if (token.kind != SqlToken::Kind::kTerminator) {
+        if (begin == nullptr) begin = token.text.data();
+      } else if (begin != nullptr) {
+        script.statements.emplace_back(std::exchange(begin, nullptr), token.text.data());
+      }
+    }
+    if (begin != nullptr) script.statements.emplace_back(begin, text.data() + text.size());
+    script.terminated = begin == nullptr && !unterminated;
+    return script;
+  }
+
+  Result<SqlResult> execute(const std::string& statement, const columnar::Batch& parameters) override {
+    catalog_.begin_statement();
+    parameters_ = parameters;
+    // A hook's errors are not explained again, which would lose the count of a cancelled write.
+    if (hook_ != nullptr) {
+      if (auto result = STROM_TRY(hook_->execute(statement))) return *std::move(result);
+    }
+    return query(statement);
+  }
+
+  Result<SqlDescription> describe(const std::string& statement) override {
+    catalog_.begin_statement();
+    if (hook_ != nullptr) {
+      if (auto description = STROM_TRY(hook_->describe(statement))) return *std::move(description);
+    }
+    return describe_query(statement);
+  }
+
+  std::string database() const override { return catalog_.database(); }
+
+  Result<SqlNames> names() override {
+    SqlNames names{
+        .keywords = STROM_TRY(session_->strings("SELECT upper(keyword_name) FROM duckdb_keywords()")),
+        .functions = STROM_TRY(session_->strings("SELECT DISTINCT function_name FROM duckdb_functions()")),
+        .databases = STROM_TRY(catalog_.databases()),
+        .tables = STROM_TRY(catalog_.tables())};
+    for (std::string& name : STROM_TRY(session_->strings("SHOW TABLES")))
+      names.tables.push_back({"", std::move(name)});
+    return names;
+  }
+
+  Result<std::vector<std::string>> column_names(const std::string& table) override {
+    catalog_.begin_statement();
+    const SqlDescription description = STROM_TRY(describe_query("FROM " + table));
+    return description.schema ? description.schema->field_names() : std::vector<std::string>();
+  }
+
+  std::optional<double> progress() override { return runner_.progress(); }
+
+  void interrupt() override {
+    catalog_.cancelled() = true;
+    runner_.interrupt();
+  }
+
+ private:
+  const SqlOptions& options() const override { return options_; }
+  SqlCatalog& catalog() override { return catalog_; }
+
+  Result<SqlResult> query(const std::string& text) override {
+    auto result = run(text);
+    if (!result.ok()) return catalog_.explain(result.error());
+    result->rows = [this, rows = std::move(result->rows)]() mutable -> Result<columnar::Batch> {
+      auto batch = rows();
+      if (!batch.ok()) return catalog_.explain(batch.error());
+      return batch;
+    };
+    return result;
+  }
+
+  Result<SqlDescription> describe_query(const std::string& text) override {
+    const auto checked = prepare(text, STROM_TRY(session_->tokenize(text)));
+    auto description =
+        checked.ok() ? session_->describe(STROM_TRY(session_->parse(*checked))) : checked.error();
+    if (!description.ok()) return catalog_.explain(description.error());
+    return description;
+  }
+
+  Result<bool> is_local(const SqlName& name) override { return session_->has_table(name); }
+
+  Result<std::optional<model::TablePath>> resolve(const SqlName& name) override {
+    std::optional<model::TablePath> path = catalog_.path_of(name);
+    if (!path) return path;
+    if (name.size() == 1 ? catalog_.uses_duckdb() : STROM_TRY(session_->has_schema(name.front())))
+      path.reset();
+    return path;
+  }
+
+  // Returns the text that DuckDB is to run. The sandbox checks both that and the user's text.
+  Result<std::string> prepare(const std::string& text, const SqlTokens& tokens) {
+    if (options_.sandbox) STROM_TRY(require_query(*session_, text, tokens));
+    std::string rewritten = STROM_TRY(names_.rewrite(text, tokens));
+    if (options_.sandbox && rewritten != text)
+      STROM_TRY(require_query(*session_, rewritten, STROM_TRY(session_->tokenize(rewritten))));
+    return rewritten;
+  }
+
+  Result<SqlResult> run(const std::string& text) {
+    const SqlTokens tokens = STROM_TRY(session_->tokenize(text));
+    if (!options_.sandbox && starts_with(tokens, {"USE"})) return names_.use(text, tokens);
+    if (!options_.sandbox && SqlNameScope::sets_search_path(tokens))
+      return names_.set_search_path(text, parameters_);
+    return runner_.run(STROM_TRY(prepare(text, tokens)), tokens, parameters_);
+  }
+
+  const SqlOptions options_;
+  const std::unique_ptr<SpillDirectory> spill_;  // It must outlive the DuckDB instance.
+  SqlCatalog catalog_;
+  const std::unique_ptr<DuckdbSession> session_;
+  SqlNameScope names_{*session_, catalog_};
+  QueryRunner runner_;
+  std::unique_ptr<StatementHook> hook_;
+  columnar::Batch parameters_;  // These belong to the running statement.
+};
+
+}  // namespace
+
+Status SqlEngine::preload() {
+  auto session = STROM_TRY(DuckdbSession::create());
+  STROM_TRY(session->strings("SELECT 'the first query loads DuckDB''s functions'"));
+  preloaded_session() = std::move(session);
+  return {};
+}
+
+Result<std::unique_ptr<SqlEngine>> SqlEngine::open(const query::Source& source, const SqlOptions& options) {
+  std::unique_ptr<DuckdbSession> session = std::move(preloaded_session());
+  if (session == nullptr) session = STROM_TRY(DuckdbSession::create());
+  auto engine = std::make_unique<DuckdbEngine>(source, options, std::move(session));
+  STROM_TRY(engine->start());
+  return std::unique_ptr<SqlEngine>(std::move(engine));
+}
+
+}  // namespace strom::sql

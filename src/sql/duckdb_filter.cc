@@ -1,0 +1,195 @@
+#include "sql/duckdb_filter.h"
+
+namespace strom::sql {
+
+using format::Operator;
+using format::Predicate;
+using format::Value;
+using Expression = duckdb_v2_expression_handle;
+
+namespace {
+
+constexpr int kMaxFilterDepth = 64;
+
+template <class T>
+Value read_constant(DUCKDB_V2_ERROR (*get)(duckdb_v2_value_handle, T*, duckdb_v2_error_info_handle*),
+                    duckdb_v2_value_handle constant) {
+  T value{};
+  if (!duckdb_call(get, constant, &value).ok()) return {};
+  if constexpr (std::is_same_v<T, duckdb_v2_str>) {
+    return std::string(view_of(value));
+  } else {
+    return value;
+  }
+}
+
+Value timestamp_constant(const Value& ticks, int64_t nanos_per_tick) {
+  if (ticks.is_null()) return {};
+  const format::Int128 nanos = static_cast<format::Int128>(ticks.get<int64_t>()) * nanos_per_tick;
+  // Excludes infinity, and whatever a lake format cannot express in its unit.
+  if (nanos <= -INT64_MAX || nanos >= INT64_MAX) return {};
+  const auto rest = static_cast<int32_t>((nanos % 1'000'000 + 1'000'000) % 1'000'000);
+  return format::Timestamp{static_cast<int64_t>((nanos - rest) / 1'000'000), rest};
+}
+
+Value decimal_constant(duckdb_v2_value_handle constant, const model::DataType& type) {
+  duckdb_v2_hugeint_t number{};
+  uint8_t width = 0;
+  uint8_t scale = 0;
+  if (!STROM_DUCKDB_CALL(value_get_decimal, constant, &number, &width, &scale).ok()) return {};
+  const format::Int128 unscaled = static_cast<format::Int128>(number.upper) << 64 | number.lower;
+  if (scale != type.scale || !format::fits_precision(unscaled, type.precision)) return {};
+  return format::Decimal{unscaled, type.precision, type.scale};
+}
+
+// DuckDB has cast the constant to the column's type. Null for the types that it does not compare as Strom
+// does, such as floating-point numbers, where NaN is the largest value.
+Value constant_of(duckdb_v2_value_handle constant, DUCKDB_V2_LOGICAL_TYPE_ID id,
+                  const model::DataType& type) {
+  const bool finer_than_micros = type.precision > 6;
+  switch (id) {
+    case DUCKDB_V2_LOGICAL_TYPE_ID_BOOLEAN:
+      return read_constant(STROM_DUCKDB(value_get_bool), constant);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_TINYINT:
+      return read_constant(STROM_DUCKDB(value_get_tinyint), constant);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_SMALLINT:
+      return read_constant(STROM_DUCKDB(value_get_smallint), constant);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_INTEGER:
+      return read_constant(STROM_DUCKDB(value_get_int), constant);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_BIGINT:
+      return read_constant(STROM_DUCKDB(value_get_bigint), constant);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_DATE:
+      return read_constant(STROM_DUCKDB(value_get_date), constant);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_VARCHAR:
+      return read_constant(STROM_DUCKDB(value_get_varchar), constant);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_BLOB: {
+      const Value bytes = read_constant(STROM_DUCKDB(value_get_blob), constant);
+      const auto* text = bytes.get_if<std::string>();
+      return text != nullptr ? Value(Buffer(text->begin(), text->end())) : Value();
+    }
+    case DUCKDB_V2_LOGICAL_TYPE_ID_DECIMAL:
+      return decimal_constant(constant, type);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_TIMESTAMP_MS:
+      return timestamp_constant(read_constant(STROM_DUCKDB(value_get_timestamp_ms), constant), 1'000'000);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_TIMESTAMP:
+      if (finer_than_micros) return {};
+      return timestamp_constant(read_constant(STROM_DUCKDB(value_get_timestamp), constant), 1000);
+    case DUCKDB_V2_LOGICAL_TYPE_ID_TIMESTAMP_TZ:
+      if (finer_than_micros) return {};
+      return timestamp_constant(read_constant(STROM_DUCKDB(value_get_timestamp_tz), constant), 1000);
+    default:
+      return {};
+  }
+}
+
+// The operator of `column OP constant`, or with `flipped` of `constant OP column`.
+std::optional<Operator> operator_of(DUCKDB_V2_EXPRESSION_TYPE type, bool flipped) {
+  switch (type) {
+    case DUCKDB_V2_EXPRESSION_TYPE_COMPARE_EQUAL:
+      return Operator::kEqual;
+    case DUCKDB_V2_EXPRESSION_TYPE_COMPARE_NOTEQUAL:
+      return Operator::kNotEqual;
+    case DUCKDB_V2_EXPRESSION_TYPE_COMPARE_LESSTHAN:
+      return flipped ? Operator::kGreater : Operator::kLess;
+    case DUCKDB_V2_EXPRESSION_TYPE_COMPARE_LESSTHANOREQUALTO:
+      return flipped ? Operator::kGreaterOrEqual : Operator::kLessOrEqual;
+    case DUCKDB_V2_EXPRESSION_TYPE_COMPARE_GREATERTHAN:
+      return flipped ? Operator::kLess : Operator::kGreater;
+    case DUCKDB_V2_EXPRESSION_TYPE_COMPARE_GREATERTHANOREQUALTO:
+      return flipped ? Operator::kLessOrEqual : Operator::kGreaterOrEqual;
+    default:
+      return std::nullopt;
+  }
+}
+
+Result<DUCKDB_V2_EXPRESSION_TYPE> type_of(Expression expression) {
+  DUCKDB_V2_EXPRESSION_TYPE type{};
+  STROM_TRY(STROM_DUCKDB_CALL(expression_get_type, expression, &type));
+  return type;
+}
+
+Result<std::vector<Expression>> children_of(Expression expression) {
+  idx_t count = 0;
+  STROM_TRY(STROM_DUCKDB_CALL(expression_get_child_count, expression, &count));
+  std::vector<Expression> children(count);
+  for (idx_t i = 0; i < count; ++i)
+    STROM_TRY(STROM_DUCKDB_CALL(expression_get_child, expression, i, &children[i]));
+  return children;
+}
+
+Predicate always() { return Predicate::all_of({}); }
+
+class FilterTranslator {
+ public:
+  FilterTranslator(duckdb_v2_table_function_filter_pushdown_info_handle info, const model::Schema& schema)
+      : info_(info), schema_(schema) {}
+
+  Result<Predicate> translate(Expression expression, int depth) const {
+    const DUCKDB_V2_EXPRESSION_TYPE type = STROM_TRY(type_of(expression));
+    const std::vector<Expression> children = STROM_TRY(children_of(expression));
+    if (depth > kMaxFilterDepth || children.size() < 2) return always();
+    const bool all = type == DUCKDB_V2_EXPRESSION_TYPE_CONJUNCTION_AND;
+    if (all || type == DUCKDB_V2_EXPRESSION_TYPE_CONJUNCTION_OR) {
+      std::vector<Predicate> parts;
+      parts.reserve(children.size());
+      for (Expression child : children) parts.push_back(STROM_TRY(translate(child, depth + 1)));
+      return all ? Predicate::all_of(std::move(parts)) : Predicate::any_of(std::move(parts));
+    }
+    if (type == DUCKDB_V2_EXPRESSION_TYPE_COMPARE_IN) {
+      return compare(children[0], Operator::kIn, {children.begin() + 1, children.end()});
+    }
+    if (type == DUCKDB_V2_EXPRESSION_TYPE_COMPARE_BETWEEN) {
+      Predicate lower = STROM_TRY(compare(children[0], Operator::kGreaterOrEqual, {children[1]}));
+      Predicate upper = STROM_TRY(compare(children[0], Operator::kLessOrEqual, {children.back()}));
+      return Predicate::all_of({std::move(lower), std::move(upper)});
+    }
+    const bool flipped = STROM_TRY(type_of(children[0])) == DUCKDB_V2_EXPRESSION_TYPE_VALUE_CONSTANT;
+    const std::optional<Operator> op = operator_of(type, flipped);
+    if (!op) return always();
+    return compare(children[flipped ? 1 : 0], *op, {children[flipped ? 0 : 1]});
+  }
+
+ private:
+  Result<Predicate> compare(Expression column, Operator op, const std::vector<Expression>& constants) const {
+    if (STROM_TRY(type_of(column)) != DUCKDB_V2_EXPRESSION_TYPE_BOUND_COLUMN_REF) return always();
+    idx_t reference = 0;
+    idx_t position = 0;
+    STROM_TRY(STROM_DUCKDB_CALL(expression_column_ref_get_index, column, &reference));
+    STROM_TRY(
+        STROM_DUCKDB_CALL(table_function_filter_pushdown_get_column_index, info_, reference, &position));
+    auto column_type = STROM_DUCKDB_OWNER(logical_type);
+    DUCKDB_V2_LOGICAL_TYPE_ID id{};
+    STROM_TRY(STROM_DUCKDB_CALL(expression_get_return_type, column, column_type.out()));
+    STROM_TRY(STROM_DUCKDB_CALL(logical_type_get_id, column_type.get(), &id));
+    std::vector<Value> literals;
+    for (Expression constant : constants) {
+      if (STROM_TRY(type_of(constant)) != DUCKDB_V2_EXPRESSION_TYPE_VALUE_CONSTANT) return always();
+      auto value = STROM_DUCKDB_OWNER(value);
+      STROM_TRY(STROM_DUCKDB_CALL(expression_constant_get_value, constant, value.out()));
+      literals.push_back(constant_of(value.get(), id, schema_.columns().at(position).type));
+      if (literals.back().is_null()) return always();
+    }
+    auto predicate = Predicate::compare(schema_, position, op, std::move(literals));
+    return predicate.ok() ? *std::move(predicate) : always();
+  }
+
+  duckdb_v2_table_function_filter_pushdown_info_handle info_;
+  const model::Schema& schema_;
+};
+
+}  // namespace
+
+Result<Predicate> implied_predicate(duckdb_v2_table_function_filter_pushdown_info_handle info,
+                                    const model::Schema& schema) {
+  idx_t count = 0;
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_filter_pushdown_get_filter_count, info, &count));
+  std::vector<Predicate> parts;
+  for (idx_t i = 0; i < count; ++i) {
+    Expression filter = nullptr;
+    STROM_TRY(STROM_DUCKDB_CALL(table_function_filter_pushdown_get_filter, info, i, &filter));
+    parts.push_back(STROM_TRY(FilterTranslator(info, schema).translate(filter, 0)));
+  }
+  return Predicate::all_of(std::move(parts));
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,13 @@
+// Translates the filters that DuckDB offers to a table function. Only inside the pushdown callback.
+#pragma once
+
+#include "format/predicate.h"
+#include "sql/duckdb_api.h"
+
+namespace strom::sql {
+
+// A predicate that holds for every row that passes the filters. What cannot be translated counts as true.
+Result<format::Predicate> implied_predicate(duckdb_v2_table_function_filter_pushdown_info_handle info,
+                                            const model::Schema& schema);
+
+}  // namespace strom::sql

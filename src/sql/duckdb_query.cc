@@ -1,0 +1,193 @@
+#include "sql/duckdb_query.h"
+
+#include <algorithm>
+#include <list>
+
+#include <arrow/record_batch.h>
+
+#include "sql/query_errors.h"
+
+namespace strom::sql {
+
+namespace {
+
+constexpr std::string_view kDirectScanSetting = "direct_parquet_scan";
+constexpr std::string_view kDirectRetrySetting = "direct_parquet_retry";
+
+Status register_switch(duckdb_v2_connection_handle connection, std::string_view name,
+                       std::string_view purpose) {
+  const duckdb_v2_str name_text = duckdb_text(name);
+  const duckdb_v2_str description = duckdb_text(purpose);
+  duckdb_v2_factory_handle factory = nullptr;
+  auto option = STROM_DUCKDB_OWNER(custom_option);
+  auto enabled = STROM_DUCKDB_OWNER(value);
+  STROM_TRY(STROM_DUCKDB_CALL(connection_get_factory, connection, &factory));
+  STROM_TRY(STROM_DUCKDB_CALL(value_create_bool, factory, true, enabled.out()));
+  STROM_TRY(STROM_DUCKDB_CALL(custom_option_create, factory, option.out()));
+  STROM_TRY(STROM_DUCKDB_CALL(custom_option_set_name, option.get(), &name_text));
+  STROM_TRY(STROM_DUCKDB_CALL(custom_option_set_description, option.get(), &description));
+  STROM_TRY(STROM_DUCKDB_CALL(custom_option_set_default_value, option.get(), enabled.get()));
+  return STROM_DUCKDB_CALL(connection_register_custom_option, connection, option.get());
+}
+
+// The name in `SELECT count(*) [[AS] alias] FROM name`. Empty for any other statement.
+SqlName counted_name(std::span<const SqlToken> tokens) {
+  if (!starts_with(tokens, {"SELECT", "COUNT", "(", "*", ")"})) return {};
+  tokens = tokens.subspan(5);
+  if (!tokens.empty() && tokens.back().kind == SqlToken::Kind::kTerminator)
+    tokens = tokens.first(tokens.size() - 1);
+  if (starts_with(tokens, {"AS"})) tokens = tokens.subspan(1);
+  if (!tokens.empty() && tokens[0].is_word() && tokens[0].word != "FROM") tokens = tokens.subspan(1);
+  if (!starts_with(tokens, {"FROM"}) || tokens.size() % 2 != 0) return {};
+  SqlName name;
+  for (size_t i = 1; i < tokens.size(); i += 2) {
+    if (!tokens[i].is_word() || (i > 1 && tokens[i - 1].text != ".")) return {};
+    name.push_back(tokens[i].name());
+  }
+  return name;
+}
+
+// Whether the statement reads its tables now. A view, a macro or PREPARE must not keep a list of files.
+bool scans_at_once(DUCKDB_V2_STATEMENT_TYPE type, const SqlTokens& tokens) {
+  if (type == DUCKDB_V2_STATEMENT_TYPE_SELECT)
+    return !starts_with(tokens, {"DESCRIBE"}) && !starts_with(tokens, {"DESC"}) &&
+           !starts_with(tokens, {"SHOW"});
+  if (type == DUCKDB_V2_STATEMENT_TYPE_CREATE) {
+    const auto kind = std::ranges::find_if(tokens, [](const SqlToken& token) {
+      const std::string& word = token.word;
+      return word != "CREATE" && word != "OR" && word != "REPLACE" && word != "TEMP" && word != "TEMPORARY";
+    });
+    return kind != tokens.end() && kind->word == "TABLE";
+  }
+  return type == DUCKDB_V2_STATEMENT_TYPE_EXPLAIN || type == DUCKDB_V2_STATEMENT_TYPE_COPY ||
+         type == DUCKDB_V2_STATEMENT_TYPE_INSERT;
+}
+
+// Whether a failed run may leave effects that no transaction undoes. EXPLAIN ANALYZE runs any statement.
+bool may_leave_effects(DUCKDB_V2_STATEMENT_TYPE type, const SqlTokens& tokens) {
+  return std::ranges::any_of(tokens, [type](const SqlToken& token) {
+    if (token.word == "COPY") return true;
+    return type == DUCKDB_V2_STATEMENT_TYPE_EXPLAIN && token.is_word() &&
+           (same_name(token.name(), "ANALYZE") || same_name(token.name(), "ANALYSE"));
+  });
+}
+
+// Whether a file or one of Strom's streams failed, as opposed to the statement itself.
+bool is_read_failure(const Error& error) {
+  if (error.code != kQueryInvalid) return error.code == kQueryFailed;
+  return error.message.starts_with("IO Error") || error.message.starts_with("Permission Error") ||
+         error.message.contains(".parquet");
+}
+
+// DuckDB reports a lake file that is gone as it would a user's file.
+Error with_expiry_hint(Error error) {
+  if (error.code != kQueryInvalid || !error.message.starts_with("IO Error") ||
+      !error.message.contains(".parquet"))
+    return error;
+  return make_error(kQueryFailed, "{}. A lake snapshot may have expired during the scan; run it again",
+                    error.message);
+}
+
+}  // namespace
+
+// A locked session never learns the path of a lake file, and has no access to any.
+Status QueryRunner::start() {
+  duckdb_v2_connection_handle connection = session_.connection();
+  STROM_TRY(register_tables(connection, access_));
+  if (!settings_.locked) {
+    STROM_TRY(register_direct_streams(connection, access_.direct));
+    STROM_TRY(register_switch(connection, kDirectScanSetting,
+                              "Whether DuckDB reads the local lake files of Strom's tables itself"));
+    STROM_TRY(
+        register_switch(connection, kDirectRetrySetting,
+                        "Whether a statement whose direct scan fails is run again with Strom's reader"));
+  }
+  return session_.configure(settings_);
+}
+
+Result<bool> QueryRunner::setting(std::string_view name) const {
+  const duckdb_v2_str text = duckdb_text(name);
+  duckdb_v2_config_handle config = nullptr;
+  DUCKDB_V2_SETTING_SCOPE scope{};
+  auto value = STROM_DUCKDB_OWNER(value);
+  bool is_null = false;
+  bool enabled = false;
+  STROM_TRY(STROM_DUCKDB_CALL(connection_get_config, session_.connection(), &config));
+  STROM_TRY(STROM_DUCKDB_CALL(config_get_option_value, config, &text, value.out(), &scope));
+  STROM_TRY(STROM_DUCKDB_CALL(value_is_null, value.get(), &is_null));
+  if (!is_null) STROM_TRY(STROM_DUCKDB_CALL(value_get_bool, value.get(), &enabled));
+  return enabled;
+}
+
+Result<bool> QueryRunner::learn_filters(const DuckdbStatement& statement) {
+  auto prepared = STROM_DUCKDB_OWNER(prepared_statement);
+  bool reusable = false;
+  access_.direct.begin_learning();
+  STROM_TRY(STROM_DUCKDB_CALL(prepared_statement_create, session_.connection(), statement.get(),
+                              /*require_cacheable=*/false, prepared.out()));
+  STROM_TRY(STROM_DUCKDB_CALL(prepared_statement_reuses_plan, prepared.get(), &reusable));
+  return reusable;
+}
+
+Result<SqlResult> QueryRunner::run_parsed(const DuckdbStatement& statement, const SqlTokens& tokens,
+                                          const columnar::Batch& parameters) {
+  // Binding first tells which tables the statement reads. Execution reports any error.
+  access_.direct.begin_binding();
+  const auto bound = session_.bind(statement);
+  const std::vector<std::string> types = bound.ok() ? *bound : std::vector<std::string>();
+  const DUCKDB_V2_STATEMENT_TYPE type = STROM_TRY(DuckdbSession::type_of(statement));
+  // The values of parameters are not known when the filters are learned.
+  const bool has_parameters = parameters != nullptr && parameters->num_columns() > 0;
+  const bool direct = !settings_.locked && bound.ok() && access_.direct.has_candidates() && !has_parameters &&
+                      scans_at_once(type, tokens) && STROM_TRY(setting(kDirectScanSetting));
+  const bool may_retry =
+      direct && !may_leave_effects(type, tokens) && STROM_TRY(setting(kDirectRetrySetting));
+  if (const Result<bool> learned = direct ? learn_filters(statement) : false; learned.ok() && *learned) {
+    access_.direct.begin_running();
+  } else {
+    access_.direct.end();
+  }
+  if (catalog_.cancelled()) return make_error(kQueryInterrupted, "the query was cancelled");
+  Result<SqlResult> result = session_.run(statement, types, parameters);
+  if (!access_.direct.replaced_any()) return result;
+  if (result.ok()) {
+    result->rows = [rows = std::move(result->rows)]() mutable -> Result<columnar::Batch> {
+      Result<columnar::Batch> batch = rows();
+      return batch.ok() ? batch : with_expiry_hint(batch.error());
+    };
+    return result;
+  }
+  Error failure = catalog_.explain(with_expiry_hint(result.error()));
+  if (!may_retry || !is_read_failure(failure)) return failure;
+  // No row has been returned. Strom's reader plans again, as often as the snapshot expires.
+  access_.direct.end();
+  catalog_.forget_failure();
+  result = session_.run(statement, types, parameters);
+  // The first failure has aborted the user's transaction, if there is one.
+  if (!result.ok() && result.error().message.starts_with("TransactionContext Error")) return failure;
+  return result;
+}
+
+Result<SqlResult> QueryRunner::run(const std::string& text, const SqlTokens& written,
+                                   const columnar::Batch& parameters) {
+  const DuckdbStatement statement = STROM_TRY(session_.parse(text));
+  const SqlTokens tokens = STROM_TRY(session_.tokenize(text));
+  std::list<std::pair<std::string, SqlTokens>> quoted_queries;  // The tokens point into the text.
+  for (size_t i = 2; i < written.size(); ++i) {
+    if (written[i].kind != SqlToken::Kind::kString ||
+        !starts_with(std::span(written).subspan(i - 2), {"QUERY", "("}))
+      continue;
+    auto& query = quoted_queries.emplace_back(written[i].name(), SqlTokens());
+    query.second = STROM_TRY(session_.tokenize(query.first));
+  }
+  access_.only_counted = counted_name(tokens);
+  access_.written = {&written};
+  for (const auto& query : quoted_queries) access_.written.push_back(&query.second);
+  Result<SqlResult> result = run_parsed(statement, tokens, parameters);
+  access_.only_counted.clear();
+  access_.written.clear();
+  access_.direct.end();
+  return result;
+}
+
+}  // namespace strom::sql

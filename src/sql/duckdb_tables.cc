@@ -1,0 +1,229 @@
+#include "sql/duckdb_tables.h"
+
+#include <atomic>
+
+#include <arrow/array.h>
+#include <arrow/array/util.h>
+#include <arrow/record_batch.h>
+#include <arrow/scalar.h>
+#include <arrow/type.h>
+
+#include "columnar/arrow_status.h"
+#include "query/union_scan.h"
+#include "sql/duckdb_filter.h"
+#include "sql/duckdb_scan.h"
+#include "sql/query_errors.h"
+#include "sql/rewrite/column_spelling.h"
+
+namespace strom::sql {
+
+namespace {
+
+struct BoundTable {
+  TableReference reference;
+  std::shared_ptr<PushedFilters> filters;
+  bool only_count = false;
+};
+
+columnar::SchemaPtr counting_schema() { return arrow::schema({arrow::field("counted", arrow::boolean())}); }
+
+Status replace_by_query(duckdb_v2_replacement_scan_info_handle info, const std::string& query) {
+  const duckdb_v2_str text = duckdb_text(query);
+  return STROM_DUCKDB_CALL(replacement_scan_set_subquery, info, &text);
+}
+
+Status replace_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
+                    TableAccess& access) {
+  const SqlName name = STROM_TRY(replaced_name(info));
+  const auto reference = STROM_TRY(access.catalog.reference(name));
+  if (!reference) return {};
+  const std::string path = reference->name();
+  if (name == access.only_counted && reference->is_plain() && !reference->table().has_primary_key())
+    return replace_by_query(info,
+                            fmt::format("FROM {}({}, only_count := 1)", kScanFunction, string_literal(path)));
+  if (const auto query = access.direct.replacement(*reference, context))
+    return replace_by_query(info, *query);
+
+  const duckdb_v2_str path_text = duckdb_text(path);
+  const duckdb_v2_str function_text = duckdb_text(kScanFunction);
+  auto function = STROM_DUCKDB_OWNER(qname);
+  auto argument = STROM_DUCKDB_OWNER(value);
+  duckdb_v2_factory_handle factory = nullptr;
+  STROM_TRY(STROM_DUCKDB_CALL(context_get_factory, context, &factory));
+  STROM_TRY(STROM_DUCKDB_CALL(value_create_varchar, factory, &path_text, argument.out()));
+  STROM_TRY(STROM_DUCKDB_CALL(qname_create, &function_text, idx_t{1}, function.out()));
+  STROM_TRY(STROM_DUCKDB_CALL(replacement_scan_set_function_name, info, function.get()));
+  return STROM_DUCKDB_CALL(replacement_scan_add_argument, info, argument.get());
+}
+
+Result<std::optional<int64_t>> integer_argument(duckdb_v2_function_bind_info_handle info, idx_t index) {
+  auto argument = STROM_DUCKDB_OWNER(value);
+  bool is_null = false;
+  int64_t number = 0;
+  STROM_TRY(STROM_DUCKDB_CALL(function_bind_get_arg_value, info, index, argument.out()));
+  STROM_TRY(STROM_DUCKDB_CALL(value_is_null, argument.get(), &is_null));
+  if (is_null) return std::optional<int64_t>();
+  STROM_TRY(STROM_DUCKDB_CALL(value_get_bigint, argument.get(), &number));
+  return std::optional(number);
+}
+
+Result<TableReference> reference_of_call(duckdb_v2_function_bind_info_handle info, SqlCatalog& catalog) {
+  TableReference reference = STROM_TRY(catalog.require(STROM_TRY(string_argument(info, 0))));
+  const std::string wanted = STROM_TRY(string_argument(info, 1));
+  std::vector<std::string> metadata;
+  for (const std::string_view name : kMetadataColumns) {
+    if (wanted.contains(name)) metadata.emplace_back(name);
+  }
+  STROM_TRY(reference.add_metadata(metadata));
+  const std::string unit = STROM_TRY(string_argument(info, 2));
+  const std::optional<int64_t> value = STROM_TRY(integer_argument(info, 3));
+  if (!unit.empty() || value) STROM_TRY(reference.travel(unit, value));
+  return reference;
+}
+
+// Returns the table's columns under their SQL names, unless the statement would confuse two of them.
+Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, TableAccess& access) {
+  const std::vector<model::Column>& columns = reference.schema().columns();
+  const auto other_columns = [&](const SqlName& name) -> std::vector<std::string> {
+    const auto path = access.catalog.path_of(name);
+    if (!path) return {};
+    const auto table = access.catalog.find(*path);
+    if (!table.ok() || !table->has_value() || (*table)->path == reference.table().path) return {};
+    return sql_column_names((*table)->schema.columns());
+  };
+  for (const SqlTokens* tokens : access.written) {
+    const Status checked = check_column_spelling(*tokens, {reference.name(), columns, other_columns});
+    if (!checked.ok()) return access.catalog.refuse(checked.error());
+  }
+  return columnar::from_arrow(columnar::row_schema(columns)->WithNames(sql_column_names(columns)));
+}
+
+Status bind_table(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle result,
+                  duckdb_v2_context_handle context, TableAccess& access) {
+  BoundTable bound{STROM_TRY(reference_of_call(info, access.catalog)), std::make_shared<PushedFilters>()};
+  bound.only_count = STROM_TRY(integer_argument(info, 4)) == 1 && bound.reference.is_plain();
+  if (!bound.only_count) access.direct.note_scan(bound.reference, bound.filters);
+  const columnar::SchemaPtr schema =
+      bound.only_count ? counting_schema() : STROM_TRY(declared_schema(bound.reference, access));
+  STROM_TRY(declare_columns(result, context, *schema));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_bind_set_order_preservation, result,
+                              DUCKDB_V2_ORDER_PRESERVATION_NO_ORDER));
+  const auto rows = access.direct.is_rehearsal()
+                        ? std::nullopt
+                        : STROM_TRY(access.catalog.estimate_rows(bound.reference.table()));
+  if (rows) {
+    STROM_TRY(
+        STROM_DUCKDB_CALL(table_function_bind_set_cardinality, result, static_cast<idx_t>(*rows), false));
+  }
+  return set_state(STROM_DUCKDB(function_bind_set_bind_data), info,
+                   std::make_unique<BoundTable>(std::move(bound)));
+}
+
+// No filter is accepted: they only prune, and DuckDB applies them to the rows.
+Status note_filters(duckdb_v2_table_function_filter_pushdown_info_handle info) {
+  auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_filter_pushdown_get_bind_data), info);
+  if (!bound.only_count)
+    bound.filters->push_back(STROM_TRY(implied_predicate(info, bound.reference.schema())));
+  return {};
+}
+
+Result<columnar::Batch> as_counted_rows(const columnar::Batch& rows) {
+  const auto column = STROM_TRY(
+      columnar::from_arrow(arrow::MakeArrayFromScalar(arrow::BooleanScalar(true), rows->num_rows())));
+  return arrow::RecordBatch::Make(counting_schema(), rows->num_rows(), {column});
+}
+
+// Warns once per scan that a condition on __timestamp drops rows for which it is NULL. Any thread.
+class UntimedRowsWarning {
+ public:
+  UntimedRowsWarning(const query::Source& source, const query::ScanRequest& request)
+      : source_(source),
+        table_(request.table.path),
+        armed_(source.warn && request.table.has_primary_key() && request.timestamps != query::TimeRange()) {}
+
+  void check(const columnar::Batch& batch) {
+    if (batch == nullptr || !armed_) return;
+    const auto times = batch->GetColumnByName(columnar::kTimestampColumn);
+    if (times == nullptr || times->null_count() == 0 || !armed_.exchange(false)) return;
+    source_.warn(
+        fmt::format("some rows of {} have no __timestamp, so the condition on it leaves them out; query "
+                    "{}.\"{}$changelog\" for the times of changes",
+                    table_, table_.database, table_.table));
+  }
+
+ private:
+  const query::Source& source_;
+  const model::TablePath table_;
+  std::atomic<bool> armed_;
+};
+
+Status open_scan(duckdb_v2_table_function_init_global_info_handle info, SqlCatalog& catalog) {
+  const auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
+  const std::vector<size_t> columns =
+      bound.only_count ? std::vector<size_t>() : STROM_TRY(wanted_columns(info));
+  query::ScanRequest request =
+      bound.reference.request(columns, bound.filters->empty() ? format::Predicate::all_of({})
+                                                              : format::Predicate::any_of(*bound.filters));
+  request.dictionaries = bound.reference.is_plain();
+  const auto untimed = std::make_shared<UntimedRowsWarning>(catalog.source(), request);
+  const std::shared_ptr<query::UnionScan> scan =
+      STROM_TRY(query::UnionScan::open(catalog.source(), std::move(request), &catalog.cancelled()));
+  const auto make_cursor = [scan, untimed, only_count = bound.only_count]() -> columnar::BatchStream {
+    return [shared = scan.get(), untimed, only_count,
+            cursor = query::UnionScan::Cursor()]() mutable -> Result<columnar::Batch> {
+      const columnar::Batch batch = STROM_TRY(shared->next(cursor));
+      untimed->check(batch);
+      return only_count && batch != nullptr ? as_counted_rows(batch) : with_change_names(batch);
+    };
+  };
+  return start_scan(info, {scan->parallelism(), make_cursor, [scan] { return scan->progress(); }}, catalog);
+}
+
+void on_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_handle context,
+             DuckdbErrorOut error) {
+  auto& access = state_of<TableAccess>(STROM_DUCKDB(replacement_scan_get_user_data), info);
+  report(replace_name(info, context, access), access.catalog, error);
+}
+
+void on_bind(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle result,
+             duckdb_v2_context_handle context, DuckdbErrorOut error) {
+  auto& access = state_of<TableAccess>(STROM_DUCKDB(function_bind_get_user_data), info);
+  report(bind_table(info, result, context, access), access.catalog, error);
+}
+
+void on_filters(duckdb_v2_table_function_filter_pushdown_info_handle info, duckdb_v2_context_handle,
+                DuckdbErrorOut error) {
+  auto& access = state_of<TableAccess>(STROM_DUCKDB(table_function_filter_pushdown_get_user_data), info);
+  report(note_filters(info), access.catalog, error);
+}
+
+void on_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
+             DuckdbErrorOut error) {
+  auto& access = state_of<TableAccess>(STROM_DUCKDB(table_function_init_global_get_user_data), info);
+  report(open_scan(info, access.catalog), access.catalog, error);
+}
+
+Status register_function(duckdb_v2_connection_handle connection, TableAccess& access) {
+  const auto owner = STROM_TRY(make_table_function(connection, kScanFunction,
+                                                   {{"name", "VARCHAR"},
+                                                    {"metadata", "VARCHAR", true},
+                                                    {"at_unit", "VARCHAR", true},
+                                                    {"at_value", "BIGINT", true},
+                                                    {"only_count", "BIGINT", true}},
+                                                   &access));
+  duckdb_v2_table_function_handle function = owner.get();
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_bind_callback, function, on_bind));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_filter_pushdown_callback, function, on_filters));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_global_callback, function, on_scan));
+  STROM_TRY(set_scan_callbacks(function));
+  return STROM_DUCKDB_CALL(connection_register_table_function, connection, function);
+}
+
+}  // namespace
+
+Status register_tables(duckdb_v2_connection_handle connection, TableAccess& access) {
+  STROM_TRY(register_function(connection, access));
+  return register_replacement(connection, &access, on_name);
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,30 @@
+// Makes Strom's tables visible to DuckDB. A replacement scan turns each name that DuckDB does not know into a
+// direct query of the lake's files, or into a call of the table function strom_scan('database.table'), which
+// runs a union scan on DuckDB's threads.
+#pragma once
+
+#include "sql/direct/direct_scans.h"
+#include "sql/duckdb_api.h"
+#include "sql/sql_catalog.h"
+
+namespace strom::sql {
+
+// Its named parameters are `metadata`, a list such as '__offset,__bucket', and `at_unit` with `at_value`.
+// With `only_count := 1` it has one constant column instead of the table's.
+inline constexpr std::string_view kScanFunction = "strom_scan";
+
+// How the tables of the running statement are read.
+struct TableAccess {
+  explicit TableAccess(SqlCatalog& tables) : catalog(tables), direct(tables) {}
+
+  SqlCatalog& catalog;
+  DirectScans direct;
+  SqlName only_counted;  // The statement does nothing but count the rows of this name.
+  // While it is bound, these are its tokens before any rewriting, and those of each query('…') in it.
+  std::vector<const SqlTokens*> written;
+};
+
+// `access` outlives the connection.
+Status register_tables(duckdb_v2_connection_handle connection, TableAccess& access);
+
+}  // namespace strom::sql

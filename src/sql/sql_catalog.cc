@@ -1,0 +1,153 @@
+#include "sql/sql_catalog.h"
+
+#include <algorithm>
+
+#include "client/own_rights.h"
+#include "query/row_estimate.h"
+#include "sql/query_errors.h"
+#include "sql/sql_engine.h"
+
+namespace strom::sql {
+
+using async::Deadline;
+using client::Admin;
+using model::TableInfo;
+using model::TablePath;
+
+namespace {
+
+Result<std::vector<std::string>> database_names(const query::Source& source) {
+  return source.ask(
+      [&](Admin&, Deadline until) { return client::visible_databases(source.connection, until); });
+}
+
+Result<std::vector<std::string>> table_names(const query::Source& source, const std::string& database) {
+  return source.ask([&](Admin& admin, Deadline until) { return admin.list_tables(database, until); });
+}
+
+}  // namespace
+
+void SqlCatalog::begin_statement() {
+  const std::lock_guard lock(mutex_);
+  tables_.clear();
+  estimates_.clear();
+  missing_.reset();
+  failure_.reset();
+  cancelled_ = false;
+}
+
+void SqlCatalog::use(std::string database) {
+  database_ = std::move(database);
+  uses_duckdb_ = false;
+}
+
+std::optional<TablePath> SqlCatalog::path_of(const SqlName& name) const {
+  if (name.size() == 1) return TablePath{database_, name[0]};
+  if (name.size() == 2) return TablePath{name[0], name[1]};
+  if (name.size() == 3 && same_name(name[0], kCatalogName)) return TablePath{name[1], name[2]};
+  return std::nullopt;
+}
+
+Result<std::optional<TableReference>> SqlCatalog::reference(const SqlName& name) {
+  std::optional<TablePath> path = path_of(name);
+  if (!path) return std::optional<TableReference>();
+  const TableReference::View view = TableReference::take_suffix(path->table);
+  auto found = find(*path);
+  if (found.code() == kQueryInvalid) return refuse(found.error());
+  std::optional<TableInfo> table = STROM_TRY(std::move(found));
+  if (!table) return std::optional<TableReference>();
+  return std::optional(STROM_TRY(TableReference::make(*std::move(table), view)));
+}
+
+Result<TableReference> SqlCatalog::require(const std::string& name) {
+  const size_t dot = name.find('.');
+  if (dot == std::string::npos) return make_error(kQueryInvalid, "expected database.table, found {}", name);
+  auto found = STROM_TRY(reference({name.substr(0, dot), name.substr(dot + 1)}));
+  if (!found) return make_error(kQueryInvalid, "table {} does not exist", name);
+  return *std::move(found);
+}
+
+Result<std::optional<TableInfo>> SqlCatalog::fetch(const TablePath& path) const {
+  const auto get = [&](const TablePath& exact) {
+    return source_.ask([&](Admin& admin, Deadline until) { return admin.table(exact, until); });
+  };
+  auto table = get(path);
+  const bool denied = table.code() == ErrorCode::kAuthorization;  // as is a name in the wrong case
+  if (!denied && table.code() != ErrorCode::kTableNotExist && table.code() != ErrorCode::kDatabaseNotExist) {
+    return std::optional(STROM_TRY(std::move(table)));
+  }
+  const std::vector<std::string> databases = STROM_TRY(database_names(source_));
+  const auto database = STROM_TRY(find_name(databases, path.database));
+  std::vector<std::string> names;
+  if (database) names = STROM_TRY(table_names(source_, *database));
+  const auto name = STROM_TRY(find_name(names, path.table));
+  if (name) return std::optional(STROM_TRY(get({*database, *name})));
+  if (denied) return table.error();
+  return std::optional<TableInfo>();
+}
+
+Result<std::optional<TableInfo>> SqlCatalog::find(const TablePath& path) {
+  if (!path.validate().ok()) return std::optional<TableInfo>();
+  const std::lock_guard lock(mutex_);
+  if (const auto known = tables_.find(path); known != tables_.end()) return std::optional(known->second);
+  std::optional<TableInfo> table = STROM_TRY(fetch(path));
+  if (table) {
+    tables_.emplace(table->path, *table);
+  } else {
+    missing_ = path;
+  }
+  return table;
+}
+
+Result<std::optional<int64_t>> SqlCatalog::estimate_rows(const TableInfo& table) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (tables_.size() < 2) return std::optional<int64_t>();
+    if (const auto known = estimates_.find(table.path); known != estimates_.end()) return known->second;
+  }
+  const std::optional<int64_t> rows = query::estimate_table_rows(source_, table);
+  const std::lock_guard lock(mutex_);
+  return estimates_[table.path] = rows;
+}
+
+Result<std::vector<std::string>> SqlCatalog::databases() const { return database_names(source_); }
+
+Result<std::optional<std::string>> SqlCatalog::find_database(const std::string& name) const {
+  return find_name(STROM_TRY(database_names(source_)), name);
+}
+
+Result<std::vector<TablePath>> SqlCatalog::tables() const {
+  std::vector<TablePath> paths;
+  for (const std::string& name : STROM_TRY(database_names(source_))) {
+    auto tables = table_names(source_, name);
+    // The database may have been dropped, or the right to describe it revoked, since it was listed.
+    if (tables.code() == ErrorCode::kDatabaseNotExist || tables.code() == ErrorCode::kAuthorization) continue;
+    for (std::string& table : STROM_TRY(std::move(tables))) paths.push_back({name, std::move(table)});
+  }
+  return paths;
+}
+
+void SqlCatalog::fail(const Error& error) { refuse(query_failure(error)); }
+
+Error SqlCatalog::refuse(Error error) {
+  const std::lock_guard lock(mutex_);
+  if (!failure_) failure_ = error;
+  return error;
+}
+
+void SqlCatalog::forget_failure() {
+  const std::lock_guard lock(mutex_);
+  failure_.reset();
+}
+
+Error SqlCatalog::explain(Error error) {
+  const std::lock_guard lock(mutex_);
+  if (cancelled_) return {kQueryInterrupted, "the query was cancelled"};
+  if (failure_) return *failure_;
+  if (missing_ && error.message.starts_with("Catalog Error") && error.message.contains(missing_->table)) {
+    return make_error(kQueryInvalid, "table {} does not exist; SHOW ALL TABLES lists the tables", *missing_);
+  }
+  return error;
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,78 @@
+// SqlCatalog: resolves the table names of one statement at a time, and keeps what DuckDB's callbacks share.
+// Any thread except the connection's loop.
+#pragma once
+
+#include <atomic>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "model/table_info.h"
+#include "query/source.h"
+#include "sql/sql_tokens.h"
+#include "sql/table_reference.h"
+
+namespace strom::sql {
+
+class SqlCatalog {
+ public:
+  SqlCatalog(const query::Source& source, std::string database)
+      : source_(source), database_(std::move(database)) {}
+
+  const query::Source& source() const { return source_; }
+  const std::string& database() const { return database_; }
+  // Whether the last USE chose a catalog or schema of DuckDB. Unqualified names still reach database().
+  bool uses_duckdb() const { return uses_duckdb_; }
+  std::atomic<bool>& cancelled() { return cancelled_; }
+
+  // Forgets the tables and the failure of the previous statement.
+  void begin_statement();
+
+  // These two apply USE, between statements.
+  void use(std::string database);
+  void use_duckdb() { uses_duckdb_ = true; }
+
+  // Nullopt unless the name is `table`, `database.table` or `strom.database.table`.
+  std::optional<model::TablePath> path_of(const SqlName& name) const;
+  // The table that the name means, which may end in `$changelog` or `$lake`.
+  Result<std::optional<TableReference>> reference(const SqlName& name);
+  // The same for the text of TableReference::name(). A missing table is an error.
+  Result<TableReference> require(const std::string& name);
+  // Returns the table that find_name() selects.
+  Result<std::optional<model::TableInfo>> find(const model::TablePath& path);
+  // See estimate_table_rows(). It orders joins, so it is only fetched if the statement has named several
+  // tables, and then once.
+  Result<std::optional<int64_t>> estimate_rows(const model::TableInfo& table);
+  // Those that the user may describe, or of which they may describe a table.
+  Result<std::vector<std::string>> databases() const;
+  // Returns the database that find_name() selects.
+  Result<std::optional<std::string>> find_database(const std::string& name) const;
+  // Those that the user may describe, in all databases.
+  Result<std::vector<model::TablePath>> tables() const;
+
+  // Keeps the first error of a callback, which DuckDB would pass on only as text.
+  void fail(const Error& error);
+  // Keeps an error of the statement itself with its code, and returns it.
+  Error refuse(Error error);
+  // Call it before a statement is retried.
+  void forget_failure();
+  // The better explanation of an error that DuckDB returned.
+  Error explain(Error error);
+
+ private:
+  Result<std::optional<model::TableInfo>> fetch(const model::TablePath& path) const;
+
+  const query::Source& source_;
+  std::string database_;
+  bool uses_duckdb_ = false;
+  std::atomic<bool> cancelled_ = false;
+  std::mutex mutex_;
+  std::map<model::TablePath, model::TableInfo> tables_;
+  std::map<model::TablePath, std::optional<int64_t>> estimates_;
+  std::optional<model::TablePath> missing_;
+  std::optional<Error> failure_;
+};
+
+}  // namespace strom::sql

@@ -1,0 +1,24 @@
+// Converts Arrow arrays to values of a column for SQL writes, which refuse what a file load would only warn
+// of. Pure; any thread. docs/guides/sql-writes.md has the rules.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include <arrow/type_fwd.h>
+
+#include "base/result.h"
+#include "format/row/value.h"
+#include "model/data_type.h"
+
+namespace strom::sql {
+
+// Whether the type is TIMESTAMP_LTZ or contains one.
+bool holds_instants(const model::DataType& type);
+
+// Every value fits the type, except that it may be null. If `utc` is false, an instant must come with its
+// time zone. Errors are kQueryInvalid.
+Result<std::vector<format::Value>> exact_values(const std::shared_ptr<arrow::Array>& array,
+                                                const model::DataType& type, bool utc);
+
+}  // namespace strom::sql

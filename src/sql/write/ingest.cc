@@ -1,0 +1,127 @@
+#include "sql/write/ingest.h"
+
+#include <numeric>
+
+#include <arrow/type.h>
+
+#include "base/display_text.h"
+#include "sql/query_errors.h"
+#include "sql/write/arrow_values.h"
+#include "sql/write/table_definition.h"
+#include "sql/write/table_writer.h"
+
+namespace strom::sql {
+
+namespace {
+
+Result<WritePlan> ingest_plan(const query::Source& source, const model::TablePath& path,
+                              const arrow::Schema& schema) {
+  auto table =
+      source.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+  if (table.code() == ErrorCode::kTableNotExist || table.code() == ErrorCode::kDatabaseNotExist)
+    return Error{ErrorCode::kTableNotExist, table.error().message};
+  if (!table.ok()) return write_failure(table.error());
+  if (schema.num_fields() == 0) return make_error(kQueryInvalid, "expected at least one column, found none");
+  auto given = STROM_TRY(find_sql_columns(table->schema.columns(), schema.field_names()));
+  return WritePlan::make(*std::move(table), WritePlan::Action::kInsert, std::move(given));
+}
+
+Status ingest_rows(const WritePlan& plan, columnar::BatchStream& batches, TableWriter& writer) {
+  const RowConverter converter = STROM_TRY(RowConverter::make(plan, plan.given, /*utc=*/true));
+  STROM_TRY(writer.open());
+  return converter.convert_all(batches, [&](TableRows rows) { return writer.write(std::move(rows)); });
+}
+
+Result<WritePlan> whole_rows_plan(const model::TableInfo& table) {
+  std::vector<size_t> all(table.schema.columns().size());
+  std::iota(all.begin(), all.end(), 0);
+  return WritePlan::make(table, WritePlan::Action::kInsert, std::move(all));
+}
+
+// Finds what would otherwise fail only after the old table has been dropped.
+Status check_replacement(const query::Source& source, const model::TablePath& path,
+                         const model::TableDescriptor& descriptor, const IngestTable& table) {
+  const WriteControl control{source, table.cancelled};
+  const auto old =
+      source.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+  if (!old.ok()) return write_failure(old.error());
+  const WritePlan plan = STROM_TRY(whole_rows_plan(STROM_TRY(provisional_table(path, descriptor))));
+  if (old->options.lake_enabled || plan.table.options.lake_enabled) {
+    return make_error(kQueryInvalid,
+                      "{} cannot be replaced while the old or the new table has a lake; run DROP TABLE first",
+                      path);
+  }
+  const RowConverter converter = STROM_TRY(RowConverter::make(plan, plan.given, /*utc=*/true));
+  columnar::BatchStream rows = [batch = table.first_rows]() mutable -> Result<columnar::Batch> {
+    return std::exchange(batch, nullptr);
+  };
+  STROM_TRY(converter.convert_all(rows, [&](const TableRows&) { return control.check_running(); }));
+  // Rights belong to a table's name, so the user needs the same ones for the new table.
+  const WritePlan old_plan = STROM_TRY(whole_rows_plan(*old));
+  TableWriter writer(control, old_plan);
+  if (const Status opened = writer.open(); opened.code() == kQueryDenied) return opened;
+  return control.check_running();
+}
+
+}  // namespace
+
+Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema) {
+  if (schema.num_fields() == 0 || schema.fields().size() > kMaxStatementColumns) {
+    return make_error(kQueryInvalid, "expected 1 to {} columns, found {}", kMaxStatementColumns,
+                      schema.num_fields());
+  }
+  std::vector<model::Column> columns;
+  for (const auto& field : schema.fields()) {
+    auto type = column_type_of(*field->type());
+    if (!type.ok()) {
+      return make_error(kQueryInvalid, "column {}: no column type holds {}; cast it", excerpt(field->name()),
+                        excerpt(field->type()->ToString()));
+    }
+    columns.push_back({field->name(), *std::move(type)});
+  }
+  return columns;
+}
+
+Status create_table_for(const query::Source& source, const model::TablePath& path,
+                        const arrow::Schema& schema, const IngestTable& table) {
+  CreateTableStatement create;
+  create.columns = STROM_TRY(columns_for(schema));
+  create.primary_key = table.primary_key;
+  create.options = table.options;
+  const model::TableDescriptor descriptor = STROM_TRY(table_descriptor(std::move(create)));
+  const auto create_table = [&](client::IfExists if_exists) {
+    return source.ask([&](client::Admin& admin, async::Deadline until) {
+      return admin.create_table(path, descriptor, if_exists, until);
+    });
+  };
+  Status created = create_table(table.if_not_exists && !table.replace ? client::IfExists::kIgnore
+                                                                      : client::IfExists::kFail);
+  // The coordinator reports an existing table only after it has checked the user's right and the definition.
+  if (table.replace && created.code() == ErrorCode::kTableAlreadyExist) {
+    if (const Status checked = check_replacement(source, path, descriptor, table); !checked.ok())
+      return before_any_row(checked.error());
+    const Status dropped = source.ask([&](client::Admin& admin, async::Deadline until) {
+      return admin.drop_table(path, client::IfMissing::kIgnore, until);
+    });
+    if (!dropped.ok()) return write_failure(dropped.error());
+    created = create_table(client::IfExists::kFail);
+    if (!created.ok()) {
+      return make_error(write_failure(created.error()).code, "the old table {} was dropped: {}", path,
+                        created.error().message);
+    }
+  }
+  if (created.ok() || created.code() == ErrorCode::kTableAlreadyExist) return created;
+  return write_failure(created.error());
+}
+
+WriteOutcome write_batches(const query::Source& source, const model::TablePath& path,
+                           const arrow::Schema& schema, columnar::BatchStream batches,
+                           const std::atomic<bool>* cancelled, std::atomic<int64_t>* acknowledged) {
+  const Result<WritePlan> plan = ingest_plan(source, path, schema);
+  if (!plan.ok()) return {0, before_any_row(plan.error())};
+  const WriteControl control{source, cancelled, acknowledged};
+  TableWriter writer(control, *plan);
+  return writer.finish(ingest_rows(*plan, batches, writer));
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,51 @@
+// Bulk ingest: creates a table for an Arrow schema, and writes Arrow batches to a table. Calls block; any
+// thread except the connection's loop. docs/guides/sql-writes.md describes the conversions. Errors have the
+// codes of query_errors.h, unless a function says otherwise.
+#pragma once
+
+#include <atomic>
+#include <string>
+#include <vector>
+
+#include "columnar/batch.h"
+#include "model/properties.h"
+#include "model/schema.h"
+#include "model/table_path.h"
+#include "query/source.h"
+
+namespace strom::sql {
+
+struct IngestTable {
+  std::vector<std::string> primary_key = {};  // empty: a log table
+  model::Properties options = {};             // as in `strom table create --set`
+  bool if_not_exists = false;
+  bool replace = false;  // An existing table is dropped, once the coordinator has checked the new one.
+  columnar::Batch first_rows =
+      nullptr;  // With `replace`, nothing is dropped unless the new table accepts them.
+  const std::atomic<bool>* cancelled = nullptr;
+};
+
+// Returns nullable columns, each of the narrowest type that holds every value of its Arrow type.
+Result<std::vector<model::Column>> columns_for(const arrow::Schema& schema);
+
+// Creates a table with columns_for(schema). Fails with
+// ErrorCode::kTableAlreadyExist if the table exists and neither flag is set.
+Status create_table_for(const query::Source& source, const model::TablePath& path,
+                        const arrow::Schema& schema, const IngestTable& table = {});
+
+struct WriteOutcome {
+  int64_t rows = 0;    // acknowledged by the servers, also if `status` is an error
+  Status status = {};  // its message states `rows` too
+};
+
+// Appends the batches to a log table, or upserts them in their order into a primary-key table, as they
+// arrive. Columns are matched by name, as in INSERT BY NAME. A value that its column cannot hold exactly is
+// an error, and the batches before it stay written. Fails with ErrorCode::kTableNotExist if there is no such
+// table. `cancelled`, if given, may be set from any thread. Rows are added to `acknowledged` as the servers
+// acknowledge them.
+WriteOutcome write_batches(const query::Source& source, const model::TablePath& path,
+                           const arrow::Schema& schema, columnar::BatchStream batches,
+                           const std::atomic<bool>* cancelled = nullptr,
+                           std::atomic<int64_t>* acknowledged = nullptr);
+
+}  // namespace strom::sql

@@ -1,0 +1,89 @@
+#include "sql/write/row_converter.h"
+
+#include <algorithm>
+
+#include <arrow/record_batch.h>
+
+#include "base/display_text.h"
+#include "model/names.h"
+#include "sql/query_errors.h"
+#include "sql/write/decoded_size.h"
+#include "sql/write/exact_values.h"
+
+namespace strom::sql {
+
+namespace {
+
+constexpr int64_t kConvertedCells = 65'536;
+constexpr int64_t kConvertedRows = 2048;
+constexpr int64_t kConvertedBytes = int64_t{64} << 20;
+
+// Returns as many of the first rows as may be converted at once, and at least one.
+Result<columnar::Batch> convertible_prefix(columnar::Batch rows) {
+  for (; rows->num_rows() > 1; rows = rows->Slice(0, rows->num_rows() / 2)) {
+    if (decodes_within(*rows, kConvertedBytes)) return rows;
+  }
+  if (decodes_within(*rows, kMaxDecodedRowBytes)) return rows;
+  return make_error(kQueryInvalid, "a row takes more than {} MiB when decoded", kMaxDecodedRowBytes >> 20);
+}
+
+}  // namespace
+
+Result<RowConverter> RowConverter::make(const WritePlan& plan, std::vector<size_t> targets, bool utc) {
+  auto router = client::RowRouter::make(plan.table);
+  if (!router.ok()) return Error{kQueryInvalid, router.error().message};
+  return RowConverter(plan, std::move(targets), *std::move(router), utc);
+}
+
+Status RowConverter::check_nulls(const TableRows& rows, size_t position) const {
+  const model::Column& column = plan_.table.schema.columns()[position];
+  const auto is_null = [&](const format::RowValue& row) { return row.fields[position].is_null(); };
+  if (model::contains(plan_.table.schema.auto_increment_columns(), column.name)) {
+    if (std::ranges::all_of(rows, is_null)) return {};
+    return make_error(kQueryInvalid,
+                      "the servers assign auto-increment column {}; leave it out or give DEFAULT",
+                      column.name);
+  }
+  if (column.type.nullable || std::ranges::none_of(rows, is_null)) return {};
+  return make_error(kQueryInvalid, "column {}: expected {}, found NULL", column.name, column.type);
+}
+
+Result<TableRows> RowConverter::convert(const arrow::RecordBatch& slice) const {
+  const auto& columns = plan_.table.schema.columns();
+  TableRows rows(static_cast<size_t>(slice.num_rows()), {std::vector<format::Value>(columns.size())});
+  for (size_t i = 0; i < targets_.size(); ++i) {
+    const model::Column& column = columns[targets_[i]];
+    auto values = exact_values(slice.column(static_cast<int>(i)), column.type, utc_);
+    if (!values.ok()) return make_error(kQueryInvalid, "column {}: {}", column.name, values.error().message);
+    for (size_t row = 0; row < rows.size(); ++row) {
+      if (!(*values)[row].is_null()) rows[row].fields[targets_[i]] = std::move((*values)[row]);
+    }
+  }
+  for (const size_t position : plan_.given) STROM_TRY(check_nulls(rows, position));
+  for (const format::RowValue& row : rows) {
+    if (const auto partition = router_.partition(row); !partition.ok())
+      return Error{kQueryInvalid, excerpt(partition.error().message, 300)};
+  }
+  return rows;
+}
+
+Status RowConverter::convert_all(columnar::BatchStream& batches,
+                                 const std::function<Status(TableRows)>& consume) const {
+  const int64_t step =
+      std::clamp<int64_t>(kConvertedCells / std::ssize(plan_.table.schema.columns()), 1, kConvertedRows);
+  while (const columnar::Batch batch = STROM_TRY(batches())) {
+    if (batch->num_columns() != std::ssize(targets_))
+      return make_error(kQueryInvalid, "expected {} columns, found {}", targets_.size(),
+                        batch->num_columns());
+    if (const arrow::Status valid = batch->ValidateFull(); !valid.ok())
+      return make_error(kQueryInvalid, "invalid Arrow data: {}", excerpt(valid.message(), 200));
+    for (int64_t first = 0; first < batch->num_rows();) {
+      const columnar::Batch slice = STROM_TRY(convertible_prefix(batch->Slice(first, step)));
+      first += slice->num_rows();
+      STROM_TRY(consume(STROM_TRY(convert(*slice))));
+    }
+  }
+  return {};
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,147 @@
+#include "sql/write/row_statements.h"
+
+#include <algorithm>
+
+#include <arrow/record_batch.h>
+
+#include "sql/write/exact_values.h"
+#include "sql/write/staged_write.h"
+#include "sql/write/statement_rows.h"
+#include "sql/write/table_definition.h"
+
+namespace strom::sql {
+
+namespace {
+
+constexpr int64_t kDefaultSandboxBytes = int64_t{1} << 30;
+
+class RowStatement {
+ public:
+  RowStatement(StatementContext& context, const ClusterStatement& statement)
+      : context_(context),
+        statement_(statement),
+        control_{context.catalog().source(), &context.catalog().cancelled(), context.options().acknowledged} {
+  }
+
+  Result<int64_t> run() {
+    const auto* create = std::get_if<CreateTableStatement>(&statement_.body);
+    const Result<WriteOutcome> outcome = create != nullptr ? fill_new_table(*create) : write_table();
+    if (!outcome.ok()) return before_any_row(outcome.error());
+    if (!outcome->status.ok()) return outcome->status.error();
+    return outcome->rows;
+  }
+
+ private:
+  // The sandbox may not use the disk.
+  StagedRows::Limits limits() const {
+    const SqlOptions& options = context_.options();
+    if (!options.sandbox) return {};
+    return {static_cast<size_t>((options.memory_bytes > 0 ? options.memory_bytes : kDefaultSandboxBytes) / 2),
+            false};
+  }
+
+  // Whether a time without a zone means UTC, as far as these columns are concerned. The sandbox allows no
+  // SET.
+  Result<bool> is_utc(const std::vector<model::Column>& columns) {
+    if (context_.options().sandbox || std::ranges::none_of(columns, holds_instants, &model::Column::type))
+      return true;
+    const std::string zone = STROM_TRY(query_string(context_, "SELECT current_setting('TimeZone')"));
+    return zone == "UTC" || zone == "Etc/UTC";
+  }
+
+  // An error of the outer Result means that no row was sent.
+  Result<WriteOutcome> write_table() {
+    const model::TableInfo& table = *statement_.table;
+    const bool utc = STROM_TRY(is_utc(table.schema.columns()));
+    StatementRows rows = STROM_TRY(open_rows(context_, statement_));
+    const WritePlan plan = STROM_TRY(plan_of(statement_, table, rows.targets));
+    // A missing right should not be found only after a long query.
+    TableWriter writer(control_, plan);
+    STROM_TRY(writer.open());
+    StagedWrite write(control_, plan, limits());
+    STROM_TRY(write.stage(std::move(rows.batches), std::move(rows.targets), utc));
+    return write.send(writer, table);
+  }
+
+  static Result<model::TableDescriptor> descriptor_for(CreateTableStatement create,
+                                                       const arrow::Schema& result) {
+    if (!create.columns.empty()) return table_descriptor(std::move(create));
+    create.columns = STROM_TRY(columns_for(result));
+    if (create.names.size() > create.columns.size()) {
+      return make_error(kQueryInvalid, "the statement names {} columns, but its query has {}",
+                        create.names.size(), create.columns.size());
+    }
+    for (size_t i = 0; i < create.names.size(); ++i) create.columns[i].name = create.names[i];
+    return table_descriptor(std::move(create));
+  }
+
+  // The table is created only after the query has succeeded.
+  Result<WriteOutcome> fill_new_table(const CreateTableStatement& create) {
+    if (!STROM_TRY(is_to_be_created(statement_))) return WriteOutcome();
+    const bool utc = STROM_TRY(is_utc(create.columns));
+    StatementRows rows = STROM_TRY(open_rows(context_, statement_));
+    const model::TableDescriptor descriptor = STROM_TRY(descriptor_for(create, *rows.schema));
+    const model::TableInfo provisional = STROM_TRY(provisional_table(statement_.path, descriptor));
+    const auto targets = STROM_TRY(positional_targets(provisional, {}, rows.schema->fields().size()));
+    const WritePlan draft = STROM_TRY(plan_of(statement_, provisional, targets));
+    StagedWrite write(control_, draft, limits());
+    if (create.with_data) STROM_TRY(write.stage(std::move(rows.batches), targets, utc));
+    if (!STROM_TRY(create_described_table(context_.catalog(), statement_, descriptor)) || !create.with_data)
+      return WriteOutcome();
+    Result<WriteOutcome> sent = send_to_new_table(write, draft);
+    WriteOutcome outcome = sent.ok() ? *std::move(sent) : WriteOutcome{0, before_any_row(sent.error())};
+    if (!outcome.status.ok()) {
+      outcome.status = make_error(outcome.status.code(), "table {} was created, but not filled: {}",
+                                  statement_.path, outcome.status.error().message);
+    }
+    return outcome;
+  }
+
+  Result<WriteOutcome> send_to_new_table(StagedWrite& write, const WritePlan& draft) {
+    const auto table = control_.source.ask(
+        [&](client::Admin& admin, async::Deadline until) { return admin.table(statement_.path, until); });
+    if (!table.ok()) return write_failure(table.error());
+    if (table->schema != draft.table.schema)
+      return make_error(kQueryFailed, "it was altered or recreated during the statement");
+    const WritePlan plan = STROM_TRY(plan_of(statement_, *table, draft.given));
+    TableWriter writer(control_, plan);
+    STROM_TRY(writer.open());
+    return write.send(writer, *table);
+  }
+
+  StatementContext& context_;
+  const ClusterStatement& statement_;
+  const WriteControl control_;
+};
+
+}  // namespace
+
+bool writes_rows(const ClusterStatement& statement) {
+  if (const auto* create = std::get_if<CreateTableStatement>(&statement.body)) return !create->query.empty();
+  return std::holds_alternative<InsertStatement>(statement.body) ||
+         std::holds_alternative<ChangeStatement>(statement.body) ||
+         std::holds_alternative<CopyStatement>(statement.body);
+}
+
+Result<int64_t> write_rows(StatementContext& context, const ClusterStatement& statement) {
+  return RowStatement(context, statement).run();
+}
+
+Result<columnar::SchemaPtr> parameters_of_write(StatementContext& context,
+                                                const ClusterStatement& statement) {
+  const WriteQuery query = STROM_TRY(query_of(statement, QueryUse::kDescribe));
+  return STROM_TRY(context.describe_query(query.text)).parameters;
+}
+
+Result<std::string> query_string(StatementContext& context, const std::string& query) {
+  SqlResult result = STROM_TRY(context.query(query));
+  std::string text;
+  while (const columnar::Batch batch = STROM_TRY(result.rows())) {
+    if (batch->num_rows() == 0) continue;
+    const format::Value value = columnar::value_at(*batch->column(0), 0);
+    if (const auto* found = value.get_if<std::string>()) text = *found;
+  }
+  return text;
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,19 @@
+// Runs the statements that write rows: INSERT, UPDATE, DELETE, TRUNCATE, COPY and CREATE TABLE AS. Each
+// becomes a query, whose result is staged and then written. Lives on: the engine's thread.
+#pragma once
+
+#include "sql/statement_hook.h"
+#include "sql/write/schema_statements.h"
+
+namespace strom::sql {
+
+bool writes_rows(const ClusterStatement& statement);
+// Returns the number of acknowledged rows. An error's message states it too.
+Result<int64_t> write_rows(StatementContext& context, const ClusterStatement& statement);
+// Binds the statement's query without running it.
+Result<columnar::SchemaPtr> parameters_of_write(StatementContext& context, const ClusterStatement& statement);
+
+// Runs a query whose result is one string.
+Result<std::string> query_string(StatementContext& context, const std::string& query);
+
+}  // namespace strom::sql

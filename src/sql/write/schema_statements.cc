@@ -1,0 +1,224 @@
+#include "sql/write/schema_statements.h"
+
+#include <algorithm>
+
+#include "base/display_text.h"
+#include "model/lake_layout.h"
+#include "sql/query_errors.h"
+#include "sql/write/table_definition.h"
+#include "sql/write/write_control.h"
+#include "sql/write/write_plan.h"
+
+namespace strom::sql {
+
+using async::Deadline;
+using client::Admin;
+using client::IfExists;
+using client::IfMissing;
+
+namespace {
+
+void print_warning(const query::Source& source, const std::string& text) {
+  if (source.warn) source.warn(text);
+}
+
+void print_layout_warnings(const query::Source& source, const model::Properties& options,
+                           bool has_primary_key) {
+  for (const auto& [key, value] : options) {
+    if (const auto warning = model::lake_layout_warning(key, value, has_primary_key))
+      print_warning(source, *warning);
+  }
+}
+
+// A request that was sent is not cancelled, so that its outcome is known.
+Status request_change(const query::Source& source,
+                      const std::function<async::Task<Status>(Admin&, Deadline)>& request) {
+  const Status status = source.ask(request);
+  return status.ok() ? status : write_failure(status.error());
+}
+
+class TableAlteration {
+ public:
+  TableAlteration(const query::Source& source, const model::TableInfo& table,
+                  const AlterTableStatement& alter)
+      : source_(source), table_(table), alter_(alter) {}
+
+  Status run() const {
+    for (const std::string& warning : alter_.warnings) print_warning(source_, warning);
+    if (alter_.add_partition || alter_.drop_partition) return change_partition();
+    if (alter_.set.contains(kBucketCountOption)) return rescale();
+    return alter_.columns.empty() ? change_options() : change_columns();
+  }
+
+ private:
+  Result<const model::Column*> column(const std::string& name) const {
+    return &table_.schema.columns()[STROM_TRY(find_sql_column(table_.schema.columns(), name))];
+  }
+
+  Status respell(std::string& name) const {
+    name = STROM_TRY(column(name))->name;
+    return {};
+  }
+
+  Status respell(std::optional<model::ColumnPosition>& position) const {
+    return position && position->after ? respell(*position->after) : Status();
+  }
+
+  // SQL could not tell two columns apart whose names differ only in case.
+  Status check_unused(const std::string& name, const std::string& except) const {
+    for (const model::Column& used : table_.schema.columns()) {
+      if (used.name != except && same_name(used.name, name))
+        return make_error(kQueryInvalid, "column {} of {} already exists", used.name, table_.path);
+    }
+    return {};
+  }
+
+  bool has_column(const std::string& name) const { return !check_unused(name, "").ok(); }
+
+  Status complete(model::ModifyColumn& modified) const {
+    const model::Column& old = *STROM_TRY(column(modified.name));
+    modified.name = old.name;
+    if (alter_.drop_not_null) modified.type = old.type.with_nullable(true);
+    if (alter_.keep_nullability && modified.type) modified.type->nullable = old.type.nullable;
+    return respell(modified.position);
+  }
+
+  Status change_columns() const {
+    model::ColumnChanges changes = alter_.columns;
+    for (model::AddColumn& added : changes.add) {
+      if (alter_.conditional && has_column(added.column.name)) return {};
+      STROM_TRY(check_unused(added.column.name, ""));
+      STROM_TRY(respell(added.position));
+    }
+    for (std::string& dropped : changes.drop) {
+      if (alter_.conditional && !has_column(dropped)) return {};
+      STROM_TRY(respell(dropped));
+    }
+    for (model::RenameColumn& renamed : changes.rename) {
+      STROM_TRY(respell(renamed.from));
+      STROM_TRY(check_unused(renamed.to, renamed.from));
+    }
+    for (model::ModifyColumn& modified : changes.modify) STROM_TRY(complete(modified));
+    return request_change(source_, [&](Admin& admin, Deadline until) {
+      return admin.alter_columns(table_.path, changes, until);
+    });
+  }
+
+  Status change_options() const {
+    std::vector<client::PropertyChange> changes;
+    for (const auto& [key, value] : alter_.set) changes.push_back({key, value});
+    for (const std::string& key : alter_.reset) changes.push_back({key, std::nullopt});
+    for (const client::PropertyChange& change : changes) {
+      if (change.key.starts_with("bucket.") || change.key.starts_with("fields.") ||
+          change.key == "auto-increment.fields")
+        return make_error(kQueryInvalid, "{} can be given only in CREATE TABLE", excerpt(change.key));
+      const auto warning = change.value ? custom_option_warning(change.key) : std::nullopt;
+      if (warning && table_.is_topic()) {
+        return make_error(kQueryInvalid, "{} would have no effect; set a table option, such as table.log.ttl",
+                          excerpt(change.key));
+      }
+      if (warning) print_warning(source_, *warning);
+    }
+    STROM_TRY(request_change(source_, [&](Admin& admin, Deadline until) {
+      return admin.alter_table(table_.path, changes, until);
+    }));
+    print_layout_warnings(source_, alter_.set, table_.has_primary_key());
+    return {};
+  }
+
+  Status rescale() const {
+    if (alter_.set.size() > 1)
+      return make_error(kQueryInvalid, "{} must be the only option of its statement", kBucketCountOption);
+    const int32_t count = STROM_TRY(parse_bucket_count(*alter_.set.find(kBucketCountOption)));
+    STROM_TRY(request_change(source_, [&](Admin& admin, Deadline until) {
+      return admin.set_bucket_count(table_.path, count, until);
+    }));
+    if (table_.is_topic() || count == table_.bucket_count) return {};
+    print_warning(source_,
+                  fmt::format("{} is rescaled, so the Python and Rust clients and Java clients before "
+                              "1.0.0 can no longer use it",
+                              table_.path));
+    return {};
+  }
+
+  Status change_partition() const {
+    model::PartitionSpec spec = alter_.add_partition ? *alter_.add_partition : *alter_.drop_partition;
+    for (auto& [key, value] : spec.entries) STROM_TRY(respell(key));
+    return request_change(source_, [&](Admin& admin, Deadline until) {
+      if (alter_.add_partition)
+        return admin.create_partition(table_.path, spec,
+                                      alter_.conditional ? IfExists::kIgnore : IfExists::kFail, until);
+      return admin.drop_partition(table_.path, spec,
+                                  alter_.conditional ? IfMissing::kIgnore : IfMissing::kFail, until);
+    });
+  }
+
+  const query::Source& source_;
+  const model::TableInfo& table_;
+  const AlterTableStatement& alter_;
+};
+
+}  // namespace
+
+Result<bool> is_to_be_created(const ClusterStatement& statement) {
+  if (!statement.table) {
+    const Status valid = statement.path.validate();
+    if (!valid.ok()) return Error{kQueryInvalid, valid.error().message};
+    return true;
+  }
+  if (statement.head.conditional && !statement.head.replace) return false;
+  return make_error(
+      kQueryInvalid, "table {} already exists{}", statement.table->path,
+      statement.head.replace ? ", and cannot be replaced atomically; run DROP TABLE first" : "");
+}
+
+Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement& statement,
+                                    const model::TableDescriptor& descriptor) {
+  const query::Source& source = catalog.source();
+  STROM_TRY((WriteControl{source, &catalog.cancelled()}).check_running());
+  const Status created = source.ask([&](Admin& admin, Deadline until) {
+    return admin.create_table(statement.path, descriptor, IfExists::kFail, until);
+  });
+  if (created.code() == ErrorCode::kTableAlreadyExist && statement.head.conditional) return false;
+  if (!created.ok()) return write_failure(created.error());
+  for (const std::string& warning : std::get<CreateTableStatement>(statement.body).warnings)
+    print_warning(source, warning);
+  for (const auto& [key, value] : descriptor.custom_properties) {
+    if (const auto warning = custom_option_warning(key)) print_warning(source, *warning);
+  }
+  for (const auto* options : {&descriptor.properties, &descriptor.custom_properties})
+    print_layout_warnings(source, *options, descriptor.has_primary_key());
+  return true;
+}
+
+Status change_schema(SqlCatalog& catalog, const ClusterStatement& statement) {
+  const query::Source& source = catalog.source();
+  const model::TablePath& path = statement.path;
+  const auto if_missing = statement.head.conditional ? IfMissing::kIgnore : IfMissing::kFail;
+  STROM_TRY((WriteControl{source, &catalog.cancelled()}).check_running());
+  if (const auto* create = std::get_if<CreateTableStatement>(&statement.body)) {
+    if (STROM_TRY(is_to_be_created(statement)))
+      STROM_TRY(create_described_table(catalog, statement, STROM_TRY(table_descriptor(*create))));
+    return {};
+  }
+  if (const auto* create = std::get_if<CreateDatabaseStatement>(&statement.body)) {
+    return request_change(source, [&](Admin& admin, Deadline until) {
+      return admin.create_database(path.database, {create->comment, create->options},
+                                   statement.head.conditional ? IfExists::kIgnore : IfExists::kFail, until);
+    });
+  }
+  if (statement.head.verb == StatementHead::Verb::kDropDatabase) {
+    const client::DropDatabase drop{if_missing, std::get<DropStatement>(statement.body).cascade};
+    return request_change(source, [&](Admin& admin, Deadline until) {
+      return admin.drop_database(path.database, drop, until);
+    });
+  }
+  if (!statement.table) return {};
+  if (const auto* alter = std::get_if<AlterTableStatement>(&statement.body))
+    return TableAlteration(source, *statement.table, *alter).run();
+  STROM_CHECK(statement.head.verb == StatementHead::Verb::kDropTable, "the statement writes rows");
+  return request_change(
+      source, [&](Admin& admin, Deadline until) { return admin.drop_table(path, if_missing, until); });
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,250 @@
+#include "sql/write/sql_writes.h"
+
+#include <arrow/array.h>
+#include <arrow/record_batch.h>
+
+#include "base/display_text.h"
+#include "sql/write/row_statements.h"
+#include "sql/write/schema_statements.h"
+#include "sql/write/write_target.h"
+
+namespace strom::sql {
+
+namespace {
+
+using HookVerb = StatementHead::Verb;
+
+// Of a statement that is too long for the cluster, only the head matters, since DuckDB may still run it.
+constexpr size_t kMaxHeadLexemes = 100'000;
+
+columnar::SchemaPtr count_schema() { return arrow::schema({arrow::field("Count", arrow::int64())}); }
+
+SqlResult result_of_write(std::optional<int64_t> count) {
+  SqlResult result{.kind = SqlResult::Kind::kNothing, .schema = arrow::schema({}), .changed_rows = count};
+  columnar::Batch batch;
+  if (count) {
+    result.kind = SqlResult::Kind::kRows;
+    result.schema = count_schema();
+    result.types = {"BIGINT"};
+    const auto column =
+        std::make_shared<arrow::Int64Array>(1, arrow::Buffer::FromVector(std::vector{*count}));
+    batch = arrow::RecordBatch::Make(result.schema, 1, arrow::ArrayVector{column});
+  }
+  result.rows = [batch]() mutable -> Result<columnar::Batch> { return std::exchange(batch, nullptr); };
+  return result;
+}
+
+class WriteHook final : public StatementHook {
+ public:
+  explicit WriteHook(StatementContext& context) : context_(context) {}
+
+  Result<std::optional<SqlResult>> execute(const std::string& text) override {
+    const std::optional<ClusterStatement> statement = STROM_TRY(recognize(text));
+    if (!statement) return std::optional<SqlResult>();
+    STROM_TRY(check_no_transaction());
+    if (writes_rows(*statement))
+      return std::optional(result_of_write(STROM_TRY(write_rows(context_, *statement))));
+    STROM_TRY(change_schema(context_.catalog(), *statement));
+    return std::optional(result_of_write(std::nullopt));
+  }
+
+  Result<std::optional<SqlDescription>> describe(const std::string& text) override {
+    const std::optional<ClusterStatement> statement = STROM_TRY(recognize(text));
+    if (!statement) return std::optional<SqlDescription>();
+    SqlDescription description{.schema = arrow::schema({}), .parameters = arrow::schema({}), .writes = true};
+    if (writes_rows(*statement)) {
+      description.schema = count_schema();
+      description.types = {"BIGINT"};
+      description.parameters = STROM_TRY(parameters_of_write(context_, *statement));
+    }
+    return std::optional(std::move(description));
+  }
+
+ private:
+  // Returns nullopt for a statement that is DuckDB's, or that the sandbox check is to refuse.
+  Result<std::optional<ClusterStatement>> recognize(const std::string& text) {
+    const SqlOptions& options = context_.options();
+    const std::optional<ClusterStatement> none;
+    const bool too_long = text.size() > kMaxWriteStatementBytes;
+    std::optional<SqlCursor> in = SqlCursor::open(text, too_long ? kMaxHeadLexemes : SIZE_MAX);
+    std::optional<StatementHead> head = in ? parse_head(*in) : std::nullopt;
+    if (!head || (options.sandbox && head->verb == HookVerb::kCopy)) return none;
+    if (options.sandbox && !options.write) {
+      if (head->verb == HookVerb::kBegin || head->verb == HookVerb::kCreateView) return none;
+      return make_error(kQueryInvalid,
+                        "only queries are allowed here; writes need strom flight --write, or "
+                        "strom.http.sql.write for the console");
+    }
+    if (text.contains('\0')) return make_error(kQueryInvalid, "the SQL text contains a NUL byte");
+    ClusterStatement statement{.head = *std::move(head)};
+    if (!STROM_TRY(claims(statement))) return none;
+    if (too_long) {
+      return make_error(kQueryInvalid,
+                        "the statement has {} bytes, expected at most {}; split it, or use COPY", text.size(),
+                        kMaxWriteStatementBytes);
+    }
+    statement.body = STROM_TRY(parse_body(statement.head, *in));
+    STROM_TRY(check_not_hidden(statement));
+    return std::optional(std::move(statement));
+  }
+
+  // These say whether the statement is for the cluster, and if so set its path and table.
+  Result<bool> claims(ClusterStatement& statement) {
+    switch (statement.head.verb) {
+      case HookVerb::kBegin:
+        began_ = !context_.options().sandbox;
+        return false;
+      case HookVerb::kCreateView:
+      case HookVerb::kCreateTable:
+        return claims_new_table(statement);
+      case HookVerb::kCreateDatabase:
+      case HookVerb::kDropDatabase:
+        return claims_database(statement);
+      default:
+        return claims_table(statement);
+    }
+  }
+
+  Result<bool> claims_new_table(ClusterStatement& statement) {
+    const SqlName& name = statement.head.name;
+    const bool view = statement.head.verb == HookVerb::kCreateView;
+    if (!view) STROM_TRY(check_one_owner(name));
+    const auto path = STROM_TRY(context_.resolve(name));
+    if (path && context_.options().write && !view) {
+      statement.path = {
+          STROM_TRY(find_target_database(context_.catalog(), path->database)).value_or(path->database),
+          path->table};
+      // A user may have the right to create a table without the right to describe it.
+      auto table = context_.catalog().find(statement.path);
+      if (!table.ok() && table.code() != kQueryDenied) return query_failure(table.error());
+      if (table.ok()) statement.table = *std::move(table);
+      return true;
+    }
+    if (path && name.size() > 1) {
+      if (!view) return needs_write(fmt::format("create {}", *path));
+      return make_error(kQueryInvalid, "the cluster stores no views; use CREATE TEMP VIEW with a plain name");
+    }
+    const bool in_memory =
+        name.size() == 2 && same_name(name[0], "main") && !context_.catalog().uses_duckdb();
+    if (!path && !in_memory) return false;
+    warn(fmt::format("{} {} is temporary; {}write CREATE TEMP to avoid this warning", view ? "view" : "table",
+                     excerpt(name.back()),
+                     view || in_memory ? "" : "use strom sql --write to create it in the cluster, or "));
+    if (path) warn_if_hidden(*path);
+    return false;
+  }
+
+  // IF NOT EXISTS looks only at DuckDB's tables. The statement is DuckDB's, so a failed lookup must not stop
+  // it.
+  void warn_if_hidden(const model::TablePath& path) {
+    const auto table = find_target_table(context_.catalog(), path);
+    if (!table.ok() || !*table) return;
+    warn(fmt::format("it hides the cluster's table {0} in this session; write strom.{0} to read that one",
+                     (*table)->path));
+  }
+
+  Result<bool> claims_database(ClusterStatement& statement) {
+    const StatementHead& head = statement.head;
+    const bool creates = head.verb == HookVerb::kCreateDatabase;
+    const bool qualified = head.name.size() == 2 && same_name(head.name[0], kCatalogName);
+    if (!qualified && head.name.size() > 1) return false;
+    const std::string& name = head.name.back();
+    const bool may_be_duckdbs = head.schema && !qualified;
+    if (may_be_duckdbs && (context_.catalog().uses_duckdb() || !STROM_TRY(context_.resolve({name, name}))))
+      return false;
+    if (may_be_duckdbs && creates && !context_.options().write) {
+      warn(fmt::format("schema {} is temporary; use strom sql --write to create a database in the cluster",
+                       excerpt(name)));
+      return false;
+    }
+    const std::optional<std::string> existing = STROM_TRY(find_target_database(context_.catalog(), name));
+    statement.path.database = existing.value_or(name);
+    if (context_.options().write) return true;
+    if (may_be_duckdbs && !existing) return false;
+    Error refusal = needs_write(fmt::format("{} database {}", creates ? "create" : "drop", excerpt(name)));
+    if (!may_be_duckdbs || !head.conditional) return refusal;
+    warn(refusal.message);
+    return false;
+  }
+
+  Result<bool> claims_table(ClusterStatement& statement) {
+    const StatementHead& head = statement.head;
+    STROM_TRY(check_one_owner(head.name));
+    if (STROM_TRY(context_.is_local(head.name))) return false;
+    const auto path = STROM_TRY(context_.resolve(head.name));
+    if (!path) return false;
+    if (path->table.ends_with("$changelog") || path->table.ends_with("$lake"))
+      return make_error(kQueryInvalid, "{} is read-only; change the table itself", excerpt(path->table, 200));
+    const auto table = find_target_table(context_.catalog(), *path);
+    // A script may begin by dropping the temporary table that it is about to create.
+    if (!context_.options().write && head.conditional && head.verb == HookVerb::kDropTable) {
+      if (table.ok() && *table) warn(needs_write(fmt::format("drop {}", (*table)->path)).message);
+      return false;
+    }
+    if (!table.ok()) return table.error();
+    statement.table = *table;
+    statement.path = *table ? (*table)->path : *path;
+    if (!*table && !head.conditional) {
+      return make_error(kQueryInvalid, "table {} does not exist; SHOW ALL TABLES lists the tables",
+                        excerpt(path->to_string(), 200));
+    }
+    if (context_.options().write) return true;
+    if (!*table) return false;
+    return needs_write(fmt::format("change {}", statement.path));
+  }
+
+  // Rows that were meant for the cluster must not end up in a DuckDB catalog or schema of the same name.
+  Status check_one_owner(const SqlName& name) {
+    if (name.size() != 2 || !context_.options().write) return {};
+    if (STROM_TRY(context_.resolve(name)).has_value()) return {};
+    const auto database = STROM_TRY(find_target_database(context_.catalog(), name[0]));
+    if (!database) return {};
+    return make_error(
+        kQueryInvalid,
+        "both the cluster and DuckDB have a database or schema {0}; write strom.{0}.{1}, or give "
+        "DuckDB's catalog and schema",
+        *database, excerpt(name[1]));
+  }
+
+  // UPDATE and DELETE read their table by its full name, which DuckDB looks up in its own catalogs first.
+  Status check_not_hidden(const ClusterStatement& statement) {
+    if (!std::holds_alternative<ChangeStatement>(statement.body)) return {};
+    const SqlName name{std::string(kCatalogName), statement.path.database, statement.path.table};
+    if (!STROM_TRY(context_.is_local(name))) return {};
+    return make_error(kQueryInvalid, "the attached database {} hides {}; attach it under another name",
+                      kCatalogName, statement.path);
+  }
+
+  // Outside a transaction, DuckDB gives every statement a new transaction ID.
+  Status check_no_transaction() {
+    if (!began_) return {};
+    const std::string question = "SELECT txid_current()::VARCHAR";
+    const std::string first = STROM_TRY(query_string(context_, question));
+    began_ = first == STROM_TRY(query_string(context_, question));
+    if (!began_) return {};
+    return make_error(kQueryInvalid,
+                      "the cluster cannot be changed in a transaction, since a ROLLBACK could not undo the "
+                      "change; remove BEGIN, or COMMIT first");
+  }
+
+  static Error needs_write(std::string_view action) {
+    return make_error(kQueryInvalid, "this session is read-only and does not {}; use strom sql --write",
+                      excerpt(action, 200));
+  }
+
+  void warn(const std::string& text) {
+    const query::Source& source = context_.catalog().source();
+    if (source.warn && !context_.options().sandbox) source.warn(text);
+  }
+
+  StatementContext& context_;
+  bool began_ = false;  // A transaction may be open.
+};
+
+}  // namespace
+
+std::unique_ptr<StatementHook> make_write_hook(StatementContext& context) {
+  return std::make_unique<WriteHook>(context);
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,61 @@
+#include "sql/write/staged_write.h"
+
+#include "model/historical.h"
+#include "sql/query_errors.h"
+
+namespace strom::sql {
+
+Status StagedWrite::note_partitions(const TableRows& rows, const client::RowRouter& router) {
+  if (!plan_.table.is_partitioned()) return {};
+  for (const format::RowValue& row : rows) partitions_.insert(STROM_TRY(router.partition(row)));
+  if (partitions_.size() <= kMaxStatementPartitions) return {};
+  return make_error(kQueryInvalid, "a statement can write to at most {} partitions", kMaxStatementPartitions);
+}
+
+Status StagedWrite::stage(columnar::BatchStream batches, std::vector<size_t> targets, bool utc) {
+  const RowConverter converter = STROM_TRY(RowConverter::make(plan_, std::move(targets), utc));
+  CurrentRows current(control_, plan_);
+  return converter.convert_all(batches, [&](TableRows rows) -> Status {
+    STROM_TRY(control_.check_running());
+    STROM_TRY(plan_.action == WritePlan::Action::kInsert ? note_partitions(rows, converter.router())
+                                                         : current.keep_changeable(rows));
+    return rows_.add(rows);
+  });
+}
+
+// The writer would create them too, but a refusal would then come after some of the rows.
+Status StagedWrite::create_partitions(const model::TableInfo& table) {
+  if (partitions_.empty()) return {};
+  const auto existing = control_.source.ask([&](client::Admin& admin, async::Deadline until) {
+    return admin.list_partitions(table.path, {}, until);
+  });
+  if (!existing.ok()) return write_failure(existing.error());
+  for (const client::PartitionInfo& known : *existing) partitions_.erase(known.partition.name());
+  client::Admin admin(control_.source.connection);
+  const model::Timestamp now(control_.source.connection.runtime().clock().wall_ms());
+  for (const std::string& name : partitions_) {
+    STROM_TRY(control_.check_running());
+    // The writer sends these rows to the historical partition.
+    if (table.options.lake_historical_partition && model::is_expired_partition(table, name, now)) continue;
+    const auto partition = STROM_TRY(model::ResolvedPartition::from_name(table.partition_keys, name));
+    STROM_TRY(control_.run([&](async::Deadline until) {
+      return admin.create_partition(table.path, partition.spec(), client::IfExists::kIgnore, until);
+    }));
+  }
+  return {};
+}
+
+Status StagedWrite::send_rows(TableWriter& writer) {
+  while (true) {
+    TableRows rows = STROM_TRY(rows_.next());
+    if (rows.empty()) return {};
+    STROM_TRY(writer.write(std::move(rows)));
+  }
+}
+
+WriteOutcome StagedWrite::send(TableWriter& writer, const model::TableInfo& table) {
+  const Status created = create_partitions(table);
+  return writer.finish(created.ok() ? send_rows(writer) : created);
+}
+
+}  // namespace strom::sql

@@ -1,0 +1,47 @@
+// TableWriter: sends rows to the table of a plan, and says how many the servers acknowledged. Calls block;
+// one thread, which is not the connection's loop. Errors have the codes of query_errors.h.
+#pragma once
+
+#include <memory>
+
+#include "sql/write/current_rows.h"
+#include "sql/write/ingest.h"
+
+namespace strom::client {
+class AppendWriter;
+class UpsertWriter;
+}  // namespace strom::client
+
+namespace strom::sql {
+
+class TableWriter {
+ public:
+  // The arguments outlive the writer.
+  TableWriter(const WriteControl& control, const WritePlan& plan);
+  ~TableWriter();
+
+  // Must succeed before write(). Fails if the user may not write the table, or if it differs from the plan's.
+  Status open();
+  // Returns when the rows are buffered. Rows with the same key are applied in the order of writing.
+  Status write(TableRows rows);
+  // Waits for the buffered rows, also if `so_far` is an error, and closes the writer.
+  WriteOutcome finish(const Status& so_far);
+
+ private:
+  async::Task<Status> connect(async::Deadline deadline);
+  async::Task<Status> send(TableRows rows, async::Deadline deadline);
+  async::Task<void> close();
+
+  const WriteControl& control_;
+  const WritePlan& plan_;
+  CurrentRows current_;
+  std::unique_ptr<client::AppendWriter> appender_;
+  std::unique_ptr<client::UpsertWriter> upserter_;
+  int64_t taken_ = 0;  // These two are set by close().
+  int64_t written_ = 0;
+};
+
+// Adds to an error's message that the statement wrote nothing.
+Error before_any_row(Error error);
+
+}  // namespace strom::sql

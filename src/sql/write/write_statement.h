@@ -1,0 +1,126 @@
+// The statements that change tables and databases, and their parser. Queries and expressions stay text, which
+// DuckDB parses later; the views point into the statement. Pure; any thread. All errors are kQueryInvalid.
+// docs/guides/sql-writes.md has the syntax.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <variant>
+#include <vector>
+
+#include "model/column_changes.h"
+#include "model/partition.h"
+#include "model/table_descriptor.h"
+#include "sql/write/sql_cursor.h"
+
+namespace strom::sql {
+
+inline constexpr size_t kMaxWriteStatementBytes = size_t{64} << 20;
+inline constexpr size_t kMaxStatementColumns = 10'000;
+inline constexpr size_t kMaxStatementOptions = 1'000;
+
+// A statement up to the name of what it changes. That name decides whether Strom or DuckDB runs it.
+struct StatementHead {
+  enum class Verb : uint8_t {
+    kInsert,
+    kUpdate,
+    kDelete,
+    kTruncate,
+    kCopy,
+    kCreateTable,
+    kAlterTable,
+    kCommentOnColumn,
+    kDropTable,
+    kCreateDatabase,
+    kDropDatabase,
+    kCreateView,
+    kBegin,
+    kUnsupported,  // It names a table, but only DuckDB's own tables support it.
+  };
+  Verb verb = Verb::kUnsupported;
+  std::vector<std::string> name = {};
+  std::string column = {};        // of COMMENT ON COLUMN
+  std::string_view with = {};     // the leading WITH clause
+  std::string_view refusal = {};  // why Strom's tables do not support the statement, if they do not
+  bool conditional = false;       // IF EXISTS or IF NOT EXISTS
+  bool replace = false;           // OR REPLACE
+  bool schema = false;            // It says SCHEMA instead of DATABASE.
+};
+
+struct SqlExpression {
+  // A number may have a minus sign, and DEFAULT is a null.
+  enum class Kind : uint8_t { kNull, kString, kNumber, kParameter, kOther };
+  Kind kind = Kind::kOther;
+  std::string_view text;
+};
+
+struct InsertStatement {
+  std::vector<std::string> columns;
+  bool by_name = false;
+  std::string_view query;
+  std::vector<std::vector<SqlExpression>> values;  // the rows, if the query is a VALUES list and nothing else
+};
+
+// UPDATE, or without assignments DELETE and TRUNCATE.
+struct ChangeStatement {
+  std::optional<std::string> alias;
+  std::vector<std::string> columns;
+  std::vector<SqlExpression> values;  // one for each of `columns`
+  std::string_view from;              // the tables after FROM or USING
+  std::string_view condition;
+};
+
+struct CopyStatement {
+  std::vector<std::string> columns;
+  std::string file;
+  bool parquet = false;  // otherwise CSV
+  std::optional<bool> header;
+  model::Properties options;  // parameters of DuckDB's read_csv, with SQL text as values
+};
+
+struct CreateTableStatement {
+  std::vector<model::Column> columns;
+  std::vector<std::string> names;  // of columns without a type, which the query supplies
+  std::vector<std::string> primary_key;
+  std::vector<std::string> partition_keys;
+  std::vector<std::string> auto_increment;
+  model::Distribution distribution;
+  std::optional<std::string> comment;
+  model::Properties options;
+  std::string_view query;
+  bool with_data = true;
+  std::vector<std::string> warnings;
+};
+
+// ALTER TABLE with one action, or COMMENT ON COLUMN.
+struct AlterTableStatement {
+  model::ColumnChanges columns;
+  bool keep_nullability = false;  // of the column whose type is modified
+  bool drop_not_null = false;     // of the modified column, whose type stays
+  model::Properties set;
+  std::vector<std::string> reset;
+  std::optional<model::PartitionSpec> add_partition;
+  std::optional<model::PartitionSpec> drop_partition;
+  bool conditional = false;  // IF EXISTS or IF NOT EXISTS, of the column or partition
+  std::vector<std::string> warnings;
+};
+
+struct CreateDatabaseStatement {
+  std::optional<std::string> comment;
+  model::Properties options;
+};
+
+struct DropStatement {
+  bool cascade = false;
+};
+
+using StatementBody = std::variant<InsertStatement, ChangeStatement, CopyStatement, CreateTableStatement,
+                                   AlterTableStatement, CreateDatabaseStatement, DropStatement>;
+
+// Nullopt for a query, a statement with TEMP, and anything else that only DuckDB knows.
+std::optional<StatementHead> parse_head(SqlCursor& in);
+// Parses the rest of the statement, and refuses every clause that Strom would not honour.
+Result<StatementBody> parse_body(const StatementHead& head, SqlCursor& in);
+
+}  // namespace strom::sql
