@@ -28,7 +28,7 @@
 #include "replica/rack_reader.h"
 #include "replica/table_schemas.h"
 #include "replica/traffic.h"
-#include "replica/wal_term.h"
+#include "replica/wal_durability.h"
 #include "rpc/payload.h"
 
 namespace strom::replica {
