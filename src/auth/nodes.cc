@@ -1,9 +1,8 @@
 #include "auth/nodes.h"
 
-#include <charconv>
-
 #include <nlohmann/json.hpp>
 
+#include "base/strings.h"
 #include "model/json.h"
 #include "model/node_paths.h"
 
@@ -49,27 +48,11 @@ std::optional<std::string> child_name(std::string_view path, std::string_view pa
 }
 
 // An ID may contain slashes, dots and other characters that the name of a node cannot have.
-std::string escape_node_name(std::string_view id) {
-  std::string name;
-  for (const char c : id) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                       c == '-' || c == '_' || c == '*';
-    name += plain ? std::string(1, c) : fmt::format("%{:02X}", static_cast<uint8_t>(c));
-  }
-  return name;
-}
+std::string escape_node_name(std::string_view id) { return percent_encode(id, "-_*"); }
 
 // Returns nothing unless escape_node_name() gives `name`, so that a resource has exactly one node.
 std::optional<std::string> unescape_node_name(std::string_view name) {
-  std::string id;
-  for (size_t i = 0; i < name.size(); ++i) {
-    auto byte = static_cast<uint8_t>(name[i]);
-    if (name[i] == '%' && i + 2 < name.size()) {
-      std::from_chars(&name[i + 1], &name[i + 1] + 2, byte, 16);
-      i += 2;
-    }
-    id += static_cast<char>(byte);
-  }
+  const std::string id = percent_decode(name);
   return escape_node_name(id) == name ? std::optional(id) : std::nullopt;
 }
 

@@ -122,20 +122,6 @@ struct Describe {
 
 }  // namespace
 
-std::string_view trim(std::string_view text) {
-  const size_t begin = text.find_first_not_of(" \t\r\n");
-  if (begin == std::string_view::npos) return "";  // fmt may pass the pointer to memcpy.
-  return text.substr(begin, text.find_last_not_of(" \t\r\n") - begin + 1);
-}
-
-std::string to_lower(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
 std::string allowed_values(const OptionValue& kind, const Constraint& constraint) {
   return std::visit(Describe{constraint}, kind);
 }
@@ -176,16 +162,6 @@ Result<Listeners> parse_listeners(std::string_view text) {
     listeners.push_back({std::string(name), STROM_TRY(parse_host_port(entry.substr(mark + 3)))});
   }
   return listeners;
-}
-
-std::vector<std::string_view> split(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  while (true) {
-    const size_t end = text.find(separator);
-    parts.push_back(trim(text.substr(0, end)));
-    if (end == std::string_view::npos) return parts;
-    text.remove_prefix(end + 1);
-  }
 }
 
 }  // namespace strom

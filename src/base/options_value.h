@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/strings.h"
 
 namespace strom {
 
@@ -62,9 +63,5 @@ Result<HostPort> parse_host_port(std::string_view text);
 
 // `NAME://host:port,NAME2://host2:port2`; each name once.
 Result<Listeners> parse_listeners(std::string_view text);
-
-std::string_view trim(std::string_view text);
-std::vector<std::string_view> split(std::string_view text, char separator);  // trimmed; at least one
-std::string to_lower(std::string_view text);                                 // ASCII
 
 }  // namespace strom

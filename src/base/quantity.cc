@@ -7,6 +7,8 @@
 #include <limits>
 #include <span>
 
+#include "base/strings.h"
+
 namespace strom {
 namespace {
 
@@ -76,20 +78,6 @@ constexpr std::string_view kDurationHelp =
     "a number and a unit (d, h, min, s, ms), such as '10 min' or '500ms'";
 constexpr std::string_view kMemoryHelp = "a number and a unit (b, kb, mb, gb, tb), such as '10mb' or '1g'";
 
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return "";
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
-}
-
-std::string lower(std::string_view text) {
-  std::string result(text);
-  std::ranges::transform(result, result.begin(),
-                         [](char c) { return c >= 'A' && c <= 'Z' ? char(c + 32) : c; });
-  return result;
-}
-
 struct Quantity {
   int64_t number;
   int64_t factor;
@@ -108,7 +96,7 @@ Result<Quantity> parse(std::string_view text, std::span<const Unit> units, std::
     return make_error(ErrorCode::kInvalidConfig, "'{}' does not start with a number: expected {}", text,
                       help);
   }
-  std::string label = lower(trim(rest.substr(digits)));
+  std::string label = to_lower(trim(rest.substr(digits)));
   auto unit = std::ranges::find(units, label, &Unit::label);
   if (unit == units.end()) {
     return make_error(ErrorCode::kInvalidConfig, "'{}' has {}: expected {}", text,

@@ -1,13 +1,13 @@
 #include "columnar/column_resolution.h"
 
 #include <algorithm>
-#include <cctype>
 #include <mutex>
 
 #include <arrow/array.h>
 #include <arrow/type.h>
 
 #include "base/logging.h"
+#include "base/strings.h"
 
 namespace strom::columnar {
 
@@ -17,11 +17,6 @@ using ResolvedType = std::shared_ptr<arrow::DataType>;
 using Identity = ColumnRules::Identity;
 
 bool is_any_list(const arrow::DataType& type) { return arrow::is_list_like(type.id()); }
-
-bool same_name_in_any_case(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
 
 const lake::NameMapping* mapped_children(const lake::NameMapping* mapping, std::string_view name) {
   const lake::MappedName* entry = mapping == nullptr ? nullptr : lake::find_mapped_name(*mapping, name);
@@ -113,8 +108,7 @@ class ColumnResolver {
         level.mapping == nullptr || (rules_.identity == Identity::kMapping &&
                                      std::ranges::count(*level.mapping, id, &lake::MappedName::id) > 0);
     for (size_t i = 0; i < ids.size(); ++i) {
-      if (ids[i] >= 0 || !(expected || same_name_in_any_case(level.fields[i]->name(), wanted.name())))
-        continue;
+      if (ids[i] >= 0 || !(expected || equal_ignoring_case(level.fields[i]->name(), wanted.name()))) continue;
       return make_error(ErrorCode::kInvalidTable, "column '{}{}' cannot be resolved: {}", level.prefix,
                         wanted.name(), unidentified(level, *level.fields[i]).message);
     }

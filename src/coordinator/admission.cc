@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/strings.h"
 #include "model/local_paths.h"
 #include "model/names.h"
 #include "model/table_options.h"
@@ -99,17 +100,9 @@ Status check_auto_partitioning(const model::TableDescriptor& table, const model:
 
 // Removes one UTF-8 sequence of at most three bytes from `text`. Returns 0 for anything else.
 uint32_t take_bmp_character(std::string_view& text) {
-  const auto lead = static_cast<uint8_t>(text.front());
-  const size_t length = lead < 0x80 ? 1 : (lead & 0xE0) == 0xC0 ? 2 : (lead & 0xF0) == 0xE0 ? 3 : 0;
-  if (length == 0 || length > text.size()) return 0;
-  uint32_t value = length == 1 ? lead : lead & (0x7FU >> length);
-  for (const char c : text.substr(1, length - 1)) {
-    if ((static_cast<uint8_t>(c) & 0xC0) != 0x80) return 0;
-    value = value << 6 | (static_cast<uint8_t>(c) & 0x3FU);
-  }
-  text.remove_prefix(length);
-  const bool overlong = (length == 2 && value < 0x80) || (length == 3 && value < 0x800);
-  return overlong ? 0 : value;
+  const auto [code, size] = first_character(text);
+  text.remove_prefix(size);
+  return size <= 3 ? code : 0;
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "http/message.h"
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 
 #include <fmt/format.h>
@@ -21,33 +20,6 @@ constexpr std::string_view kSecurityHeaders =
     "X-Frame-Options: DENY\r\n"
     "Referrer-Policy: same-origin\r\n"
     "Cross-Origin-Resource-Policy: same-origin\r\n";
-
-// As in browsers, a malformed escape stands for itself.
-std::string percent_decoded(std::string_view text, bool plus_is_space) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    unsigned char byte = 0;
-    const char* digits = text.data() + i + 1;
-    if (text[i] == '%' && i + 2 < text.size() &&
-        std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2) {
-      decoded += static_cast<char>(byte);
-      i += 2;
-    } else {
-      decoded += text[i] == '+' && plus_is_space ? ' ' : text[i];
-    }
-  }
-  return decoded;
-}
-
-std::vector<std::string_view> split_at(std::string_view text, char separator) {
-  std::vector<std::string_view> parts;
-  for (size_t end = text.find(separator); end != std::string_view::npos; end = text.find(separator)) {
-    parts.push_back(text.substr(0, end));
-    text.remove_prefix(end + 1);
-  }
-  parts.push_back(text);
-  return parts;
-}
 
 std::optional<std::string_view> find_field(const Fields& fields, std::string_view name) {
   const auto found = std::ranges::find(fields, name, &Fields::value_type::first);
@@ -89,15 +61,14 @@ void Request::set_target(std::string_view target) {
   query.clear();
   if (!target.starts_with('/')) return;
   const size_t mark = std::min(target.find('?'), target.size());
-  for (const std::string_view segment : split_at(target.substr(1, mark - 1), '/'))
-    segments.push_back(percent_decoded(segment, false));
+  for (const std::string_view segment : split(target.substr(1, mark - 1), '/', ""))
+    segments.push_back(percent_decode(segment));
   if (mark == target.size()) return;
-  for (const std::string_view pair : split_at(target.substr(mark + 1), '&')) {
+  for (const std::string_view pair : split(target.substr(mark + 1), '&', "")) {
     if (pair.empty()) continue;
     const size_t equals = pair.find('=');
-    query.emplace_back(
-        percent_decoded(pair.substr(0, equals), true),
-        equals == std::string_view::npos ? "" : percent_decoded(pair.substr(equals + 1), true));
+    query.emplace_back(form_decode(pair.substr(0, equals)),
+                       equals == std::string_view::npos ? "" : form_decode(pair.substr(equals + 1)));
   }
 }
 

@@ -1,5 +1,6 @@
 #include "iceberg/catalog.h"
 
+#include "base/strings.h"
 #include "iceberg/evolution.h"
 #include "iceberg/lineage.h"
 #include "iceberg/table.h"
@@ -88,7 +89,7 @@ Result<std::unique_ptr<Metastore>> open_metastore(const model::Properties& optio
                                                   std::shared_ptr<lake::Cloud> cloud) {
   const char* key = options.contains("catalog-impl") ? "catalog-impl" : "type";
   const std::string value = options.contains(key) ? *options.find(key) : "hadoop";
-  const std::string type = lower_case(value);
+  const std::string type = to_lower(value);
   if (type == "hadoop" || value == "org.apache.iceberg.hadoop.HadoopCatalog")
     return open_hadoop_metastore(options, store);
   if (type == "rest" || value == "org.apache.iceberg.rest.RESTCatalog")

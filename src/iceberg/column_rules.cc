@@ -9,6 +9,7 @@
 #include <arrow/scalar.h>
 #include <arrow/type.h>
 
+#include "base/strings.h"
 #include "columnar/arrow_status.h"
 #include "iceberg/file_writer.h"
 #include "iceberg/name_mapping.h"
@@ -39,7 +40,7 @@ std::shared_ptr<arrow::Scalar> default_scalar(const Json& value, const Field& fi
   const auto text = value.get<std::string>();
   if (field.kind == Kind::kString) return datum_scalar(text, field);
   if (field.kind == Kind::kBinary) {
-    const Buffer bytes = from_hex(lower_case(text));
+    const Buffer bytes = from_hex(to_lower(text));
     return bytes.size() * 2 == text.size() ? datum_scalar(strom::to_string(bytes), field) : nullptr;
   }
   const auto type = file_schema({field})->field(0)->type();

@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "base/endian.h"
+#include "base/strings.h"
 
 namespace strom::iceberg {
 namespace {
@@ -67,34 +68,13 @@ struct CodePoint {
 
 // The first `limit` code points; nullopt if they are not valid UTF-8.
 std::optional<std::vector<CodePoint>> code_points(std::string_view text, size_t limit) {
-  constexpr char32_t kSmallest[] = {0, 0, 0x80, 0x800, 0x10000};
   std::vector<CodePoint> points;
   for (size_t at = 0; at < text.size() && points.size() < limit; at = points.back().end) {
-    const auto lead = static_cast<uint8_t>(text[at]);
-    const auto ones = static_cast<size_t>(std::countl_one(lead));
-    const size_t size = std::max<size_t>(ones, 1);
-    if (ones == 1 || ones > 4 || at + size > text.size()) return std::nullopt;
-    char32_t value = lead & (0x7fU >> ones);
-    for (size_t i = 1; i < size; ++i) {
-      const auto next = static_cast<uint8_t>(text[at + i]);
-      if ((next & 0xc0) != 0x80) return std::nullopt;
-      value = value << 6 | (next & 0x3fU);
-    }
-    const bool surrogate = value >= kFirstSurrogate && value < kAfterSurrogates;
-    if (value < kSmallest[size] || value > kLastCodePoint || surrogate) return std::nullopt;
+    const auto [value, size] = first_character(text.substr(at));
+    if (size == 0) return std::nullopt;
     points.push_back({value, at, at + size});
   }
   return points;
-}
-
-std::string utf8_of(char32_t point) {
-  if (point < 0x80) return {static_cast<char>(point)};
-  const int size = 2 + (point >= 0x800 ? 1 : 0) + (point >= 0x10000 ? 1 : 0);
-  std::string text(static_cast<size_t>(size), '\0');
-  for (size_t i = text.size() - 1; i > 0; --i, point >>= 6)
-    text[i] = static_cast<char>(0x80 | (point & 0x3f));
-  text[0] = static_cast<char>((0xff00U >> size) | point);
-  return text;
 }
 
 std::optional<std::string> truncate_string(const std::string& text, size_t length, bool up) {
@@ -105,7 +85,9 @@ std::optional<std::string> truncate_string(const std::string& text, size_t lengt
   while (!points->empty() && points->back().value == kLastCodePoint) points->pop_back();
   if (points->empty()) return std::nullopt;
   const char32_t next = points->back().value + 1;
-  return text.substr(0, points->back().begin) + utf8_of(next == kFirstSurrogate ? kAfterSurrogates : next);
+  std::string raised = text.substr(0, points->back().begin);
+  append_utf8(raised, next == kFirstSurrogate ? kAfterSurrogates : next);
+  return raised;
 }
 
 std::optional<std::string> truncate_bytes(const std::string& bytes, size_t length, bool up) {

@@ -6,6 +6,7 @@
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 
+#include "base/strings.h"
 #include "columnar/parquet_reader.h"
 #include "iceberg/row_lineage.h"
 
@@ -83,7 +84,7 @@ columnar::BatchStream without_deleted(columnar::BatchStream stream, DeletedRows 
 
 }  // namespace
 
-bool is_parquet(const ContentFile& file) { return lower_case(file.format) == "parquet"; }
+bool is_parquet(const ContentFile& file) { return to_lower(file.format) == "parquet"; }
 
 Result<columnar::Keys> keys_of(const arrow::RecordBatch& batch, const std::vector<Field>& key) {
   std::vector<std::string> names;

@@ -2,6 +2,8 @@
 
 #include <cctype>
 
+#include "base/strings.h"
+
 namespace strom::iceberg {
 namespace {
 
@@ -11,7 +13,7 @@ std::string manifest_mark(std::string_view table_prefix) {
   std::string digits;
   for (const char c : table_prefix) {
     const auto byte = static_cast<unsigned char>(c);
-    if (std::isxdigit(byte) != 0) digits += static_cast<char>(std::tolower(byte));
+    if (std::isxdigit(byte) != 0) digits += ascii_lower(c);
   }
   digits.resize(12, '0');
   return fmt::format("{}-{}-857a-", digits.substr(0, 8), digits.substr(8));

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/logging.h"
+#include "base/strings.h"
 #include "iceberg/files.h"
 #include "iceberg/metastore.h"
 
@@ -267,7 +268,7 @@ class HadoopMetastore final : public Metastore {
 Result<std::unique_ptr<Metastore>> open_hadoop_metastore(const model::Properties& options,
                                                          lake::Store& store) {
   const std::string* option = options.find("warehouse");
-  const std::string warehouse = option == nullptr ? "" : option->substr(0, option->find_last_not_of('/') + 1);
+  const std::string warehouse = option == nullptr ? "" : without_final_slashes(*option);
   if (!warehouse.starts_with('/') && !warehouse.contains(":/")) {
     return make_error(ErrorCode::kInvalidConfig,
                       "datalake.iceberg.warehouse is '{}'; expected an absolute path or an s3:// URI",

@@ -1,4 +1,5 @@
 #include "avro/file.h"
+#include "base/strings.h"
 #include "iceberg/manifest.h"
 
 namespace strom::iceberg {
@@ -79,7 +80,7 @@ ContentFile file_from_avro(const Members& in, const std::vector<std::string>& pa
     file.referenced_file = paths.lower;
   }
   if (file.content == Content::kData) file.first_row_id = checked_row_id(in.optional_int64("first_row_id"));
-  if (file.content == Content::kPositionDeletes && lower_case(file.format) == "puffin") {
+  if (file.content == Content::kPositionDeletes && to_lower(file.format) == "puffin") {
     if (!file.referenced_file) throw_malformed("referenced_data_file", "the data file of a deletion vector");
     file.deletion_vector = {count_of(in, "content_offset"), count_of(in, "content_size_in_bytes")};
   }

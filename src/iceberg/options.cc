@@ -1,7 +1,8 @@
 #include "iceberg/options.h"
 
-#include <cctype>
 #include <charconv>
+
+#include "base/strings.h"
 
 namespace strom::iceberg {
 namespace {
@@ -39,7 +40,7 @@ Error invalid_property(std::string_view key, std::string_view value, std::string
 
 Result<MetricsMode> parse_metrics_mode(std::string_view key, const std::string& value) {
   constexpr std::string_view kTruncate = "truncate(";
-  const std::string mode = lower_case(value);
+  const std::string mode = to_lower(value);
   if (mode == "none") return MetricsMode{false, 0};
   if (mode == "counts") return MetricsMode{true, 0};
   if (mode == "full") return MetricsMode{true, SIZE_MAX};
@@ -61,11 +62,11 @@ Status read_property(const std::string& key, const std::string& value, Options& 
   }
   for (const BooleanOption& option : kBooleanOptions) {
     if (key != option.key) continue;
-    const std::string word = lower_case(value);
+    const std::string word = to_lower(value);
     if (word != "true" && word != "false") return invalid_property(key, value, "true or false");
     options.*option.member = word == "true";
   }
-  if (key == "write.data.path") options.data_path = value.substr(0, value.find_last_not_of('/') + 1);
+  if (key == "write.data.path") options.data_path = without_final_slashes(value);
   if (key == "write.metadata.metrics.default")
     options.default_metrics = STROM_TRY(parse_metrics_mode(key, value));
   if (key.starts_with(kColumnMetrics))
@@ -86,11 +87,6 @@ std::optional<int64_t> parse_integer(std::string_view text) {
   const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
   if (error != std::errc{} || end != text.end()) return std::nullopt;
   return number;
-}
-
-std::string lower_case(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
 }
 
 }  // namespace strom::iceberg

@@ -42,6 +42,5 @@ struct Options {
 
 // Nullopt unless all of `text` is a decimal integer.
 std::optional<int64_t> parse_integer(std::string_view text);
-std::string lower_case(std::string text);
 
 }  // namespace strom::iceberg

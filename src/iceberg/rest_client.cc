@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/strings.h"
 #include "iceberg/options.h"
 #include "iceberg/rest_options.h"
 
@@ -29,8 +30,7 @@ std::string resource_root(const model::Properties& options) {
   std::string url = without_final_slashes(setting_or(options, "uri")) + "/v1/";
   for (const char c : setting_or(options, "prefix")) {
     if (c == '/' && url.ends_with('/')) continue;
-    url +=
-        std::string_view("%/:@!$&'()*+,;=").contains(c) ? std::string(1, c) : webclient::url_encode({&c, 1});
+    url += std::string_view("%/:@!$&'()*+,;=").contains(c) ? std::string(1, c) : percent_encode({&c, 1});
   }
   return without_final_slashes(url) + "/";
 }
@@ -41,12 +41,12 @@ bool is_transient_status(int status) { return status >= 500 || status == 408 || 
 std::vector<std::string> secrets_of(const webclient::HttpRequest& request, const model::Properties& options) {
   const std::string credential = setting_or(options, "credential");
   const std::string client_secret = credential.substr(credential.find(':') + 1);
-  std::vector<std::string> secrets = {client_secret, webclient::url_encode(client_secret)};
+  std::vector<std::string> secrets = {client_secret, percent_encode(client_secret)};
   for (const auto& [key, value] : options) {
     if (key.starts_with(kHeaderPrefix) || key.contains("token")) secrets.push_back(value);
   }
   for (const std::string& header : request.headers) {
-    const std::string name = lower_case(header.substr(0, header.find(':')));
+    const std::string name = to_lower(header.substr(0, header.find(':')));
     if (!name.ends_with("authorization") && name != "x-amz-security-token") continue;
     secrets.push_back(header.substr(header.rfind(' ') + 1));
   }
@@ -72,14 +72,14 @@ RestClient::RestClient(model::Properties options, lake::Store& clock, lake::Clou
     : options_(std::move(options)), clock_(clock), cloud_(cloud), http_(std::move(http)) {
   // An ARN is one path segment, although it has a slash.
   if (const std::string prefix = setting_or(options_, "prefix"); prefix.starts_with("arn:"))
-    options_.set("prefix", webclient::url_encode(prefix));
+    options_.set("prefix", percent_encode(prefix));
 }
 
 Result<RestSettingsPtr> RestClient::settings() {
   if (const std::scoped_lock lock(mutex_); settings_ != nullptr) return settings_;
   std::string url = without_final_slashes(setting_or(options_, "uri")) + "/v1/config";
   if (const std::string warehouse = setting_or(options_, "warehouse"); !warehouse.empty())
-    url += "?warehouse=" + webclient::url_encode(warehouse);
+    url += "?warehouse=" + percent_encode(warehouse);
   const RestResponse response = STROM_TRY(send_authenticated({url}, options_));
   if (!response.succeeded()) {
     Error error = failure("get its configuration", response);
@@ -130,9 +130,9 @@ Result<std::string> RestClient::token(const model::Properties& options, bool ren
   }
   const size_t colon = credential.find(':');  // "ID:SECRET" or "SECRET"
   std::string form =
-      "grant_type=client_credentials&scope=" + webclient::url_encode(setting_or(options, "scope", "catalog"));
-  if (colon != std::string::npos) form += "&client_id=" + webclient::url_encode(credential.substr(0, colon));
-  form += "&client_secret=" + webclient::url_encode(credential.substr(colon + 1));
+      "grant_type=client_credentials&scope=" + percent_encode(setting_or(options, "scope", "catalog"));
+  if (colon != std::string::npos) form += "&client_id=" + percent_encode(credential.substr(0, colon));
+  form += "&client_secret=" + percent_encode(credential.substr(colon + 1));
   const Result<IssuedToken> issued = request_token(options, std::move(form), "");
   const int64_t now_ms = clock_.now_ms();
   const std::scoped_lock lock(mutex_);
@@ -156,12 +156,12 @@ Result<std::string> RestClient::table_token(const model::Properties& table,
   if (table.contains("token") || typed == table.end()) return setting_or(table, "token");
   std::string actor = STROM_TRY(token(options, false));
   std::string form = fmt::format("grant_type={}&scope={}&subject_token={}&subject_token_type={}",
-                                 webclient::url_encode("urn:ietf:params:oauth:grant-type:token-exchange"),
-                                 webclient::url_encode(setting_or(options, "scope", "catalog")),
-                                 webclient::url_encode(typed->second), webclient::url_encode(typed->first));
+                                 percent_encode("urn:ietf:params:oauth:grant-type:token-exchange"),
+                                 percent_encode(setting_or(options, "scope", "catalog")),
+                                 percent_encode(typed->second), percent_encode(typed->first));
   if (!actor.empty()) {
-    form += fmt::format("&actor_token={}&actor_token_type={}access_token", webclient::url_encode(actor),
-                        webclient::url_encode(kTokenTypePrefix));
+    form += fmt::format("&actor_token={}&actor_token_type={}access_token", percent_encode(actor),
+                        percent_encode(kTokenTypePrefix));
   }
   return STROM_TRY(request_token(options, std::move(form), std::move(actor))).token;
 }
@@ -169,8 +169,7 @@ Result<std::string> RestClient::table_token(const model::Properties& table,
 Result<IssuedToken> RestClient::request_token(const model::Properties& options, std::string form,
                                               std::string bearer) {
   for (const char* key : {"audience", "resource"}) {
-    if (options.contains(key))
-      form += fmt::format("&{}={}", key, webclient::url_encode(setting_or(options, key)));
+    if (options.contains(key)) form += fmt::format("&{}={}", key, percent_encode(setting_or(options, key)));
   }
   const std::string uri = without_final_slashes(setting_or(options_, "uri"));
   const std::string url = setting_or(options, "oauth2-server-uri", uri + "/v1/oauth/tokens");
@@ -207,7 +206,7 @@ Result<webclient::HttpRequest> RestClient::prepare(const Call& call, const model
   for (const auto& [key, value] : call.to_catalog ? overlay(options, own) : own) {
     if (!key.starts_with(kHeaderPrefix) || value.empty()) continue;
     // The signature takes the place of a token, which then travels where Iceberg's Java client puts it.
-    const bool displaced = signs && lower_case(key) == "header.authorization";
+    const bool displaced = signs && to_lower(key) == "header.authorization";
     request.headers.push_back(
         fmt::format("{}{}: {}", displaced ? "Original-" : "", key.substr(kHeaderPrefix.size()), value));
   }

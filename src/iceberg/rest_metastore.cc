@@ -1,6 +1,7 @@
 // The REST catalog: the server holds the metadata and checks each commit's requirements.
 #include <atomic>
 
+#include "base/strings.h"
 #include "iceberg/lineage.h"
 #include "iceberg/metastore.h"
 #include "iceberg/rest_client.h"
@@ -20,11 +21,11 @@ constexpr const char* kCredentialsEndpoint =
 constexpr int64_t kDelegationRetryMs = 60'000;
 
 std::string tables_resource(const model::TablePath& path) {
-  return fmt::format("namespaces/{}/tables", webclient::url_encode(path.database));
+  return fmt::format("namespaces/{}/tables", percent_encode(path.database));
 }
 
 std::string table_resource(const model::TablePath& path) {
-  return tables_resource(path) + "/" + webclient::url_encode(path.table);
+  return tables_resource(path) + "/" + percent_encode(path.table);
 }
 
 template <class T>
@@ -108,7 +109,7 @@ class RestMetastore final : public Metastore {
     Json request = creation_request(path, table, catalog->options);
     RestResponse response = STROM_TRY(client_.send({tables_resource(path), dump_json(request)}));
     const auto is_about_location = [&] {
-      return response.status == 400 && lower_case(response.message).contains("location");
+      return response.status == 400 && to_lower(response.message).contains("location");
     };
     // Glue derives no location from that of the database.
     if (is_about_location() && !request.contains("location") && !parent.empty()) {
@@ -180,7 +181,7 @@ class RestMetastore final : public Metastore {
     Json body = STROM_TRY(table_body(path, response));
     TableAccess access = STROM_TRY(naming_table(path, parse_table_access(body)));
     if (uses_own_store_) access = {without_store_options(access.config), {}};
-    if (lower_case(setting_or(overlay(catalog.options, access.config), "scan-planning-mode")) == "server") {
+    if (to_lower(setting_or(overlay(catalog.options, access.config), "scan-planning-mode")) == "server") {
       return naming_table<Json>(path, Error{ErrorCode::kInvalidConfig,
                                             "it requires server-side scan planning, which is not supported; "
                                             "grant this principal access to all rows and columns"});
@@ -242,7 +243,7 @@ class RestMetastore final : public Metastore {
   Result<std::string> create_namespace(const std::string& name, const RestSettings& catalog) {
     const bool can_look = offers(catalog, kLoadNamespaceEndpoint);
     if (can_look) {
-      const RestResponse found = STROM_TRY(client_.send({"namespaces/" + webclient::url_encode(name)}));
+      const RestResponse found = STROM_TRY(client_.send({"namespaces/" + percent_encode(name)}));
       if (found.status != 404) return namespace_location(found);
     }
     if (!offers(catalog, kCreateNamespaceEndpoint)) return std::string();

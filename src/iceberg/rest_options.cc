@@ -4,6 +4,7 @@
 #include <array>
 #include <cctype>
 
+#include "base/strings.h"
 #include "iceberg/options.h"
 #include "model/store_settings.h"
 
@@ -44,18 +45,18 @@ bool is_header_name(std::string_view name) {
 }
 
 bool is_same_option(const std::string& one, const std::string& other) {
-  return one == other || (one.starts_with(kHeaderPrefix) && lower_case(one) == lower_case(other));
+  return one == other || (one.starts_with(kHeaderPrefix) && to_lower(one) == to_lower(other));
 }
 
 }  // namespace
 
 bool is_enabled(const model::Properties& options, std::string_view key) {
-  return lower_case(setting_or(options, key)) == "true";
+  return to_lower(setting_or(options, key)) == "true";
 }
 
 bool uses_sigv4(const model::Properties& options) {
   return is_enabled(options, "rest.sigv4-enabled") ||
-         lower_case(setting_or(options, "rest.auth.type")) == "sigv4";
+         to_lower(setting_or(options, "rest.auth.type")) == "sigv4";
 }
 
 bool has_store_keys(const model::Properties& options) {
@@ -82,7 +83,7 @@ model::Properties without_store_options(const model::Properties& options) {
 }
 
 std::string_view unmet_expectation(std::string_view key, const std::string& value) {
-  const std::string word = lower_case(value);
+  const std::string word = to_lower(value);
   if ((is_remote_option(key) || key.starts_with("rest.")) &&
       std::ranges::any_of(value, [](unsigned char c) { return std::iscntrl(c) != 0; }))
     return "a value without a control character";
@@ -138,10 +139,6 @@ model::Properties overlay(const model::Properties& lower, const model::Propertie
   }
   for (const auto& [key, value] : upper) merged.set(key, value);
   return merged;
-}
-
-std::string without_final_slashes(const std::string& url) {
-  return url.substr(0, url.find_last_not_of('/') + 1);
 }
 
 }  // namespace strom::iceberg

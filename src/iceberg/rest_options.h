@@ -44,6 +44,4 @@ bool is_remote_option(std::string_view key);
 // session token of other keys.
 model::Properties overlay(const model::Properties& lower, const model::Properties& upper);
 
-std::string without_final_slashes(const std::string& url);
-
 }  // namespace strom::iceberg

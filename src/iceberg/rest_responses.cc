@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "base/strings.h"
 #include "iceberg/options.h"
 #include "iceberg/rest_options.h"
 
@@ -133,7 +134,7 @@ std::string error_message_of(std::string_view body, const std::vector<std::strin
   std::string masked;
   for (std::string_view rest = text; !rest.empty();) {
     const auto byte = static_cast<unsigned char>(rest.front());
-    if (masked.size() >= kMaxCatalogMessage && (byte & 0xC0) != 0x80) break;  // between UTF-8 characters
+    if (masked.size() >= kMaxCatalogMessage && !is_continuation_byte(static_cast<char>(byte))) break;
     const auto secret =
         std::ranges::find_if(hidden, [&](std::string_view one) { return rest.starts_with(one); });
     if (secret != hidden.end()) {

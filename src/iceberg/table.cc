@@ -1,5 +1,6 @@
 #include "iceberg/table.h"
 
+#include "base/strings.h"
 #include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
 #include "iceberg/lineage.h"
@@ -169,7 +170,7 @@ class IcebergTable final : public columnar::LakeTable {
     STROM_TRY(lake::check_same_schema(columns, info_));
     STROM_TRY(iceberg::check_columns(metadata.schema, table_, metadata.properties));
     const auto format = metadata.properties.find("write.format.default");
-    if (format != metadata.properties.end() && lower_case(format->second) != "parquet") {
+    if (format != metadata.properties.end() && to_lower(format->second) != "parquet") {
       return make_error(ErrorCode::kInvalidTable,
                         "write.format.default is '{}', but built-in tiering writes only Parquet; set it to "
                         "'parquet', or tier with Flink",

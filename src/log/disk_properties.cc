@@ -5,26 +5,21 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
+
 namespace strom::log {
 namespace {
-
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\f";
-  size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return "";
-  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
-}
 
 std::map<std::string, std::string> parse_properties(std::string_view text) {
   std::map<std::string, std::string> properties;
   while (!text.empty()) {
     size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = trim(text.substr(0, end));
+    std::string_view line = trim(text.substr(0, end), " \t\r\f");
     text.remove_prefix(std::min(end + 1, text.size()));
     if (line.empty() || line.front() == '#' || line.front() == '!') continue;
     size_t separator = std::min(line.find_first_of("=:"), line.size());
     std::string_view value = line.substr(std::min(separator + 1, line.size()));
-    properties[std::string(trim(line.substr(0, separator)))] = trim(value);
+    properties[std::string(trim(line.substr(0, separator), " \t\r\f"))] = trim(value, " \t\r\f");
   }
   return properties;
 }

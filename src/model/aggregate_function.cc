@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/strings.h"
+
 namespace strom::model {
 namespace {
 
@@ -66,9 +68,7 @@ constexpr auto kFunctions = std::to_array<Function>({
 
 // Upper case and hyphens are as good as the names above.
 const Function* find(std::string_view name) {
-  const auto same = [](char a, char b) {
-    return a == (b == '-' ? '_' : b >= 'A' && b <= 'Z' ? b - 'A' + 'a' : b);
-  };
+  const auto same = [](char a, char b) { return a == (b == '-' ? '_' : ascii_lower(b)); };
   const auto* found = std::ranges::find_if(
       kFunctions, [&](const Function& function) { return std::ranges::equal(function.name, name, same); });
   return found == kFunctions.end() ? nullptr : found;

@@ -9,6 +9,8 @@
 
 #include <fmt/ranges.h>
 
+#include "base/strings.h"
+
 namespace strom::model {
 
 inline bool contains(const std::vector<std::string>& names, std::string_view name) {
@@ -20,10 +22,6 @@ inline std::string print_names(const std::vector<std::string>& names) {
   return fmt::format("[{}]", fmt::join(names, ", "));
 }
 
-// ASCII only: the names of values in configuration.
-inline bool equal_ignoring_case(std::string_view a, std::string_view b) {
-  auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
-}
+using strom::equal_ignoring_case;
 
 }  // namespace strom::model

@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "base/quantity.h"
+#include "base/strings.h"
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
 #include "model/names.h"
@@ -92,22 +93,14 @@ Status read_duration(std::string_view key, const std::string& value, To& to) {
 }
 
 Status read_statistics(std::string_view, std::string_view text, StatisticsColumns& to) {
-  auto trim = [](std::string_view part) {
-    size_t first = part.find_first_not_of(" \t");
-    if (first == std::string_view::npos) return std::string_view();
-    return part.substr(first, part.find_last_not_of(" \t") - first + 1);
-  };
   to = {};
-  if (trim(text) == "*") {
+  if (trim(text, " \t") == "*") {
     to.mode = StatisticsColumns::Mode::kAll;
     return {};
   }
   to.mode = StatisticsColumns::Mode::kChosen;
-  for (size_t from = 0; from <= text.size();) {
-    size_t comma = std::min(text.find(',', from), text.size());
-    std::string_view column = trim(text.substr(from, comma - from));
+  for (const std::string_view column : split(text, ',', " \t")) {
     if (!column.empty()) to.columns.emplace_back(column);
-    from = comma + 1;
   }
   return {};
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/strings.h"
 #include "model/partition.h"
 
 namespace strom::paimon {
@@ -92,7 +93,7 @@ std::string escape_path_name(std::string_view name) {
   for (const char c : name) {
     const auto byte = static_cast<uint8_t>(c);
     const bool special = byte < ' ' || std::string_view("\"#%'*/:=?\\\x7f{}[]^").contains(c);
-    escaped += special ? fmt::format("%{:02X}", byte) : std::string(1, c);
+    escaped += special ? percent_encode({&c, 1}) : std::string(1, c);
   }
   return escaped;
 }

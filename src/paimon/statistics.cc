@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/strings.h"
 #include "format/row/row_converter.h"
 #include "model/schema_mapping.h"
 #include "paimon/types.h"
@@ -9,11 +10,9 @@
 namespace strom::paimon {
 namespace {
 
-bool is_continuation(char byte) { return (static_cast<uint8_t>(byte) & 0xc0) == 0x80; }
-
 std::string first_characters(const std::string& text, int64_t characters) {
   for (size_t i = 0; i < text.size(); ++i) {
-    if (!is_continuation(text[i]) && characters-- == 0) return text.substr(0, i);
+    if (!is_continuation_byte(text[i]) && characters-- == 0) return text.substr(0, i);
   }
   return text;
 }
@@ -29,7 +28,7 @@ format::Value upper_bound_of(const std::string& text, int64_t characters) {
       bound.back() = static_cast<char>(last + 1);
       return bound;
     }
-    while (bound.size() > 1 && is_continuation(bound.back())) bound.pop_back();
+    while (bound.size() > 1 && is_continuation_byte(bound.back())) bound.pop_back();
     bound.pop_back();
   }
   return {};

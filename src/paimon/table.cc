@@ -1,9 +1,9 @@
 #include "paimon/table.h"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
+#include "base/strings.h"
 #include "paimon/compaction.h"
 #include "paimon/evolution.h"
 #include "paimon/expiry.h"
@@ -68,8 +68,7 @@ Status Table::visit_history(const std::function<bool(lake::SnapshotSummary)>& vi
   for (std::optional<Snapshot> snapshot = head_.latest; snapshot;) {
     Status ignored;  // only a listing shows these members
     const JsonFields members(snapshot->stored, ignored);
-    std::string kind = members.has("commitKind") ? members.text("commitKind") : "";
-    for (char& letter : kind) letter = static_cast<char>(std::tolower(static_cast<unsigned char>(letter)));
+    std::string kind = members.has("commitKind") ? to_lower(members.text("commitKind")) : "";
     const int64_t id = snapshot->id;
     if (!visit({id, snapshot->time_ms, std::move(kind), members.optional_integer("totalRecordCount"),
                 snapshot->tiering()}) ||

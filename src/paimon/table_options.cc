@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/quantity.h"
+#include "base/strings.h"
 
 namespace strom::paimon {
 namespace {
@@ -49,15 +50,10 @@ constexpr Restriction kWriteRestrictions[] = {
     {"metadata.iceberg.storage", "disabled"},
 };
 
-std::string lower_case(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
-}
-
 Status check_restrictions(const TableSchema& schema, std::span<const Restriction> restrictions,
                           std::string_view remedy) {
   for (const Restriction& restriction : restrictions) {
-    const std::string value = lower_case(schema.option(restriction.key));
+    const std::string value = to_lower(schema.option(restriction.key));
     if (value.empty() || value == restriction.value || value == restriction.other_value) continue;
     return make_error(ErrorCode::kInvalidTable, "Paimon option {}={} is not supported; {}", restriction.key,
                       schema.option(restriction.key), remedy);
@@ -95,7 +91,7 @@ Result<std::optional<int64_t>> duration_option(const TableSchema& schema, const 
 
 Result<int64_t> bound_characters_option(const TableSchema& schema) {
   constexpr std::string_view kTruncate = "truncate(";
-  const std::string mode = lower_case(schema.option("metadata.stats-mode", "truncate(16)"));
+  const std::string mode = to_lower(schema.option("metadata.stats-mode", "truncate(16)"));
   if (mode == "none" || mode == "counts") return int64_t{0};
   if (mode == "full") return int64_t{std::numeric_limits<int32_t>::max()};
   if (mode.starts_with(kTruncate) && mode.ends_with(')')) {
@@ -108,9 +104,7 @@ Result<int64_t> bound_characters_option(const TableSchema& schema) {
 
 }  // namespace
 
-bool is_enabled(const TableSchema& schema, const char* key) {
-  return lower_case(schema.option(key)) == "true";
-}
+bool is_enabled(const TableSchema& schema, const char* key) { return to_lower(schema.option(key)) == "true"; }
 
 bool has_key_vectors(const TableSchema& schema) {
   return schema.has_primary_key() && is_enabled(schema, kVectorsOption);
@@ -118,7 +112,7 @@ bool has_key_vectors(const TableSchema& schema) {
 
 Result<TableOptions> parse_options(const TableSchema& schema) {
   TableOptions options;
-  options.changelog = schema.has_primary_key() && lower_case(schema.option("changelog-producer")) == "input";
+  options.changelog = schema.has_primary_key() && to_lower(schema.option("changelog-producer")) == "input";
   options.key_vectors = has_key_vectors(schema);
   options.wide_vectors = is_enabled(schema, "deletion-vectors.bitmap64");
   options.bound_characters = STROM_TRY(bound_characters_option(schema));
@@ -150,7 +144,7 @@ Status check_writable(const TableSchema& schema) {
   constexpr std::string_view kRemedy =
       "reset the option, or tier the table with Fluss's Flink job (strom.lake.tiering: external)";
   STROM_TRY(check_restrictions(schema, kReadRestrictions, kRemedy));
-  if (has_key_vectors(schema) && lower_case(schema.option("changelog-producer", "none")) == "none") {
+  if (has_key_vectors(schema) && to_lower(schema.option("changelog-producer", "none")) == "none") {
     return make_error(ErrorCode::kInvalidTable,
                       "Paimon option changelog-producer=none is not supported with {}=true, since streaming "
                       "readers would miss deletes; {}",

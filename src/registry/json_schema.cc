@@ -1,11 +1,11 @@
 #include "registry/json_schema.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 
 namespace strom::registry {
 
@@ -42,18 +42,8 @@ bool is_valid_keyword(std::string_view key, const Json& value) {
 }
 
 const Json* follow_pointer(const Json& root, std::string_view fragment) {
-  std::string pointer;
-  for (size_t i = 0; i < fragment.size(); ++i) {
-    auto byte = static_cast<unsigned char>(fragment[i]);
-    if (byte == '%' && i + 2 < fragment.size()) {
-      const char* digits = &fragment[i + 1];
-      if (std::from_chars(digits, digits + 2, byte, 16).ptr != digits + 2) return nullptr;
-      i += 2;
-    }
-    pointer += static_cast<char>(byte);
-  }
   try {
-    return &root.at(Json::json_pointer(pointer));
+    return &root.at(Json::json_pointer(percent_decode(fragment)));
   } catch (const Json::exception&) {
     return nullptr;
   }

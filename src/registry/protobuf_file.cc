@@ -8,6 +8,7 @@
 
 #include "auth/crypto.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "registry/protobuf_imports.h"
 #include "registry/schema_json.h"
 #include "registry/schema_text.h"
@@ -65,8 +66,7 @@ void move_map_entries_last(pb::DescriptorProto& message) {
 std::string default_json_name(std::string_view name) {
   std::string result;
   for (size_t i = 0; i < name.size(); ++i) {
-    const bool raise = i > 0 && name[i - 1] == '_' && name[i] >= 'a' && name[i] <= 'z';
-    if (name[i] != '_') result += raise ? static_cast<char>(name[i] - 'a' + 'A') : name[i];
+    if (name[i] != '_') result += i > 0 && name[i - 1] == '_' ? ascii_upper(name[i]) : name[i];
   }
   return result;
 }

@@ -4,6 +4,7 @@
 
 #include "auth/crypto.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "model/schema_registry.h"
 #include "registry/references.h"
 
@@ -46,7 +47,7 @@ class RestSource final : public SchemaSource {
     }
     const FetchReference fetch_version = [this](const Json& reference) {
       return get(fmt::format("/subjects/{}/versions/{}?deleted=true",
-                             webclient::url_encode(text_member(reference, "subject")),
+                             percent_encode(text_member(reference, "subject")),
                              count_member(reference, "version")));
     };
     return std::optional(STROM_TRY(resolve_references(*document, fetch_version)));

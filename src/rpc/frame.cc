@@ -4,22 +4,16 @@
 #include <protozero/pbf_writer.hpp>
 
 #include "base/endian.h"
+#include "base/strings.h"
 
 namespace strom::rpc {
 namespace {
-
-// `text` cut to at most `limit` bytes, not within a UTF-8 character.
-std::string_view cut(std::string_view text, size_t limit) {
-  if (text.size() <= limit) return text;
-  while (limit > 0 && (static_cast<uint8_t>(text[limit]) & 0xC0) == 0x80) --limit;
-  return text.substr(0, limit);
-}
 
 std::string encode_error_body(const Error& error) {
   std::string body;
   protozero::pbf_writer writer(body);
   writer.add_int32(1, static_cast<int32_t>(error.code));
-  std::string_view message = cut(error.message, kMaxErrorMessage);
+  std::string_view message = utf8_prefix(error.message, kMaxErrorMessage);
   if (!message.empty()) writer.add_string(2, message.data(), message.size());
   return body;
 }

@@ -27,18 +27,6 @@ bool is_aws_region(std::string_view label) {
          label.find_first_not_of("0123456789", number) == std::string_view::npos;
 }
 
-std::string encode_except(std::string_view text, std::string_view kept) {
-  std::string encoded;
-  for (const char c : text) {
-    if (is_alphanumeric(c) || kept.contains(c)) {
-      encoded += c;
-    } else {
-      encoded += fmt::format("%{:02X}", static_cast<uint8_t>(c));
-    }
-  }
-  return encoded;
-}
-
 }  // namespace
 
 std::string Endpoint::authority() const {
@@ -130,22 +118,6 @@ Result<Location> parse_location(std::string_view uri) {
   return location;
 }
 
-std::string percent_encode(std::string_view text) { return encode_except(text, "-._~"); }
-
-std::string encode_path(std::string_view path) { return encode_except(path, "-._~/"); }
-
-std::string percent_decode(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    const Buffer byte = text[i] == '%' ? from_hex(to_lower(text.substr(i + 1, 2))) : Buffer();
-    if (byte.empty()) {
-      decoded += text[i] == '+' ? ' ' : text[i];
-    } else {
-      decoded += static_cast<char>(byte.front());
-      i += 2;
-    }
-  }
-  return decoded;
-}
+std::string encode_path(std::string_view path) { return percent_encode(path, "-._~/"); }
 
 }  // namespace strom::s3

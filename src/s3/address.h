@@ -44,11 +44,7 @@ bool is_s3_uri(std::string_view uri);
 // `s3://bucket/key`, in which nothing is escaped. kStorage.
 Result<Location> parse_location(std::string_view uri);
 
-// Escapes all but the unreserved characters of RFC 3986, as Signature Version 4 requires.
-std::string percent_encode(std::string_view text);
-// The same, keeping slashes.
+// Percent-encodes a path as Signature Version 4 requires.
 std::string encode_path(std::string_view path);
-// Decodes %XX and `+`, as listings with encoding-type=url need it.
-std::string percent_decode(std::string_view text);
 
 }  // namespace strom::s3

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "base/remote_dirs.h"
+#include "base/strings.h"
 
 namespace strom::s3 {
 namespace {

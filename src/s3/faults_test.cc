@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "async/join.h"
+#include "base/strings.h"
 #include "s3/fixture_testing.h"
 
 namespace strom::s3 {
@@ -38,7 +39,7 @@ class Faults : public FileSystemFixture {
     return run(files_->upload(loop(), {local("source"), path("f")}));
   }
   Result<fs::AccessToken> token() { return run(files_->access_token(loop(), {})); }
-  std::string last_body() { return percent_decode(as_text(store_->requests.back().body.view())); }
+  std::string last_body() { return form_decode(as_text(store_->requests.back().body.view())); }
 };
 
 TEST_F(Faults, ThrottlingIsRetriedWithBackoffAndThenTransient) {

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/logging.h"
+#include "base/strings.h"
 #include "s3/responses.h"
 #include "s3/session_policy.h"
 

@@ -1,5 +1,7 @@
 #include "s3/objects.h"
 
+#include "base/strings.h"
+
 namespace strom::s3 {
 
 using async::Task;

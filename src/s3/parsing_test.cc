@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include "base/strings.h"
 #include "s3/config.h"
 #include "s3/objects.h"
 
@@ -64,7 +65,7 @@ TEST(Address, EncodingRoundTrips) {
   for (int round = 0; round < 500; ++round) {
     std::string text(random() % 20, ' ');
     for (char& c : text) c = static_cast<char>(random());
-    EXPECT_EQ(percent_decode(percent_encode(text)), text);
+    EXPECT_EQ(form_decode(percent_encode(text)), text);
     EXPECT_EQ(xml_text("<a>" + xml_escape(text) + "</a>", "a"), text);
   }
 }

@@ -5,6 +5,8 @@
 #include <charconv>
 #include <chrono>
 
+#include "base/strings.h"
+
 namespace strom::s3 {
 namespace {
 
@@ -135,7 +137,7 @@ Result<Listing> parse_listing(std::string_view xml) {
   if (!xml.contains("</ListBucketResult>")) return invalid;
   const bool encoded = xml_text(xml, "EncodingType") == "url";
   const auto key_of = [&](std::string_view element, std::string_view name) {
-    return encoded ? percent_decode(xml_text(element, name)) : xml_text(element, name);
+    return encoded ? form_decode(xml_text(element, name)) : xml_text(element, name);
   };
   Listing listing;
   std::string_view rest = xml;

@@ -3,6 +3,7 @@
 #include <fmt/chrono.h>
 
 #include "base/crc32c.h"
+#include "base/strings.h"
 #include "s3/objects.h"
 
 namespace strom::s3 {
@@ -32,7 +33,7 @@ std::map<std::string, std::string> parse_query(std::string_view text) {
   for (const std::string_view field : split(text, '&')) {
     const size_t equals = field.find('=');
     if (equals != std::string_view::npos)
-      query[std::string(field.substr(0, equals))] = percent_decode(field.substr(equals + 1));
+      query[std::string(field.substr(0, equals))] = form_decode(field.substr(equals + 1));
   }
   return query;
 }
@@ -99,7 +100,7 @@ Response SimulatedStore::handle(const Request& request) {
   if (!request.credentials) return error(403, "AccessDenied");
   if (!request.target.starts_with(kBucket)) return error(404, "NoSuchBucket");
   const size_t mark = std::min(request.target.find('?'), request.target.size());
-  const std::string key = percent_decode(request.target.substr(kBucket.size(), mark - kBucket.size()));
+  const std::string key = form_decode(request.target.substr(kBucket.size(), mark - kBucket.size()));
   Query query = parse_query(request.target.substr(std::min(mark + 1, request.target.size())));
   if (request.method == "PUT" &&
       header(request, "x-amz-checksum-crc32c") != checksum_header(crc32c(request.body.view())))
@@ -140,7 +141,7 @@ Response SimulatedStore::list(Query query) const {
   std::string body = "<ListBucketResult><EncodingType>url</EncodingType>";
   std::string last_group;
   size_t count = 0;
-  auto object = objects_.lower_bound(std::max(prefix, percent_decode(query["continuation-token"])));
+  auto object = objects_.lower_bound(std::max(prefix, form_decode(query["continuation-token"])));
   for (; object != objects_.end() && object->first.starts_with(prefix); ++object) {
     const std::string& key = object->first;
     const size_t slash = query.contains("delimiter") ? key.find('/', prefix.size()) : std::string::npos;

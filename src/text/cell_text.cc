@@ -1,9 +1,9 @@
 #include "text/cell_text.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "text/json_value.h"
 #include "text/value_text.h"
 
@@ -12,10 +12,8 @@ namespace strom::text {
 namespace {
 
 bool is_one_of(std::string_view text, std::initializer_list<std::string_view> lowercase) {
-  return std::ranges::any_of(lowercase, [&](std::string_view word) {
-    return std::ranges::equal(text, word, {},
-                              [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  });
+  return std::ranges::any_of(
+      lowercase, [&](std::string_view word) { return std::ranges::equal(text, word, {}, ascii_lower); });
 }
 
 Result<format::Value> parse_bytes_cell(std::string_view text, const model::DataType& type) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/strings.h"
 #include "base/text_cursor.h"
 #include "text/value_text.h"
 
@@ -204,9 +205,7 @@ class Parser {
     return wrong(in_.position(), fmt::format("expected {}, found {}", what, found));
   }
   Error wrong(size_t position, std::string_view what) const {
-    const auto before = in_.text().substr(0, position);
-    const auto characters =
-        std::ranges::count_if(before, [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; });
+    const size_t characters = count_characters(in_.text().substr(0, position));
     return make_error(ErrorCode::kInvalidConfig, "at character {}: {}", characters + 1, what);
   }
 

@@ -1,8 +1,8 @@
 // The dates, times and timestamps of cell_text.h. Other spellings are rewritten to those of time_text.h.
 #include <array>
-#include <cctype>
 #include <ctime>
 
+#include "base/strings.h"
 #include "text/cell_text.h"
 #include "text/time_text.h"
 
@@ -24,7 +24,7 @@ std::string canonical_clock(std::string_view text) {
   if (clock.find(':') == 1) clock.insert(0, "0");
   std::string zone;
   for (const unsigned char c : text.substr(end)) {
-    if (c != ' ') zone += static_cast<char>(std::toupper(c));
+    if (c != ' ') zone += ascii_upper(static_cast<char>(c));
   }
   if ((zone.starts_with("AM") || zone.starts_with("PM")) && clock.find(':') == 2) {
     const int hour = (clock[0] - '0') * 10 + (clock[1] - '0');

@@ -74,16 +74,6 @@ Result<HttpResponse> perform(CURL* curl, const HttpRequest& request) {
 
 }  // namespace
 
-std::string url_encode(std::string_view text) {
-  std::string encoded;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    const bool plain = std::isalnum(byte) != 0 || std::string_view("-._~").contains(c);
-    encoded += plain ? std::string(1, c) : fmt::format("%{:02X}", byte);
-  }
-  return encoded;
-}
-
 HttpClient make_http_client() {
   return [idle = std::make_shared<IdleHandle>()](const HttpRequest& request) -> Result<HttpResponse> {
     static const CURLcode kInitialized = curl_global_init(CURL_GLOBAL_DEFAULT);

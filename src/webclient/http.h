@@ -32,7 +32,4 @@ using HttpClient = std::function<Result<HttpResponse>(const HttpRequest&)>;
 // Follows no redirects. Gives up if the response exceeds 64 MiB.
 HttpClient make_http_client();
 
-// Percent-encodes a path segment or a query value.
-std::string url_encode(std::string_view text);
-
 }  // namespace strom::webclient

@@ -1,5 +1,6 @@
 #include "tests/fuzz/s3_responses.h"
 
+#include "base/strings.h"
 #include "s3/responses.h"
 #include "s3/token.h"
 
@@ -10,7 +11,7 @@ void s3_responses(ByteView input) {
   (void)s3::parse_listing(text);
   (void)s3::parse_credentials(text);
   (void)s3::parse_timestamp(text);
-  (void)s3::percent_decode(text);
+  (void)form_decode(text);
   (void)s3::describe_failure({.status = 400, .body = Buffer(input.begin(), input.end())});
   const std::string setting(text.substr(text.rfind('}') + 1));
   const fs::AccessToken token{.token = std::string(text.substr(0, text.size() - setting.size())),
@@ -23,7 +24,7 @@ void s3_responses(ByteView input) {
     STROM_CHECK(s3::parse_endpoint(endpoint->url()).value() == *endpoint, "'{}' does not round-trip", text);
   if (const auto location = s3::parse_location(text); location.ok())
     STROM_CHECK(s3::parse_location(location->uri()).value() == *location, "'{}' does not round-trip", text);
-  STROM_CHECK(s3::percent_decode(s3::percent_encode(text)) == text, "'{}' does not round-trip", text);
+  STROM_CHECK(form_decode(percent_encode(text)) == text, "'{}' does not round-trip", text);
 }
 
 std::vector<Buffer> s3_response_seeds() {

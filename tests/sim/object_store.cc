@@ -1,6 +1,7 @@
 #include "tests/sim/object_store.h"
 
 #include "async/sim_net.h"
+#include "base/strings.h"
 #include "s3/s3_file_system.h"
 
 namespace strom::sim {
@@ -45,7 +46,7 @@ Result<std::unique_ptr<fs::FileSystem>> SimObjectStore::open(async::SimRuntime& 
 
 void SimObjectStore::send(const std::string& machine, s3::Request request, Done done) {
   using Fault = s3::SimulatedStore::Fault;
-  const std::string uri = "s3:/" + s3::percent_decode(request.target);
+  const std::string uri = "s3:/" + form_decode(request.target);
   const async::Duration travel = travel_time ? travel_time(request.method, uri) : async::Duration(0);
   if (before_write && request.method == "PUT") before_write(machine, uri);
   if (crash_point_ && uri.contains(crash_scope) && crash_point_->requests_before-- == 0) {
@@ -79,7 +80,7 @@ void SimObjectStore::deliver_after(async::Duration delay, s3::Request request, D
 void SimObjectStore::deliver(s3::Request request, s3::SimulatedStore::Fault fault, Done done) {
   using Fault = s3::SimulatedStore::Fault;
   if (request.method == "DELETE" && fault != Fault::kRefused && fault != Fault::kThrottled)
-    before_delete("s3:/" + s3::percent_decode(request.target));
+    before_delete("s3:/" + form_decode(request.target));
   store_.faults = [fault](const s3::Request&) { return fault; };
   store_.send(std::move(request), std::move(done));
   store_.requests.clear();

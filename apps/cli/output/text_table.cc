@@ -4,17 +4,9 @@
 
 #include "base/check.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 
 namespace strom::app {
-namespace {
-
-// Characters, not bytes; wide ones count as one.
-size_t width_of(const std::string& text) {
-  return static_cast<size_t>(
-      std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; }));
-}
-
-}  // namespace
 
 TextTable::TextTable(std::vector<std::string> header) : widths_(header.size()) { add(std::move(header)); }
 
@@ -25,7 +17,7 @@ void TextTable::add(std::vector<std::string> cells) {
       if (static_cast<unsigned char>(c) < ' ' || c == '\x7f') c = ' ';
     }
     cells[i] = printable(cells[i]);
-    widths_[i] = std::max(widths_[i], width_of(cells[i]));
+    widths_[i] = std::max(widths_[i], count_characters(cells[i]));
   }
   rows_.push_back(std::move(cells));
 }
@@ -36,7 +28,7 @@ std::string TextTable::take(const std::vector<bool>& numbers) {
     std::string line;
     for (size_t i = 0; i < widths_.size(); ++i) {
       const std::string& cell = rows_[r][i];
-      const std::string padding(widths_[i] - width_of(cell), ' ');
+      const std::string padding(widths_[i] - count_characters(cell), ' ');
       const bool right = i < numbers.size() && numbers[i];
       line += (i == 0 ? "" : "  ") + (right ? padding + cell : cell + padding);
     }

@@ -1,6 +1,7 @@
 #include "strom/server/iceberg_site.h"
 
 #include "base/remote_dirs.h"
+#include "base/strings.h"
 #include "model/store_settings.h"
 #include "server/access/token_scope.h"
 
@@ -14,7 +15,7 @@ Result<catalog::TableSite> iceberg_site(const server::ServerFacts& facts, const 
   for (RemoteDir& dir : STROM_TRY(remote_dirs(options))) roots.push_back(std::move(dir.path));
   auto layout = server::StorageLayout::of(std::move(roots), lake);
   const std::string warehouse = lake.location(kFormat);
-  layout.iceberg_warehouse = warehouse.substr(0, warehouse.find_last_not_of('/') + 1);
+  layout.iceberg_warehouse = without_final_slashes(warehouse);
   // Only Paimon tables can have another name in the lake.
   const std::string directory =
       fmt::format("{}/{}/{}", layout.iceberg_warehouse, table.path.database, table.path.table);

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "auth/access_control.h"
+#include "base/strings.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "text/value_text.h"
@@ -139,9 +140,7 @@ Response json_response(const Json& body) {
 
 std::string cut_cell(std::string text) {
   if (text.size() <= kMaxCellBytes) return text;
-  size_t end = kMaxCellBytes;
-  while (end > kMaxCellBytes - 3 && (static_cast<uint8_t>(text[end]) & 0xc0) == 0x80) --end;  // within UTF-8
-  return text.substr(0, end) + "…";
+  return std::string(utf8_prefix(text, kMaxCellBytes)) + "…";
 }
 
 Json cells_json(const format::RowValue& row, const std::vector<model::Column>& columns, size_t& bytes) {

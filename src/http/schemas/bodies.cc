@@ -6,6 +6,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "model/schema_registry.h"
 
 namespace strom::http::schemas {
@@ -73,9 +74,7 @@ Result<std::string> parse_setting(std::string_view text, const char* name, Regis
   for (const auto& [key, value] : body.items()) {
     if (key != name && key != "normalize" && !is_unset(value)) return unsupported_member(key);
   }
-  std::string setting = STROM_TRY(body_text(body, name, code));
-  for (char& c : setting) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  return setting;
+  return to_upper(STROM_TRY(body_text(body, name, code)));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "base/contains.h"
 #include "base/endian.h"
+#include "base/strings.h"
 #include "ingest/mysql/row_builder.h"
 #include "ingest/mysql/row_image.h"
 
@@ -301,7 +302,7 @@ Status BinlogDecoder::apply_to_table(const Statement& statement, const SourceNam
   const auto present = STROM_TRY(catalog_.columns(name));
   for (const auto& [retyped, shape] : statement.retyped) {
     for (const CatalogColumn& column : present) {
-      if (upper_case(column.name) != upper_case(retyped) || shape_of(column) == shape) continue;
+      if (to_upper(column.name) != to_upper(retyped) || shape_of(column) == shape) continue;
       break_table(
           name,
           fmt::format("column {} had another type before it became {}, which may have changed its values",

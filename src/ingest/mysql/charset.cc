@@ -1,6 +1,7 @@
 #include "ingest/mysql/charset.h"
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "ingest/mysql/byte_reader.h"
 
 namespace strom::ingest::mysql {
@@ -9,13 +10,6 @@ namespace {
 using MaybeText = std::optional<std::string>;
 
 constexpr size_t kMaxCachedPages = 1024;
-
-void append_utf8(std::string& text, uint64_t code) {
-  constexpr uint8_t kLeadBits[] = {0x00, 0xC0, 0xE0, 0xF0};
-  const int trailing = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-  text += static_cast<char>(kLeadBits[trailing] | code >> (6 * trailing));
-  for (int i = trailing - 1; i >= 0; --i) text += static_cast<char>(0x80 | (code >> (6 * i) & 0x3F));
-}
 
 MaybeText from_code_units(std::string_view bytes, size_t width, bool little_endian) {
   ByteReader reader(as_bytes(bytes));

@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
+#include "base/strings.h"
 #include "ingest/mysql/row_builder.h"
 #include "ingest/mysql/type_shape.h"
 
@@ -66,7 +67,7 @@ constexpr std::string_view kColumnFields =
 std::string definition_problem(const CatalogTable& table) {
   const std::string alter = "ALTER TABLE " + quote_table(table.name);
   if (table.type != "BASE TABLE") return fmt::format("the table type {} is not supported", table.type);
-  if (!contains(kLoggedEngines, upper_case(table.engine))) {
+  if (!contains(kLoggedEngines, to_upper(table.engine))) {
     return fmt::format("the storage engine '{}' can change rows without logging them; run {} ENGINE=InnoDB;",
                        table.engine, alter);
   }

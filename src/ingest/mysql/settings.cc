@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "ingest/mysql/sql_tokens.h"
 
 namespace strom::ingest::mysql {
@@ -12,7 +13,7 @@ namespace {
 
 Result<size_t> choice_index(std::string_view key, std::string_view value,
                             std::initializer_list<std::string_view> valid) {
-  const auto* found = std::ranges::find(valid, upper_case(value), upper_case);
+  const auto* found = std::ranges::find(valid, to_upper(value), to_upper);
   if (found != valid.end()) return static_cast<size_t>(found - valid.begin());
   return make_error(ErrorCode::kInvalidConfig, "invalid {} '{}' in the source URL; valid values: {}", key,
                     excerpt(value), fmt::join(valid, ", "));

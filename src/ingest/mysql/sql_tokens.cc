@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include "base/strings.h"
+
 namespace strom::ingest::mysql {
 namespace {
 
@@ -33,14 +35,6 @@ std::string cut_quoted(std::string_view& sql, bool backslash_escapes) {
 
 }  // namespace
 
-std::string upper_case(std::string_view text) {
-  std::string upper(text);
-  for (char& c : upper) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  }
-  return upper;
-}
-
 std::vector<SqlToken> tokenize(std::string_view sql, uint64_t sql_mode) {
   std::vector<SqlToken> tokens;
   bool in_executed_comment = false;
@@ -68,7 +62,7 @@ std::vector<SqlToken> tokenize(std::string_view sql, uint64_t sql_mode) {
       const size_t length = std::ranges::find_if_not(sql, is_word_byte) - sql.begin();
       const std::string_view text = sql.substr(0, std::max<size_t>(length, 1));
       const bool qualified = length > 0 && !tokens.empty() && tokens.back().keyword == ".";
-      tokens.push_back({.text = std::string(text), .keyword = qualified ? "" : upper_case(text)});
+      tokens.push_back({.text = std::string(text), .keyword = qualified ? "" : to_upper(text)});
       sql.remove_prefix(text.size());
     }
   }

@@ -23,7 +23,6 @@ struct SqlToken {
   std::string keyword;  // the text in upper case; empty if it was quoted or follows a dot
 };
 
-std::string upper_case(std::string_view text);
 // Returns at most kMaxSqlTokens. Comments are dropped, except for those that the server executes.
 std::vector<SqlToken> tokenize(std::string_view sql, uint64_t sql_mode = 0);
 

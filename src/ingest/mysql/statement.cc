@@ -1,5 +1,7 @@
 #include "ingest/mysql/statement.h"
 
+#include "base/strings.h"
+
 namespace strom::ingest::mysql {
 namespace {
 
@@ -115,7 +117,7 @@ class StatementClassifier {
       return "the source table got a cascading foreign key, whose changes the binlog omits";
     if (clause.contains("SYSTEM VERSIONING")) return "the system versioning of the source table was changed";
     if (clause.at(kHarmlessClauses)) {
-      if (!clause.at("ALTER") && clause.skip_past("ENGINE =|ENGINE") && upper_case(clause.next()) != "INNODB")
+      if (!clause.at("ALTER") && clause.skip_past("ENGINE =|ENGINE") && to_upper(clause.next()) != "INNODB")
         return "the storage engine of the source table was changed";
       return {};
     }
@@ -135,8 +137,8 @@ class StatementClassifier {
       clause.accept(kIfExists);
       return fmt::format("column {} was dropped", clause.next());
     }
-    std::string action = upper_case(clause.next());
-    if (clause.at("PARTITION|TABLESPACE")) action += ' ' + upper_case(clause.next());
+    std::string action = to_upper(clause.next());
+    if (clause.at("PARTITION|TABLESPACE")) action += ' ' + to_upper(clause.next());
     if (clause.skip_past("TABLE")) statement.tables.push_back(table_name(clause));
     return fmt::format("ALTER TABLE ... {} may have changed rows without logging them", action);
   }
@@ -158,11 +160,11 @@ class StatementClassifier {
   }
 
   std::string judge_redefinition(SqlCursor clause, Statement& statement) const {
-    const bool has_new_name = upper_case(clause.next()) == "CHANGE";
+    const bool has_new_name = to_upper(clause.next()) == "CHANGE";
     clause.accept("COLUMN");
     clause.accept(kIfExists);
     const std::string name = clause.next();
-    if (has_new_name && upper_case(clause.next()) != upper_case(name))
+    if (has_new_name && to_upper(clause.next()) != to_upper(name))
       return fmt::format("column {} was renamed", name);
     if (clause.at("YEAR")) return fmt::format("column {} became YEAR, which changes numbers below 100", name);
     if (clause.contains("AS (")) return fmt::format("the generated column {} was redefined", name);

@@ -2,6 +2,7 @@
 
 #include <sstream>
 
+#include "base/strings.h"
 #include "ingest/mysql/compression.h"
 #include "ingest/mysql/row_builder.h"
 
@@ -86,7 +87,7 @@ TypeShape shape_of(SqlCursor type, const Dialect& dialect) {
   for (const auto& [names, family] : kTypeFamilies) {
     if (type.accept(names)) return shape_with_arguments(family, type);
   }
-  return {TypeFamily::kOther, text_hash(upper_case(type.next()))};
+  return {TypeFamily::kOther, text_hash(to_upper(type.next()))};
 }
 
 TypeShape shape_of(const CatalogColumn& column) {

@@ -5,6 +5,7 @@
 
 #include "auth/crypto.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "ingest/topic/scalar.h"
 #include "model/schema_mapping.h"
 #include "text/json_value.h"
@@ -23,11 +24,6 @@ bool holds_text(const DataType& type) {
 }
 bool holds_bytes(const DataType& type) {
   return type.root == TypeRoot::kBytes || type.root == TypeRoot::kBinary;
-}
-
-std::string lowercase_name(std::string name) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return name;
 }
 
 Status convert_each(std::vector<Value>& values, const DataType& from, const DataType& to) {
@@ -86,12 +82,12 @@ Status check_new_columns(const Columns& columns, const std::vector<std::string>&
     return make_error(kBadRecord, "the table would have more than {} columns", kMaxColumns);
   std::set<std::string> taken{"__offset",     "__timestamp", "__bucket",
                               "_change_type", "_log_offset", "_commit_timestamp"};
-  for (const model::Column& column : columns.schema().columns()) taken.insert(lowercase_name(column.name));
+  for (const model::Column& column : columns.schema().columns()) taken.insert(to_lower(column.name));
   for (const std::string& name : names) {
     if (name.find_first_not_of(' ') == std::string::npos || printable(name) != name)
       return make_error(kBadRecord, "the field name '{}' is blank or has control characters", excerpt(name));
     // SQL could not tell such columns apart.
-    if (!taken.insert(lowercase_name(name)).second)
+    if (!taken.insert(to_lower(name)).second)
       return make_error(kBadRecord,
                         "the field name '{}' is reserved, or equals another one if case is ignored", name);
   }

@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 
 namespace strom::ingest::topic {
 
@@ -36,7 +37,7 @@ Status add_security(const model::Pipeline& pipeline, const model::SourceUrl& url
                                               : has_files ? "SSL"
                                                           : "PLAINTEXT")
           .first->second;
-  for (char& c : protocol) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  protocol = to_upper(protocol);
   const std::string prefix = logs_in ? "SASL_" : "";
   if (protocol != prefix + "SSL" && (has_files || protocol != prefix + "PLAINTEXT")) {
     return make_error(ErrorCode::kInvalidConfig,

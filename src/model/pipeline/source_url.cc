@@ -38,25 +38,18 @@ Error url_has_password() {
 }
 
 template <class T>
-bool parse_url_number(std::string_view text, int base, T& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
+bool parse_url_number(std::string_view text, T& number) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   return error == std::errc() && end == text.data() + text.size();
 }
 
 Result<std::string> unescape_url(std::string_view text) {
-  std::string plain;
-  for (size_t i = 0; i < text.size(); ++i) {
-    auto byte = static_cast<uint8_t>(text[i]);
-    if (byte == '%') {
-      if (text.size() - i < 3 || !parse_url_number(text.substr(i + 1, 2), 16, byte))
-        return invalid_url("two hexadecimal digits after each %");
-      i += 2;
-    }
-    if (byte < ' ') return invalid_url("no control characters");
-    plain.push_back(static_cast<char>(byte));
-  }
-  if (!is_utf8(plain)) return invalid_url("UTF-8 text");
-  return plain;
+  const std::optional<std::string> plain = percent_decode_strictly(text);
+  if (!plain) return invalid_url("two hexadecimal digits after each %");
+  if (std::ranges::any_of(*plain, [](uint8_t byte) { return byte < ' '; }))
+    return invalid_url("no control characters");
+  if (!is_utf8(*plain)) return invalid_url("UTF-8 text");
+  return *plain;
 }
 
 // Removes the first `separator` and what follows it from `text`, and returns the latter.
@@ -70,7 +63,7 @@ std::string_view cut_url_at(char separator, std::string_view& text) {
 
 Result<SourceUrl::Host> parse_url_host(std::string_view text, uint16_t port) {
   if (const size_t colon = text.rfind(':'); colon != std::string_view::npos && !text.ends_with(']')) {
-    if (!parse_url_number(text.substr(colon + 1), 10, port) || port == 0)
+    if (!parse_url_number(text.substr(colon + 1), port) || port == 0)
       return invalid_url("a port between 1 and 65535");
     text = text.substr(0, colon);
   }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/strings.h"
 #include "rpc/proto/lake.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
@@ -20,8 +21,7 @@ constexpr size_t kMaxTieringErrorBytes = 2000;
 
 // The text goes into log lines. It is cut at a UTF-8 character boundary.
 std::string worker_text(std::string_view text, size_t limit) {
-  while (limit > 0 && limit < text.size() && (static_cast<uint8_t>(text[limit]) & 0xC0) == 0x80) --limit;
-  std::string line(text.substr(0, limit));
+  std::string line(utf8_prefix(text, limit));
   std::ranges::replace_if(line, [](char c) { return static_cast<uint8_t>(c) < ' '; }, ' ');
   return line;
 }

@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "base/remote_dirs.h"
+#include "base/strings.h"
 #include "model/node_paths.h"
 #include "model/registration.h"
 #include "s3/aws_transport.h"
@@ -25,7 +26,7 @@ constexpr async::Duration kShortestS3Recheck = std::chrono::milliseconds(500);
 constexpr async::Duration kLongestS3Recheck = std::chrono::seconds(15);
 
 std::string s3_usage_node(const std::string& url) {
-  return fmt::format("{}/{}", kS3EndpointsNode, s3::percent_encode(url));
+  return fmt::format("{}/{}", kS3EndpointsNode, percent_encode(url));
 }
 
 std::string s3_root_url(const s3::Config& config, const s3::Location& root) {
