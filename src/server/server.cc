@@ -33,7 +33,6 @@
 #include "server/status/status_service.h"
 #include "server/status/store_health.h"
 #include "server/storage/remote_storage.h"
-#include "server/tablet/accept_remote_loss.h"
 #include "server/wal/keeper.h"
 
 namespace strom::server {
@@ -273,6 +272,7 @@ void Server::make_shards() {
     tablet_scopes.push_back(&shards_.back()->scope);
   }
   home_ = std::make_unique<Home>(Home{*metastore_, runtime_.loop(0)});
+  if (tablet_ != nullptr) home_->directories = &tablet_->directories();
   homes_ = std::make_unique<async::Sharded<Home>>(std::vector{home_.get()}, std::vector{&shards_[0]->scope});
   tablets_ = std::make_unique<async::Sharded<TabletShard>>(std::move(tablets), std::move(tablet_scopes));
   const MetricScope scope = metric_scope();
@@ -288,14 +288,13 @@ void Server::make_shards() {
       tablet_->connect(shard, scope);
       serve_tablet_apis(shard.dispatcher, *shard.services);
       serve_groups(shard, options_, metrics_);
-      serve_accept_remote_loss(shard.dispatcher, *shard.services, *tablet_);
-      backup::serve_flush(shard.dispatcher, *shard.services, *tablet_);
+      backup::serve_flush(shard.dispatcher, *shard.services);
     }
     serve_admin_apis(shard.dispatcher, *shard.services);
     schemas::serve_registry(shard.dispatcher, *shard.services, registry, roles_.coordinator);
     if (i == 0) {
-      status_ = std::make_unique<StatusService>(*shard.services, *home_, shard.dispatcher, tablet_.get(),
-                                                roles_.coordinator);
+      status_ =
+          std::make_unique<StatusService>(*shard.services, *home_, shard.dispatcher, roles_.coordinator);
     }
     status_->serve(shard.dispatcher, *shard.services);
     if (roles_.coordinator) serve_coordinator_apis(shard.dispatcher, *shard.services);
@@ -306,7 +305,7 @@ void Server::make_shards() {
     shard.host = std::make_unique<rpc::ConnectionHost>(shard.loop, i, shard.dispatcher, limits, rpc_metrics);
     hosts.push_back(shard.host.get());
     host_scopes.push_back(&shard.scope);
-    access_->protect(shard, limits.max_connections);
+    access_->protect(*shard.host, shard.dispatcher, *shard.services, limits.max_connections);
     if (tablet_ != nullptr && options_.get(option::kKafkaEnabled)) serve_kafka(shard, options_, scope);
   }
   status_->set_connection_hosts({std::move(hosts), std::move(host_scopes)});
@@ -331,7 +330,8 @@ Task<Status> Server::start_roles() {
     if (coordinator_ != nullptr) coordinator_->session_expired();
     if (readiness_ != nullptr) readiness_->session_expired();
   });
-  dynamic_options_ = std::make_unique<DynamicOptions>(options_, home);
+  dynamic_options_ = std::make_unique<DynamicOptions>(
+      options_, home, std::bind_front(&AccessStore::apply_options, home_->access));
   home_->options = dynamic_options_.get();
   STROM_CO_TRY(co_await dynamic_options_->refresh());
   follow(node_paths::kDynamicConfig, [this] { return dynamic_options_->refresh(); });
@@ -342,17 +342,22 @@ Task<Status> Server::start_roles() {
     follow(node_paths::kActiveCoordinator, [&home] { return learn_coordinator(home); });
   if (!roles_.both()) watch_cluster();
   rpc::Channel& coordinator = roles_.coordinator ? *own_channel_ : shards_[0]->peers.coordinator();
-  if (tablet_ != nullptr)
+  if (tablet_ != nullptr) {
     tablet_->add_wal(shards_, *metastore_, coordinator, std::bind_front(&Server::open_remote, this));
+    home_->wal_service = tablet_->wal();
+  }
   // Orders of a coordinator elsewhere come through the door; alone, it opens when the replicas have their
   // roles.
   if (!roles_.both()) accept();
   if (tablet_ != nullptr) STROM_CO_TRY(co_await tablet_->enter_cluster(*metastore_, facts_));
   if (coordinator_ != nullptr) STROM_CO_TRY(co_await coordinator_->start());
-  if (tablet_ != nullptr) tablet_->start_work(home, coordinator, dynamic_options_->current());
+  if (tablet_ != nullptr) {
+    tablet_->start_work(home, coordinator, dynamic_options_->current());
+    home_->log_tiering = &tablet_->log_tiering();
+    home_->kv_snapshots = &tablet_->kv_snapshots();
+  }
   if (const int32_t port = options_.get(option::kTestControlPort); port != 0) {
-    test_port_ =
-        STROM_CO_TRY(TestPort::open(home, tablet_ != nullptr ? &tablet_->kv_snapshots() : nullptr, port));
+    test_port_ = STROM_CO_TRY(TestPort::open(home, home_->kv_snapshots, port));
     test_port_->start();
   }
   if (roles_.both()) {

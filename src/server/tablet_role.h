@@ -61,10 +61,7 @@ class TabletRole {
   async::Task<void> stop_work();
   // Between start_work() and stop_work().
   KvSnapshots& kv_snapshots() { return *kv_snapshots_; }
-  // Brings the next round of log uploads forward.
-  void upload_soon() {
-    if (tiering_ != nullptr) tiering_->run_soon();
-  }
+  LogTiering& log_tiering() { return *tiering_; }
   // After the replicas were closed.
   async::Task<Status> close_directories();
   // After the metadata store was closed.
@@ -73,14 +70,6 @@ class TabletRole {
   // An error, with its reason, when no data directory takes writes any more. Any thread.
   Status health() const;
   const log::DataDirectories& directories() const { return *directories_; }
-  LogTiering::RootHealth remote_health() const {
-    return tiering_ != nullptr ? tiering_->root_health() : LogTiering::RootHealth();
-  }
-  std::vector<KvSnapshots::Lost> lost_kv_snapshots() const {
-    return kv_snapshots_ != nullptr ? kv_snapshots_->lost() : std::vector<KvSnapshots::Lost>();
-  }
-  // Null before start_work().
-  LogTiering* log_tiering() { return tiering_.get(); }
 
  private:
   void directory_failed();

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "server/access/access_store.h"
-#include "server/coordinator/submit.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 

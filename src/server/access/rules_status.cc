@@ -3,7 +3,7 @@
 #include "rpc/proto/lake.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
-#include "server/status/cluster_view.h"
+#include "server/core/status_messages.h"
 
 namespace strom::server {
 

@@ -6,7 +6,6 @@
 #include "rpc/proto/snapshot.pb.h"
 #include "server/access/guard.h"
 #include "server/convert/names.h"
-#include "server/coordinator/submit.h"
 
 namespace strom::server {
 

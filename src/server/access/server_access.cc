@@ -99,19 +99,20 @@ Result<auth::AuditLog::Sink> ServerAccess::open_audit_file(const std::string& pa
   });
 }
 
-void ServerAccess::protect(Shard& shard, size_t max_connections) {
-  shards_.push_back(&shard);
+void ServerAccess::protect(rpc::ConnectionHost& host, rpc::Dispatcher& dispatcher, Services& services,
+                           size_t max_connections) {
+  hosts_.push_back(&host);
   // Half of a shard's connections are left to clients that have logged in.
   const size_t share = static_cast<size_t>(options_.get(option::kLoginMaxPending)) / runtime_.shards();
   const rpc::LoginLimits limits{.timeout = options_.get(option::kLoginTimeout),
                                 .max_pending = std::max<size_t>(std::min(share, max_connections / 2), 1)};
-  shard.host->protect(*control_, login_worker_.get(), limits);
-  if (is_secured() || control_->config().audit) install_guard(shard.dispatcher, *shard.services);
+  host.protect(*control_, login_worker_.get(), limits);
+  if (is_secured() || control_->config().audit) install_guard(dispatcher, services);
 }
 
 AccessStore& ServerAccess::open_store(metastore::Metastore& store) {
   store_ = std::make_unique<AccessStore>(runtime_, store, *control_, admin_, [this] {
-    for (Shard* shard : shards_) shard->host->close_removed_users();
+    for (rpc::ConnectionHost* host : hosts_) host->close_removed_users();
   });
   return *store_;
 }

@@ -6,8 +6,9 @@
 #include <memory>
 #include <vector>
 
+#include "rpc/connection_host.h"
 #include "server/access/access_store.h"
-#include "server/shard.h"
+#include "server/core/context.h"
 
 namespace strom::server {
 
@@ -22,7 +23,8 @@ class ServerAccess {
   bool is_secured() const { return control_->requires_login() || control_->authorizes(); }
 
   // Makes a shard's connections log in and its requests pass the guard. For each shard, before it serves.
-  void protect(Shard& shard, size_t max_connections);
+  void protect(rpc::ConnectionHost& host, rpc::Dispatcher& dispatcher, Services& services,
+               size_t max_connections);
   // After all shards are protected. `store` outlives the last use of the result.
   AccessStore& open_store(metastore::Metastore& store);
 
@@ -33,7 +35,7 @@ class ServerAccess {
   async::Runtime& runtime_;
   const Options& options_;
   auth::Passwords admin_;
-  std::vector<Shard*> shards_;
+  std::vector<rpc::ConnectionHost*> hosts_;
   std::atomic<size_t> queued_audit_events_ = 0;
   std::unique_ptr<auth::AccessControl> control_;
   std::unique_ptr<AccessStore> store_;

@@ -7,8 +7,7 @@
 #include "rpc/typed.h"
 #include "server/backup/backup.h"
 #include "server/convert/names.h"
-#include "server/coordinator/submit.h"
-#include "server/tablet_role.h"
+#include "server/storage/log_tiering.h"
 
 namespace strom::server::backup {
 
@@ -71,7 +70,7 @@ Task<PbBackupBucket> flush_on_shard(TabletShard& shard, PbBackupBucket entry, mo
 }
 
 // Does not wait for the uploads, which would hold up control requests on the same connection.
-Task<Result<proto::BackupFlushResponse>> flush_buckets(Services& services, TabletRole& tablet,
+Task<Result<proto::BackupFlushResponse>> flush_buckets(Services& services,
                                                        proto::BackupFlushRequest request) {
   if (services.facts().backup_dir.empty()) {
     co_return make_error(ErrorCode::kInvalidConfig, "strom.backup.dir is not set on tablet server {}",
@@ -86,8 +85,8 @@ Task<Result<proto::BackupFlushResponse>> flush_buckets(Services& services, Table
   std::vector<PbBackupBucket> entries(request.buckets().begin(), request.buckets().end());
   entries = co_await async::for_each(services.loop(), std::move(entries), kConcurrentRolls, on_owner);
   if (!std::ranges::all_of(entries, &PbBackupBucket::uploaded)) {
-    STROM_CO_TRY(co_await services.home([&tablet](Home&) -> Status {
-      tablet.upload_soon();
+    STROM_CO_TRY(co_await services.home([](Home& home) -> Status {
+      if (home.log_tiering != nullptr) home.log_tiering->run_soon();
       return {};
     }));
   }
@@ -109,10 +108,10 @@ void serve_operator_apis(rpc::Dispatcher& dispatcher, Services& services) {
       });
 }
 
-void serve_flush(rpc::Dispatcher& dispatcher, Services& services, TabletRole& tablet) {
+void serve_flush(rpc::Dispatcher& dispatcher, Services& services) {
   rpc::serve<rpc::ApiKey::kBackupFlush>(
-      dispatcher, [&services, &tablet](const rpc::RequestContext&, proto::BackupFlushRequest request) {
-        return flush_buckets(services, tablet, std::move(request));
+      dispatcher, [&services](const rpc::RequestContext&, proto::BackupFlushRequest request) {
+        return flush_buckets(services, std::move(request));
       });
 }
 

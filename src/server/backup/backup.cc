@@ -6,11 +6,10 @@
 #include "base/logging.h"
 #include "coordinator/wal/rules.h"
 #include "rpc/proto/backup.pb.h"
-#include "rpc/proto/status.pb.h"
 #include "rpc/typed.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/convert/names.h"
-#include "server/status/health.h"
+#include "server/core/status_messages.h"
 
 namespace strom::server::backup {
 

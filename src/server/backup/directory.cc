@@ -36,14 +36,6 @@ bool is_within(const std::string& path, const std::string& directory) {
   return (path + "/").starts_with(async::join_path(directory, ""));
 }
 
-// FileSystem::read() has a lower size limit than archives.
-Task<Result<std::optional<Buffer>>> read_large(fs::FileSystem& files, async::EventLoop& loop,
-                                               std::string path, async::Deadline deadline) {
-  auto whole = co_await files.read(loop, path, deadline);
-  if (whole.ok() || fs::is_transient(whole.error())) co_return whole;
-  co_return std::optional(STROM_CO_TRY(co_await files.read_range(loop, path, 0, kMaxArchiveBytes, deadline)));
-}
-
 }  // namespace
 
 std::string Progress::to_json() const {
@@ -111,15 +103,6 @@ Result<std::string> backup_root(const Options& options, const fs::FileSystem& fi
                       *root, *local);
   }
   return root;
-}
-
-Task<Result<std::optional<Nodes>>> read_archive(fs::FileSystem& files, async::EventLoop& loop,
-                                                std::string path, async::Deadline deadline) {
-  const auto bytes = STROM_CO_TRY(co_await read_large(files, loop, path, deadline));
-  if (!bytes) co_return std::optional<Nodes>();
-  auto nodes = parse_archive(*bytes);
-  if (!nodes.ok()) co_return make_error(nodes.code(), "{} is corrupt: {}", path, nodes.error().message);
-  co_return std::optional(*std::move(nodes));
 }
 
 Task<Result<std::optional<std::string>>> read_marker(fs::FileSystem& files, async::EventLoop& loop,

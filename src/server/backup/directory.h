@@ -43,9 +43,6 @@ Result<std::vector<std::string>> remote_roots(const Options& options, const fs::
 // if the other options rule out a backup there.
 Result<std::string> backup_root(const Options& options, const fs::FileSystem& files);
 
-// Reads an archive file. Returns nothing if it does not exist, and kCorruptRecord if it is corrupt.
-async::Task<Result<std::optional<Nodes>>> read_archive(fs::FileSystem& files, async::EventLoop& loop,
-                                                       std::string path, async::Deadline deadline = {});
 // Returns the cluster ID in the marker file of `directory`, or nothing if it has no valid one.
 async::Task<Result<std::optional<std::string>>> read_marker(fs::FileSystem& files, async::EventLoop& loop,
                                                             std::string directory,

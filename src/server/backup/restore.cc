@@ -349,7 +349,7 @@ Task<Result<RestorePlan>> Planner::run() {
   const model::CoordinatorEpoch last_restore = STROM_CO_TRY(co_await wal.last_restore());
   nodes[std::string(node_paths::kCoordinatorEpoch)] =
       fmt::to_string(std::max(epoch + kEpochMargin, last_restore.value));
-  STROM_CO_TRY(co_await schemas::merge_remote_copies(files_, loop_, root, nodes, findings_));
+  STROM_CO_TRY(co_await merge_schema_copies(files_, loop_, root, nodes, findings_));
   STROM_CO_TRY(co_await raise_store_generation());
   STROM_CO_TRY(co_await add_recorded_roots());
   for (const std::string& remote : request_.remote_roots) {

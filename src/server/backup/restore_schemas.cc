@@ -5,10 +5,9 @@
 #include "async/join.h"
 #include "server/schemas/remote_copies.h"
 
-namespace strom::server::schemas {
+namespace strom::server::backup {
 
 using async::Task;
-using backup::Nodes;
 
 namespace {
 
@@ -16,37 +15,39 @@ constexpr size_t kConcurrentCopyReads = 16;
 
 struct CopyMerge {
   Nodes& nodes;
-  backup::Findings& findings;
+  Findings& findings;
   int64_t next_id = 1;
   std::set<int32_t> erased = {};
 
   Status add_file(const std::string& name, const Result<std::optional<Nodes>>& file) {
-    const auto id = id_of_file(name);
-    if (id) next_id = std::max(next_id, next_id_after(*id));
-    const std::string path = id ? schema_node(*id) : subject_node(name.substr(kSubjectFilePrefix.size()));
+    const auto id = schemas::id_of_file(name);
+    if (id) next_id = std::max(next_id, schemas::next_id_after(*id));
+    const std::string path = id ? schemas::schema_node(*id)
+                                : schemas::subject_node(name.substr(schemas::kSubjectFilePrefix.size()));
     if (file.code() == ErrorCode::kCorruptRecord) {
       (id && nodes.contains(path) ? findings.warnings : findings.damage).push_back(file.error().message);
       return {};
     }
     if (!file.ok()) return file.error();
     if (!file->has_value()) return {};
-    const std::string_view data = backup::data_of(**file, path);
+    const std::string_view data = data_of(**file, path);
     if (data.empty()) {
       if (id) erased.insert(*id);
     } else if (const auto [node, added] = nodes.try_emplace(path, data); !added && !id) {
-      const Subject copy = STROM_TRY(parse_subject(data));
-      if (copy.modified_ms() > STROM_TRY(parse_subject(node->second)).modified_ms()) node->second = data;
+      const schemas::Subject copy = STROM_TRY(schemas::parse_subject(data));
+      if (copy.modified_ms() > STROM_TRY(schemas::parse_subject(node->second)).modified_ms())
+        node->second = data;
     }
     return {};
   }
 
   // A checkpoint does not read the nodes at one instant, so a version may lack its schema.
-  void check_subject(const std::string& path, const Subject& merged, std::set<int32_t>& used) {
-    Subject subject = merged;
+  void check_subject(const std::string& path, const schemas::Subject& merged, std::set<int32_t>& used) {
+    schemas::Subject subject = merged;
     subject.clear_versions();
-    for (const Version& version : merged.versions()) {
-      next_id = std::max(next_id, next_id_after(version.id()));
-      if (nodes.contains(schema_node(version.id()))) {
+    for (const schemas::Version& version : merged.versions()) {
+      next_id = std::max(next_id, schemas::next_id_after(version.id()));
+      if (nodes.contains(schemas::schema_node(version.id()))) {
         used.insert(version.id());
         *subject.add_versions() = version;
       } else if (!erased.contains(version.id())) {
@@ -54,46 +55,45 @@ struct CopyMerge {
                                               version.id(), version.version(), subject.name()));
       }
     }
-    nodes[path] = encode_node(subject);
-    if (is_unused(subject)) nodes.erase(path);
+    nodes[path] = schemas::encode_node(subject);
+    if (schemas::is_unused(subject)) nodes.erase(path);
   }
 
   Status finish() {
     std::set<int32_t> used;
-    for (const auto& [path, data] : backup::subtree(nodes, kSubjectsNode)) {
-      if (!data.empty()) check_subject(path, STROM_TRY(parse_subject(data)), used);
+    for (const auto& [path, data] : subtree(nodes, schemas::kSubjectsNode)) {
+      if (!data.empty()) check_subject(path, STROM_TRY(schemas::parse_subject(data)), used);
     }
-    for (const auto& [path, data] : backup::subtree(nodes, kSchemasNode)) {
+    for (const auto& [path, data] : subtree(nodes, schemas::kSchemasNode)) {
       if (data.empty()) continue;
-      const int32_t id = STROM_TRY(parse_schema(data)).id();
-      next_id = std::max(next_id, next_id_after(id));
+      const int32_t id = STROM_TRY(schemas::parse_schema(data)).id();
+      next_id = std::max(next_id, schemas::next_id_after(id));
       if (erased.contains(id) && !used.contains(id)) nodes.erase(path);
     }
-    if (nodes.contains(kHeadNode))
-      next_id = std::max(next_id, STROM_TRY(parse_head(nodes[kHeadNode])).next_id);
-    nodes[kHeadNode] = encode_node(Head{.next_id = next_id});
+    if (nodes.contains(schemas::kHeadNode))
+      next_id = std::max(next_id, STROM_TRY(schemas::parse_head(nodes[schemas::kHeadNode])).next_id);
+    nodes[schemas::kHeadNode] = schemas::encode_node(schemas::Head{.next_id = next_id});
     return {};
   }
 };
 
 }  // namespace
 
-Task<Status> merge_remote_copies(fs::FileSystem& files, async::EventLoop& loop, std::string root,
-                                 Nodes& nodes, backup::Findings& findings) {
-  const std::string directory = async::join_path(root, kCopiesDir);
+Task<Status> merge_schema_copies(fs::FileSystem& files, async::EventLoop& loop, std::string root,
+                                 Nodes& nodes, Findings& findings) {
+  const std::string directory = async::join_path(root, schemas::kCopiesDir);
   std::vector<std::string> names;
   for (const fs::FileEntry& entry : STROM_CO_TRY(co_await files.list(loop, directory))) {
-    const bool is_subject = entry.name.starts_with(kSubjectFilePrefix) && !entry.name.contains('.');
-    if (is_subject || id_of_file(entry.name)) names.push_back(entry.name);
+    const bool is_subject = entry.name.starts_with(schemas::kSubjectFilePrefix) && !entry.name.contains('.');
+    if (is_subject || schemas::id_of_file(entry.name)) names.push_back(entry.name);
   }
-  if (names.empty() && !nodes.contains(kHeadNode)) co_return Status();
-  const auto copies =
-      co_await async::for_each(loop, names, kConcurrentCopyReads, [&](const std::string& name) {
-        return backup::read_archive(files, loop, async::join_path(directory, name));
-      });
+  if (names.empty() && !nodes.contains(schemas::kHeadNode)) co_return Status();
+  const auto copies = co_await async::for_each(
+      loop, names, kConcurrentCopyReads,
+      [&](const std::string& name) { return read_archive(files, loop, async::join_path(directory, name)); });
   CopyMerge merge{nodes, findings};
   for (size_t i = 0; i < names.size(); ++i) STROM_CO_TRY(merge.add_file(names[i], copies[i]));
   co_return merge.finish();
 }
 
-}  // namespace strom::server::schemas
+}  // namespace strom::server::backup

@@ -4,11 +4,11 @@
 
 #include "server/backup/restore.h"
 
-namespace strom::server::schemas {
+namespace strom::server::backup {
 
 // Brings `nodes` up to date with the registry's files below the remote directory `root`. Either may be the
 // newer source.
-async::Task<Status> merge_remote_copies(fs::FileSystem& files, async::EventLoop& loop, std::string root,
-                                        backup::Nodes& nodes, backup::Findings& findings);
+async::Task<Status> merge_schema_copies(fs::FileSystem& files, async::EventLoop& loop, std::string root,
+                                        Nodes& nodes, Findings& findings);
 
-}  // namespace strom::server::schemas
+}  // namespace strom::server::backup

@@ -80,11 +80,6 @@ async::Task<Status> submit_at_home(Home& home, coordinator::Event event, std::st
 
 }  // namespace
 
-Error no_coordinator() {
-  return make_error(ErrorCode::kNotCoordinatorLeader,
-                    "this is not the active coordinator; refresh the metadata and retry");
-}
-
 async::Task<Status> submit(Services& services, coordinator::Event event, std::string client) {
   STROM_CO_TRY(check_spares_system_database(event));
   co_return co_await services.home([event = std::move(event), client = std::move(client)](Home& home) {

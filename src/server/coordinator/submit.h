@@ -11,8 +11,6 @@ namespace strom::server {
 // kNotCoordinatorLeader when this process has no coordinator. `client` is the address that the log names.
 async::Task<Status> submit(Services& services, coordinator::Event event, std::string client = {});
 
-Error no_coordinator();  // kNotCoordinatorLeader
-
 template <class Asked>
 async::Task<Result<typename Asked::Answer>> ask_at_home(Home& home, Asked event) {
   const auto coordinator = home.coordinator;

@@ -58,11 +58,14 @@ class HistoricalBuckets;
 class CatalogListener;
 class Identity;
 class KafkaShard;
+class KvSnapshots;
+class LogTiering;
 class Readiness;
 class Scanners;
 class ServerList;
 class ServerTls;
 class WalKeeper;
+class WalService;
 
 struct Home {
   metastore::Metastore& metastore;
@@ -82,7 +85,17 @@ struct Home {
   Readiness* readiness = nullptr;                                    // null on a standalone server
   std::map<std::string_view, std::pair<int64_t, int64_t>> spare_ids = {};  // see keep_spare_ids()
   LastLakeRegistrations lake_registrations = {};
+  // These belong to a tablet server. All but the first are null during startup.
+  const log::DataDirectories* directories = nullptr;
+  WalService* wal_service = nullptr;
+  LogTiering* log_tiering = nullptr;
+  KvSnapshots* kv_snapshots = nullptr;
 };
+
+inline Error no_coordinator() {
+  return make_error(ErrorCode::kNotCoordinatorLeader,
+                    "this is not the active coordinator; refresh the metadata and retry");
+}
 
 struct TabletShard {
   MetadataCache& metadata;

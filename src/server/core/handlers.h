@@ -20,6 +20,7 @@ void serve_limit_scan(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_table_stats(rpc::Dispatcher& dispatcher, Services& services);
 void serve_get_replica_status(rpc::Dispatcher& dispatcher, Services& services);  // in status/
 void serve_init_writer(rpc::Dispatcher& dispatcher, Services& services);
+void serve_accept_remote_loss(rpc::Dispatcher& dispatcher, Services& services);
 
 // --- orders of the coordinator, in tablet/
 void serve_notify_leader_and_isr(rpc::Dispatcher& dispatcher, Services& services);

@@ -5,7 +5,6 @@
 #include "base/logging.h"
 #include "base/options_dynamic.h"
 #include "model/node_paths.h"
-#include "server/access/access_store.h"
 
 namespace strom::server {
 
@@ -45,8 +44,7 @@ Task<Status> DynamicOptions::refresh() {
   const auto config = STROM_CO_TRY(model::DynamicConfig::parse_json(as_text(node->data)));
   version_ = node->version;
   apply(config);
-  const Status secured =
-      co_await services_.home([this](Home& home) { return home.access->apply_options(current_); });
+  const Status secured = co_await apply_access_(current_);
   if (!secured.ok())
     log_warn("server", "failed to apply dynamic users and quotas reason={}", secured.error().message);
   for (size_t shard = 0; shard < services_.tablet_shards(); ++shard) {

@@ -22,9 +22,15 @@ struct DescribedOption {
 
 class DynamicOptions {
  public:
-  // Both outlive it.
-  DynamicOptions(const Options& initial, const Services& services)
-      : initial_(initial), services_(services), current_(initial), refreshes_(services.loop()) {}
+  using ApplyAccess = std::function<async::Task<Status>(const Options&)>;
+
+  // The references outlive it. `apply_access` takes the users and quotas of altered options.
+  DynamicOptions(const Options& initial, const Services& services, ApplyAccess apply_access)
+      : initial_(initial),
+        services_(services),
+        apply_access_(std::move(apply_access)),
+        current_(initial),
+        refreshes_(services.loop()) {}
 
   // Reads what was altered, and applies it. What can't be used beside this server's own configuration is left
   // out, with a warning. Errors: the store can't be read.
@@ -40,6 +46,7 @@ class DynamicOptions {
 
   const Options& initial_;
   const Services& services_;
+  const ApplyAccess apply_access_;
   Options current_;
   async::Turns refreshes_;  // a refresh that finds nothing new must wait for the one that is applying it
   int32_t version_ = -1;    // of the node that was read last

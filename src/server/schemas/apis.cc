@@ -6,7 +6,6 @@
 #include "model/schema_registry.h"
 #include "model/topic.h"
 #include "rpc/typed.h"
-#include "server/coordinator/submit.h"
 #include "server/schemas/store.h"
 
 namespace strom::server::schemas {

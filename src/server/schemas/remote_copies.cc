@@ -4,7 +4,6 @@
 
 #include "base/logging.h"
 #include "model/schema_registry.h"
-#include "server/backup/directory.h"
 
 namespace strom::server::schemas {
 

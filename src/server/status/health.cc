@@ -74,15 +74,6 @@ void add_identity_issues(const proto::PbServerStatus& status, proto::GetClusterS
   }
 }
 
-proto::PbHealthIssue& add_issue(proto::GetClusterStatusResponse& response, Severity severity,
-                                std::string code, std::string message) {
-  proto::PbHealthIssue& issue = *response.add_issues();
-  issue.set_severity(severity == Severity::kRed ? "red" : "yellow");
-  issue.set_code(std::move(code));
-  issue.set_message(std::move(message));
-  return issue;
-}
-
 void add_server_issues(proto::GetClusterStatusResponse& response) {
   for (const proto::PbClusterServer& server : response.servers()) {
     if (server.state() == "missing") {

@@ -5,14 +5,9 @@
 #include <string>
 
 #include "rpc/proto/lake.pb.h"
-#include "rpc/proto/status.pb.h"
+#include "server/core/status_messages.h"
 
 namespace strom::server {
-
-enum class Severity : uint8_t { kYellow, kRed };
-
-proto::PbHealthIssue& add_issue(proto::GetClusterStatusResponse& response, Severity severity,
-                                std::string code, std::string message);
 
 // From the state and status of each of the response's servers.
 void add_server_issues(proto::GetClusterStatusResponse& response);

@@ -14,8 +14,8 @@
 #include "server/status/remote_loss.h"
 #include "server/status/sample.h"
 #include "server/status/store_health.h"
+#include "server/storage/log_tiering.h"
 #include "server/storage/remote_storage.h"
-#include "server/tablet_role.h"
 #include "server/wal/service.h"
 #include "tls/context.h"
 
@@ -188,7 +188,7 @@ proto::PbServerStatus process_status() {
 async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) const {
   proto::PbServerStatus status =
       co_await async::run_on(services_.runtime().pool(), services_.loop(), [] { return process_status(); });
-  if (tablet_ != nullptr) STROM_CO_TRY(co_await add_storage(status));
+  if (home_.directories != nullptr) STROM_CO_TRY(co_await add_storage(status));
   if (const s3::S3FileSystem* store = services_.facts().s3) write_s3_checks(*store, status);
   if (with_config) {
     const tls::Settings etcd = metastore::EtcdConfig::from(home_.options->current()).tls;
@@ -207,7 +207,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
     bound.push_back({listener.name, listener.address.host, listener.address.port});
   status.set_id(services_.facts().server.value);
   status.set_is_coordinator(is_coordinator_);
-  status.set_is_tablet_server(tablet_ != nullptr);
+  status.set_is_tablet_server(home_.directories != nullptr);
   status.set_now_ms(services_.now().value);
   status.set_uptime_ms(std::chrono::duration_cast<Millis>(services_.loop().now() - started_).count());
   status.set_shards(static_cast<int32_t>(services_.runtime().shards()));
@@ -225,7 +225,7 @@ async::Task<Result<proto::PbServerStatus>> LocalStatus::read(bool with_config) c
 
 async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) const {
   async::Disk& disk = services_.runtime().disk();
-  for (const auto& directory : tablet_->directories().all()) {
+  for (const auto& directory : home_.directories->all()) {
     const auto space = co_await async::run_on(services_.runtime().pool(), services_.loop(),
                                               [&disk, path = directory->path()] { return disk.space(path); });
     proto::PbDataDirectory& message = *status.add_directories();
@@ -237,7 +237,7 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
     message.set_total_bytes(static_cast<int64_t>(space->total_bytes));
     message.set_free_bytes(static_cast<int64_t>(space->free_bytes));
   }
-  for (const log::DataDirectories::Missing& missing : tablet_->directories().missing()) {
+  for (const log::DataDirectories::Missing& missing : home_.directories->missing()) {
     proto::PbDataDirectory& message = *status.add_directories();
     message.set_path(missing.path);
     message.set_offline_reason(missing.reason.message);
@@ -254,9 +254,13 @@ async::Task<Status> LocalStatus::add_storage(proto::PbServerStatus& status) cons
   status.mutable_remote()->set_root(services_.facts().remote_data_dir);
   status.mutable_remote()->set_state("disabled");
   if (uploads_log_segments(home_.options->current()))
-    write_remote_status(tablet_->remote_health(), sample.totals, *status.mutable_remote());
-  co_await add_remote_loss_issues(services_, tablet_->lost_kv_snapshots(), status);
-  if (const WalService* wal = tablet_->wal()) wal->report(status);
+    write_remote_status(
+        home_.log_tiering != nullptr ? home_.log_tiering->root_health() : LogTiering::RootHealth(),
+        sample.totals, *status.mutable_remote());
+  std::vector<KvSnapshots::Lost> lost;
+  if (home_.kv_snapshots != nullptr) lost = home_.kv_snapshots->lost();
+  co_await add_remote_loss_issues(services_, std::move(lost), status);
+  if (home_.wal_service != nullptr) home_.wal_service->report(status);
   co_return Status();
 }
 

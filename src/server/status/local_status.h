@@ -7,17 +7,11 @@
 
 namespace strom::server {
 
-class TabletRole;
-
 class LocalStatus {
  public:
-  // All outlive it. `tablet` is null on a pure coordinator.
-  LocalStatus(const Services& services, const Home& home, const TabletRole* tablet, bool is_coordinator)
-      : services_(services),
-        home_(home),
-        tablet_(tablet),
-        is_coordinator_(is_coordinator),
-        started_(services.loop().now()) {}
+  // All outlive it.
+  LocalStatus(const Services& services, const Home& home, bool is_coordinator)
+      : services_(services), home_(home), is_coordinator_(is_coordinator), started_(services.loop().now()) {}
 
   ClientRegistry& clients() { return clients_; }
   async::Task<Result<proto::PbServerStatus>> read(bool with_config) const;
@@ -27,7 +21,6 @@ class LocalStatus {
 
   const Services& services_;
   const Home& home_;
-  const TabletRole* tablet_;
   const bool is_coordinator_;
   const async::Instant started_;
   ClientRegistry clients_;

@@ -69,10 +69,10 @@ Task<Result<proto::GetClusterStatusResponse>> get_cluster_status(Services& servi
 }  // namespace
 
 StatusService::StatusService(const Services& services, Home& home, const rpc::Dispatcher& dispatcher,
-                             const TabletRole* tablet, bool is_coordinator)
+                             bool is_coordinator)
     : services_(services),
       home_(home),
-      local_(services, home, tablet, is_coordinator),
+      local_(services, home, is_coordinator),
       own_(dispatcher, {.peer = "this process", .session = {.internal = true}}),
       peers_(services.runtime().network(), services.loop(),
              services.facts().access->config().internal_listener,

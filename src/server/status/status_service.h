@@ -14,9 +14,8 @@ namespace strom::server {
 
 class StatusService {
  public:
-  // All outlive it. `services` and `dispatcher` are the home shard's; `tablet` is null on a pure coordinator.
-  StatusService(const Services& services, Home& home, const rpc::Dispatcher& dispatcher,
-                const TabletRole* tablet, bool is_coordinator);
+  // All outlive it. `services` and `dispatcher` are the home shard's.
+  StatusService(const Services& services, Home& home, const rpc::Dispatcher& dispatcher, bool is_coordinator);
 
   // For each shard, before its first request.
   void serve(rpc::Dispatcher& dispatcher, Services& services);

@@ -64,6 +64,19 @@ Result<Nodes> parse_archive(ByteView bytes) {
   return nodes;
 }
 
+async::Task<Result<std::optional<Nodes>>> read_archive(fs::FileSystem& files, async::EventLoop& loop,
+                                                       std::string path, async::Deadline deadline) {
+  auto whole = co_await files.read(loop, path, deadline);
+  // FileSystem::read() has a lower size limit than archives.
+  if (!whole.ok() && !fs::is_transient(whole.error()))
+    whole = std::optional(STROM_CO_TRY(co_await files.read_range(loop, path, 0, kMaxArchiveBytes, deadline)));
+  const auto bytes = STROM_CO_TRY(std::move(whole));
+  if (!bytes) co_return std::optional<Nodes>();
+  auto nodes = parse_archive(*bytes);
+  if (!nodes.ok()) co_return make_error(nodes.code(), "{} is corrupt: {}", path, nodes.error().message);
+  co_return std::optional(*std::move(nodes));
+}
+
 std::string_view data_of(const Nodes& nodes, std::string_view path) {
   const auto found = nodes.find(path);
   return found == nodes.end() ? std::string_view() : found->second;

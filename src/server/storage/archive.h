@@ -1,5 +1,5 @@
 // Nodes: part of the metadata tree in memory, and its form as a checksummed file. Checkpoints and table
-// descriptors are such files. Pure; any thread. Format: docs/formats/backup.md. Fluss has no counterpart.
+// descriptors are such files. Any thread. Format: docs/formats/backup.md. Fluss has no counterpart.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "fs/file_system.h"
 
 namespace strom::server::backup {
 
@@ -22,6 +23,9 @@ inline constexpr uint64_t kMaxArchiveBytes = uint64_t{1} << 30;
 Buffer encode_archive(const Nodes& nodes);
 // Fails with kCorruptRecord unless `bytes` is exactly what encode_archive() writes for valid paths.
 Result<Nodes> parse_archive(ByteView bytes);
+// Reads an archive file. Returns nothing if it does not exist, and kCorruptRecord if it is corrupt.
+async::Task<Result<std::optional<Nodes>>> read_archive(fs::FileSystem& files, async::EventLoop& loop,
+                                                       std::string path, async::Deadline deadline = {});
 
 // Returns an empty view if there is no such node.
 std::string_view data_of(const Nodes& nodes, std::string_view path);

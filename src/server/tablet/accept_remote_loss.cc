@@ -1,10 +1,10 @@
-#include "server/tablet/accept_remote_loss.h"
-
+// STROM_ACCEPT_REMOTE_LOSS: the operator gives up the offsets that a bucket's remote log has lost.
 #include "model/node_paths.h"
 #include "rpc/proto/remote_loss.pb.h"
 #include "rpc/typed.h"
 #include "server/convert/names.h"
-#include "server/tablet_role.h"
+#include "server/core/handlers.h"
+#include "server/storage/log_tiering.h"
 
 namespace strom::server {
 
@@ -25,15 +25,14 @@ void write_offset_ranges(const std::vector<remote::OffsetRange>& ranges,
   }
 }
 
-Task<Result<AcceptRemoteLossResponse>> accept_remote_loss_at_home(Home& home, TabletRole& role,
-                                                                  model::ServerId self,
+Task<Result<AcceptRemoteLossResponse>> accept_remote_loss_at_home(Home& home, model::ServerId self,
                                                                   AcceptRemoteLossRequest request) {
   const model::TableBucket bucket = table_bucket(request.table_bucket());
   // A bucket without a remote log need not wait until its leader is ready.
   const auto node = STROM_CO_TRY(co_await home.metastore.get(model::node_paths::remote_logs(bucket)));
   AcceptRemoteLossResponse response;
   if (!node || node->data.empty()) co_return response;
-  LogTiering* tiering = role.log_tiering();
+  LogTiering* tiering = home.log_tiering;
   if (tiering == nullptr) co_return make_error(ErrorCode::kLeaderNotAvailable, "the server is starting");
   if (const model::ServerId leader(request.leader()); leader != self && !request.forwarded()) {
     request.set_forwarded(true);
@@ -51,13 +50,13 @@ Task<Result<AcceptRemoteLossResponse>> accept_remote_loss_at_home(Home& home, Ta
 
 }  // namespace
 
-void serve_accept_remote_loss(rpc::Dispatcher& dispatcher, Services& services, TabletRole& role) {
-  rpc::serve<rpc::ApiKey::kAcceptRemoteLoss>(dispatcher, [&services, &role](const rpc::RequestContext&,
-                                                                            AcceptRemoteLossRequest request) {
-    return services.home([&role, self = services.facts().server, request = std::move(request)](Home& home) {
-      return accept_remote_loss_at_home(home, role, self, request);
-    });
-  });
+void serve_accept_remote_loss(rpc::Dispatcher& dispatcher, Services& services) {
+  rpc::serve<rpc::ApiKey::kAcceptRemoteLoss>(
+      dispatcher, [&services](const rpc::RequestContext&, AcceptRemoteLossRequest request) {
+        return services.home([self = services.facts().server, request = std::move(request)](Home& home) {
+          return accept_remote_loss_at_home(home, self, request);
+        });
+      });
 }
 
 }  // namespace strom::server

@@ -17,6 +17,7 @@ void serve_tablet_apis(rpc::Dispatcher& dispatcher, Services& services) {
   serve_get_table_stats(dispatcher, services);
   serve_get_replica_status(dispatcher, services);
   serve_init_writer(dispatcher, services);
+  serve_accept_remote_loss(dispatcher, services);
   serve_notify_leader_and_isr(dispatcher, services);
   serve_stop_replica(dispatcher, services);
   serve_update_metadata(dispatcher, services);

@@ -13,7 +13,6 @@
 #include "server/backup/backup.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/convert/names.h"
-#include "server/coordinator/submit.h"
 #include "server/storage/stored_logs.h"
 #include "server/wal/restore_fence.h"
 

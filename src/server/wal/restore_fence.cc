@@ -1,7 +1,6 @@
 #include "server/wal/restore_fence.h"
 
 #include "coordinator/wal/rules.h"
-#include "server/coordinator/submit.h"
 
 namespace strom::server {
 
