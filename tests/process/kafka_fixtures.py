@@ -4,6 +4,7 @@ import uuid
 
 import pytest
 
+import secured
 from harness import poll
 from kafka_broker import KafkaBroker
 from kafka_clients import LIMIT_S, Clients
@@ -87,3 +88,8 @@ def kafka_cluster(tmp_path):
         clients = Clients(",".join(tablet.kafka_address for tablet in cluster.tablets), cluster)
         poll(lambda: len(clients.admin.list_topics(timeout=LIMIT_S).brokers) == 3, "a broker is missing", LIMIT_S)
         yield clients
+
+
+def log_in(server, user, mechanism="PLAIN", password=None, settings=None):
+    login = {"sasl.mechanism": mechanism, "sasl.username": user, "sasl.password": password or secured.password(user)}
+    return Clients(server.kafka_address, server, {"security.protocol": "SASL_PLAINTEXT", **login, **(settings or {})})

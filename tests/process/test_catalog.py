@@ -8,10 +8,10 @@ import pytest
 
 from catalog_site import ICEBERG, LAKE, VENDED, Catalog, bearer, filled_in, keys_in, pairs, start_engine, table_route
 from minio_server import ROOT_KEYS, Minio
+from s3_access import listable, readable
 from s3_relay import RejectingRelay
 from secured import SECURED, User, UserApi, basic, start
 from server import Server
-from test_s3_scoped_tokens import listable, readable
 
 SPARK = pytest.param("spark", marks=pytest.mark.full)
 ROWS = [{"k": k, "v": f"v{k}"} for k in range(4)]

@@ -1,6 +1,5 @@
 """`strom flight`, used over ADBC by pandas, Polars and DuckDB, and over JDBC. sql_clients/ has the clients' side."""
 
-import contextlib
 import json
 import subprocess
 
@@ -8,24 +7,12 @@ import pytest
 
 import cli
 import sql
+from flight_endpoint import flight
 from json_tool import tool_output
 from secured import SECURED, User, password, start
 from server import BINARY, ROOT
 
 USERS = ["--column", "id BIGINT", "--column", "name STRING", "--primary-key", "id"]
-
-
-@contextlib.contextmanager
-def flight(server, *flags):
-    """Yields the process of the endpoint, with its address in `uri`."""
-    command = [BINARY, "flight", "--listen", "127.0.0.1:0", "--server", f"localhost:{server.port}", *flags]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            process.uri = process.stdout.readline().split()[-1]
-            yield process
-        finally:
-            process.terminate()
-    assert process.returncode == 0
 
 
 def check_command(endpoint, name, *arguments):

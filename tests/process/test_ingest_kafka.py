@@ -7,14 +7,12 @@ import secured
 from certificates import Authority
 from harness import poll
 from ingest_fixtures import Pipeline
-from kafka_broker import POMS, SMALL_JVM, KafkaBroker, jars, java_command, output_of
+from kafka_broker import FLINK_OPENS, POMS, SMALL_JVM, KafkaBroker, jars, java_command, output_of
 from kafka_clients import LIMIT_S, Clients, delete_records, result
-from kafka_fixtures import with_kafka_listener
+from kafka_connect import call, connector_settings, worker
+from kafka_fixtures import log_in, with_kafka_listener
 from registry_api import REGISTRY, Registry, record
 from server import Server
-from test_kafka_connect import call, connector_settings, worker
-from test_kafka_flink import OPENS
-from test_kafka_security import log_in
 from topic_ingest import numbered, numbers, start_with_registry, stop_reason, types
 
 pytestmark = pytest.mark.timeout(900)
@@ -195,7 +193,7 @@ def test_flink_writes_avro_with_the_built_in_registry(own, pipeline, topic, tmp_
         f"CREATE TABLE totals (id INT PRIMARY KEY NOT ENFORCED, total DECIMAL(38, 2), since DATE) WITH ({listed})",
         "INSERT INTO totals SELECT k, SUM(v), DATE '2024-02-29' FROM (VALUES (1, 1.25), (2, 2.00), (1, 0.50)) t(k, v) GROUP BY k",
     ]
-    jvm = [*SMALL_JVM, *OPENS, f"-Djava.io.tmpdir={tmp_path}"]
+    jvm = [*SMALL_JVM, *FLINK_OPENS, f"-Djava.io.tmpdir={tmp_path}"]
     output_of(java_command(POMS / "FlinkSql.java", *statements, jvm=jvm, pom="flink"))
     pipeline.create("--topics", topic, "--format", "registry", "--mode", "upsert").sync()
     assert pipeline.rows(topic) == [

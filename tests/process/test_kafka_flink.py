@@ -4,11 +4,9 @@ import json
 
 import pytest
 
-from kafka_broker import POMS, SMALL_JVM, java_command, output_of
+from kafka_broker import FLINK_OPENS, POMS, SMALL_JVM, java_command, output_of
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
-
-OPENS = [f"--add-opens=java.base/java.{package}=ALL-UNNAMED" for package in ("lang", "util")]
 
 
 def test_a_job_aggregates_one_topic_into_another(broker, topic, tmp_path):
@@ -31,7 +29,7 @@ def test_a_job_aggregates_one_topic_into_another(broker, topic, tmp_path):
         table("totals (k INT PRIMARY KEY NOT ENFORCED, total INT)", sink),
         "INSERT INTO totals SELECT k, SUM(v) FROM events GROUP BY k",
     ]
-    jvm = [*SMALL_JVM, *OPENS, f"-Djava.io.tmpdir={tmp_path}"]
+    jvm = [*SMALL_JVM, *FLINK_OPENS, f"-Djava.io.tmpdir={tmp_path}"]
     output_of(java_command(POMS / "FlinkSql.java", *statements, jvm=jvm, pom="flink"))
 
     latest = {row["k"]: row["total"] for row in map(json.loads, broker.values(totals))}

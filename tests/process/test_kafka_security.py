@@ -12,7 +12,7 @@ import secured
 from certificates import Authority
 from harness import poll
 from kafka_clients import LIMIT_S, Clients, alter, delete_records, error_of, refusal, result
-from kafka_fixtures import with_kafka_listener
+from kafka_fixtures import log_in, with_kafka_listener
 
 DENIED = "TOPIC_AUTHORIZATION_FAILED"
 
@@ -24,11 +24,6 @@ def start(make_server, tmp_path):
         return secured.start(with_kafka_listener(make_server(secured.SECURED | protocols | (options or {}))))
 
     return start_with
-
-
-def log_in(server, user, mechanism="PLAIN", password=None, settings=None):
-    login = {"sasl.mechanism": mechanism, "sasl.username": user, "sasl.password": password or secured.password(user)}
-    return Clients(server.kafka_address, server, {"security.protocol": "SASL_PLAINTEXT", **login, **(settings or {})})
 
 
 def connection_error(clients):

@@ -11,6 +11,7 @@ import pytest
 
 from cli import scan, strom, write
 from cluster import Cluster
+from flight_endpoint import flight
 from harness import poll
 from http_api import ANY_PORT
 from json_tool import tool_output
@@ -24,7 +25,6 @@ from server import ROOT, free_port
 from sql_engines import SqlEngine
 from stores import Store
 from terminal import Terminal
-from test_flight import flight
 
 OPEN_ACLS = {"authorizer.enabled": "true", "super.users": "User:ANONYMOUS"}
 SOURCE_TABLES = [

@@ -8,6 +8,7 @@ import pytest
 from fluss_s3 import s3_class_path
 from harness import error_of, poll
 from minio_server import ROOT_KEYS
+from s3_access import listable, readable
 from s3_relay import Relay
 from secured import SECURED, User, UserApi, start
 from server import ROOT
@@ -22,14 +23,6 @@ DOWNLOAD = {**TIERING, "strom.remote.read-through": "false"}
 def token(server, user):
     with User(server, user).client() as client:
         return keys_of(client.call(GET_TOKEN))
-
-
-def readable(minio, keys):
-    return {key for key in minio.objects() if minio.request("GET", f"/strom/{key}", keys=keys)[0] == 200}
-
-
-def listable(minio, keys, prefix):
-    return minio.request("GET", "/strom", {"list-type": "2", "prefix": prefix}, keys=keys)[0] == 200
 
 
 def plant(minio, *keys):

@@ -12,6 +12,7 @@ from server import free_port
 POMS = pathlib.Path(__file__).with_name("kafka")
 QUIET = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dlog4j2.statusLoggerLevel=OFF"]
 # For functional tests, in which the JVM's startup is most of the work.
+FLINK_OPENS = [f"--add-opens=java.base/java.{package}=ALL-UNNAMED" for package in ("lang", "util")]
 SMALL_JVM = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"]
 
 
