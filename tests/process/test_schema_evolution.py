@@ -4,7 +4,6 @@ import concurrent.futures
 import json
 import struct
 import subprocess
-import tarfile
 
 import pytest
 
@@ -12,7 +11,6 @@ import wire
 from cli import failure, scan, strom, write
 from evolution import CHANGES, COLUMNS, FORMATS, OPT_IN, TIERED, create, create_numbers, expected, fill, project, row
 from fake_lake import FakeLake
-from format1 import EXPECTED, FIXTURE, OPTIONS
 from harness import error_of, find, poll
 from http_api import ANY_PORT, Api
 from server import BINARY
@@ -224,20 +222,6 @@ def test_only_remote_segments_of_the_newest_schema_are_downloaded(make_server, t
     with server.start().client() as client:
         client.wait_until_served(table)
         assert not any(downloaded(client, segment["start_offset"]) for segment in segments), "unknown counts as old"
-
-
-def test_tables_of_the_first_release_evolve(make_server):
-    server = make_server(OPTIONS)
-    with tarfile.open(FIXTURE) as archive:
-        archive.extractall(server.directory)
-    server.start()
-    changes = ["--rename-column", "name=title", "--add-column", "n INT FIRST", *OPT_IN]
-    for table, rows in EXPECTED.items():
-        alter(server, table, *changes, *(["--modify-column", "extra BIGINT"] if "extra" in rows[0] else []))
-        evolved = [{"n": None} | {"title" if key == "name" else key: value for key, value in old.items()} for old in rows]
-        assert sorted(scan(server, table), key=lambda values: values["id"]) == evolved
-        alter(server, table, "--drop-column", "title")
-        assert sorted(scan(server, table), key=lambda values: values["id"]) == project(evolved, evolved[0].keys() - {"title"})
 
 
 @pytest.mark.full

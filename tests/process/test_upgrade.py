@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from cli import scan, strom, write
+from evolution import OPT_IN, project
 from format1 import EXPECTED, FIXTURE, OPTIONS, ORDER_CHANGES, rows
 from harness import find
 from upgrade_archive import unpack
@@ -55,3 +56,16 @@ def test_directories_adopt_the_cluster_id(old):
     markers = [(old.directory / name / ".strom_cluster").read_text() for name in ("data", "remote")]
     assert markers[0] == markers[1]
     assert f"cluster_id={json.loads(markers[0])['cluster_id']}" in old.text()
+
+
+def test_tables_of_the_first_release_evolve(make_server):
+    server = make_server(OPTIONS)
+    unpack(FIXTURE, server.directory)
+    server.start()
+    changes = ["--rename-column", "name=title", "--add-column", "n INT FIRST", *OPT_IN]
+    for table, rows in EXPECTED.items():
+        strom(server, "table", "alter", table, *changes, *(["--modify-column", "extra BIGINT"] if "extra" in rows[0] else []))
+        evolved = [{"n": None} | {"title" if key == "name" else key: value for key, value in old.items()} for old in rows]
+        assert sorted(scan(server, table), key=lambda values: values["id"]) == evolved
+        strom(server, "table", "alter", table, "--drop-column", "title")
+        assert sorted(scan(server, table), key=lambda values: values["id"]) == project(evolved, evolved[0].keys() - {"title"})
