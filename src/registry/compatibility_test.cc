@@ -1,5 +1,5 @@
 // Each case is a change of a schema, and the strictest level that allows it.
-// tests/process/test_registry_rules.py compares random schemas with other implementations.
+// tests/process/kafka/test_registry_rules.py compares random schemas with other implementations.
 #include <gtest/gtest.h>
 
 #include "registry/schema_check.h"

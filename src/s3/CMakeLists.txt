@@ -7,6 +7,6 @@ endif()
 
 # The contract suite again, against MinIO or its stand-in. The sanitizers do not see into the AWS libraries.
 if(STROM_WITH_TESTS AND TARGET AWS::aws-c-auth AND NOT STROM_SANITIZE)
-  add_test(NAME s3.minio COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/process/minio_server.py $<TARGET_FILE:strom_s3_test>
+  add_test(NAME s3.minio COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/support/s3/minio_server.py $<TARGET_FILE:strom_s3_test>
                                  --gtest_filter=*/minio)
 endif()

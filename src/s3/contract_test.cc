@@ -1,5 +1,5 @@
 // The contract of fs::FileSystem, for every implementation. MinIO takes part when
-// tests/process/minio_server.py runs this program.
+// tests/support/s3/minio_server.py runs this program.
 #include <gmock/gmock.h>
 
 #include "async/join.h"

@@ -64,7 +64,7 @@ def peak_mib(pid):
 
 def python(*arguments):
     venv = subprocess.check_output(
-        [servers.ROOT / "tools/python_env", servers.ROOT / "tests/process/sql_clients/requirements.txt"], text=True
+        [servers.ROOT / "tools/python_env", servers.ROOT / "tests/support/sql/sql_clients/requirements.txt"], text=True
     )
     return subprocess.check_output([f"{venv.strip()}/bin/python", "-c", *map(str, arguments)], text=True)
 

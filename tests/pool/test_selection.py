@@ -36,8 +36,8 @@ def test_the_released_part_names_select_jobs():
         ("src/server/kafka/new.h", {"unit/server", "process/kafka_data"}, {"process/sql"}),
         ("src/log/new_test.cc", {"unit/log"}, {"cluster/crash"}),
         ("src/log/README.md", {"check"}, {"unit/log"}),
-        ("tests/process/test_access_cluster.py", {"process/access_cluster", "zookeeper/access_cluster"}, {"process/sql"}),
-        ("tests/process/chaos_faults.py", {"process/chaos"}, {"process/sql"}),
+        ("tests/process/security/test_access_cluster.py", {"process/access_cluster", "zookeeper/access_cluster"}, {"process/sql"}),
+        ("tests/support/chaos_faults.py", {"process/chaos"}, {"process/sql"}),
         ("tests/console/test_sql.py", {"console/browser"}, {"process/kafka_data"}),
     ],
 )
@@ -45,7 +45,7 @@ def test_a_change_selects_its_area(path, selected, omitted):
     assert names(affected_jobs(MANIFEST, [path])) & (selected | omitted) == selected
 
 
-@pytest.mark.parametrize("path", ["src/log/new.cc", "src/new/a.cc", "tests/support/wire.py", "tests/process/minio_stand_in.py"])
+@pytest.mark.parametrize("path", ["src/log/new.cc", "src/new/a.cc", "tests/support/wire.py", "tests/support/s3/minio_stand_in.py"])
 def test_core_and_unknown_paths_select_everything(path):
     assert affected_jobs(MANIFEST, [path]) == MANIFEST.group("default")
 

@@ -10,8 +10,6 @@ from diskless_site import diskless_site, make_diskless  # noqa: F401 (registers 
 from harness import poll
 from ingest_fixtures import ingest_server  # noqa: F401 (registers the fixture)
 from kafka_fixtures import broker, kafka_cluster, kafka_process, listener, make_listener, oracle, topic  # noqa: F401 (fixtures)
-from lake_site import other_engines  # noqa: F401 (registers the fixture)
-from manual_site import reader, standalone  # noqa: F401 (registers the fixtures)
 from minio_fixture import make_minio, minio  # noqa: F401 (registers the fixtures)
 from minio_server import why_no_minio
 from server import Server

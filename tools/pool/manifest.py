@@ -92,16 +92,22 @@ class Manifest:
             raise UsageError(f"invalid {MANIFEST}: {error}") from None
         self.jobs = [job for group, suite in suites for job in self._expand(group, suite)]
 
+    def _files(self, suite: Suite) -> dict[str, str]:
+        files = {}
+        for value in suite.each:
+            paths = sorted(self.root.glob(suite.files.replace("{}", value)))
+            if value and not paths:
+                raise UsageError(f"invalid {MANIFEST}: no file matches {suite.files.replace('{}', value)}")
+            files |= {path.stem.partition("_")[2]: str(path.relative_to(self.root)) for path in paths}
+        return files
+
     def _expand(self, group: str, suite: Suite) -> Iterator[Job]:
-        files = dict.fromkeys(suite.each, "")
-        if suite.files:
-            files = {
-                path.stem.partition("_")[2]: str(path.relative_to(self.root)) for path in sorted(self.root.glob(suite.files))
-            }
+        files = self._files(suite) if suite.files else dict.fromkeys(suite.each, "")
         for value, file in files.items():
             if matches(value, suite.exclude):
                 continue
             base, command, build = (text.replace("{}", value) for text in (suite.name, suite.command, suite.build))
+            command = command.replace("{file}", file)
             count = suite.slices if isinstance(suite.slices, int) else suite.slices.get(value, 1)
             for number in range(1, count + 1):
                 name = ("full/" if group == "full" else "") + base + (f"/{number}" if count > 1 else "")

@@ -1,6 +1,6 @@
 // Arrow's Flight library contains gRPC, but comes with neither gRPC's headers nor its symbols. The types here
 // therefore have the layout of the few gRPC types that hold a server's options. They are valid only for the
-// build that tools/fetch_arrow pins, and tests/process/test_flight.py checks the effect.
+// build that tools/fetch_arrow pins, and tests/process/sql/test_flight.py checks the effect.
 #include "sql/flight/grpc_limits.h"
 
 #include <climits>

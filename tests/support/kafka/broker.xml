@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Kafka broker, its tools and Connect, for tests/support/kafka_broker.py. -->
+<!-- The Kafka broker, its tools and Connect, for tests/support/kafka/kafka_broker.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>strom</groupId>

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The Connect plugin of tests/process/test_kafka_connect.py. -->
+<!-- The Connect plugin of tests/process/kafka/test_kafka_connect.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>strom</groupId>

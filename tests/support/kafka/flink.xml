@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Flink with its Kafka connector, for tests/process/test_kafka_flink.py and test_ingest_kafka.py. -->
+<!-- Flink with its Kafka connector, for tests/process/kafka/test_kafka_flink.py and test_ingest_kafka.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>strom</groupId>

@@ -1,0 +1,303 @@
+"""Runs the manual's examples as a reader would, and compares their output. Each test follows pages that build on each other."""
+
+import contextlib
+import json
+import re
+import resource
+import shutil
+import sys
+
+import pytest
+
+from cli import scan, strom, write
+from cluster import Cluster
+from flight_endpoint import flight
+from harness import poll
+from http_api import ANY_PORT
+from json_tool import tool_output
+from kafka_broker import SMALL_JVM
+from manual import examples, matches
+from manual_site import connect, follows, install_kafka_tools
+from mysql_servers import Site, SourceServer
+from postgres import Database, Postgres
+from role_cluster import RoleCluster, await_green
+from server import ROOT, free_port
+from sql_engines import SqlEngine
+from stores import Store
+from terminal import Terminal
+
+OPEN_ACLS = {"authorizer.enabled": "true", "super.users": "User:ANONYMOUS"}
+SOURCE_TABLES = [
+    "CREATE TABLE customers (name VARCHAR(20) PRIMARY KEY)",
+    "CREATE TABLE orders (id INT PRIMARY KEY, customer VARCHAR(20))",
+    "INSERT INTO orders VALUES (1, 'Ada'), (2, 'Grace')",
+]
+ORDERS = [{"id": 1, "customer": "Ada"}, {"id": 2, "customer": "Grace"}]
+PASSWORD = "password-of-the-source"
+
+
+def use_python(reader, tools):
+    environment = tool_output(ROOT / "tools/python_env", ROOT / "tests" / tools / "requirements.txt")
+    reader.runners["python"] = lambda code: reader.execute(f"{environment}/bin/python", "-c", code)
+
+
+def as_text(rows):
+    return "".join("  ".join(map(str, row)) + "\n" for row in rows)
+
+
+def ask(target, *arguments):
+    return json.loads(strom(target, *arguments, "--output", "json"))
+
+
+def rows_by_id(target, table):
+    return sorted(scan(target, table), key=lambda row: row["id"])
+
+
+def create_orders(target, table, *flags):
+    strom(target, "table", "create", table, "--column", "id BIGINT", "--column", "customer STRING", "--primary-key", "id", *flags)
+    write(target, "upsert", table, ORDERS)
+
+
+@follows("getting-started", "tables", "changing-tables", "loading-files", "sql", "sql-performance", "sql-writes", "lakehouse",
+         "time-travel", "lakehouse-layout", "lakehouse-engines")
+def test_the_shell_examples_leave_a_lake_that_other_engines_read(reader, standalone):
+    standalone.start()
+    reader.run(until="INSTALL iceberg")
+    use_python(reader, "support/lake/iceberg_tools")
+    with SqlEngine("duckdb") as duckdb:
+        reader.runners["sql"] = lambda code: as_text(row.values() for row in duckdb.rows(code))
+        reader.run(until="pypaimon")
+    standalone.stop()
+    use_python(reader, "support/lake/paimon_tools")
+    reader.run()
+
+
+@follows("getting-started", "sql-shell", "flight-sql", "clients", "http-writes")
+def test_clients_use_the_first_table(reader, standalone):
+    standalone.with_options({"strom.http.writes": "true"}).start()
+    reader.run(until="$ strom sql")
+    session = reader.pending.pop(0).code.removeprefix("$ strom sql\n")
+    with Terminal(standalone, reader.directory) as terminal:
+        terminal.clear()
+        typed = "\r".join(line.strip() for line in session.removeprefix("strom>").partition(";")[0].splitlines())
+        screen = "\n".join(terminal.submit(f"{typed};"))
+    assert matches(session, screen), screen
+
+    use_python(reader, "support/sql/sql_clients")
+    with flight(standalone, "--write") as endpoint:
+        reader.replacements["grpc://127.0.0.1:32010"] = endpoint.uri
+        reader.run(until="import fluss")
+    assert [[row["id"] for row in rows_by_id(standalone, table)] for table in ("orders_copy", "large_orders")] == [[1, 2], [2]]
+
+    def run_java(code):
+        (reader.directory / "Append.java").write_text(code)
+        sources = ROOT / "tests/compat/java/src"
+        class_path = tool_output(ROOT / "tools/java_program", "1.0.0", sources / "main", sources / "client-1.0.0")
+        return reader.execute("java", *SMALL_JVM, "--add-opens=java.base/java.nio=ALL-UNNAMED", "-cp", class_path, "Append.java")
+
+    use_python(reader, "compat/python")
+    reader.runners["java"] = run_java
+    reader.run()
+    assert scan(standalone, "temperatures") == [{"sensor": "roof", "celsius": 21.5}, {"sensor": "attic", "celsius": 25}]
+
+
+@follows("command-line", "http-api", "table-options", "operations/storage", "operations/troubleshooting")
+def test_the_command_line_and_http(reader, standalone):
+    standalone.with_options({"strom.http.writes": "true"}).start()
+    reader.run()
+
+
+@follows("getting-started", "kafka", "ingest-topics")
+def test_topics(reader, standalone):
+    standalone.with_options({**OPEN_ACLS, "strom.registry.listen": reader.adapt("localhost:8081")}).start()
+    install_kafka_tools(reader)
+    reader.run()
+
+
+@follows("schema-registry")
+def test_the_schema_registry(reader, standalone, make_server):
+    old = f"localhost:{free_port()}"
+    make_server({"strom.registry.listen": old}).start()
+    reader.execute("curl", "--fail", f"{old}/subjects/orders-value/versions", "--json", json.dumps({"schema": '"long"'}))
+    reader.variables["OLD"] = reader.replacements["https://registry.example.com"] = f"http://{old}"
+    standalone.with_options({"strom.registry.listen": reader.adapt("localhost:8081")}).start()
+    reader.run(until="IMPORT")
+    # An import needs an empty registry.
+    standalone.stop()
+    standalone.with_options({"data.dir": reader.directory / "empty"}).start()
+    reader.run()
+    assert json.loads(reader.execute("curl", reader.adapt("localhost:8081/schemas/ids/1")))["schema"] == '"long"'
+
+
+def use_source(reader, port):
+    (reader.directory / "shop.password").touch(0o600)
+    (reader.directory / "shop.password").write_text(PASSWORD)
+    reader.replacements |= dict.fromkeys(["@localhost/", "@db.example.com/"], f"@127.0.0.1:{port}/")
+    reader.replacements |= dict.fromkeys(["'…'", "'...'"], f"'{PASSWORD}'")
+
+
+@follows("ingest-postgres", "ingest")
+def test_ingest_from_postgres(reader, standalone):
+    standalone.start()
+    with Postgres() as postgres:
+        del postgres.settings["wal_level"]
+        postgres.start().administer("DROP ROLE strom", "CREATE ROLE shop_owner", "CREATE DATABASE shop")
+        shop = Database(postgres, "shop")
+        shop.administer(*SOURCE_TABLES, *(f"ALTER TABLE {name} OWNER TO shop_owner" for name in ("customers", "orders")))
+        use_source(reader, postgres.port)
+        reader.runners["sql"] = lambda code: as_text(shop.administer(*code.splitlines()))
+        reader.run(until="strom ingest create")
+        postgres.stop()
+        postgres.start()
+        reader.run(until="table.datalake.enabled")
+        assert rows_by_id(standalone, "shop.orders") == ORDERS
+        # Both pages create the same pipeline.
+        reader.shell("strom ingest drop shop; strom database drop shop --cascade")
+        reader.run()
+
+
+@follows("ingest-mysql")
+def test_ingest_from_mariadb(reader, standalone):
+    standalone.start()
+    with SourceServer(reader.directory, "mariadb") as source:
+        shop = Site(standalone, source.start(), "shop")
+        shop.execute("DROP USER strom", *SOURCE_TABLES)
+        use_source(reader, source.port)
+        reader.runners["sql"] = lambda code: as_text(shop.execute(*code.splitlines()))
+        reader.pending.reverse()  # The page starts with the command, and then prepares its source.
+        reader.run()
+        shop.sync()
+        assert rows_by_id(standalone, "shop.orders") == ORDERS
+
+
+@follows("remote-storage", "diskless")
+def test_tables_on_s3(reader, minio, standalone):
+    reader.variables |= minio.environment()
+    standalone.with_options(minio.options()).start()
+    reader.runners["python"] = lambda code: reader.execute(sys.executable, "-c", code)
+    reader.run()
+    for table in ("events", "kafka.clicks"):
+        assert re.search(r"table\.storage\W+object", strom(standalone, "table", "info", table))
+
+
+@follows("operations/lake-repair")
+def test_the_plan_for_a_lake_that_was_rolled_back(reader, standalone):
+    warehouse, copy = reader.directory / "strom-data/remote.data/warehouse", reader.directory / "copy"
+    create_orders(standalone.start(), "orders", "--set", "table.datalake.enabled=true")
+    strom(standalone, "lake", "sync", "orders")
+    standalone.stop()
+    shutil.copytree(warehouse, copy)
+    write(standalone.start(), "upsert", "orders", [{"id": 3, "customer": "Edsger"}])
+    strom(standalone, "lake", "sync", "orders")
+    standalone.stop()
+    shutil.rmtree(warehouse)
+    copy.rename(warehouse)
+    standalone.start()
+    reader.run()
+
+
+@follows("tls", "operations/metadata-store")
+def test_certificates(reader):
+    reader.shell("keytool -genkeypair -keyalg EC -dname CN=strom -storetype JKS -keystore server.jks -storepass secret "
+                 "-keypass secret")
+    # A reader types the password at the prompts.
+    reader.replacements["-importkeystore"] = "-importkeystore -srcstorepass secret -deststorepass secret"
+    reader.replacements["-nodes"] = "-nodes -passin pass:secret"
+    reader.run()
+    reader.shell("openssl verify -CAfile secrets/ca.crt -verify_hostname strom-1.example.com secrets/tls.crt")
+    reader.shell("openssl verify -CAfile etcd/ca.crt -verify_hostname c.example.com etcd/tls.crt")
+    assert reader.shell("openssl x509 -in server.pem -noout -pubkey") == reader.shell("openssl pkey -in server.pem -pubout")
+
+
+@pytest.fixture
+def local_cluster(reader):
+    """The cluster that the examples start in ./cluster, with the default options but on free ports."""
+    with contextlib.ExitStack() as stack:
+        cluster = stack.push(Cluster(reader.directory))
+        cluster.options = {"server.data-disk.write-limit-ratio": "1", **ANY_PORT}
+        reader.replacements["web console: http://localhost:9249"] = "web console: http://…"
+        flags = " ".join(f"-D {key}={value}" for key, value in cluster.options.items())
+        reader.replacements["cluster start 3 ./cluster"] = f"cluster start 3 ./cluster --port {cluster.port} {flags}"
+        yield cluster
+
+
+@follows("operations/deployment", "consumer-groups")
+def test_a_local_cluster_and_its_consumer_groups(reader, standalone, local_cluster):
+    connect(reader, local_cluster)
+    reader.run(until="strom cluster config")
+    local_cluster.start()
+    strom(local_cluster, "database", "create", "sales")
+    create_orders(local_cluster, "sales.orders", "--set", "table.replication.factor=1")
+    reader.run(until="--group report")
+    assert rows_by_id(local_cluster, "sales.orders") == ORDERS
+    [trips] = [example for example in examples("docs/reference/command-line.md") if "create trips" in example.code]
+    reader.shell(trips.code)
+    reader.run(until="strom acl")
+    connect(reader, standalone.with_options(OPEN_ACLS).start())
+    reader.run()
+
+
+@follows("operations/monitoring")
+def test_monitoring(reader, standalone, local_cluster):
+    standalone.limits[resource.RLIMIT_NOFILE] = 1024
+    create_orders(standalone.start(), "orders")
+    reader.run(until="strom cluster start")
+    connect(reader, local_cluster)
+    reader.run()
+
+
+@follows("operations/backup")
+def test_backup_and_restore(reader, standalone, local_cluster):
+    home = reader.directory
+    reader.replacements["s3://acme-strom"] = home
+    standalone.with_options({"remote.data.dir": home / "remote", "strom.backup.dir": home / "backup"})
+    (home / "server.yaml").write_text("".join(f"{key}: {value}\n" for key, value in standalone.options.items() if value))
+    create_orders(standalone.start(), "trips")
+    reader.run(until="strom cluster restore")
+    standalone.stop()
+    shutil.rmtree(home / "strom-data")
+    reader.run(until="--metadata-only")
+    assert rows_by_id(standalone.start(), "trips") == ORDERS
+
+    connect(reader, local_cluster)
+    local_cluster.options["strom.backup.dir"] = home / "cluster-backup"
+    local_cluster.start()
+    create_orders(local_cluster, "trips")
+    strom(local_cluster, "backup", "now")
+    local_cluster.stop()
+    reader.run()
+    strom(standalone, "table", "create", "exported", "--from", home / "trips.arrow")
+    assert rows_by_id(standalone, "exported") == ORDERS
+
+
+@follows("operations/scaling", "zones")
+def test_scaling_and_zones(reader, tmp_path):
+    (tmp_path / "store").mkdir()
+    with Store(tmp_path / "store") as store, RoleCluster(tmp_path / "cluster", store) as cluster:
+        racks = [{"tablet-server.rack": f"eu-west-1{zone}"} for zone in "abcab"]
+        first, *added = [cluster.tablet(server_id).with_options(rack) for server_id, rack in enumerate(racks)]
+        cluster.start(cluster.coordinator)
+        cluster.start(first)
+        connect(reader, cluster)
+        strom(cluster, "database", "create", "sales")
+        create_orders(cluster, "sales.orders", "--buckets", 5)
+        cluster.start(*added)
+        poll(lambda: len(ask(cluster, "cluster", "status")["tablet_servers"]) == 5, "a server has not joined")
+        await_green(cluster)
+        reader.run()
+        assert rows_by_id(cluster, "sales.orders") == ORDERS
+        buckets = ask(cluster, "table", "info", "sales.orders", "--buckets")
+        assert [sorted(bucket["replicas"]) for bucket in buckets] == [[0, 1, 2]] * 5
+        assert [bucket["leader"] for bucket in ask(cluster, "table", "info", "events", "--buckets")] == [1]
+
+
+def test_user_pages_link_only_to_packaged_files():
+    packaged = {ROOT / "README.md", ROOT / "LICENSE", *(ROOT / "docs").rglob("*")}
+    dead = [
+        f"{page.relative_to(ROOT)}: {target}"
+        for page in sorted(packaged)
+        if page.suffix == ".md"
+        for target in re.findall(r"\]\(([^)#\s]+)", page.read_text())
+        if "://" not in target and (page.parent / target).resolve() not in packaged
+    ]
+    assert not dead

@@ -1,1 +1,0 @@
-../support/search_path.py
