@@ -1,6 +1,6 @@
 // How other engines read a lake table: whether the built-in catalog has it, and the snippets that the console
 // and `strom lake status` show. A table's properties must include the catalog options that GET_TABLE_INFO
-// adds. Pure; any thread. Written down in docs/guides/lakehouse-engines.md.
+// adds. Pure; any thread. Written down in docs/reference/lakehouse-catalogs.md.
 #pragma once
 
 #include <string>

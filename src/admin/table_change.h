@@ -1,5 +1,5 @@
 // Alters a table as `strom table alter` does. Lives on: the connection's loop. Written down in
-// docs/guides/changing-tables.md.
+// docs/guides/tables.md.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // What an engine needs to open a table's files, under the names of Iceberg's libraries. Any loop. Written
-// down in docs/guides/lakehouse-engines.md.
+// down in docs/reference/lakehouse-catalogs.md.
 #pragma once
 
 #include "catalog/table_metadata.h"

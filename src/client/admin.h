@@ -130,7 +130,7 @@ class Admin {
   // At the end of the table; they must be nullable.
   async::Task<Status> add_columns(model::TablePath path, std::vector<model::Column> columns,
                                   async::Deadline deadline);
-  // Renames, drops, modifies and adds columns in one step: docs/guides/changing-tables.md. kInvalidAlterTable
+  // Renames, drops, modifies and adds columns in one step: docs/guides/tables.md. kInvalidAlterTable
   // gives the reason for a refusal.
   async::Task<Status> alter_columns(model::TablePath path, model::ColumnChanges changes,
                                     async::Deadline deadline);

@@ -1,5 +1,5 @@
 // Rescaling: another bucket count for the partitions that a table gets from now on. Existing partitions keep
-// theirs. Lives on: the coordinator's loop. Written down in docs/guides/changing-tables.md and decision 30.
+// theirs. Lives on: the coordinator's loop. Written down in docs/guides/tables.md and decision 30.
 //
 // A client that sends no routing bucket count hashes keys with the table's count. The first rescale of a
 // table with a bucket key therefore has two steps: all leaders learn to refuse such clients, and then the

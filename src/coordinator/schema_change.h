@@ -1,5 +1,5 @@
 // The rules for changing a table's columns, and the schema that results. Pure; any thread. Described in
-// docs/guides/changing-tables.md. Upstream counterpart: server/coordinator/SchemaUpdate, which only appends.
+// docs/guides/tables.md. Upstream counterpart: server/coordinator/SchemaUpdate, which only appends.
 #pragma once
 
 #include "coordinator/plan.h"

@@ -43,7 +43,7 @@ these have an effect:
 
 | Key | Description |
 |---|---|
-| `strom.schema.layout-changes` | `true` allows [dropping, widening and moving columns](../guides/changing-tables.md). |
+| `strom.schema.layout-changes` | `true` allows [dropping, widening and moving columns](../guides/tables.md#running-clients). |
 | `paimon.X`, `iceberg.X` | Becomes the option `X` of the lake table. |
 )";
 

@@ -1,5 +1,5 @@
 // Column changes as the command line takes them. Implemented in type_text.cc. Pure; any thread. Errors are
-// kInvalidTable. Described in docs/guides/changing-tables.md.
+// kInvalidTable. Described in docs/guides/tables.md.
 #pragma once
 
 #include <string_view>

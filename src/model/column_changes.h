@@ -1,5 +1,5 @@
 // ColumnChanges: what one ALTER TABLE asks of a table's columns. Values only, any thread. The rules are in
-// coordinator/schema_change.h and docs/guides/changing-tables.md. Upstream counterpart: metadata/TableChange.
+// coordinator/schema_change.h and docs/guides/tables.md. Upstream counterpart: metadata/TableChange.
 #pragma once
 
 #include <optional>

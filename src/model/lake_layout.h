@@ -1,5 +1,5 @@
 // LakeLayout: the table options that arrange an Iceberg table for queries. Pure; any thread.
-// Manual: docs/reference/lakehouse-layout.md.
+// Manual: docs/reference/lakehouse.md.
 #pragma once
 
 #include <optional>

@@ -60,13 +60,13 @@ constexpr auto kDocumentedLogOptions = std::to_array<DocumentedOption>({
     {kReplicationFactorKey, table_member<&TableOptions::replication_factor>,
      "Number of [replicas](../operations/durability.md#replication) per bucket, from 1 to the number of live "
      "tablet servers. The server option `default.replication.factor` sets the default. Altering it [adds or "
-     "removes replicas](../operations/scaling.md#change-the-replication-factor)."},
+     "removes replicas](../operations/deployment.md#change-the-replication-factor)."},
     {kStorageKey, table_member<&TableOptions::storage>,
      "Where a row is when it is acknowledged: on the disks of its replicas (`replicated`), or in object "
-     "storage (`object`), which makes the table [diskless](../guides/diskless.md)."},
+     "storage (`object`), which makes the table [diskless](../operations/storage.md#diskless-tables)."},
     {kLeaderRackKey, table_member<&TableOptions::leader_rack>,
      "The `tablet-server.rack` whose servers [lead the "
-     "buckets](../operations/zones.md#keep-leaders-in-one-zone) while "
+     "buckets](../operations/deployment.md#keep-leaders-in-one-zone) while "
      "they "
      "are available. Altering it moves the leaders."},
     {kLogFormatKey, table_member<&TableOptions::log_format>,
@@ -153,12 +153,13 @@ constexpr auto kDocumentedLakeOptions = std::to_array<DocumentedOption>({
     {kLakeReleaseLogAfterKey, table_member<&TableOptions::lake_release_log_after>,
      "Time after reaching the lake at which log segments are deleted, whatever their TTL."},
     {kLakePartitionByKey, no_member,
-     "[Time partitioning](lakehouse-layout.md) of a log table's Iceberg table: `year`, `month`, `day` or "
+     "[Time partitioning](lakehouse.md#time-partitions) of a log table's Iceberg table: `year`, `month`, "
+     "`day` or "
      "`hour` of a column or of `__timestamp`, as in `day(ts)`. Union reads with Flink then fail."},
     {kLakePartitionRetentionKey, no_member,
      "Time after its end at which a time partition is **deleted** from the Iceberg table, in hours or days."},
     {kLakeSortByKey, no_member,
-     "Columns by which compaction [sorts](lakehouse-layout.md#sorting) the Iceberg table's files, as in "
+     "Columns by which compaction [sorts](lakehouse.md#sorting) the Iceberg table's files, as in "
      "`site, ts DESC`. If not set, it sorts by the primary key, if there is one."},
     {kLakeHistoricalPartitionKey, table_member<&TableOptions::lake_historical_partition>,
      "Whether partitions that auto-partitioning has dropped still accept writes and lookups, through the "

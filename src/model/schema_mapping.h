@@ -1,5 +1,5 @@
 // How the columns of two schemas of one table correspond: by column ID, whatever their names and positions.
-// Pure; any thread. Described in docs/guides/changing-tables.md. Upstream counterpart: utils/SchemaUtil.
+// Pure; any thread. Described in docs/guides/tables.md. Upstream counterpart: utils/SchemaUtil.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // Whether a consumer with one schema can read what a producer wrote with another. The rules are listed in
-// docs/guides/schema-registry.md. Pure; any thread.
+// docs/reference/kafka.md. Pure; any thread.
 #pragma once
 
 #include "registry/avro_schema.h"

@@ -1,5 +1,5 @@
 // Brings the batches of a log read into the schema of their reader. Lives on: the bucket's shard. Described
-// in docs/guides/changing-tables.md.
+// in docs/guides/tables.md.
 #pragma once
 
 #include "async/worker.h"

@@ -1,5 +1,5 @@
 // SqlEngine: an embedded DuckDB whose tables are those of a cluster. One thread, except for interrupt() and
-// progress(). docs/guides/sql.md describes the dialect and the sandbox.
+// progress(). docs/reference/sql.md describes the dialect and the sandbox.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // ScriptRunner: runs SQL statements and the dot commands between them, such as `.tables`. One thread.
-// docs/reference/sql-shell.md lists the commands.
+// docs/reference/sql.md lists the commands.
 #pragma once
 
 #include <string>

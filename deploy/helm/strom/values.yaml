@@ -63,7 +63,7 @@ coordinator:
   tolerations: []
 
 tablet:
-  # Before lowering this, move the buckets off the last servers; see docs/operations/scaling.md.
+  # Before lowering this, move the buckets off the last servers; see docs/operations/deployment.md.
   replicas: 3
   # The server sizes its memory budgets and queries by the memory limit, which defaults to the request. Without a CPU limit,
   # it runs one shard per requested core.

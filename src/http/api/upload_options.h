@@ -1,5 +1,5 @@
 // The headers and query parameters of an upload, as options of the loader. Pure. Written down in
-// docs/reference/http-writes.md.
+// docs/reference/http-api.md.
 #pragma once
 
 #include <string>

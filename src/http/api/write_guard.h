@@ -1,5 +1,5 @@
 // The checks that precede every route that changes rows, tables or the cluster. Written down in
-// docs/reference/http-writes.md. Any thread.
+// docs/reference/http-api.md. Any thread.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // The routes that write rows, delete rows and preview a file. Each spools its body and has a child process
 // load it (apps/cli/upload), so that a file cannot crash or stall the server. Lives on: the HTTP loop.
-// Written down in docs/reference/http-writes.md.
+// Written down in docs/reference/http-api.md.
 #pragma once
 
 #include "http/host.h"

@@ -1,5 +1,5 @@
 // The read-only Iceberg REST catalog under /iceberg, as Iceberg's rest-catalog-open-api.yaml specifies it.
-// Written down in docs/guides/lakehouse-engines.md. Lives on: the HTTP loop.
+// Written down in docs/reference/lakehouse-catalogs.md. Lives on: the HTTP loop.
 #pragma once
 
 #include "catalog/warehouse.h"

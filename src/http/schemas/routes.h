@@ -1,4 +1,4 @@
-// The REST routes of the built-in schema registry (docs/guides/schema-registry.md). Lives on: the registry's
+// The REST routes of the built-in schema registry (docs/reference/kafka.md). Lives on: the registry's
 // loop.
 #pragma once
 

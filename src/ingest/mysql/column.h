@@ -1,5 +1,5 @@
 // Column: what the catalog and the binlog both know about a column, and its type in Strom. Values only.
-// The mapping is listed in docs/reference/ingest-mysql.md.
+// The mapping is listed in docs/reference/ingest.md.
 #pragma once
 
 #include <string>

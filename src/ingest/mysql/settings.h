@@ -1,4 +1,4 @@
-// Settings: a pipeline's options for MySQL, with the parameters of its URL (docs/reference/ingest-mysql.md).
+// Settings: a pipeline's options for MySQL, with the parameters of its URL (docs/reference/ingest.md).
 // Values only.
 #pragma once
 

@@ -1,5 +1,5 @@
 // MySQL and MariaDB as a Source, from the row binlog. Lives on: the driver's thread. Written down in
-// docs/reference/ingest-mysql.md and docs/decisions/0072-ingest-from-mysql.md.
+// docs/reference/ingest.md and docs/decisions/0072-ingest-from-mysql.md.
 #pragma once
 
 #include "ingest/source.h"

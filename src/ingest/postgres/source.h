@@ -1,5 +1,5 @@
 // PostgreSQL as a Source: logical replication through a slot and a publication. Usage:
-// docs/reference/ingest-postgres.md.
+// docs/reference/ingest.md.
 #pragma once
 
 #include "ingest/source.h"

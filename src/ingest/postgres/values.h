@@ -1,5 +1,5 @@
 // PostgreSQL's types and the text of their values, under the settings of session.cc. Pure. The mapping is in
-// docs/reference/ingest-postgres.md.
+// docs/reference/ingest.md.
 #pragma once
 
 #include <span>

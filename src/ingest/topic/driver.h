@@ -1,5 +1,5 @@
 // The jobs of a pipeline that turns topics into typed tables. Lives on: the worker's loop. Usage:
-// docs/guides/ingest-topics.md. Fluss has no counterpart.
+// docs/reference/ingest.md. Fluss has no counterpart.
 #pragma once
 
 #include "ingest/worker.h"

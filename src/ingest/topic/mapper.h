@@ -1,5 +1,5 @@
 // Mapper: turns a topic's records into changes of its table, as the pipeline's mode says. Pure; any thread.
-// The rules are in docs/guides/ingest-topics.md.
+// The rules are in docs/reference/ingest.md.
 #pragma once
 
 #include "ingest/topic/column_fit.h"

@@ -1,5 +1,5 @@
 // A decoded key or value of a Kafka record, as the flat fields that become columns, and the interface of the
-// decoders. Pure; any thread. The mapping is described in docs/guides/ingest-topics.md.
+// decoders. Pure; any thread. The mapping is described in docs/reference/ingest.md.
 #pragma once
 
 #include <string>

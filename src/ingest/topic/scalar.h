@@ -1,5 +1,5 @@
 // Scalar: how a raw value of Avro, Protobuf or JSON becomes that of a column, including the logical types of
-// Kafka Connect and Debezium. Pure; any thread. The types are listed in docs/guides/ingest-topics.md.
+// Kafka Connect and Debezium. Pure; any thread. The types are listed in docs/reference/ingest.md.
 #pragma once
 
 #include <map>

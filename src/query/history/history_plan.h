@@ -1,5 +1,5 @@
 // Chooses the planner for a scan of the past: a time, a range of time, or the lake alone. Blocks; any thread
-// except the connection's loop. docs/guides/time-travel.md is the manual.
+// except the connection's loop. docs/reference/sql.md is the manual.
 #pragma once
 
 #include <memory>

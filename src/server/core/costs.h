@@ -1,6 +1,6 @@
 // What a cloud provider bills: bytes between racks, and requests to the object store. They are counted as
-// metrics, from which the server's status reads them. Described in docs/operations/zones.md. Fluss has no
-// counterpart.
+// metrics, from which the server's status reads them. Described in docs/operations/deployment.md. Fluss has
+// no counterpart.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
 // Keeps clients from reading a table with an outdated idea of its layout. A Fluss client's fetch names
 // columns by position and carries no schema ID, so the age of its connection is the only evidence. Strom's
-// client sends its schema ID and needs none of this. Described in docs/guides/changing-tables.md.
+// client sends its schema ID and needs none of this. Described in docs/guides/tables.md.
 #pragma once
 
 #include <map>

@@ -1,5 +1,5 @@
 // The bucket count with which a client routed a request, checked against that of the bucket's partition. Used
-// on the shard that owns the bucket. Written down in docs/guides/changing-tables.md.
+// on the shard that owns the bucket. Written down in docs/guides/tables.md.
 #pragma once
 
 #include <optional>

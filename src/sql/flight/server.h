@@ -1,6 +1,6 @@
 // The Arrow Flight SQL endpoint. It keeps no state between calls except login tokens: a handle or a ticket
 // holds its statement, and each statement runs in a sandbox process. Calls are served on gRPC's threads.
-// docs/reference/flight-sql.md is the manual.
+// docs/reference/sql.md is the manual.
 #pragma once
 
 #include <functional>

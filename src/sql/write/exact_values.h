@@ -1,5 +1,5 @@
 // Converts Arrow arrays to values of a column for SQL writes, which refuse what a file load would only warn
-// of. Pure; any thread. docs/guides/sql-writes.md has the rules.
+// of. Pure; any thread. docs/reference/sql.md has the rules.
 #pragma once
 
 #include <memory>

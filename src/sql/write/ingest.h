@@ -1,5 +1,5 @@
 // Bulk ingest: creates a table for an Arrow schema, and writes Arrow batches to a table. Calls block; any
-// thread except the connection's loop. docs/guides/sql-writes.md describes the conversions. Errors have the
+// thread except the connection's loop. docs/reference/sql.md describes the conversions. Errors have the
 // codes of query_errors.h, unless a function says otherwise.
 #pragma once
 

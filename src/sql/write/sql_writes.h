@@ -1,5 +1,5 @@
 // The hook through which a SqlEngine runs the statements that change the cluster's tables and databases.
-// Lives on: the engine's thread. docs/guides/sql-writes.md is the manual.
+// Lives on: the engine's thread. docs/reference/sql.md is the manual.
 #pragma once
 
 #include <memory>

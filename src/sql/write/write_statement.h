@@ -1,6 +1,6 @@
 // The statements that change tables and databases, and their parser. Queries and expressions stay text, which
 // DuckDB parses later; the views point into the statement. Pure; any thread. All errors are kQueryInvalid.
-// docs/guides/sql-writes.md has the syntax.
+// docs/reference/sql.md has the syntax.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // LakeRepair: finds out why a table and its lake disagree, and makes the lake complete again in one commit.
-// Blocks; any thread except a loop. Described in docs/operations/lake-repair.md.
+// Blocks; any thread except a loop. Described in docs/operations/troubleshooting.md.
 #pragma once
 
 #include <optional>
