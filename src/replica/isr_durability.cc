@@ -1,11 +1,10 @@
-// How a leading Replica gets other in-sync replicas: it asks the coordinator, and counts on nothing before
-// the answer.
+#include "replica/isr_durability.h"
+
 #include <algorithm>
 
 #include "async/backoff.h"
 #include "base/contains.h"
 #include "base/logging.h"
-#include "replica/replica.h"
 
 namespace strom::replica {
 
@@ -24,28 +23,84 @@ bool means_new_order(ErrorCode code) {
 
 }  // namespace
 
-void Replica::review_in_sync() {
-  if (!is_leader() || awaits_order_ || isr_epoch_ == leader_epoch()) return;
-  if (!followers_->change(replicas_, state_, high_watermark_, loop_.now())) return;
-  isr_epoch_ = leader_epoch();
+Task<Status> IsrDurability::prepare_term(const model::LeaderAndIsr& role, async::StopSource& /*stop*/) {
+  STROM_CO_TRY(co_await replica_.recover_from_remote_log(role));
+  co_return co_await replica_.skip_deleted_offsets();
+}
+
+void IsrDurability::lead(bool new_term) {
+  awaits_order_ = false;
+  if (!new_term) return followers_->keep_only(replica_.replicas());
+  followers_.emplace(Followers::Term{.leader = {config_.server, config_.incarnation},
+                                     .epoch = state_.leader_epoch,
+                                     .start = replica_.leader_start(),
+                                     .began = now()},
+                     config_.in_sync);
+}
+
+Status IsrDurability::admit(Acks acks) const {
+  if (acks != Acks::kAll || state_.isr.size() >= min_in_sync()) return {};
+  return make_error(ErrorCode::kNotEnoughReplicas,
+                    "bucket {} has {} in-sync replicas, fewer than the {} that {} requires",
+                    replica_.bucket(), state_.isr.size(), min_in_sync(),
+                    min_in_sync() > config_.in_sync.min_in_sync ? "the topic's min.insync.replicas"
+                                                                : "log.replica.min-in-sync-replicas-number");
+}
+
+size_t IsrDurability::min_in_sync() const {
+  const auto of_topic = static_cast<size_t>(replica_.table().options.topic.min_in_sync);
+  return std::max(config_.in_sync.min_in_sync, std::min(of_topic, replica_.replicas().size()));
+}
+
+void IsrDurability::note_append() {
+  replica_.wake_followers();
+  replica_.advance_high_watermark();
+}
+
+std::optional<model::Offset> IsrDurability::durable_end() const {
+  return followers_->common_end(state_, replica_.log().end_offset());
+}
+
+Task<Error> IsrDurability::refusal(Error error) const {
+  if (!blames_client(error) || (replica_.is_leader() && followers_->is_followed(state_, now())))
+    co_return error;
+  co_return may_be_deposed(replica_.bucket(), error);
+}
+
+Status IsrDurability::hear(const Followers::Claim& claim) {
+  STROM_TRY(followers_->hear(claim, replica_.log().end_offset(), now()));
+  replica_.advance_high_watermark();
+  if (!contains(state_.isr, claim.server) || !state_.eligible.empty()) review_in_sync();
+  return {};
+}
+
+bool IsrDurability::can_serve_reads(model::ServerId follower) const {
+  return contains(state_.isr, follower) &&
+         followers_->is_active_at(follower, replica_.high_watermark(), now());
+}
+
+void IsrDurability::review_in_sync() {
+  if (!replica_.is_leader() || awaits_order_ || isr_epoch_ == state_.leader_epoch) return;
+  if (!followers_->change(replica_.replicas(), state_, replica_.high_watermark(), now())) return;
+  isr_epoch_ = state_.leader_epoch;
   scope_.spawn(change_in_sync());
 }
 
 // One for each epoch at most.
-Task<void> Replica::change_in_sync() {
-  const model::LeaderEpoch epoch = leader_epoch();
-  const auto leads = [&] { return is_leader() && leader_epoch() == epoch && !awaits_order_; };
+Task<void> IsrDurability::change_in_sync() {
+  const model::LeaderEpoch epoch = state_.leader_epoch;
+  const auto leads = [&] { return replica_.is_leader() && state_.leader_epoch == epoch && !awaits_order_; };
   async::Backoff backoff(kPauses);
   std::optional<model::IsrChange> change;
   // Such a request changes nothing any more, whatever became of its answer.
   const auto is_over = [&] {
-    const auto is_gone = [&](const auto& member) { return !contains(replicas_, member.server); };
+    const auto is_gone = [&](const auto& member) { return !contains(replica_.replicas(), member.server); };
     return change->bucket_epoch != state_.bucket_epoch || std::ranges::any_of(change->isr, is_gone);
   };
   while (leads()) {
     if (!change || is_over()) change = next_isr_change();
     if (!change) {
-      advance_high_watermark();  // who was asked for counts no more
+      replica_.advance_high_watermark();  // who was asked for counts no more
       break;
     }
     const auto answer = co_await config_.isr->change_isr(*change, scope_.deadline_after(kIsrAnswerTime));
@@ -63,21 +118,23 @@ Task<void> Replica::change_in_sync() {
       if (answer.code() == ErrorCode::kIneligibleReplica) {          // it was not made
         change.reset();
         followers_->settle();
-        advance_high_watermark();
+        replica_.advance_high_watermark();
       }
-      log_debug("replica", "ISR update failed bucket={} reason={}", bucket(), answer.error().message);
+      log_debug("replica", "ISR update failed bucket={} reason={}", replica_.bucket(),
+                answer.error().message);
     }
-    co_await async::sleep_for(loop_, backoff.next(config_.states->runtime.random()), &scope_.stop_source());
+    co_await async::sleep_for(replica_.loop(), backoff.next(config_.states->runtime.random()),
+                              &scope_.stop_source());
   }
   if (isr_epoch_ == epoch) isr_epoch_ = model::LeaderEpoch(-1);
 }
 
-std::optional<model::IsrChange> Replica::next_isr_change() {
+std::optional<model::IsrChange> IsrDurability::next_isr_change() {
   followers_->settle();
-  auto isr = followers_->change(replicas_, state_, high_watermark_, loop_.now());
+  auto isr = followers_->change(replica_.replicas(), state_, replica_.high_watermark(), now());
   if (!isr) return std::nullopt;
   followers_->ask(*isr);
-  return model::IsrChange{.bucket = bucket(),
+  return model::IsrChange{.bucket = replica_.bucket(),
                           .leader_epoch = state_.leader_epoch,
                           .bucket_epoch = state_.bucket_epoch,
                           .coordinator_epoch = state_.coordinator_epoch,
@@ -85,7 +142,7 @@ std::optional<model::IsrChange> Replica::next_isr_change() {
                           .standby_replicas = state_.standby_replicas};
 }
 
-void Replica::take_in_sync(const model::LeaderAndIsr& state) {
+void IsrDurability::take_in_sync(const model::LeaderAndIsr& state) {
   if (state.leader != config_.server || state.leader_epoch != state_.leader_epoch) {
     awaits_order_ = true;
     return;
@@ -97,10 +154,11 @@ void Replica::take_in_sync(const model::LeaderAndIsr& state) {
   };
   if (!std::ranges::all_of(state.isr, is_member(state_.isr))) config_.metrics->isr_expands.add();
   if (!std::ranges::all_of(state_.isr, is_member(state.isr))) config_.metrics->isr_shrinks.add();
-  log_info("replica", "ISR updated bucket={} table={} before=[{}] now=[{}] eligible=[{}]", bucket(), path_,
-           fmt::join(state_.isr, ","), fmt::join(state.isr, ","), fmt::join(state.eligible, ","));
-  state_ = state;
-  advance_high_watermark();
+  log_info("replica", "ISR updated bucket={} table={} before=[{}] now=[{}] eligible=[{}]", replica_.bucket(),
+           replica_.path(), fmt::join(state_.isr, ","), fmt::join(state.isr, ","),
+           fmt::join(state.eligible, ","));
+  replica_.adopt_isr(state);
+  replica_.advance_high_watermark();
 }
 
 }  // namespace strom::replica

@@ -4,8 +4,9 @@
 
 #include "base/logging.h"
 #include "model/historical.h"
+#include "replica/isr_durability.h"
 #include "replica/standby.h"
-#include "replica/wal_port.h"
+#include "replica/wal_durability.h"
 
 namespace strom::replica {
 
@@ -26,6 +27,11 @@ Replica::Replica(async::EventLoop& loop, Config config, model::PhysicalTablePath
       high_watermark_(std::clamp(high_watermark, log_->start_offset(), log_->end_offset())),
       moved_(loop),
       scope_(loop) {
+  if (is_diskless()) {
+    durability_ = std::make_unique<WalDurability>(*this, config_, scope_);
+  } else {
+    durability_ = std::make_unique<IsrDurability>(*this, config_, scope_);
+  }
   state_.leader_epoch = model::LeaderEpoch(-1);
   state_.bucket_epoch = model::BucketEpoch(-1);
   apply_topic_options();
@@ -65,23 +71,23 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
   const bool leads = next.leader == config_.server;
   if (next.leader_epoch > state_.leader_epoch) {
     tiers_.invalidate();
-    if (leads && !is_diskless()) STROM_CO_TRY(co_await recover_from_remote_log(next));
-    if (leads) STROM_CO_TRY(co_await skip_deleted_offsets());
-    if (leads && is_diskless()) STROM_CO_TRY(co_await attach_to_wal(next.leader_epoch, stop));
+    if (leads) STROM_CO_TRY(co_await durability_->prepare_term(next, stop));
   }
   if (leads) STROM_CO_TRY(co_await open_state(next, stop));
   // A leader that opened its state again may have heard meanwhile who is in sync now.
   if (next.bucket_epoch < state_.bucket_epoch) leadership.state = state_;
   const bool new_epoch = next.leader_epoch > state_.leader_epoch;
   const bool new_leader = new_epoch || next.leader != state_.leader;
+  const bool new_term = new_epoch || !leads_;
   // Snapshots from before an unclean election may have been discarded.
   if (next.loss_epoch > state_.loss_epoch) min_retain_ = Offset(0);
   state_ = next;
   replicas_ = std::move(leadership.replicas);
   leads_ = leads;
   if (leads) {
-    lead(new_epoch);
-    followers_->set_min_in_sync(min_in_sync());
+    if (new_term) begin_term();
+    durability_->lead(new_term);
+    durability_->update_min_in_sync();
     advance_high_watermark();
     if (!state_.eligible.empty()) review_in_sync();
   }
@@ -95,7 +101,7 @@ Task<Status> Replica::lead_or_follow(Leadership leadership, async::StopSource& s
 
 // What this leader has appended is in the log when it returns, to be compared with what the next one has.
 Task<Status> Replica::stop_leading() {
-  followers_.reset();
+  durability_->stop_leading();
   const Status closed = co_await close_tablet();
   if (!closed.ok()) {
     log_warn("replica", "failed to close KV store bucket={} reason={}", bucket(), closed.error().message);
@@ -113,33 +119,21 @@ Status Replica::check_leads() const {
   return not_leader();
 }
 
-Status Replica::check_in_sync(Acks acks) const {
-  if (is_diskless()) return check_wal_has_room();
-  if (acks != Acks::kAll || state_.isr.size() >= min_in_sync()) return {};
-  return make_error(ErrorCode::kNotEnoughReplicas,
-                    "bucket {} has {} in-sync replicas, fewer than the {} that {} requires", bucket(),
-                    state_.isr.size(), min_in_sync(),
-                    min_in_sync() > config_.in_sync.min_in_sync ? "the topic's min.insync.replicas"
-                                                                : "log.replica.min-in-sync-replicas-number");
-}
-
-Status Replica::check_source(const model::SourceCondition& source) const {
-  if (source.loss_epoch == state_.loss_epoch) return {};
+Status Replica::admit_write(Acks acks, const std::optional<model::SourceCondition>& source) const {
+  STROM_TRY(durability_->admit(acks));
+  STROM_TRY(lake_.check_writable());
+  if (!source || source->loss_epoch == state_.loss_epoch) return {};
   return make_error(ErrorCode::kOutOfOrderSequence,
                     "bucket {} is in loss epoch {}, but the batch expects {}; replay from the checkpoint",
-                    bucket(), state_.loss_epoch, source.loss_epoch);
+                    bucket(), state_.loss_epoch, source->loss_epoch);
 }
 
-size_t Replica::min_in_sync() const {
-  if (is_diskless()) return 1;
-  const auto of_topic = static_cast<size_t>(table_->options.topic.min_in_sync);
-  return std::max(config_.in_sync.min_in_sync, std::min(of_topic, replicas_.size()));
-}
+const WalTerm* Replica::wal_term() const { return wal() != nullptr ? wal()->term() : nullptr; }
 
 void Replica::set_min_in_sync(size_t count) {
   config_.in_sync.min_in_sync = count;
   if (!is_leader()) return;
-  followers_->set_min_in_sync(min_in_sync());
+  durability_->update_min_in_sync();
   advance_high_watermark();
   review_in_sync();
 }
@@ -178,9 +172,7 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
                          "table {} is the Kafka topic {}: write to it with a Kafka producer", path_,
                          table_->options.topic.name);
   }
-  STROM_CO_TRY(check_in_sync(acks));
-  STROM_CO_TRY(check_not_sealed());
-  if (source) STROM_CO_TRY(check_source(*source));
+  STROM_CO_TRY(admit_write(acks, source));
   // Retention would delete these records. The next election skips the deleted offsets.
   if (log_->next_offset() < deleted_before_) {
     co_return make_error(
@@ -188,17 +180,17 @@ Task<Result<AppendAnswer>> Replica::append_as(std::shared_ptr<Replica> /*self*/,
         "bucket {} ends at offset {}, but its records were deleted up to {}; restart its leader", bucket(),
         log_->next_offset(), deleted_before_);
   }
-  const RunningWrite running(running_writes_);
-  const WalRequest waiting(wal_load(), records.size());
+  const LakeState::RunningWrite running(lake_);
+  const WalRequest waiting(durability_->wal_load(), records.size());
   auto append = log_->append_as_leader(std::move(records),
                                        {.check_crc = !max_record_time,
                                         .min_timestamp = max_record_time.value_or(model::kNoTimestamp),
                                         .follows = source ? std::optional(source->follows) : std::nullopt});
   auto appended = co_await std::move(append);
-  if (!appended.ok()) co_return co_await refusal(std::move(appended).error());
-  note_append();
-  if (awaits_commit(acks) && high_watermark_ < appended->next_offset) {
-    Status replicated = co_await wait_for_replicas(appended->next_offset, deadline);
+  if (!appended.ok()) co_return co_await durability_->refusal(std::move(appended).error());
+  if (is_leader()) durability_->note_append();
+  if (durability_->awaits_commit(acks) && high_watermark_ < appended->next_offset) {
+    Status replicated = co_await wait_until_committed(appended->next_offset, deadline);
     if (!replicated.ok()) co_return replicated.error();
   }
   timer.succeed(appended->duplicate ? 0 : appended->next_offset - appended->base_offset);
@@ -216,7 +208,7 @@ Task<Status> Replica::close(bool remove_data) {
   auto self = shared_from_this();
   if (closed_) co_return Status();
   closed_ = true;
-  leave_wal();
+  durability_->close();
   wake();
   co_await scope_.stop();
   // The state first: its calls use the log.

@@ -6,7 +6,6 @@
 // Upstream counterpart: server/replica/Replica.
 #pragma once
 
-#include <list>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -19,25 +18,23 @@
 #include "model/table_info.h"
 #include "remote/tiered_log.h"
 #include "replica/copy.h"
-#include "replica/followers.h"
+#include "replica/durability.h"
 #include "replica/ingest_holds.h"
-#include "replica/lake_progress.h"
+#include "replica/lake_state.h"
 #include "replica/leadership.h"
 #include "replica/metrics.h"
 #include "replica/ports.h"
 #include "replica/rack_reader.h"
 #include "replica/table_schemas.h"
 #include "replica/traffic.h"
-#include "replica/wal_durability.h"
 #include "rpc/payload.h"
 
 namespace strom::replica {
 
 class Standby;
 struct StandbyLimits;
-
-// How many replicas must have a batch before its writer hears of it. The numbers are those of the wire.
-enum class Acks : int32_t { kAll = -1, kNone = 0, kLeader = 1 };
+class WalPort;
+struct WalTerm;
 
 // What a replica must do before it can serve as leader.
 enum class StoreReadiness : uint8_t {
@@ -114,6 +111,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   const model::TableBucket& bucket() const { return log_->bucket(); }
   const model::PhysicalTablePath& path() const { return path_; }
   bool is_leader() const { return leads_ && !closed_; }
+  bool is_closed() const { return closed_; }
   model::LeaderEpoch leader_epoch() const { return state_.leader_epoch; }
   model::Offset high_watermark() const { return high_watermark_; }
   // False from an unclean election until the new leader has confirmed the watermark.
@@ -147,7 +145,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   void set_min_in_sync(size_t count);
   // The minimum of the server, or that of the topic if it is higher.
-  size_t min_in_sync() const;
+  size_t min_in_sync() const { return durability_->min_in_sync(); }
   // Since the replica was opened.
   const WriteTraffic& writes() const { return writes_; }
   // Of all of the table's buckets on this shard.
@@ -182,7 +180,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Result<rpc::Payload>> last_records(int64_t limit, size_t max_bytes = SIZE_MAX);
 
   // Asks the coordinator for other in-sync replicas if there should be any: one may lag since a while.
-  void review_in_sync();
+  void review_in_sync() { durability_->review_in_sync(); }
 
   // --- while it follows
   // What its leader is to be asked for; nothing while there is no leader, or no need for one.
@@ -219,20 +217,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void set_min_retain_offset(model::Offset offset) { min_retain_ = std::max(min_retain_, offset); }
 
   // --- of a lake table
-  // The lake has had the rows before `end` since that time. Until the first call, no row expires.
-  void set_lake_end(model::Offset end, model::Timestamp since);
-  std::optional<model::Offset> lake_end() const { return lake_.end(); }
-  // Rows expire only up to an offset for which the lake was verified after they became due (LAKE-12). Returns
-  // the end of the segments that wait for that, and withdraws a clearance that is no longer needed.
-  std::optional<model::Offset> request_lake_clearance(model::Timestamp now);
-  void grant_lake_clearance(model::Offset end) { lake_cleared_ = end; }
-  // See LakeTableNode::holds_writes.
-  void hold_writes_for_lake(bool hold) { lake_holds_writes_ = hold; }
-  bool holds_writes_for_lake() const { return lake_holds_writes_; }
-  // Nothing for other tables, and before set_lake_end(). May read one batch, for its timestamp.
-  async::Task<Result<std::optional<LakeLag>>> lake_lag(model::Timestamp now);
-  // The same without I/O: the age is 0 until lake_lag() has read that batch.
-  std::optional<LakeLag> last_lake_lag(model::Timestamp now) const;
+  LakeState& lake() { return lake_; }
+  const LakeState& lake() const { return lake_; }
   // For the historical partition, whose rows are merged without a KV store. `table` has its primary key.
   async::Task<Result<std::shared_ptr<kv::Table>>> kv_table(std::shared_ptr<const model::TableInfo> table) {
     return schemas_->state_table(std::move(table));
@@ -242,26 +228,15 @@ class Replica : public std::enable_shared_from_this<Replica> {
     return schemas_->schema(id);
   }
   // Until the high watermark reaches `end`. kNotLeaderOrFollower, kRequestTimeOut.
-  async::Task<Status> wait_until_committed(model::Offset end, async::Instant deadline) {
-    return wait_for_replicas(end, deadline);
-  }
-  // If it leads and the lake has its whole log, rejects writes for this long and returns true. 0 lifts the
-  // seal.
-  bool seal_for(async::Duration duration);
+  async::Task<Status> wait_until_committed(model::Offset end, async::Instant deadline);
 
   // --- of a diskless table
   bool is_diskless() const { return config_.wal != nullptr; }
+  // Returns null for other tables.
+  WalDurability* wal() const { return durability_->wal(); }
   // Null unless it leads.
-  const WalTerm* wal_term() const { return is_leader() ? wal_.get() : nullptr; }
-  // Whether it leads, and has yet to upload committed rows that the write-ahead log may have lost.
-  bool has_only_copy() const;
-  bool has_batches_for_wal() const {
-    return wal_term() != nullptr && !wal_->awaits_schema && wal_->sent < log_->end_offset();
-  }
-  // Returns the next batches, which the caller must bring into the term's stream. One call at a time.
-  async::Task<Result<std::optional<remote::wal::Chunk>>> read_for_wal(size_t max_bytes);
-  // Those batches are durable, and no successor can miss them.
-  void commit_from_wal(const remote::wal::Entry& entry);
+  const WalTerm* wal_term() const;
+  bool has_only_copy() const { return durability_->has_only_copy(); }
 
   // See ReplicaSet::expire_segments.
   async::Task<Status> expire_segments(model::Timestamp now, bool roll_active);
@@ -276,12 +251,21 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Status> close(bool remove_data);
 
  private:
+  // A Durability changes the replica only through this group of calls.
+  friend class IsrDurability;
+  friend class WalDurability;
+  async::Task<Status> recover_from_remote_log(const model::LeaderAndIsr& role);
+  async::Task<Status> skip_deleted_offsets();
+  void commit_recovered(model::Offset end) { high_watermark_ = end; }
+  void adopt_isr(const model::LeaderAndIsr& state) { state_ = state; }
+  void advance_high_watermark();
+  void wake_followers();
+
   Status check_order(const model::LeaderAndIsr& next) const;
   Error not_leader() const;
   Error not_caught_up() const;
   Status check_leads() const;
-  Status check_in_sync(Acks acks) const;
-  Status check_source(const model::SourceCondition& source) const;
+  Status admit_write(Acks acks, const std::optional<model::SourceCondition>& source) const;
   void wake();
   async::Task<Status> stop_leading();
   async::Task<Result<AppendAnswer>> append_as(std::shared_ptr<Replica> self, Slice records, Acks acks,
@@ -292,58 +276,29 @@ class Replica : public std::enable_shared_from_this<Replica> {
   async::Task<Result<log::ReadResult>> read_topic(log::ReadRequest request, ReadSchema target,
                                                   bool kafka_batches, rpc::Payload& records);
   // replica_leader.cc
-  void lead(bool new_epoch);
+  void begin_term();
   bool decides_alone(const model::LeaderAndIsr& role) const;
-  void advance_high_watermark();
-  void note_append();
-  async::Task<Error> refusal(Error error) const;
-  std::optional<model::Offset> durable_end() const;
   Status hear(const Follower& follower, model::Offset position);
-  async::Task<Status> wait_for_replicas(model::Offset end, async::Instant deadline);
   async::Task<Result<log::ReadResult>> read_projected(log::ReadRequest request, ReadSchema target);
   // replica_rack_reads.cc
   bool is_local_read(model::Offset from) const;
   bool serves_as_follower(const FetchSpec& spec) const;
   std::optional<model::ServerId> redirect(const FetchSpec& spec);
-  // replica_isr.cc
-  async::Task<void> change_in_sync();
-  std::optional<model::IsrChange> next_isr_change();
-  void take_in_sync(const model::LeaderAndIsr& state);
   // replica_follower.cc
   void begin_to_follow();
   OwnLog own_log() const { return {log_->start_offset(), log_->end_offset()}; }
   async::Task<Status> take(CopyAnswer answer);
   async::Task<Result<bool>> match(CopyAnswer& answer);
   async::Task<Status> cut(MatchStep step, std::string writers);
-  // replica_lake.cc
-  // A write that has passed check_not_sealed(), until it ends.
-  struct RunningWrite {
-    explicit RunningWrite(size_t& writes) : count(++writes) {}
-    RunningWrite(const RunningWrite&) = delete;
-    RunningWrite& operator=(const RunningWrite&) = delete;
-    ~RunningWrite() { --count; }
-    size_t& count;
-  };
-  Status check_not_sealed() const;
   // replica_tiers.cc
   void apply_topic_options();
   bool is_due_to_roll(const log::SegmentInfo& active, model::Timestamp now);
-  async::Task<Status> skip_deleted_offsets();
-  async::Task<Status> recover_from_remote_log(const model::LeaderAndIsr& role);
   // replica_kv.cc
   Result<std::shared_ptr<kv::KvTablet>> open_kv() const;
   async::Task<Status> open_state(const model::LeaderAndIsr& role, async::StopSource& stop);
   async::Task<Status> close_state(bool remove_data);
   async::Task<Status> close_tablet();
   model::Offset apply_until(model::Offset end);
-  // replica_wal.cc
-  async::Task<Status> attach_to_wal(model::LeaderEpoch epoch, async::StopSource& stop);
-  bool awaits_commit(Acks acks) const { return acks == Acks::kAll || is_diskless(); }
-  Status check_wal_has_room() const;
-  WalLoad* wal_load() const;
-  void announce_to_wal();
-  async::Task<void> persist_schemas();
-  void leave_wal();
   // replica_standby.cc
   bool is_standby() const;
   void update_standby();
@@ -365,13 +320,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   int32_t bucket_count_ = 0;
   model::LeaderAndIsr state_;
   bool leads_ = false;
-  std::optional<Followers> followers_;  // while it leads
-  model::LeaderEpoch isr_epoch_{-1};    // of the change_in_sync() that runs
-  bool awaits_order_ = false;           // the coordinator refuses what this leader asks
-  std::optional<LogMatch> match_;       // while it follows, until its log is the leader's
-  bool copying_ = false;                // follow() runs
-  bool changes_role_ = false;           // lead_or_follow() runs
-  async::WaitList copied_;              // copying_ has ended
+  std::optional<LogMatch> match_;  // while it follows, until its log is the leader's
+  bool copying_ = false;           // follow() runs
+  bool changes_role_ = false;      // lead_or_follow() runs
+  async::WaitList copied_;         // copying_ has ended
   // When its log last reached the high watermark in a leader's response.
   std::optional<async::Instant> had_all_committed_;
   RecentRedirects redirects_;
@@ -394,15 +346,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
   model::Offset deleted_before_{0};   // by DeleteRecords
   // The active segment of a topic, as it was when a retention check first found records in it.
   std::optional<log::SegmentInfo> first_seen_active_;
-  std::unique_ptr<WalTerm> wal_;
+  std::unique_ptr<Durability> durability_;
   WriteTraffic writes_;
-  LakeProgress lake_;
-  model::Offset lake_cleared_{0};
-  bool lake_holds_writes_ = false;
-  model::Offset lake_floor_{0};  // the log's start, if the table was never tiered
-  std::optional<std::pair<model::Offset, model::Timestamp>> oldest_untiered_;
-  async::Instant sealed_until_;
-  size_t running_writes_ = 0;
+  LakeState lake_{*this};
   async::TimerId ask_store_again_ = async::kNoTimer;
   async::TaskScope scope_;
 };

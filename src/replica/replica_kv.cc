@@ -62,8 +62,8 @@ Task<Status> Replica::open_state(const model::LeaderAndIsr& role, async::StopSou
   if (standby != nullptr) co_await standby->finish(stop);
   auto table = STROM_CO_TRY(co_await schemas_->state_table(table_));
   // The watermark moves before the state is there: who comes in sync meanwhile must have what the state gets.
-  if (followers_) {
-    const auto common = durable_end();
+  if (leads_) {
+    const auto common = durability_->durable_end();
     high_watermark_ = std::max(high_watermark_, common.value_or(high_watermark_));
   } else if (decides_alone(role)) {
     high_watermark_ = log_->end_offset();
@@ -135,16 +135,14 @@ Task<Result<kv::PutResult>> Replica::put(kv::PutRequest request, Acks acks, asyn
   const int64_t rows = rows_in_put(request);
   if (log_->outruns_disk(request.records.size())) co_await log_->wait_for_disk(request.records.size());
   auto kv = STROM_CO_TRY(open_kv());
-  STROM_CO_TRY(check_in_sync(acks));
-  STROM_CO_TRY(check_not_sealed());
-  if (request.source) STROM_CO_TRY(check_source(*request.source));
-  const RunningWrite running(running_writes_);
-  const WalRequest waiting(wal_load(), request.records.size());
+  STROM_CO_TRY(admit_write(acks, request.source));
+  const LakeState::RunningWrite running(lake_);
+  const WalRequest waiting(durability_->wal_load(), request.records.size());
   request.routing = key_routing_of(*this);
   auto put = co_await kv->put(std::move(request));
-  if (!put.ok()) co_return co_await refusal(std::move(put).error());
-  note_append();
-  if (awaits_commit(acks)) STROM_CO_TRY(co_await wait_for_replicas(put->end, deadline));
+  if (!put.ok()) co_return co_await durability_->refusal(std::move(put).error());
+  if (is_leader()) durability_->note_append();
+  if (durability_->awaits_commit(acks)) STROM_CO_TRY(co_await wait_until_committed(put->end, deadline));
   timer.succeed(rows);
   co_return put;
 }
@@ -153,12 +151,12 @@ Task<Result<kv::StoredValues>> Replica::lookup_or_insert(std::vector<Slice> keys
                                                          async::Instant deadline) {
   auto self = shared_from_this();
   auto kv = STROM_CO_TRY(this->kv());
-  STROM_CO_TRY(check_in_sync(acks));
-  STROM_CO_TRY(check_not_sealed());
-  const RunningWrite running(running_writes_);
+  STROM_CO_TRY(admit_write(acks, std::nullopt));
+  const LakeState::RunningWrite running(lake_);
   auto found = STROM_CO_TRY(co_await kv->lookup_or_insert(std::move(keys), key_routing_of(*this)));
-  note_append();
-  if (awaits_commit(acks) && found.end) STROM_CO_TRY(co_await wait_for_replicas(*found.end, deadline));
+  if (is_leader()) durability_->note_append();
+  if (durability_->awaits_commit(acks) && found.end)
+    STROM_CO_TRY(co_await wait_until_committed(*found.end, deadline));
   co_return std::move(found.values);
 }
 

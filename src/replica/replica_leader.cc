@@ -5,27 +5,19 @@
 #include "base/contains.h"
 #include "base/logging.h"
 #include "replica/replica.h"
-#include "replica/wal_port.h"
 
 namespace strom::replica {
 
 using async::Task;
 using model::Offset;
 
-void Replica::lead(bool new_epoch) {
-  awaits_order_ = false;
-  if (followers_ && !new_epoch) return followers_->keep_only(replicas_);
+void Replica::begin_term() {
   match_.reset();
   watermark_epoch_ = state_.leader_epoch;
   leader_start_ = log_->end_offset();
   STROM_CHECK(high_watermark_ <= leader_start_,
               "INV-1: bucket {} leads with high watermark {} past its end {}", bucket(), high_watermark_,
               leader_start_);
-  followers_.emplace(Followers::Term{.leader = {config_.server, config_.incarnation},
-                                     .epoch = state_.leader_epoch,
-                                     .start = leader_start_,
-                                     .began = loop_.now()},
-                     config_.in_sync);
   log_info("replica", "became leader bucket={} table={} epoch={} start={} end={}", bucket(), path_,
            state_.leader_epoch, log_->start_offset(), leader_start_);
 }
@@ -36,12 +28,8 @@ bool Replica::decides_alone(const model::LeaderAndIsr& role) const {
          role.eligible.empty();
 }
 
-std::optional<Offset> Replica::durable_end() const {
-  return is_diskless() ? wal_->committed : followers_->common_end(state_, log_->end_offset());
-}
-
 void Replica::advance_high_watermark() {
-  const std::optional<Offset> common = durable_end();
+  const std::optional<Offset> common = durability_->durable_end();
   if (!common || *common <= high_watermark_) return;
   const Offset end = apply_until(*common);
   if (end <= high_watermark_) return;
@@ -52,31 +40,11 @@ void Replica::advance_high_watermark() {
   wake();
 }
 
-void Replica::note_append() {
-  if (!is_leader()) return;
-  if (is_diskless()) return announce_to_wal();
+void Replica::wake_followers() {
   for (Watcher& watcher : watchers_) {
     if (watcher.reader == Reader::kFollower) watcher.changed();
   }
   std::erase_if(watchers_, [](const Watcher& watcher) { return watcher.reader == Reader::kFollower; });
-  advance_high_watermark();
-}
-
-// A leader that was replaced and has not heard of it lacks what its clients have from the next one. That they
-// are wrong is final for them: it is said only where nobody else can lead.
-Task<Error> Replica::refusal(Error error) const {
-  const bool may_lack_it = error.code == ErrorCode::kOutOfOrderSequence ||
-                           error.code == ErrorCode::kUnknownWriterId ||
-                           error.code == ErrorCode::kLogOffsetOutOfRange;
-  if (!may_lack_it) co_return error;
-  if (is_leader() && is_diskless()) {
-    if (co_await config_.wal->is_current({bucket(), leader_epoch()})) co_return error;
-  } else if (is_leader() && followers_->is_followed(state_, loop_.now())) {
-    co_return error;
-  }
-  co_return make_error(ErrorCode::kNotLeaderOrFollower,
-                       "the leader of bucket {} may have changed; refresh the metadata: {}", bucket(),
-                       error.message);
 }
 
 Status Replica::hear(const Follower& follower, Offset position) {
@@ -85,11 +53,7 @@ Status Replica::hear(const Follower& follower, Offset position) {
     return make_error(ErrorCode::kNotLeaderOrFollower, "server {} has no replica of bucket {}",
                       follower.server, bucket());
   }
-  STROM_TRY(followers_->hear({follower.server, follower.incarnation, *follower.epoch, position},
-                             log_->end_offset(), loop_.now()));
-  advance_high_watermark();
-  if (!contains(state_.isr, follower.server) || !state_.eligible.empty()) review_in_sync();
-  return {};
+  return durability_->hear({follower.server, follower.incarnation, *follower.epoch, position});
 }
 
 Task<Result<CopyAnswer>> Replica::copy(CopyRequest request) {
@@ -100,7 +64,7 @@ Task<Result<CopyAnswer>> Replica::copy(CopyRequest request) {
   CopyAnswer answer{.leader = {log_->start_offset(), log_->end_offset(), leader_start_},
                     .high_watermark = high_watermark_,
                     .min_retain = min_retain_};
-  answer.is_news = followers_->tell(request.follower.server, high_watermark_);
+  answer.is_news = durability_->tell(request.follower.server);
   if (request.from < answer.leader.start) {
     auto writers = STROM_CO_TRY(co_await log_->writers_at_start());
     answer.leader.start = writers.offset;
@@ -124,14 +88,14 @@ Task<Result<CopyAnswer>> Replica::copy(CopyRequest request) {
   co_return answer;
 }
 
-Task<Status> Replica::wait_for_replicas(Offset end, async::Instant deadline) {
+Task<Status> Replica::wait_until_committed(Offset end, async::Instant deadline) {
   while (high_watermark_ < end) {
     STROM_CO_TRY(check_leads());
     if (co_await moved_.wait(async::Deadline{deadline}) == async::WaitResult::kTimeout) {
       co_return make_error(ErrorCode::kRequestTimeOut,
                            "bucket {}: timed out waiting for {}; the batch is in the leader's log, "
                            "the high watermark is {}, the batch ends at {}",
-                           bucket(), is_diskless() ? "object storage" : "replication", high_watermark_, end);
+                           bucket(), durability_->awaited(), high_watermark_, end);
     }
   }
   co_return Status();

@@ -30,8 +30,7 @@ std::optional<model::ServerId> Replica::redirect(const FetchSpec& spec) {
     return std::nullopt;
   std::vector<model::ServerId> able;
   for (const model::ServerId server : spec.rack_reader->servers) {
-    if (contains(state_.isr, server) && followers_->is_active_at(server, high_watermark_, loop_.now()))
-      able.push_back(server);
+    if (durability_->can_serve_reads(server)) able.push_back(server);
   }
   if (able.empty() || !redirects_.admit(spec.rack_reader->peer, loop_.now())) return std::nullopt;
   return able[static_cast<size_t>(bucket().bucket.value) % able.size()];

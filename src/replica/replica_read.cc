@@ -63,9 +63,9 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
   Offset start = log_->start_offset();
   if (spec.from < start) start = STROM_CO_TRY(co_await tiers_.start());
   if (spec.from < start || spec.from > log_->end_offset()) {
-    co_return co_await refusal(make_error(ErrorCode::kLogOffsetOutOfRange,
-                                          "bucket {} has offsets {} to {}; {} is out of range", bucket(),
-                                          start, log_->end_offset(), spec.from));
+    co_return co_await durability_->refusal(make_error(ErrorCode::kLogOffsetOutOfRange,
+                                                       "bucket {} has offsets {} to {}; {} is out of range",
+                                                       bucket(), start, log_->end_offset(), spec.from));
   }
   FetchAnswer answer{.high_watermark = watermark, .records = {}, .next = spec.from, .first = spec.from};
   answer.read_replica = redirect(spec);

@@ -1,6 +1,7 @@
 // What a ReplicaSet does with replicas that can't do their work, and whom it tells.
 #include "base/logging.h"
 #include "replica/replica_set.h"
+#include "replica/wal_durability.h"
 
 namespace strom::replica {
 

@@ -31,7 +31,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
   if (lake.ok() && (!*lake || (*lake)->offset <= replica->log().end_offset())) co_return replica;
   // A repair replaces a lost offsets file, and needs a leader for that. It takes no writes meanwhile.
   if (!lake.ok() && lake.error().message.contains(model::kLakeRepairRuns)) {
-    replica->hold_writes_for_lake(true);
+    replica->lake().hold_writes(true);
     co_return replica;
   }
   // As an incomplete log it takes part in the operator's elections, and a failure is retried within seconds.

@@ -30,16 +30,8 @@ remote::Retention Replica::retention(model::Timestamp now) const {
   // A pipeline holds back a topic as the lake does, except for records that a user has deleted.
   if (table_->is_topic() && config_.ingest_holds != nullptr)
     retention.lake_end = std::max(config_.ingest_holds->needed_from(bucket()), deleted_before_);
-  // INV-15: a successor continues at the remote log's end, so even expired rows must get there.
-  if (is_diskless()) {
-    const auto& copy = tiers_.last_remote();
-    retention.lake_end =
-        std::min(retention.lake_end, copy != nullptr ? copy->manifest.copied_end : Offset(0));
-  }
-  if (!options.lake_enabled) return retention;
-  retention.lake_end = std::min({retention.lake_end, lake_.end().value_or(Offset(0)), lake_cleared_});
-  if (options.lake_release_log_after)
-    retention.released = std::max(retention.released, lake_.released(now, *options.lake_release_log_after));
+  retention.lake_end = std::min(retention.lake_end, durability_->retain_from());
+  lake_.apply_to(retention);
   return retention;
 }
 

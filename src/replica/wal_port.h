@@ -55,7 +55,7 @@ class WalPort {
   virtual ~WalPort() = default;
 
   virtual WalLoad& load() = 0;
-  // Says that Replica::read_for_wal() has this many more bytes.
+  // Says that WalDurability::read() has this many more bytes.
   virtual void announce(size_t bytes) = 0;
   // Returns the bucket's tail, which only this term can change.
   virtual async::Task<Result<model::WalTail>> read_tail(remote::wal::Term term) = 0;

@@ -64,8 +64,8 @@ Task<std::string> describe(TabletShard& shard, TableBucket bucket) {
       replica.is_leader(), replica.state().leader, shard.metadata.find(bucket.table) != nullptr,
       replica.log().start_offset(), replica.log().end_offset(), replica.high_watermark(),
       options.lake_enabled, options.tiered_local_segments,
-      options.log_local_ttl.value_or(options.log_ttl).count(), replica.lake_end().value_or(model::Offset(-1)),
-      remote_start, remote_end);
+      options.log_local_ttl.value_or(options.log_ttl).count(),
+      replica.lake().end().value_or(model::Offset(-1)), remote_start, remote_end);
 }
 
 Task<std::string> roll(TabletShard& shard, TableBucket bucket) {

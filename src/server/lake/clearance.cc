@@ -28,7 +28,7 @@ using DueLakeDeletions = std::map<model::TableId, DueLakeDeletion>;
 
 DueLakeDeletions add_due_lake_deletions(TabletShard& shard, model::Timestamp now, DueLakeDeletions due) {
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    const std::optional<model::Offset> end = replica->request_lake_clearance(now);
+    const std::optional<model::Offset> end = replica->lake().request_clearance(now);
     if (!end) continue;
     due.try_emplace(bucket.table, bucket.table, replica->table().path).first->second.ends[bucket] = *end;
   }
@@ -39,7 +39,7 @@ Task<bool> delete_cleared_rows(TabletShard& shard, model::TableBucket bucket, mo
                                model::Timestamp now) {
   const auto replica = shard.replicas.find(bucket);
   if (!replica.ok()) co_return false;
-  (*replica)->grant_lake_clearance(end);
+  (*replica)->lake().grant_clearance(end);
   co_return (co_await (*replica)->expire_segments(now, false))
       .ok();  // the next retention pass reports errors
 }

@@ -22,7 +22,8 @@ constexpr int64_t kLongestSealMs = 300'000;
 // Buckets that this server does not have are skipped: a replica that is opened later loads its offset.
 bool set_lake_ends(TabletShard& shard, const model::LakeOffsets& offsets, model::Timestamp now) {
   for (const auto& [bucket, offset] : offsets) {
-    if (const auto replica = shard.replicas.find(bucket); replica.ok()) (*replica)->set_lake_end(offset, now);
+    if (const auto replica = shard.replicas.find(bucket); replica.ok())
+      (*replica)->lake().set_end(offset, now);
   }
   return true;
 }
@@ -55,7 +56,7 @@ Task<bool> seal_for_expiry(Services& services, TableBucket bucket, Millis durati
       services.owner(bucket),
       [bucket, duration](TabletShard& shard) {
         const auto replica = shard.replicas.find(bucket);
-        return replica.ok() && (*replica)->seal_for(duration);
+        return replica.ok() && (*replica)->lake().seal_for(duration);
       },
       false);
 }

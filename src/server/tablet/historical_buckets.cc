@@ -22,7 +22,7 @@ size_t HistoricalBuckets::release() {
     HistoricalTurn::Bucket& bucket = *entry.second;
     const auto replica = bucket.replica.lock();
     const bool leads = replica != nullptr && replica->is_leader();
-    if (leads && replica->lake_end()) bucket.tail.release(*replica->lake_end());
+    if (leads && replica->lake().end()) bucket.tail.release(*replica->lake().end());
     if (entry.second.use_count() == 1 && !leads) return true;
     bytes += bucket.tail.bytes();
     return false;
@@ -71,11 +71,11 @@ Task<Status> HistoricalTurn::catch_up(const TabletShard& shard, const Historical
     bucket.began_empty = replica_->log().end_offset() == model::Offset(0);
   }
   const model::Offset end = replica_->log().end_offset();
-  if (!replica_->lake_end() && !bucket.began_empty) {
+  if (!replica_->lake().end() && !bucket.began_empty) {
     co_return make_error(ErrorCode::kHistoricalPartitionThrottled,
                          "the lake offsets of {} are not loaded yet; retry", replica_->path());
   }
-  bucket.tail.release(replica_->lake_end().value_or(model::Offset(0)));
+  bucket.tail.release(replica_->lake().end().value_or(model::Offset(0)));
   while (bucket.tail.end() < end && replica_->loop().now() < target.deadline) {
     const log::ReadResult read = STROM_CO_TRY(
         co_await replica_->tiers().read({.from = bucket.tail.end(), .upper_bound = end, .check_crc = true}));

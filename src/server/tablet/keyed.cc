@@ -49,7 +49,7 @@ void count_lookup(const replica::Replica& replica, async::Instant began, const k
 }
 
 Status check_not_behind_lake(const replica::Replica& replica) {
-  if (!replica.holds_writes_for_lake()) return {};
+  if (!replica.lake().holds_writes()) return {};
   return make_error(ErrorCode::kInvalidTable,
                     "{} refuses lookups because its lake is ahead of its KV store; {}", replica.path(),
                     model::lake_repair_advice(replica.path().path));

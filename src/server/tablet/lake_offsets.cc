@@ -28,10 +28,10 @@ bool apply_lake_registration(TabletShard& shard, model::TableId table, const Lak
                              model::Timestamp since) {
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
     if (bucket.table != table) continue;
-    replica->hold_writes_for_lake(read.node.holds_writes);
+    replica->lake().hold_writes(read.node.holds_writes);
     if (!read.offsets.ok()) continue;
     const auto offset = read.offsets->find(bucket);
-    replica->set_lake_end(offset == read.offsets->end() ? model::Offset(0) : offset->second, since);
+    replica->lake().set_end(offset == read.offsets->end() ? model::Offset(0) : offset->second, since);
   }
   return true;
 }
@@ -42,13 +42,14 @@ Task<LakeTablePaths> refresh_lake_lags(TabletShard& shard, model::Timestamp now,
   if (shard.historical != nullptr) shard.historical->release();
   std::vector<std::shared_ptr<replica::Replica>> leaders;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (!replica->table().options.lake_enabled && !replica->holds_writes_for_lake()) continue;
-    if (reload || !replica->lake_end() || replica->holds_writes_for_lake())
+    if (!replica->table().options.lake_enabled && !replica->lake().holds_writes()) continue;
+    if (reload || !replica->lake().end() || replica->lake().holds_writes())
       tables.emplace(bucket.table, replica->table().path);
     if (replica->is_leader()) leaders.push_back(replica);
   }
   for (const auto& replica : leaders) {
-    if (replica->is_leader()) (void)co_await replica->lake_lag(now);  // readers of the log report its errors
+    if (replica->is_leader())
+      (void)co_await replica->lake().lag(now);  // readers of the log report its errors
   }
   co_return tables;
 }
@@ -62,7 +63,7 @@ Task<Result<LakeLagOrTable>> read_lake_lag(TabletShard& shard, model::TableBucke
                                            model::Timestamp now) {
   const auto replica = STROM_CO_TRY(shard.replicas.find(bucket));
   STROM_CO_TRY(co_await replica->catch_up());
-  const std::optional<replica::LakeLag> lag = STROM_CO_TRY(co_await replica->lake_lag(now));
+  const std::optional<replica::LakeLag> lag = STROM_CO_TRY(co_await replica->lake().lag(now));
   if (replica->table().options.lake_enabled) co_return LakeLagOrTable{lag, replica->table().path};
   co_return make_error(ErrorCode::kLakeStorageNotConfigured, "table {} is not a lake table; set {}=true",
                        replica->table().path, model::kLakeEnabledKey);

@@ -15,7 +15,7 @@ async::Task<Status> load_lake_offsets(const Services& services, model::TablePath
 async::Task<Result<replica::LakeLag>> lake_lag_of(const Services& services, model::TableBucket bucket);
 
 // Loads the offsets of replicas that lack them, now and then those of all, and keeps the age in
-// Replica::last_lake_lag() current. Runs on the home shard until `scope` stops.
+// LakeState::last_lag() current. Runs on the home shard until `scope` stops.
 async::Task<void> follow_lake_offsets(const Services& services, async::TaskScope& scope);
 
 }  // namespace strom::server

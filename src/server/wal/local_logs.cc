@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "async/join.h"
+#include "replica/wal_durability.h"
 
 namespace strom::server {
 
@@ -35,7 +36,8 @@ ReplicaRef diskless_leader(TabletShard& shard, const model::TableBucket& bucket)
 Task<Collected> collect_on_shard(TabletShard& shard, std::string stream, size_t budget) {
   std::vector<ReplicaRef> waiting;
   for (const auto& [bucket, replica] : shard.replicas.replicas()) {
-    if (replica->has_batches_for_wal() && replica->wal_term()->span.stream == stream)
+    const replica::WalDurability* wal = replica->wal();
+    if (wal != nullptr && wal->has_batches() && wal->term()->span.stream == stream)
       waiting.push_back(replica);
   }
   std::ranges::sort(waiting, {}, [](const ReplicaRef& replica) {
@@ -45,14 +47,14 @@ Task<Collected> collect_on_shard(TabletShard& shard, std::string stream, size_t 
   for (const ReplicaRef& replica : waiting) {
     const model::Offset end = replica->log().end_offset();
     while (collected.budget > kChunkOverhead) {
-      auto chunk = co_await replica->read_for_wal(collected.budget);
+      auto chunk = co_await replica->wal()->read(collected.budget);
       if (!chunk.ok() && replica->is_leader()) shard.replicas.end_term(replica->bucket(), chunk.error());
       if (!chunk.ok() || !*chunk) break;
       collected.budget -= std::min(collected.budget, (*chunk)->batches.size() + kChunkOverhead);
       collected.chunks.push_back(**std::move(chunk));
       if (collected.chunks.back().entry.end >= end) break;
     }
-    if (collected.budget <= kChunkOverhead && replica->has_batches_for_wal())
+    if (collected.budget <= kChunkOverhead && replica->wal()->has_batches())
       collected.left_bytes += replica->wal_term()->unsent_bytes;
   }
   co_return collected;
@@ -61,7 +63,7 @@ Task<Collected> collect_on_shard(TabletShard& shard, std::string stream, size_t 
 bool commit_on_shard(TabletShard& shard, const std::vector<remote::wal::Entry>& committed,
                      const remote::wal::Seal& sealed) {
   for (const remote::wal::Entry& entry : committed) {
-    if (const ReplicaRef replica = diskless_leader(shard, entry.term.bucket)) replica->commit_from_wal(entry);
+    if (const ReplicaRef replica = diskless_leader(shard, entry.term.bucket)) replica->wal()->commit(entry);
   }
   for (const auto& [bucket, epoch] : sealed.epochs) {
     const ReplicaRef replica = diskless_leader(shard, bucket);
