@@ -13,11 +13,11 @@ from harness import poll
 from kafka_clients import Clients
 from kafka_fixtures import with_kafka_listener
 from lake import TierWorker, lake_options
+from relay import Relay
 from restoring import try_restore
 from role_cluster import RoleCluster
 from secured import ACCOUNTS, User, password
 from stores import SESSION_TIMEOUT, STORE_ROOT
-from switch import Switch
 
 OPTIONS = {
     **ACCOUNTS,
@@ -55,7 +55,7 @@ class ChaosCluster(RoleCluster):
         storage = {**minio.options(), "strom.backup.dir": minio.root("backup"), **lake_options(lake_format, minio.root("lake"))}
         super().__init__(directory / "cluster", store, OPTIONS | options | storage | self.authority.server_options())
         self.tablets = [self.tablet(number) for number in range(3)]
-        self.names = [self.enter_context(Switch(tablet.port)) for tablet in self.tablets]
+        self.names = [self.enter_context(Relay(tablet.port)) for tablet in self.tablets]
         for tablet, name in zip(self.tablets, self.names, strict=True):
             tablet.with_options({"advertised.listeners": f"FLUSS://localhost:{name.port}"})
             with_kafka_listener(tablet).with_options(KAFKA_OPTIONS)

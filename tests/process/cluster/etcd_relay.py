@@ -1,10 +1,10 @@
 """A relay to a member of etcd that can hold back one request, or its response, until the test releases it."""
 
-import contextlib
 import http.client
-import http.server
 import json
 import threading
+
+from relay import HttpConnection, Relay
 
 
 class Hold:
@@ -22,57 +22,42 @@ class Hold:
         return self.response.get("succeeded", False)
 
 
-class RelayedRequest(http.server.BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
+class EtcdConnection(HttpConnection):
+    is_watch = has_responded = False
 
-    def handle(self):
-        with contextlib.suppress(OSError, http.client.HTTPException):
-            super().handle()
+    def on_http_request(self, head, body):
+        request, hold = head + b"".join(body), self.server.hold
+        if hold is not None and not hold.caught.is_set() and hold.phrase in request:
+            self.hold_back(request, hold)
+            raise ConnectionAbortedError
+        self.is_watch, self.has_responded = head.split()[1] == b"/v3/watch", False
+        yield request
 
-    def relay(self):
-        body = self.rfile.read(int(self.headers["Content-Length"]))
-        hold = self.server.hold
-        held = hold is not None and not hold.caught.is_set() and hold.phrase in body
-        if held:
-            hold.caught.set()
-            if hold.part == "request":
-                hold.released.wait()
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.target)) as member:
-            member.request(self.command, self.path, body, dict(self.headers))
-            response = member.getresponse()
-            if held:
-                hold.response, self.close_connection = json.load(response), True
-                hold.answered.set()
-                hold.released.wait()
-                return
-            if self.path == "/v3/watch":
-                self.server.watches_flow.wait()
-            self.wfile.write(b"HTTP/1.1 %d -\r\nTransfer-Encoding: chunked\r\n\r\n" % response.status)
-            while part := response.read1():
-                if self.path == "/v3/watch" and not self.server.watches_flow.is_set():
-                    raise ConnectionAbortedError
-                self.wfile.write(b"%x\r\n%s\r\n" % (len(part), part))
-            self.wfile.write(b"0\r\n\r\n")
+    def hold_back(self, request, hold):
+        """Sends the request on a connection of its own, so that only the test gets the response."""
+        hold.caught.set()
+        if hold.part == "request":
+            hold.released.wait()
+        with self.server.connect() as member, http.client.HTTPResponse(member) as response:
+            member.sendall(request)
+            response.begin()
+            hold.response = json.load(response)
+        hold.answered.set()
+        hold.released.wait()
 
-    do_GET = do_POST = relay
+    def on_response(self, data):
+        if self.is_watch and not self.server.watches_flow.is_set():
+            if self.has_responded:
+                raise ConnectionAbortedError
+            self.server.watches_flow.wait()
+        self.has_responded = True
+        return data
 
 
-class EtcdRelay(http.server.ThreadingHTTPServer):
+class EtcdRelay(Relay):
     """While `watches_flow` is clear, an event breaks its stream, and new streams wait."""
 
-    request_queue_size = 64
-
     def __init__(self, target):
-        super().__init__(("127.0.0.1", 0), RelayedRequest)
-        self.address, self.target, self.hold = f"127.0.0.1:{self.server_address[1]}", target, None
-        self.watches_flow = threading.Event()
+        super().__init__(target, EtcdConnection)
+        self.hold, self.watches_flow = None, threading.Event()
         self.watches_flow.set()
-
-    def __enter__(self):
-        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()

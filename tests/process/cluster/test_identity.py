@@ -10,10 +10,10 @@ import wire
 from cli import scan, strom, write
 from harness import find, poll
 from lake import TierWorker, create_lake_table, lake_options, sync
+from relay import Relay
 from role_cluster import RoleCluster, await_green, await_issue, issues
 from roles import handshake
 from stores import SESSION_TIMEOUT, STORE_ADDRESS, Store
-from switch import Switch
 
 ROWS = [{"k": k} for k in range(5)]
 STOP_REPLICA = 1019
@@ -42,7 +42,7 @@ def make_cluster(tmp_path, store, stack):
 
 def advertise(stack, role):
     """Returns the Switch through which others reach the server."""
-    name = stack.enter_context(Switch(role.port))
+    name = stack.enter_context(Relay(role.port))
     role.with_options({"advertised.listeners": f"FLUSS://127.0.0.1:{name.port}"})
     return name
 
@@ -129,7 +129,7 @@ def test_order_that_reaches_another_server_is_retried(make_cluster, stack, reach
     ],
 )
 def test_replaced_metadata_store_is_refused(make_cluster, stack, store, tmp_path, replacement, reason):
-    address = stack.enter_context(Switch(store.port))
+    address = stack.enter_context(Relay(store.port))
     cluster = make_cluster("own", SHORT_SESSIONS | {STORE_ADDRESS: f"127.0.0.1:{address.port}"})
     tablet = cluster.tablet(0)
     cluster.start(cluster.coordinator, tablet)

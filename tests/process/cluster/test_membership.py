@@ -4,7 +4,6 @@ import contextlib
 import itertools
 import json
 import pathlib
-import socket
 import subprocess
 import threading
 import types
@@ -15,8 +14,8 @@ import wire
 from cli import run, scan, strom, write
 from harness import poll
 from java_client import JavaClient
+from relay import Connection, Relay
 from roles import Role, ZooKeeper
-from s3_relay import pump
 from server import free_port
 
 
@@ -109,17 +108,22 @@ def test_startup_retries_dns(make_role, resolver):
 
 
 def test_startup_abandons_a_connection_that_gets_no_response(make_role, zookeeper):
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        listener.settimeout(30)
-        options = {"zookeeper.address": f"127.0.0.1:{listener.getsockname()[1]}", "zookeeper.client.session-timeout": "60s"}
-        coordinator = make_role("coordinator", options)
+    numbers, reconnected = itertools.count(), threading.Event()
+
+    class FirstIsSilent(Connection):
+        def handle(self):
+            if next(numbers) == 0:
+                reconnected.wait()
+            else:
+                reconnected.set()
+                super().handle()
+
+    with Relay(zookeeper.port, FirstIsSilent) as relay:
+        coordinator = make_role("coordinator", {"zookeeper.address": relay.address, "zookeeper.client.session-timeout": "60s"})
         coordinator.launch()
-        real = socket.create_connection(("127.0.0.1", zookeeper.port))
-        with real, listener.accept()[0], listener.accept()[0] as second:
-            for ends in [(second, real), (real, second)]:
-                threading.Thread(target=pump, args=(*ends, lambda _: None), daemon=True).start()
-            coordinator.wait_for(coordinator.accepts, "does not respond")
-            wait_until_active(coordinator)
+        assert reconnected.wait(30), "the coordinator keeps its first connection"
+        coordinator.wait_for(coordinator.accepts, "does not respond")
+        wait_until_active(coordinator)
 
 
 @pytest.mark.parametrize("address", ["localhost", "localhost:", "localhost:1,localhost", "/path"])

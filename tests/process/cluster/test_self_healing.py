@@ -11,10 +11,10 @@ from cluster import SAFE
 from harness import poll
 from http_api import Api
 from lost_logs import KEYED, SMALL_SEGMENTS, create, fill, keys, log_of, refusal, replace, segments, wait_for_health
+from relay import Relay
 from server import BINARY, free_port
 from status_api import status
 from stores import SESSION_TIMEOUT, STORE, STORE_ADDRESS
-from switch import Switch
 
 REPLICATED = ("--set", "table.replication.factor=3")
 QUICK_STOP = {"tablet-server.controlled-shutdown.max-retries": "1"}
@@ -106,7 +106,7 @@ def test_an_auto_partitioned_table_needs_a_key_that_holds_the_time(server):
 def test_readiness_tells_a_dropped_server_from_an_outage(make_cluster, name):
     cluster = make_cluster({**WITH_HTTP, **QUICK_STOP, SESSION_TIMEOUT: "4s"}, servers=2)
     create(cluster, "t", "--set", "table.replication.factor=2")
-    with Switch(cluster.store_port) as store:
+    with Relay(cluster.store_port) as store:
         cluster.end(name)
         cluster.commands[name] += ["-D", f"{STORE_ADDRESS}=127.0.0.1:{store.port}"]
         revive_with_http(cluster, name)

@@ -12,8 +12,8 @@ from cli import run, scan, strom
 from harness import poll
 from ingest_fixtures import Pipeline, worker_pids
 from kafka_clients import LIMIT_S
+from relay import Relay
 from role_cluster import await_green
-from switch import Switch
 from topic_ingest import audit, avro, avro_record, numbered, numbers, start_with_registry, stop_reason, values
 
 SEED = int(os.environ.get("STROM_SEED", "1"))
@@ -120,7 +120,7 @@ def test_dead_letters_since_the_checkpoint_return_after_a_drop(make_listener):
 def test_a_missing_or_replaced_registry_makes_no_record_bad(make_server, make_listener):
     real, empty = (start_with_registry(make_server()) for _ in range(2))
     real_port, empty_port = (int(one.registry_url.rpartition(":")[2]) for one in (real, empty))
-    with Switch(empty_port) as name:
+    with Relay(empty_port) as name:
         clients = make_listener({"strom.registry.url": f"http://127.0.0.1:{name.port}"})
         clients.produce("t", [avro(real.registry, "t", avro_record(n="int"))({"n": 1})])
         pipeline = Pipeline(clients.server, "p").create("--topics", "t", "--format", "registry")

@@ -3,8 +3,10 @@
 import contextlib
 import re
 import socket
-import socketserver
 import threading
+
+from relay import Connection
+from s3_relay import S3Relay
 
 
 class Hold:
@@ -17,24 +19,9 @@ class Hold:
         self.released.wait()
 
 
-class GatedConnection(socketserver.BaseRequestHandler):
+class GatedConnection(Connection):
+    shutdown_mode = socket.SHUT_WR
     held_response = None
-
-    def handle(self):
-        with socket.create_connection(("127.0.0.1", self.server.minio.port)) as store:
-            responses = threading.Thread(target=self.forward, args=(store, self.request, self.on_response), daemon=True)
-            responses.start()
-            self.forward(self.request, store, self.on_request)
-            responses.join()
-
-    @staticmethod
-    def forward(source, target, observe):
-        with contextlib.suppress(OSError):
-            while data := source.recv(1 << 16):
-                observe(data)
-                target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_WR)
 
     def on_request(self, data):
         hold = self.server.take_hold(data)
@@ -42,30 +29,19 @@ class GatedConnection(socketserver.BaseRequestHandler):
             self.held_response = hold
         elif hold is not None:
             hold.wait()
+        return data
 
-    def on_response(self, _):
+    def on_response(self, data):
         hold, self.held_response = self.held_response, None
         if hold is not None:
             hold.wait()
+        return data
 
 
-class Gate(socketserver.ThreadingTCPServer):
-    daemon_threads = True
-
+class Gate(S3Relay):
     def __init__(self, minio):
-        super().__init__(("127.0.0.1", 0), GatedConnection)
-        self.minio, self.lock, self.armed = minio, threading.Lock(), None
-
-    def __enter__(self):
-        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
-        return self
-
-    def __exit__(self, *_):
-        self.shutdown()
-        self.server_close()
-
-    def options(self):
-        return self.minio.options() | {"s3.endpoint": f"http://127.0.0.1:{self.server_address[1]}"}
+        super().__init__(minio, GatedConnection)
+        self.lock, self.armed = threading.Lock(), None
 
     def take_hold(self, data):
         with self.lock:

@@ -4,7 +4,7 @@ import pytest
 
 from cli import failure, scan, strom, write
 from harness import poll
-from s3_relay import Relay
+from s3_relay import RecordingRelay
 from test_s3_tokens import sts  # noqa: F401 (registers the fixture)
 from tiering import TIERING, local_bases, remote_files, wait_until_tiered
 
@@ -25,7 +25,7 @@ def fill(server):
 
 
 def test_scan_downloads_from_s3_with_the_servers_token(make_server, minio):
-    with Relay(minio) as relay:
+    with RecordingRelay(minio) as relay:
         server = make_server(DOWNLOAD | relay.options()).start()
         fill(server)
         assert scan(server, "t") == ROWS
@@ -38,7 +38,7 @@ def test_scan_downloads_from_s3_with_the_servers_token(make_server, minio):
 
 
 def test_scan_without_a_token_falls_back_to_read_through(make_server, minio, sts):  # noqa: F811
-    with Relay(minio) as relay:
+    with RecordingRelay(minio) as relay:
         server = make_server(DOWNLOAD | relay.options() | sts.options).start()
         fill(server)
         assert scan(server, "t") == ROWS

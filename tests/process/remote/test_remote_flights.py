@@ -16,7 +16,7 @@ from cli import strom
 from fluss_s3 import s3_class_path
 from harness import find, poll
 from minio_server import Minio
-from s3_relay import Relay
+from s3_relay import RecordingRelay
 from server import ROOT, Server
 from tiering import local_bases, wait_until_tiered
 
@@ -77,7 +77,7 @@ def flights(tmp_path_factory):
     names = header.split(",")
     with (
         Minio(directory / "minio") as minio,
-        Relay(minio) as relay,
+        RecordingRelay(minio) as relay,
         Server(directory) as server,
         pytest.MonkeyPatch.context() as patch,
     ):

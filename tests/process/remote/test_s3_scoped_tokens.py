@@ -9,7 +9,7 @@ from fluss_s3 import s3_class_path
 from harness import error_of, poll
 from minio_server import ROOT_KEYS
 from s3_access import listable, readable
-from s3_relay import Relay
+from s3_relay import RecordingRelay
 from secured import SECURED, User, UserApi, start
 from server import ROOT
 from snapshot_steps import QUICK, ROWS, new_table, wait_for_snapshot
@@ -117,7 +117,7 @@ def reads_through(server, user, table):
 
 @pytest.mark.needs_minio("access policies")
 def test_a_scope_over_the_size_limit_loses_remote_logs_first(make_server, minio):
-    with Relay(minio) as relay:
+    with RecordingRelay(minio) as relay:
         server = start(make_server(SECURED | relay.options() | DOWNLOAD))
         admin, table = User(server, "admin"), tiered_log(server)
         admin.grant("alice", "read", "--table", "db.t")

@@ -7,19 +7,18 @@ import collections
 import contextlib
 import random
 import re
-import socket
 import threading
 import time
 import urllib.parse
 from typing import NamedTuple
 
-from s3_relay import RejectingConnection, Relay, pump
+from relay import HttpConnection
+from s3_relay import S3Relay
 
 SLOW_DOWN = (503, "<Error><Code>SlowDown</Code></Error>")
 INTERNAL_ERROR = (500, "<Error><Code>InternalError</Code></Error>")
 LOST_RESPONSE = "the store carries the request out, and the connection then breaks"
 WAL_OBJECT = re.compile(r"/wal/\d+-[0-9a-f]{16}/\d{12}$")
-CHUNK_BYTES = 256 << 10
 
 
 class Call(NamedTuple):
@@ -41,52 +40,32 @@ class Call(NamedTuple):
         return "seal" if "/seal-" in self.key else "other"
 
 
-class CloudConnection(RejectingConnection):
-    disable_nagle_algorithm = True
+class CloudConnection(HttpConnection):
     loses_response = False
 
-    def handle(self):
-        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.server.minio.port)) as store:
-            store.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            threading.Thread(target=pump, args=(store, self.request, self.on_response), daemon=True).start()
-            try:
-                while head := self.read_head():
-                    self.serve(head, store)
-            finally:
-                store.shutdown(socket.SHUT_RDWR)
-
-    def on_response(self, _):
-        if self.loses_response:
-            raise ConnectionAbortedError
-
-    def serve(self, head, store):
+    def on_http_request(self, head, body):
         call = Call.parse(head)
         outcome = self.server.admit(call)
         self.loses_response = outcome is LOST_RESPONSE
         if outcome is None or self.loses_response:
-            store.sendall(head)
-            self.read_body(head, store.sendall)
+            yield from super().on_http_request(head, body)
             return
-        self.read_body(head, lambda _: None)
-        status, body = outcome[0], "" if call.operation == "HEAD" else outcome[1]
-        self.request.sendall(f"HTTP/1.1 {status} Relayed\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        for _ in body:
+            pass
+        self.respond(outcome[0], "" if call.operation == "HEAD" else outcome[1])
 
-    def read_body(self, head, sink):
-        length = re.search(rb"(?im)^content-length: *(\d+)", head)
-        left = int(length[1]) if length else 0
-        while left > 0 and (data := self.rfile.read(min(left, CHUNK_BYTES))):
-            sink(data)
-            left -= len(data)
+    def on_response(self, data):
+        if self.loses_response:
+            raise ConnectionAbortedError
+        return data
 
 
-class Cloud(Relay):
+class Cloud(S3Relay):
     """The latency and the error rate may change at any time."""
 
-    request_queue_size = 1024
-
     def __init__(self, minio, latency_s=0.03, error_rate=0.0):
-        super().__init__(minio)
-        self.RequestHandlerClass, self.latency_s, self.error_rate = CloudConnection, latency_s, error_rate
+        super().__init__(minio, CloudConnection)
+        self.latency_s, self.error_rate = latency_s, error_rate
         self.random, self.rule = random.Random(1), None
         self.lock, self.counted = threading.Lock(), collections.Counter()
 
