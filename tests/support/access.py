@@ -5,12 +5,12 @@ import hashlib
 import hmac
 import json
 import os
-import re
 import subprocess
 import urllib.request
 
 import wire
 from server import BINARY, free_port
+from status_api import Metrics
 
 AUTHENTICATE, CREATE_ACLS, LIST_ACLS, DROP_ACLS, ALTER_USER, LIST_USERS = 1038, 1039, 1040, 1041, 20020, 20021
 NOT_AUTHENTICATED, NOT_AUTHORIZED = 46, 48
@@ -175,7 +175,7 @@ class Shell:
 
 def metric(server, name):
     """Of the security metrics. The server needs an HTTP listener at `http_port`."""
-    return float(re.search(rf"^fluss_tabletserver_security_{name}\{{.*\}} (\S+)$", metrics_page(server), re.MULTILINE)[1])
+    return Metrics(text=metrics_page(server)).one(f"security_{name}")
 
 
 def metrics_page(server):

@@ -1,6 +1,5 @@
 """Helpers for tests that remove, roll back or corrupt the files of a log."""
 
-import json
 import pathlib
 import re
 import shlex
@@ -8,6 +7,7 @@ import shutil
 
 from cli import run, scan, strom, write
 from harness import poll
+from status_api import health_status
 
 SMALL_SEGMENTS = {"log.segment.file-size": "2kb"}
 KEYED = ("--primary-key", "k")
@@ -27,15 +27,6 @@ def fill(target, table, first, end, command="append", batches=1):
 
 def keys(target, table):
     return sorted(row["k"] for row in scan(target, table))
-
-
-def health(target):
-    done = run(target, "cluster", "health", "--output", "json")
-    return json.loads(done.stdout)["status"] if done.returncode == 0 else None
-
-
-def wait_for_health(target, status):
-    poll(lambda: health(target) == status, f"health is not {status}", 60)
 
 
 def data_of(server):
@@ -78,7 +69,7 @@ def refusal(target, table="t"):
         return "the log is incomplete" in done.stderr
 
     poll(is_refused, "readers are not told that the log is incomplete", 30)
-    assert health(target) == "red"
+    assert health_status(target) == "red"
     return errors[-1]
 
 

@@ -4,30 +4,8 @@ import contextlib
 import itertools
 import socket
 
-from harness import poll
 from roles import Role
 from server import BINARY, free_port
-from status_api import status
-
-
-def issues(target):
-    """The health issues that a server reports, as code -> all messages."""
-    found = {}
-    for issue in status(target.port, "Cluster")["issues"]:
-        found[issue["code"]] = found.get(issue["code"], "") + issue["message"] + "\n"
-    return found
-
-
-def await_issue(target, code, *phrases):
-    def is_reported():
-        messages = issues(target).get(code)
-        return messages is not None and all(phrase in messages for phrase in phrases)
-
-    poll(is_reported, f"health does not report {code} with {phrases}", 60)
-
-
-def await_green(target):
-    poll(lambda: not issues(target), "the cluster does not become green", 90)
 
 
 class RoleCluster(contextlib.ExitStack):

@@ -1,9 +1,12 @@
-"""Calls Strom's status APIs with dictionaries, and parses the metrics page."""
+"""What a server reports about itself: the status APIs as dictionaries, health and metrics."""
 
+import json
 import re
 import struct
 
 import wire
+from cli import run, strom
+from harness import poll
 from server import ROOT, read_page
 
 KEYS = {"Cluster": 20003, "Server": 20004, "Table": 20005, "Bucket": 20006, "Replica": 20007}
@@ -76,10 +79,10 @@ def table_path(name):
 
 
 class Metrics:
-    """One scrape."""
+    """One scrape of an HTTP port, or the `text` of one."""
 
-    def __init__(self, port):
-        self.text = read_page(port, "metrics")
+    def __init__(self, port=None, text=None):
+        self.text = read_page(port, "metrics") if text is None else text
         self.series = [
             (name, dict(re.findall(r'(\w+)="([^"]*)"', labels)), float(value))
             for name, labels, value in re.findall(r"^(\w+)(\{.*\}|) (\S+)$", self.text, re.MULTILINE)
@@ -92,3 +95,61 @@ class Metrics:
 
     def sum(self, name, **labels):
         return sum(value for _, value in self.all(name, **labels))
+
+    def one(self, name, **labels):
+        """The value of the only matching series."""
+        found = self.all(name, **labels)
+        assert len(found) == 1, f"expected one series of {name} with {labels}, found {found}"
+        return found[0][1]
+
+
+def metric(port, name, **labels):
+    return Metrics(port).one(name, **labels)
+
+
+def health(target):
+    """The report of `strom cluster health`, which must succeed."""
+    return json.loads(strom(target, "cluster", "health", "--output", "json"))
+
+
+def health_status(target):
+    """Returns "green", "yellow" or "red", or None if the command fails."""
+    done = run(target, "cluster", "health", "--output", "json")
+    return json.loads(done.stdout)["status"] if done.returncode == 0 else None
+
+
+def wait_for_health(target, expected):
+    poll(lambda: health_status(target) == expected, f"health is not {expected}", 60)
+
+
+def is_green(target, *flags):
+    return run(target, "cluster", "health", "--check", *flags).returncode == 0
+
+
+def issues_in(report):
+    """Maps each issue code of a health report to its messages, one per line."""
+    found = {}
+    for issue in report["issues"]:
+        found.setdefault(issue["code"], []).append(issue["message"])
+    return {code: "\n".join(messages) for code, messages in found.items()}
+
+
+def issues(target):
+    return issues_in(status(target.port, "Cluster"))
+
+
+def health_issues(port):
+    """The codes of the reasons why the cluster is not green."""
+    return [issue["code"] for issue in status(port, "Cluster").get("issues", [])]
+
+
+def await_issue(target, code, *phrases):
+    def is_reported():
+        messages = issues(target).get(code)
+        return messages is not None and all(phrase in messages for phrase in phrases)
+
+    poll(is_reported, f"health does not report {code} with {phrases}", 60)
+
+
+def await_green(target):
+    poll(lambda: not issues(target), "the cluster does not become green", 90)

@@ -2,12 +2,9 @@
 
 import json
 import pathlib
-import re
 
 import wire
 from harness import find, poll
-from server import read_page
-from status_api import status
 
 LIST_REMOTE_LOG_MANIFESTS = 1063
 OUT_OF_RANGE, CORRUPT_RECORD = 19, 14
@@ -71,12 +68,3 @@ def download(client, table, offset):
     directory = pathlib.Path(wire.one(info, 1).decode())
     files = [directory / wire.one(one, 1).decode() / f"{wire.one(one, 2):020}.log" for one in map(wire.parse, info[3])]
     return wire.batches_of(b"".join(file.read_bytes() for file in files)[wire.one(info, 4) :])
-
-
-def health_issues(port):
-    """The codes of the reasons why the cluster is not green."""
-    return [issue["code"] for issue in status(port, "Cluster").get("issues", [])]
-
-
-def metric(port, name):
-    return float(re.search(rf"^fluss_tabletserver_{name}\{{.*\}} (\S+)$", read_page(port, "metrics"), re.MULTILINE)[1])

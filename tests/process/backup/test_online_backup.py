@@ -26,8 +26,7 @@ from restoring import (
     storage,
     wait_until_green,
 )
-from server import read_page
-from tiering import health_issues
+from status_api import health_issues, metric
 
 
 def lose_disk(server):
@@ -40,8 +39,7 @@ def table_id(server, table):
 
 
 def recovery_point_metric(server):
-    page = read_page(Api(server).port, "metrics")
-    return float(re.search(r"^fluss_coordinator_backupRecoveryPointSeconds\{.*\} (\S+)$", page, re.MULTILINE)[1])
+    return metric(Api(server).port, "fluss_coordinator_backupRecoveryPointSeconds")
 
 
 def numbers(server):

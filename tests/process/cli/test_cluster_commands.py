@@ -13,6 +13,7 @@ from cli import failure, run, scan, strom, write
 from cluster import SAFE, runs
 from harness import expect, poll
 from server import BINARY, ROOT, command
+from status_api import is_green
 from stores import SESSION_TIMEOUT
 
 COLUMNS = ["--column", "k INT"]
@@ -28,7 +29,7 @@ def test_outage_names_the_server_and_the_buckets(make_cluster):
     cluster = make_cluster(servers=2)
     strom(cluster, "table", "create", "t", *COLUMNS, "--buckets", 2, "--bucket-by", "k")
     write(cluster, "append", "t", [{"k": number} for number in range(20)])
-    poll(lambda: run(cluster, "cluster", "health", "--check").returncode == 0, "the cluster is not green")
+    poll(lambda: is_green(cluster), "the cluster is not green")
     before = json.loads(strom(cluster, "table", "info", "t", "--buckets", "--output", "json"))
     [lost], [kept] = ([one for one in before if one["leader"] == server] for server in (1, 0))
     cluster.end("tablet-1")
@@ -100,7 +101,7 @@ def test_interrupted_drill_restarts_the_server(make_cluster):
     expect(process.communicate(timeout=60)[1], "restarting tablet server", "interrupted")
     assert process.returncode == 1
     assert all(runs(cluster.pid(name)) for name in cluster.tablet_servers())
-    poll(lambda: run(cluster, "cluster", "health", "--check").returncode == 0, "the cluster is not green")
+    poll(lambda: is_green(cluster), "the cluster is not green")
     assert strom(cluster, "database", "list") == "fluss\n"
 
     strom(cluster, "cluster", "config", "--set", "log.replica.min-in-sync-replicas-number=2")
@@ -139,7 +140,7 @@ def test_dead_server_is_decommissioned(make_cluster):
     strom(cluster, "cluster", "tag", 2, "permanent-offline")
     assert "(server 2 holds 1)" in failure(cluster, "cluster", "rebalance", "--follow")
     strom(cluster, "table", "drop", "u")
-    poll(lambda: run(cluster, "cluster", "health", "--check").returncode == 0, "the cluster is not green")
+    poll(lambda: is_green(cluster), "the cluster is not green")
     assert sorted(scan(cluster, "t"), key=lambda row: row["k"]) == rows
 
 

@@ -10,7 +10,8 @@ import pytest
 
 from cli import failure, run, scan, strom, write
 from harness import expect
-from server import BINARY, command, free_port
+from ports import free_port
+from server import BINARY, command
 
 
 def create(server, table, *options):

@@ -14,7 +14,8 @@ import cli
 import lake
 import secured
 from harness import poll
-from server import BINARY, command, free_port
+from ports import free_port
+from server import BINARY, command
 
 TABLES = ["customers", "products", "orders", "page_views"]
 BRIEF = ["--history", "2000", "--rows", "0"]

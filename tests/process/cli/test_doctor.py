@@ -11,8 +11,8 @@ from certificates import Authority, start_secured
 from cli import failure, run, strom, write
 from fake_lake import LAKE, FakeLake, heartbeat, request_sync, take, tier
 from harness import expect, poll
-from server import free_port
-from status_api import status, table_path
+from ports import free_port
+from status_api import health, status, table_path
 from tiering import ONE_LOCAL, TIERING, append
 
 COLUMNS = ["--column", "k INT", "--column", "v STRING"]
@@ -26,10 +26,6 @@ def findings(target, check, *arguments):
     assert done.returncode == any(one["level"] == "error" for one in found), done.stderr
     assert all(one["remedy"] for one in found)
     return "\n".join(f"{one['level']} {one['message']} {one['remedy']}" for one in found if one["check"] == check)
-
-
-def health(target):
-    return json.loads(strom(target, "cluster", "health", "--output", "json"))
 
 
 def test_sound_server_has_no_findings(make_server, tmp_path):

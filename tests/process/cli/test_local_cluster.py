@@ -9,6 +9,7 @@ import pytest
 from cli import failure, run, scan, strom, write
 from cluster import Cluster
 from harness import expect, find, poll
+from status_api import is_green
 from stores import STORE
 
 LAKE_TABLE = ["--column", "k INT", "--buckets", 2, "--set", "table.datalake.enabled=true"]
@@ -53,7 +54,7 @@ def test_a_new_cluster_has_replicas_and_a_lake_and_restarts_what_is_missing(tmp_
         assert start_again(cluster).startswith("restarted tablet-1\n")
         assert option(cluster, "tablet-1", "max.partition.num") == "77"
         assert survivors == {name: cluster.pid(name) for name in survivors}
-        poll(lambda: run(cluster, "cluster", "health", "--check").returncode == 0, "the cluster is not green", 60)
+        poll(lambda: is_green(cluster), "the cluster is not green", 60)
         expect(start_again(cluster, status=1), "is already running in")
 
 

@@ -12,7 +12,8 @@ import pytest
 from cli import strom
 from harness import poll
 from namespaces import as_process_1
-from server import BINARY, STOP_LIMIT_S, free_port
+from ports import free_port
+from server import BINARY, STOP_LIMIT_S
 from stores import CONNECTION_TIMEOUT, STORE_ADDRESS
 
 STOP_SIGNALS = pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["TERM", "INT"])

@@ -17,6 +17,7 @@ from relay import Relay
 from restoring import try_restore
 from role_cluster import RoleCluster
 from secured import ACCOUNTS, User, password
+from status_api import issues_in
 from stores import SESSION_TIMEOUT, STORE_ROOT
 
 OPTIONS = {
@@ -117,7 +118,7 @@ class ChaosCluster(RoleCluster):
         done = self.admin.run("cluster", "health", "--output", "json", "--timeout", "5s")
         if not done.stdout:
             return {"no_response": done.stderr}
-        return {issue["code"]: issue["message"] for issue in json.loads(done.stdout)["issues"]}
+        return issues_in(json.loads(done.stdout))
 
     def await_health(self, condition, complaint):
         last = {}

@@ -13,8 +13,9 @@ from etcd import LIMITS, Ensemble, Etcd, encoded, key_of
 from etcd_relay import EtcdRelay, Hold
 from harness import expect, poll
 from restoring import Tables, restore
-from role_cluster import RoleCluster, await_green, await_issue
+from role_cluster import RoleCluster
 from server import command
+from status_api import await_green, await_issue
 
 OPTIONS = {"default.replication.factor": 3, "log.replica.min-in-sync-replicas-number": 2, "strom.shards": 1}
 IMPATIENT = {"strom.etcd.session-timeout": "4s", "strom.etcd.connection-timeout": "3s"}

@@ -10,8 +10,9 @@ import pytest
 from cli import scan, strom, write
 from cluster import REPLICATED, SAFE
 from harness import poll
+from ports import free_port
 from rows import Table
-from server import BINARY, free_port
+from server import BINARY
 from status_api import status
 from stores import SESSION_TIMEOUT
 from way import Way, to

@@ -11,8 +11,9 @@ from cli import scan, strom, write
 from harness import find, poll
 from lake import TierWorker, create_lake_table, lake_options, sync
 from relay import Relay
-from role_cluster import RoleCluster, await_green, await_issue, issues
+from role_cluster import RoleCluster
 from roles import handshake
+from status_api import await_green, await_issue, issues
 from stores import SESSION_TIMEOUT, STORE_ADDRESS, Store
 
 ROWS = [{"k": k} for k in range(5)]
@@ -41,7 +42,7 @@ def make_cluster(tmp_path, store, stack):
 
 
 def advertise(stack, role):
-    """Returns the Switch through which others reach the server."""
+    """Returns the Relay through which others reach the server."""
     name = stack.enter_context(Relay(role.port))
     role.with_options({"advertised.listeners": f"FLUSS://127.0.0.1:{name.port}"})
     return name

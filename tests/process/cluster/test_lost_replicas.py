@@ -20,8 +20,8 @@ from lost_logs import (
     replace,
     run_remedy,
     segments,
-    wait_for_health,
 )
+from status_api import wait_for_health
 from stores import SESSION_TIMEOUT
 
 REPLICATED = ("--set", "table.replication.factor=3")

@@ -14,9 +14,9 @@ import wire
 from cli import run, scan, strom, write
 from harness import poll
 from java_client import JavaClient
+from ports import free_port
 from relay import Connection, Relay
 from roles import Role, ZooKeeper
-from server import free_port
 
 
 @pytest.fixture(scope="module")

@@ -18,8 +18,10 @@ from cli import run, scan, strom, write
 from harness import expect, poll
 from http_api import Api
 from members import Members
+from ports import free_port
 from roles import Role
-from server import ROOT, command, free_port, read_page
+from server import ROOT, command
+from status_api import Metrics, health
 
 
 @contextlib.contextmanager
@@ -42,10 +44,6 @@ def create_table(server, name):
     poll(lambda: run(server, *words).returncode == 0, f"{name} was not created", 90, 0.1)
 
 
-def health(server):
-    return json.loads(strom(server, "cluster", "health", "--output", "json"))
-
-
 def await_issues(server, *codes):
     """Waits for exactly these issues of the metadata store."""
     poll(
@@ -57,8 +55,7 @@ def await_issues(server, *codes):
 
 
 def await_metric(server, name, value):
-    line = f"\nstrom_metadata_{name} {value}\n"
-    poll(lambda: line in read_page(Api(server).port, "metrics"), f"{name} is not {value}", 60, 0.2)
+    poll(lambda: Metrics(Api(server).port).all(f"strom_metadata_{name}") == [({}, value)], f"{name} is not {value}", 60, 0.2)
 
 
 def certificates(directory, days):

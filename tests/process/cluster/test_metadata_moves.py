@@ -16,6 +16,7 @@ from harness import expect, poll
 from members import Members
 from roles import Role, ZooKeeper
 from server import BINARY, ROOT, command
+from status_api import is_green
 
 TABLE = ["--column", "k INT", "--primary-key", "k", "--buckets", 2]
 
@@ -123,7 +124,7 @@ def test_rows_and_users_survive_moves_from_a_standalone_server_and_back(make_ser
     strom(server, "table", "create", "t", *TABLE)
 
     def check_and_add(target):
-        poll(lambda: run(target, "cluster", "health", "--check").returncode == 0, "the cluster is not green", 60, 0.1)
+        poll(lambda: is_green(target), "the cluster is not green", 60, 0.1)
         assert keys(target) == written
         assert re.findall(r"user(\d)", strom(target, "user", "list")) == [str(k) for k in written]
         written.append(len(written))

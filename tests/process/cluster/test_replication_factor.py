@@ -1,13 +1,13 @@
 """A standalone server grows into a cluster by the steps of docs/operations/deployment.md, and survives its own loss."""
 
 import contextlib
-import json
 import pathlib
 
 from cli import failure, run, scan, strom, write
 from harness import expect, find, poll
 from roles import Role
 from server import command
+from status_api import health, wait_for_health
 from stores import STORE, STORE_ADDRESS, Store
 
 COLUMNS = ["--column", "k INT", "--column", "v STRING", "--buckets", 2]
@@ -25,10 +25,6 @@ def fill(target, first, end):
 
 def set_factor(factor):
     return ["--set", f"table.replication.factor={factor}"]
-
-
-def health(target):
-    return json.loads(run(target, "cluster", "health", "--output", "json").stdout or "{}")
 
 
 def test_a_standalone_server_grows_into_a_cluster(make_server, tmp_path):
@@ -55,7 +51,7 @@ def test_a_standalone_server_grows_into_a_cluster(make_server, tmp_path):
             poll(lambda table=table: run(coordinator, "table", "alter", table, *set_factor(3)).returncode == 0, "refused", 60)
         fill(coordinator, 100, 150)  # with a new partition
         strom(coordinator, "cluster", "rebalance", "status", "--follow")
-        poll(lambda: health(coordinator).get("status") == "green", "the cluster is not green", 60)
+        wait_for_health(coordinator, "green")
         assert (health(coordinator)["buckets"], health(coordinator)["replicas"]) == (10, 30)
         strom(coordinator, "cluster", "config", "--set", "log.replica.min-in-sync-replicas-number=2")
         assert "writes need 2 in-sync replicas" in failure(coordinator, "table", "alter", "log", *set_factor(1))

@@ -10,10 +10,11 @@ from cli import failure, scan, strom, write
 from cluster import SAFE
 from harness import poll
 from http_api import Api
-from lost_logs import KEYED, SMALL_SEGMENTS, create, fill, keys, log_of, refusal, replace, segments, wait_for_health
+from lost_logs import KEYED, SMALL_SEGMENTS, create, fill, keys, log_of, refusal, replace, segments
+from ports import free_port
 from relay import Relay
-from server import BINARY, free_port
-from status_api import status
+from server import BINARY
+from status_api import status, wait_for_health
 from stores import SESSION_TIMEOUT, STORE, STORE_ADDRESS
 
 REPLICATED = ("--set", "table.replication.factor=3")

@@ -10,7 +10,7 @@ import pytest
 
 import wire
 from harness import expect, poll
-from server import free_port
+from ports import free_port
 from tiering import LIST_REMOTE_LOG_MANIFESTS, ONE_LOCAL, TIERING, assert_whole, batch, wait_until_tiered
 
 BATCHES = 30

@@ -12,7 +12,7 @@ import pytest
 import wire
 from damage import SHORT_CHANGELOG, KeyedRows, document_path, flip_bit, snapshot_files, snapshots
 from harness import find, poll
-from server import free_port
+from ports import free_port
 
 COMMIT_KV_SNAPSHOT = 1022
 SCRUB = {"strom.scrub.interval": "200 ms"}

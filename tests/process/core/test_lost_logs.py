@@ -13,7 +13,6 @@ from lost_logs import (
     data_of,
     fill,
     flip_bit,
-    health,
     keys,
     log_of,
     refusal,
@@ -21,8 +20,8 @@ from lost_logs import (
     replace,
     run_remedy,
     segments,
-    wait_for_health,
 )
+from status_api import health_status, wait_for_health
 
 SNAPSHOTS = {"kv.snapshot.interval": "100 ms"}
 
@@ -66,7 +65,7 @@ def test_offline_until_the_loss_is_accepted(make_server, removed):
     assert "--accept-loss" in failure(server, "cluster", "elect", "t", "0")
     expect(run_remedy(server, message), rf"lost_rows +{100 - len(left)}\n")
     assert keys(server, "t") == list(left)
-    assert health(server) == "green"
+    assert health_status(server) == "green"
     fill(server, "t", 100, 101)
     server.kill()
     assert keys(server.start(), "t") == [*left, 100]
@@ -103,7 +102,7 @@ def test_restoring_the_files_ends_the_outage(server, tmp_path):
     server.stop()
     replace(log, tmp_path / "current")
     assert keys(server.start(), "t") == list(range(100))
-    assert health(server) == "green"
+    assert health_status(server) == "green"
 
 
 def test_a_complete_backup_needs_no_operator(server, tmp_path):
@@ -115,7 +114,7 @@ def test_a_complete_backup_needs_no_operator(server, tmp_path):
     server.stop()
     replace(data_of(server), tmp_path / "backup")
     assert keys(server.start(), "t") == list(range(50))
-    assert health(server) == "green"
+    assert health_status(server) == "green"
 
 
 def test_accepting_a_loss_that_did_not_happen_loses_nothing(server):
@@ -139,7 +138,7 @@ def test_a_corrupt_segment_turns_health_red(make_server):
     assert len(scan(server, "t", "--from", "40")) == 60
     strom(server, "cluster", "elect", "t", "0", "--accept-loss")
     assert keys(server, "t") == list(range(40, 100))
-    assert health(server) == "green"
+    assert health_status(server) == "green"
     assert len(list(data_of(server).glob(f"orphaned.logs/**/{corrupt.name}"))) == 1
 
 
@@ -163,7 +162,7 @@ def test_the_log_continues_at_a_snapshot_that_has_all_rows(make_server):
     server.stop()
     shutil.rmtree(log_of(data_of(server)))
     assert keys(server.start(), "t") == list(range(50))
-    assert health(server) == "green"
+    assert health_status(server) == "green"
     fill(server, "t", 50, 60, "upsert")
     wait_for_snapshot(server, 60)
     server.kill()

@@ -5,7 +5,8 @@ import subprocess
 
 from cli import run, scan, strom, write
 from harness import expect, poll
-from server import ROOT, free_port
+from ports import free_port
+from server import ROOT
 from status_api import Metrics, status, table_path
 
 KEYS = [f"{number}ü" for number in range(10, 30)] + [f"plain {number}" for number in range(5)]

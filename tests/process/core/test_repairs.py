@@ -6,7 +6,8 @@ import pytest
 
 from cli import failure
 from harness import poll
-from lost_logs import create, data_of, fill, keys, log_of, replace, segments, wait_for_health
+from lost_logs import create, data_of, fill, keys, log_of, replace, segments
+from status_api import wait_for_health
 
 COMMIT_TIMESTAMP_END = 20  # of a batch: its last byte, which the checksum does not cover
 

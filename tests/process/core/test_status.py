@@ -8,7 +8,8 @@ import pytest
 import wire
 from cli import scan, strom, write
 from harness import expect, poll
-from server import BINARY, free_port
+from ports import free_port
+from server import BINARY
 from status_api import Metrics, status, table_path
 from stores import SESSION_TIMEOUT, STORE_NAME
 from tiering import ONE_LOCAL, TIERING, append, wait_until_tiered

@@ -14,7 +14,7 @@ from diskless_writers import Java, Kafka, Python, await_progress, create_table, 
 from flink_lake import FlinkLake
 from harness import error_of, poll
 from restoring import COLUMNS, ON_DEMAND, Tables, by_key, rows, try_restore
-from role_cluster import await_green, await_issue, issues
+from status_api import await_green, await_issue, issues
 
 full = pytest.mark.full
 

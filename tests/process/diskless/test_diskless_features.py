@@ -10,7 +10,7 @@ from harness import find, poll
 from ingest_fixtures import Pipeline
 from lake import FORMATS, TierWorker, lake_options, sync
 from restoring import COLUMNS, Tables, by_key
-from role_cluster import await_green
+from status_api import await_green
 from topic_ingest import numbered, numbers
 
 

@@ -14,9 +14,8 @@ from harness import error_of, expect, poll
 from http_api import ANY_PORT, Api
 from kafka_clients import alter, refusal
 from restoring import COLUMNS, Tables
-from role_cluster import await_green, await_issue
 from s3_cloud import LOST_RESPONSE, SLOW_DOWN
-from status_api import Metrics
+from status_api import Metrics, await_green, await_issue
 
 CREATE = ["table", "create", "t", *COLUMNS, *DISKLESS]
 EMPTY_LISTING = (200, "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")

@@ -10,7 +10,8 @@ import tiering
 import wire
 from harness import poll
 from http_api import ANY_PORT, Api
-from server import Server, free_port
+from ports import free_port
+from server import Server
 
 MARKUP = '<img src=x onerror="alert(1)">'
 

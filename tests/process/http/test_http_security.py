@@ -10,9 +10,10 @@ import pytest
 import wire
 from harness import error_of, poll
 from http_api import ANY_PORT, SPEC, Api
+from ports import free_port
 from roles import Role
 from secured import ACCOUNTS, CANARY, SECURED, User, UserApi, basic, make_secrets, password, start
-from server import ROOT, Server, free_port
+from server import ROOT, Server
 from stores import STORE_ADDRESS, Store
 
 ACT_AS, CHECK_READ, AUTHORIZATION = 20030, 20031, 48

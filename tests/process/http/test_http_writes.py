@@ -15,6 +15,7 @@ from harness import poll
 from http_api import ANY_PORT, SPEC, Api
 from secured import SECURED, User, UserApi, make_secrets, start
 from server import BINARY, Server, command
+from status_api import Metrics
 from uploads import BYTES, CSV, JSON, WRITABLE, acknowledged, json_lines, new_table, post, send, stored
 
 ROWS = [{"k": 1, "v": 'é,"\n'}, {"k": 2, "v": None}]
@@ -286,7 +287,7 @@ def test_acls_quotas_and_the_audit_log_see_the_user(make_server, tmp_path):
         assert apis[user].call("POST", "tables/fluss/t/rows", headers=announced)[0] == status
 
     def is_throttled():
-        return re.search(rb"throttledRequests\S* [1-9]", apis["admin"].request("GET", "/metrics")[2]) is not None
+        return Metrics(text=apis["admin"].request("GET", "/metrics")[2].decode()).sum("security_throttledRequests") > 0
 
     body = json.dumps({"k": 1, "v": random.Random(66).randbytes(250_000).hex()})
     for user in ("bob", "alice"):

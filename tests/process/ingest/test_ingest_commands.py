@@ -15,13 +15,13 @@ from cli import run, scan, strom
 from harness import expect, poll
 from http_api import ANY_PORT, Api
 from ingest_fixtures import INGEST_OPTIONS, LIMIT_S, Pipeline, worker_pids
+from ports import free_port
 from postgres import PASSWORD, Postgres
 from restoring import ON_DEMAND, restore, storage
-from role_cluster import await_green, await_issue, issues
 from roles import Role
 from secured import CANARY, SECURED, SecuredCluster, User, UserApi
-from server import Server, command, free_port
-from status_api import Metrics
+from server import Server, command
+from status_api import Metrics, await_green, await_issue, issues
 from stores import STORE, STORE_ADDRESS, Store
 
 NUMBERS = itertools.count()

@@ -13,7 +13,7 @@ from harness import poll
 from ingest_fixtures import Pipeline, worker_pids
 from kafka_clients import LIMIT_S
 from relay import Relay
-from role_cluster import await_green
+from status_api import await_green
 from topic_ingest import audit, avro, avro_record, numbered, numbers, start_with_registry, stop_reason, values
 
 SEED = int(os.environ.get("STROM_SEED", "1"))

@@ -12,8 +12,7 @@ from http_api import ANY_PORT, Api
 from kafka_clients import LIMIT_S, Clients
 from lake import lake_options, sync
 from restoring import ON_DEMAND, restore, storage
-from role_cluster import await_green, await_issue
-from status_api import Metrics
+from status_api import Metrics, await_green, await_issue
 from tiering import remote_files, wait_until_tiered
 
 ROUNDS = {"remote.log.task-interval-duration": "50ms"}

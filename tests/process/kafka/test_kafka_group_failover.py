@@ -10,7 +10,7 @@ import kafka_broker
 from group_clients import committed, group_info
 from harness import poll
 from kafka_clients import Clients
-from role_cluster import await_green
+from status_api import await_green
 
 GROUP, PARTITIONS, PER_ROUND = "verified", 6, 100
 

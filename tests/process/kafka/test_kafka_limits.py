@@ -9,7 +9,7 @@ import pytest
 
 import kafka_wire as kw
 from copied_bytes import CopiedBytes
-from server import free_port
+from ports import free_port
 from status_api import Metrics
 
 MIB = 1 << 20

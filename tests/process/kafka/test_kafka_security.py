@@ -13,6 +13,7 @@ from certificates import Authority
 from harness import poll
 from kafka_clients import LIMIT_S, Clients, alter, delete_records, error_of, refusal, result
 from kafka_fixtures import log_in, with_kafka_listener
+from status_api import Metrics
 
 DENIED = "TOPIC_AUTHORIZATION_FAILED"
 
@@ -193,9 +194,7 @@ def test_a_quota_delays_one_principal_until_it_is_lifted(start, topic):
 
     def is_throttled():
         metrics = secured.UserApi(server, "admin").request("GET", "/metrics")[2].decode()
-        return any(
-            "throttledRequests" in line and line[0] != "#" and float(line.split()[-1]) > 0 for line in metrics.splitlines()
-        )
+        return Metrics(text=metrics).sum("security_throttledRequests") > 0
 
     poll(is_throttled, "no request is delayed", LIMIT_S)
     root.produce(topic, [bytes(500_000)])

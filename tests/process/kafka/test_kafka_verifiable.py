@@ -13,7 +13,7 @@ import pytest
 from harness import poll
 from kafka_broker import tool_command, write_properties
 from kafka_clients import LIMIT_S
-from role_cluster import await_green
+from status_api import await_green
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(900)]
 

@@ -11,8 +11,8 @@ from registry_api import REGISTRY, Registry, record
 from restoring import ON_DEMAND, refused_restore, restore, storage, wait_until_green
 from role_cluster import RoleCluster
 from server import command
+from status_api import health_issues
 from stores import Store
-from tiering import health_issues
 
 
 def fill(registry, name):

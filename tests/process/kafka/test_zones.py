@@ -12,8 +12,8 @@ from harness import poll
 from http_api import Api
 from kafka_clients import LIMIT_S, Clients
 from kafka_fixtures import with_kafka_listener
-from role_cluster import RoleCluster, await_green, await_issue
-from status_api import Metrics, status, table_path
+from role_cluster import RoleCluster
+from status_api import Metrics, await_green, await_issue, status, table_path
 from stores import Store
 
 RACKS, NOT_LEADER, NO_REPLICA = "abc", 6, -1

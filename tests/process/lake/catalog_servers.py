@@ -14,7 +14,7 @@ import pytest
 from harness import poll
 from installs import conda_prefix, maven_jar
 from minio_server import ROOT_KEYS
-from server import free_port
+from ports import free_port
 
 NESSIE_VERSION, SEAWEEDFS_VERSION, OLDEST_JAVA = "0.99.0", "4.18", 21
 START_LIMIT_S = 180

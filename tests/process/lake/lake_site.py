@@ -12,7 +12,7 @@ import cli
 from harness import poll
 from lake import create_lake_table, lake_options, table_location
 from other_engine import OtherEngine
-from status_api import status
+from status_api import issues
 
 FAST_RETENTION = {"log.retention.check-interval": "50ms", "log.retention.roll-active-segment.enabled": "true",
                   "kv.snapshot.interval": "100ms", "kv.snapshot.num-retained": "1"}
@@ -83,7 +83,7 @@ class LakeSite:
         return sorted(row["k"] for row in self.other("read"))
 
     def issues(self):
-        return {issue["code"]: issue["message"] for issue in status(self.server.port, "Cluster").get("issues", [])}
+        return issues(self.server)
 
     def await_issue(self, code):
         poll(lambda: code in self.issues(), f"health does not report {code}", 60)

@@ -11,8 +11,9 @@ import cli
 from catalog_site import ICEBERG, LAKE, VENDED, Catalog, bearer, pairs, start_engine, table_route
 from harness import poll
 from http_api import ANY_PORT
+from ports import free_port
 from secured import SECURED, User, password
-from server import Server, free_port
+from server import Server
 
 COLUMNS = ["--column", "k INT", "--column", "v STRING"]
 

@@ -13,7 +13,7 @@ from lake import FORMATS, TierWorker, create_lake_table, lake_options
 from minio_server import why_no_minio
 from restoring import restore, wait_until_green
 from s3_gate import Gate
-from tiering import health_issues
+from status_api import health_issues
 
 # The tests await the pause between two rounds. There is none if a round takes half the freshness, and the stand-in is slow.
 FRESHNESS = "2s" if why_no_minio() else "200ms"

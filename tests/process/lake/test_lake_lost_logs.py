@@ -12,19 +12,8 @@ import wire
 from cli import run, scan, strom, write
 from cluster import SAFE
 from harness import poll
-from lost_logs import (
-    KEYED,
-    SMALL_SEGMENTS,
-    data_of,
-    fill,
-    health,
-    keys,
-    log_of,
-    refusal,
-    replace,
-    segments,
-    wait_for_health,
-)
+from lost_logs import KEYED, SMALL_SEGMENTS, data_of, fill, keys, log_of, refusal, replace, segments
+from status_api import health_status, wait_for_health
 
 COLUMNS = ["k INT", "v STRING"]
 QUICK_UPLOADS = {**SMALL_SEGMENTS, "remote.log.task-interval-duration": "50ms"}
@@ -141,7 +130,7 @@ def test_the_offsets_file_is_needed_only_after_a_loss(start, tmp_path):
     refusal(server.start())
     await_refused_election(server, "t", "lake offsets file", "not found")
     assert run(server, "append", "t", "--format", "json", "--timeout", "200ms", stdin='{"k": -1}\n').returncode == 1
-    assert health(server) == "red"
+    assert health_status(server) == "red"
 
     (tmp_path / "hidden").rename(offsets)
     fill(server, "t", 20, 25)  # the bucket is retried without another election

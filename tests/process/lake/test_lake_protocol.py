@@ -13,7 +13,7 @@ import wire
 from cluster import runs
 from fake_lake import FENCED, LAKE, FakeLake, alter, commit, error_of, heartbeat, prepare, request_sync, snapshot, take, tier
 from harness import find, poll
-from server import free_port
+from ports import free_port
 from status_api import Metrics
 
 ROW = wire.indexed_batch([(1, "x")])

@@ -20,9 +20,10 @@ from manual import examples, matches
 from manual_site import connect, follows, install_kafka_tools
 from mysql_servers import Site, SourceServer
 from postgres import Database, Postgres
-from role_cluster import RoleCluster, await_green
+from role_cluster import RoleCluster
 from server import ROOT, free_port
 from sql_engines import SqlEngine
+from status_api import await_green
 from stores import Store
 from terminal import Terminal
 

@@ -12,7 +12,8 @@ import pytest
 from cli import scan, strom, write
 from deploy_tools import conda_program, prometheus_program
 from harness import poll
-from server import ROOT, command, free_port
+from ports import free_port
+from server import ROOT, command
 
 DEPLOY = ROOT / "deploy"
 ALERTS = (DEPLOY / "prometheus/alerts.yml").read_text()

@@ -8,9 +8,9 @@ import pytest
 import wire
 from cli import scan, strom, write
 from harness import find, poll
+from ports import free_port
 from rows import Table
-from server import free_port
-from status_api import Metrics, status
+from status_api import Metrics, health_issues, metric, status
 from tiering import (
     CORRUPT_RECORD,
     ONE_LOCAL,
@@ -20,11 +20,9 @@ from tiering import (
     assert_whole,
     batch,
     download,
-    health_issues,
     local_bases,
     manifest,
     manifest_path,
-    metric,
     remote_files,
     wait_until_tiered,
 )

@@ -10,7 +10,8 @@ from harness import poll
 from lost_logs import refusal, run_remedy
 from rows import Table
 from snapshot_steps import wait_for_snapshot
-from tiering import ONE_LOCAL, TIERING, assert_whole, batch, health_issues, local_bases, remote_files, wait_until_tiered
+from status_api import health_issues
+from tiering import ONE_LOCAL, TIERING, assert_whole, batch, local_bases, remote_files, wait_until_tiered
 from way import Way
 
 COMMIT_REMOTE_LOG_MANIFEST = 1027

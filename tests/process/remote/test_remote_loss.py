@@ -12,19 +12,8 @@ from cli import run, scan, strom, write
 from harness import error_of, expect, find, poll
 from rows import Table
 from snapshot_steps import snapshot_files, wait_for_snapshot
-from status_api import status
-from tiering import (
-    ONE_LOCAL,
-    TIERING,
-    append,
-    assert_whole,
-    batch,
-    health_issues,
-    local_bases,
-    manifest,
-    manifest_path,
-    wait_until_tiered,
-)
+from status_api import health_issues, status
+from tiering import ONE_LOCAL, TIERING, append, assert_whole, batch, local_bases, manifest, manifest_path, wait_until_tiered
 from way import Way
 
 BATCHES = 40

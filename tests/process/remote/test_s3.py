@@ -8,7 +8,8 @@ import pytest
 
 import wire
 from harness import find, poll
-from minio_server import ROOT_KEYS, free_port
+from minio_server import ROOT_KEYS
+from ports import free_port
 from snapshot_steps import QUICK, ROWS, expect_rows, fill, lose_store, new_table, snapshot_files, wait_for_snapshot
 
 REGISTER_PRODUCER_OFFSETS, GET_PRODUCER_OFFSETS, ACQUIRE_LEASE = 1053, 1054, 1056

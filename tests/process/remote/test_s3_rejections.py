@@ -10,9 +10,10 @@ from lake import FORMATS
 from s3_relay import RejectingRelay
 from secured import SECURED, User, start
 from snapshot_steps import QUICK, expect_rows, fill, lose_store
+from status_api import health, health_issues, issues_in
 from test_s3_scoped_tokens import reads_through, tiered_log, token
 from test_s3_tokens import GET_TOKEN
-from tiering import ONE_LOCAL, TIERING, append, assert_whole, health_issues, wait_until_tiered
+from tiering import ONE_LOCAL, TIERING, append, assert_whole, wait_until_tiered
 
 NO_TOKENS = "client_tokens_unavailable"
 
@@ -25,14 +26,6 @@ def quota_error(status, code):
     return lambda request: (status, code) if request.method == "PUT" else None
 
 
-def issues(report):
-    return {issue["code"]: issue["message"] for issue in json.loads(report)["issues"]}
-
-
-def health(target):
-    return issues(strom(target, "cluster", "health", "--output", "json"))
-
-
 def test_the_server_reads_remote_logs_while_no_token_can_be_issued(make_server, minio):
     """A fetch without records refers the client to the store."""
     with RejectingRelay(minio, sts_error(501, "")) as relay:
@@ -43,7 +36,7 @@ def test_the_server_reads_remote_logs_while_no_token_can_be_issued(make_server, 
             wait_until_tiered(server.options["data.dir"])
             assert client.fetch(table, 0)
             assert_whole(client.read(table), 20)
-            assert "cannot download KV snapshots" in health(server)[NO_TOKENS]
+            assert "cannot download KV snapshots" in issues_in(health(server))[NO_TOKENS]
             assert "strom.remote.read-through" in server.text()
             relay.reject = lambda _: None
             poll(lambda: not health_issues(server.port), "health does not recover", 60)
@@ -54,7 +47,7 @@ def test_the_server_reads_remote_logs_while_no_token_can_be_issued(make_server, 
             client.wait_until_served(table)
             assert client.fetch(table, 0)
             assert "strom.s3.client-tokens" in error_of(lambda: client.call(GET_TOKEN)).message
-        assert NO_TOKENS not in health(server)
+        assert NO_TOKENS not in issues_in(health(server))
         assert not any(request.is_sts() for request in relay.requests)
 
 
@@ -80,12 +73,12 @@ def test_a_token_is_narrowed_when_sts_finds_its_policy_too_large(make_server, mi
             assert "grant READ on whole databases" in error_of(lambda: token(server, "carol")).message
         assert len([request for request in relay.requests if too_large(request)]) == 3
         assert "PackedPolicyTooLarge" in server.text()
-        assert not issues(admin.strom("cluster", "health", "--output", "json"))
+        assert not issues_in(json.loads(admin.strom("cluster", "health", "--output", "json")))
 
         relay.reject = sts_error(403, "AccessDenied")
         admin.grant("dave", "read", "--cluster")
         assert reads_through(server, "dave", table)
-        assert "AccessDenied" in issues(admin.strom("cluster", "health", "--output", "json"))[NO_TOKENS]
+        assert "AccessDenied" in issues_in(json.loads(admin.strom("cluster", "health", "--output", "json")))[NO_TOKENS]
 
 
 def test_a_server_restarts_while_a_root_that_it_has_used_rejects_requests(make_server, minio):
@@ -98,13 +91,13 @@ def test_a_server_restarts_while_a_root_that_it_has_used_rejects_requests(make_s
         assert "QuotaExceeded" in server.with_options({"remote.data.dirs": minio.root("new")}).refusal()
         del server.options["remote.data.dirs"]
         server.start()
-        assert "QuotaExceeded" in health(server)["remote_storage_failing"]
+        assert "QuotaExceeded" in issues_in(health(server))["remote_storage_failing"]
         expect_rows(server, table)
 
         lose_store(server)  # its snapshot is now unreadable, but not lost
         relay.reject = lambda _: (403, "RequestTimeTooSkewed")
         server.start().wait_for(lambda: "snapshot is unavailable, retrying" in server.text(), "did not wait for the store")
-        assert "check this machine's clock" in health(server)["remote_storage_failing"]
+        assert "check this machine's clock" in issues_in(health(server))["remote_storage_failing"]
         relay.reject = lambda _: None
         expect_rows(server, table)
         poll(lambda: not health_issues(server.port), "health does not recover", 60)

@@ -18,6 +18,7 @@ from certificates import Authority, Identity, TlsClient, start_secured
 from harness import poll
 from http_api import http_port
 from server import Server
+from status_api import metric
 
 METRICS = {"strom.http.listen": "localhost:0", "strom.http.tls": "false"}
 
@@ -38,11 +39,6 @@ def tls_server(tmp_path_factory, ca):
     with Server(tmp_path_factory.mktemp("server")).with_options(options) as server:
         yield start_secured(server)
         server.stop()
-
-
-def metric(server, name, labels=""):
-    with urllib.request.urlopen(f"http://localhost:{http_port(server.text)}/metrics", timeout=10) as response:
-        return float(re.search(rf"^fluss_tabletserver_{name}\S*{labels}\S* (\S+)$", response.read().decode(), re.MULTILINE)[1])
 
 
 def databases(port, context):
@@ -78,13 +74,13 @@ def test_rows_of_any_size_pass_through_tls(tls_server, ca):
 
 
 def test_a_connection_moves_to_the_shard_of_its_bucket(tls_server, ca):
-    context, before = ca.client_context(), metric(tls_server, "network_connectionMoves")
+    context, before = ca.client_context(), metric(http_port(tls_server.text), "network_connectionMoves")
     with TlsClient(tls_server.port, context) as first, TlsClient(tls_server.port, context) as second:
         table = first.new_table("fluss.moves")
         batch = wire.indexed_batch([(1, "x")])
         offsets = [client.produce(table, batch) for _ in range(300) for client in (first, second)]
     assert offsets == list(range(600))
-    assert metric(tls_server, "network_connectionMoves") > before
+    assert metric(http_port(tls_server.text), "network_connectionMoves") > before
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
@@ -121,13 +117,13 @@ def test_a_tls_client_on_a_plaintext_port_is_told_why(server, ca):
 
 
 def test_a_stalled_handshake_is_closed_and_a_silent_probe_is_no_failure(tls_server):
-    before = metric(tls_server, "tls_handshakeFailures")
+    before = metric(http_port(tls_server.text), "tls_handshakeFailures")
     address = ("localhost", tls_server.port)
     with socket.create_connection(address, 20) as silent, socket.create_connection(address, 20) as stalled:
         stalled.sendall(b"\x16\x03\x01\x01\x00")
         assert silent.recv(1) == stalled.recv(1) == b""
-    poll(lambda: metric(tls_server, "tls_handshakeFailures") > before, "the failure was not counted")
-    assert metric(tls_server, "tls_handshakeFailures") == before + 1
+    poll(lambda: metric(http_port(tls_server.text), "tls_handshakeFailures") > before, "the failure was not counted")
+    assert metric(http_port(tls_server.text), "tls_handshakeFailures") == before + 1
 
 
 @pytest.mark.full
@@ -260,8 +256,9 @@ def test_certificates_rotate_under_load(make_server, ca, tmp_path):
         live.certificate.unlink()
         poll(lambda: "cannot be read" in server.text(), "no warning")
         assert presented() == "third"
-        assert round((metric(server, "tls_certificateExpiryTime", 'certificate="server"') - time.time()) / 86400) == 200
-        assert metric(server, "tls_reloadFailures") > 0
+        expiry = metric(http_port(server.text), "tls_certificateExpiryTime", certificate="server")
+    assert round((expiry - time.time()) / 86400) == 200
+        assert metric(http_port(server.text), "tls_reloadFailures") > 0
         install(ca.issue("last", days=2), live)
         poll(lambda: presented() == "last" and "certificate expires soon" in server.text(), "no reload after a failure")
     finally:

@@ -14,6 +14,7 @@ from harness import poll
 from local_proxy import Proxy
 from roles import ZooKeeper
 from secured import SecuredCluster
+from status_api import is_green
 
 TABLE = ["table", "create", "events", "--column", "a INT", "--buckets", "3", "--set", "table.replication.factor=3"]
 
@@ -25,10 +26,6 @@ def numbers(target, *flags):
 def append(target, values, *flags):
     rows = "".join(json.dumps({"a": value}) + "\n" for value in values)
     cli.strom(target, "append", "events", "--format", "json", *flags, stdin=rows)
-
-
-def is_green(target, *flags):
-    return cli.run(target, "cluster", "health", "--check", *flags).returncode == 0
 
 
 def test_a_secured_local_cluster_fails_over_and_the_proxy_follows_a_server_that_moves(tmp_path, monkeypatch):

@@ -10,9 +10,10 @@ import pytest
 from cli import scan, strom
 from harness import poll
 from released import released_binary
-from role_cluster import RoleCluster, await_green, await_issue
+from role_cluster import RoleCluster
 from roles import ZooKeeper
 from server import BINARY
+from status_api import await_green, await_issue
 
 pytestmark = [pytest.mark.full, pytest.mark.timeout(5400)]  # The release may have to be built first.
 
