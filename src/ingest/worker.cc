@@ -81,6 +81,7 @@ async::Task<Result<Worker::ForeignTables>> Worker::store(model::PipelineCheckpoi
   while (true) {
     Result<model::IngestOrders> orders = co_await heartbeat(checkpoint);
     if (orders.ok()) {
+      STROM_CHECK(checkpoint.version == job_.checkpoint.version + 1, "checkpoints are stored one at a time");
       if (orders->foreign_tables.empty()) job_.checkpoint = std::move(checkpoint);
       co_return std::move(orders->foreign_tables);
     }

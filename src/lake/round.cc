@@ -31,6 +31,8 @@ class Round {
     const bool follows_others = seen_.current != seen_.snapshot;
     const Written written =
         STROM_CO_TRY(co_await lake_.write(record_, follows_others || has_unreadable_rows()));
+    STROM_CHECK(written.commits || written.records == 0, "LAKE-1: {} has records without a commit",
+                table_.path);
     if (written.commits) {
       if (!STROM_CO_TRY(co_await schema_is_current())) co_return true;
       for (const auto& [bucket, offset] : written.offsets) record_.offsets[bucket] = offset;
@@ -100,6 +102,7 @@ class Round {
   }
 
   Task<Status> register_interrupted_round() {
+    STROM_CHECK(seen_.snapshot, "LAKE-5: the interrupted round of {} has no snapshot", table_.path);
     const Status registered =
         co_await client::register_interrupted_snapshot(connection_, table_, seen_, deadline());
     if (!registered.ok()) {

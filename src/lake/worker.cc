@@ -70,6 +70,9 @@ Task<Result<bool>> Worker::heartbeat(bool request_table, Deadline deadline) {
     if (table.claim && !table.cancelled) request.running.push_back(*table.claim);
   }
   const auto response = STROM_CO_TRY(co_await client::LakeClient(connection_).heartbeat(request, deadline));
+  STROM_CHECK(request.finished.size() <= unreported_.finished.size() &&
+                  request.failed.size() <= unreported_.failed.size(),
+              "two heartbeats have reported the same round");
   // More rounds may have ended meanwhile.
   unreported_.finished.erase(unreported_.finished.begin(),
                              unreported_.finished.begin() + std::ssize(request.finished));
@@ -90,6 +93,7 @@ void Worker::start_round(const client::TieringClaim& claim) {
     unreported_.failed.push_back({claim, "the worker is stopping, or still ending an earlier round"});
     return;
   }
+  STROM_CHECK(!table.cancelled, "the cancelled lake table of {} was kept", claim.path);
   table.claim = claim;
   scope_.spawn(tier(claim));
 }
@@ -97,6 +101,7 @@ void Worker::start_round(const client::TieringClaim& claim) {
 Task<void> Worker::tier(client::TieringClaim claim) {
   const Result<bool> more = co_await open_and_run(claim);
   Table& table = tables_.at(claim.table);
+  STROM_CHECK(table.claim, "the round of {} has outlived its claim", claim.path);
   if (more.ok() || table.cancelled) {
     unreported_.finished.push_back({claim, !more.ok() || *more});
   } else {

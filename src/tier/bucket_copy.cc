@@ -91,6 +91,8 @@ Status ChunkWriter::flush() {
 Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
                            const std::vector<columnar::Split>& in_lake) {
   using enum columnar::WriteMode;
+  STROM_CHECK(plan.mode == kChanges ? plan.from >= plan.source.start : copy.table.has_primary_key(),
+              "LAKE-8: bucket {} is planned from the deleted offset {}", plan.source.id, plan.from);
   if (plan.source.is_historical()) return copy_historical_bucket(copy, plan);
   ChunkWriter chunks(copy.table, copy.transaction,
                      {{}, plan.source.id.bucket.value, plan.source.bucket_count},

@@ -99,6 +99,7 @@ Status LakeTiering::open() {
 
 Task<Result<model::LakeSighting>> LakeTiering::refresh(std::string owner) {
   return blocking([this, owner = std::move(owner)]() -> Result<model::LakeSighting> {
+    STROM_CHECK(transaction_ == nullptr, "LAKE-2: {} is reloaded under a transaction", table_.path);
     const Status opened = lake_ == nullptr ? open() : Status();
     const Result<std::optional<lake::TieringSnapshot>> newest =
         opened.ok() ? lake_->refresh() : opened.error();
@@ -150,7 +151,10 @@ Result<std::vector<BucketPlan>> LakeTiering::plan(const model::LakeOffsets& tier
     const auto found = tiered.find(source.id);
     auto plan = STROM_TRY(
         plan_bucket(table_, source, found == tiered.end() ? std::nullopt : std::optional(found->second)));
-    if (plan) plans.push_back(*std::move(plan));
+    if (!plan) continue;
+    STROM_CHECK(found == tiered.end() || plan->from >= found->second,
+                "LAKE-1: bucket {} would be tiered again from offset {}", source.id, plan->from);
+    plans.push_back(*std::move(plan));
   }
   std::ranges::shuffle(plans, std::mt19937_64(resources_.runtime().random()));
   return plans;
@@ -210,6 +214,7 @@ Result<lake::Written> LakeTiering::copy(const model::LakeRecord& record,
     written.offsets[source.id] = (*result)->reached;
     written.records += (*result)->records;
   }
+  STROM_CHECK(!failed, "LAKE-1: {} would commit the rows of a failed copy", table_.path);
   return written;
 }
 
@@ -219,6 +224,7 @@ Task<Result<lake::Written>> LakeTiering::write(model::LakeRecord record, bool al
     // An empty lake table belongs to nobody until somebody has rows for it.
     if (!plans.empty() || lake_->head().has_snapshots) STROM_TRY(claim(record.owner));
     if (plans.empty() && !always && !STROM_TRY(lake_->evolved_since_snapshot())) return lake::Written();
+    STROM_CHECK(transaction_ == nullptr, "LAKE-1: {} has uncommitted rows of another round", table_.path);
     transaction_ = STROM_TRY(lake_->begin());
     return copy(record, plans);
   });
@@ -227,6 +233,7 @@ Task<Result<lake::Written>> LakeTiering::write(model::LakeRecord record, bool al
 // On a round's thread: a long compaction must not hold up the copies of other tables.
 Task<Result<bool>> LakeTiering::compact() {
   return blocking([this]() -> Result<bool> {
+    STROM_CHECK(transaction_ == nullptr, "LAKE-1: {} is compacted before its commit", table_.path);
     transaction_ = STROM_TRY(lake_->expire_partitions(
         [this](const std::vector<format::Value>& values) { return partition_name(table_, values); }));
     if (transaction_ != nullptr) return true;
@@ -240,6 +247,7 @@ Task<Result<bool>> LakeTiering::compact() {
 
 Task<Result<int64_t>> LakeTiering::commit(std::string offsets_path) {
   return blocking([this, path = std::move(offsets_path)]() -> Result<int64_t> {
+    STROM_CHECK(transaction_ != nullptr, "LAKE-1: {} commits offsets without a transaction", table_.path);
     const std::unique_ptr<columnar::Transaction> transaction = std::move(transaction_);
     if (cancelled_) return make_error(ErrorCode::kFencedTieringEpoch, "the round was cancelled");
     return transaction->commit(path);

@@ -40,6 +40,7 @@ async::Task<Status> Driver::write_checkpoint() {
   State state{.source = has_history_ ? source_.state() : "", .tables = {}};
   std::vector<std::pair<Table*, TableState>> snapshot;
   for (Table& table : tables_) {
+    STROM_CHECK(!table.following || table.state.phase == Phase::kCopied, "a copy keeps its start position");
     if (table.following) table.state.position = std::max(table.state.position, reached);
     if (table.listed) snapshot.emplace_back(&table, table.state);
   }
@@ -90,6 +91,7 @@ async::Task<Result<TableState>> Driver::make_durable(Table& table, TableState st
 }
 
 async::Task<Status> Driver::confirm() {
+  STROM_CHECK(!background_checkpoint_, "the source releases its log only between checkpoints");
   if (!streaming_) co_return Status();
   LogPosition position = saved_reached_;
   for (const Table& table : tables_) {

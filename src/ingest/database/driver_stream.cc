@@ -32,6 +32,7 @@ async::Task<Status> Driver::start_stream() {
     leave_stream(table);
     if (!table.active() || table.state.phase != Phase::kCopied) continue;
     STROM_CHECK(table.saved.phase == Phase::kCopied, "a copy is stored before the first change");
+    STROM_CHECK(table.mirror.is_open(), "a following table has a writer, which checkpoints fsync");
     table.following = true;
     table.mirror.rewind();
     followers_[table.state.id] = &table;
@@ -118,8 +119,10 @@ Status Driver::apply(Table& table, SourceEvent& event) {
 }
 
 void Driver::pass_boundary(const SourceEvent& event) {
-  for (Table* table : in_transaction_)
+  for (Table* table : in_transaction_) {
+    STROM_CHECK(table->following || table->open_changes == 0, "a count advances only with its position");
     table->state.count = table->state.count + std::exchange(table->open_changes, 0);
+  }
   in_transaction_.clear();
   reached_ = std::max(reached_, event.position);
   if (event.commit_ms > 0) worker_.arrived_up_to(event.commit_ms);

@@ -142,6 +142,7 @@ async::Task<Status> Driver::start_table(Table& table) {
   const Result<model::SourcePosition> era = co_await table.mirror.create(table.state, table.described);
   if (!era.ok()) co_return absorb(table, era.error());
   TableState& state = table.state;
+  STROM_CHECK(*era > state.count, "a copy starts after all earlier changes of its table");
   state.phase = Phase::kEmptying;
   state.id = table.described.id;
   state.marker = table.described.marker;
@@ -196,6 +197,7 @@ async::Task<Status> Driver::copy_page(Table& table) {
   TableState& state = table.state;
   std::optional<CopyPage> page = STROM_CO_TRY(co_await read_page(table));
   if (!page) co_return Status();
+  STROM_CHECK(state.phase == Phase::kCopying && !table.following, "copied rows precede all changes");
   const int64_t rows = std::ssize(page->rows);
   const Status written = co_await table.mirror.copy(state.count, table.described, std::move(page->rows));
   if (!written.ok()) co_return absorb(table, written);

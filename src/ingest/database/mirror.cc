@@ -182,6 +182,7 @@ Status Mirror::adopt(std::shared_ptr<const SourceTable> definition) {
 
 Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
   if (count <= applied_) return false;
+  STROM_CHECK(mapper_ && definition_, "a definition is adopted before its changes");
   SourceRow& row = event.row;
   const bool deletes = event.kind == SourceEvent::Kind::kDelete;
   const bool moves = !deletes && event.before && !mapper_->same_key(event.before->values, row.values);

@@ -154,6 +154,7 @@ Task<Status> Feed::checkpoint() {
 // Updates the progress, and returns the last sync whose records have all been added.
 int64_t Feed::pass_goals() {
   const auto missing = [&](const Goal& goal) {
+    STROM_CHECK(goal.partitions.size() <= sink_->state().partitions.size(), "a partition has no position");
     int64_t records = 0;
     for (size_t i = 0; i < goal.partitions.size(); ++i)
       records += std::max<int64_t>(goal.partitions[i].end - sink_->state().partitions[i].next, 0);

@@ -140,6 +140,8 @@ Task<Status> Sink::drain() {
   Status status = co_await sync_letters();
   for (const Pending& one : pending_) {
     if (status.ok() && one.change.kind != Change::Kind::kNone) {
+      STROM_CHECK(!state_.erasing, "a row of {} precedes the emptying of its table", topic_);
+      STROM_CHECK(letters_ == nullptr || !letters_unsynced_, "a row of {} overtakes a dead letter", topic_);
       if (rows_->full()) status = co_await rows_->wait_for_room(worker_.deadline());
       if (status.ok()) status = write_change(*rows_, point(one.partition, one.offset + 1), one.change);
     }
@@ -195,6 +197,7 @@ Task<Status> Sink::checkpoint() {
     replaying = replaying || state_.partitions[i].next < stored(rows_, i).end;
   state_.letters_in_doubt = replaying;
   if (std::ranges::none_of(state_.partitions, &PartitionState::rereads)) stored_rows_.reset();
+  STROM_CHECK(pending_.empty() && !failure_, "the checkpoint of {} has unwritten records", topic_);
   checkpoints_.put(topic_, state_);
   co_return Status();
 }

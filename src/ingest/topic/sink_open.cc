@@ -67,6 +67,7 @@ Task<Status> Sink::open(TopicReader& reader) {
   for (size_t i = 0; i < state_.partitions.size(); ++i)
     state_.partitions[i].next = std::max(state_.partitions[i].next, stored(rows_, i).complete);
   STROM_CO_TRY(follow_topic(status, mode_, state_));
+  STROM_CHECK(state_.partitions.size() == status.partitions.size(), "a partition has no position");
   bool has_letters_ahead = false;
   for (size_t i = 0; i < state_.partitions.size(); ++i) {
     const StoredRange rows = stored(rows_, i);
@@ -122,6 +123,7 @@ Task<Status> Sink::open_letters() {
 }
 
 Task<Status> Sink::enter_eras() {
+  STROM_CHECK(!state_.erasing, "{} enters its eras before its table is empty", topic_);
   STROM_CO_TRY(co_await fence(rows_, 0));
   co_return co_await fence(letters_, 0);
 }
