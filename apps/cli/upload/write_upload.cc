@@ -1,9 +1,9 @@
 // write_upload() of upload_job.h.
 #include <fstream>
 
+#include "admin/http_status.h"
 #include "auth/crypto.h"
 #include "cli/upload/upload_job.h"
-#include "client/retry.h"
 #include "load/load_file.h"
 #include "load/load_hook.h"
 
@@ -53,30 +53,11 @@ Result<std::string> load_upload(const UploadJob& job, load::LoadHook& hook) {
 }
 
 int upload_status(ErrorCode code, const load::LoadHook& hook) {
-  switch (code) {
-    case ErrorCode::kCorruptRecord:
-    case ErrorCode::kCorruptMessage:
-      return 400;
-    case ErrorCode::kAuthorization:
-      return 403;
-    case ErrorCode::kDatabaseNotExist:
-    case ErrorCode::kTableNotExist:
-    case ErrorCode::kPartitionNotExists:
-      return 404;
-    case ErrorCode::kOutOfOrderSequence:
-      return hook.writer.repeatable ? 409 : 503;
-    case ErrorCode::kStorage:  // The readers use these two codes as well.
-    case ErrorCode::kUnknownServerError:
-      return hook.write_failed ? 500 : 400;
-    case ErrorCode::kAuthenticate:
-      return 503;
-    case ErrorCode::kRequestTimeOut:
-      return 504;
-    case ErrorCode::kDiskWriteLocked:
-      return 507;
-    default:
-      return client::may_pass(code) ? 503 : 400;
-  }
+  if (code == ErrorCode::kOutOfOrderSequence) return hook.writer.repeatable ? 409 : 503;
+  // The readers use these two codes as well.
+  if (code == ErrorCode::kStorage || code == ErrorCode::kUnknownServerError)
+    return hook.write_failed ? 500 : 400;
+  return admin::http_status(code, admin::kUploadRows);
 }
 
 }  // namespace

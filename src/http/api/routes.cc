@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "admin/http_status.h"
 #include "auth/access_control.h"
 #include "base/display_text.h"
 #include "http/api/sql.h"
@@ -101,44 +102,6 @@ ApiTask run_authorized(const ApiRoute& route, ApiCall& call) {
   co_return co_await route.handler(call);
 }
 
-int http_status(ErrorCode code) {
-  switch (code) {
-    case ErrorCode::kInvalidConfig:
-    case ErrorCode::kInvalidDatabase:
-    case ErrorCode::kInvalidTable:
-    case ErrorCode::kNonPrimaryKeyTable:
-    case ErrorCode::kPartitionSpecInvalid:
-    case ErrorCode::kTableNotPartitioned:
-    case ErrorCode::kBucketMaxNum:
-    case ErrorCode::kConfig:
-    case ErrorCode::kInvalidAlterTable:
-    case ErrorCode::kInvalidReplicationFactor:
-    case ErrorCode::kLakeStorageNotConfigured:
-    case ErrorCode::kPartitionMaxNum:
-      return 400;
-    case ErrorCode::kAuthorization:
-      return 403;
-    case ErrorCode::kDatabaseNotExist:
-    case ErrorCode::kTableNotExist:
-    case ErrorCode::kPartitionNotExists:
-    case ErrorCode::kServerNotExist:
-      return 404;
-    case ErrorCode::kDatabaseAlreadyExist:
-    case ErrorCode::kTableAlreadyExist:
-    case ErrorCode::kLakeTableAlreadyExist:
-    case ErrorCode::kPartitionAlreadyExists:
-    case ErrorCode::kInsufficientKvLeaderReplicaCapacity:
-    case ErrorCode::kInvalidServerRackInfo:
-    case ErrorCode::kRebalanceFailure:
-    case ErrorCode::kNoRebalanceInProgress:
-      return 409;
-    case ErrorCode::kRequestTimeOut:
-      return 504;
-    default:
-      return client::may_pass(code) ? 503 : 500;
-  }
-}
-
 // Gives each call a session and a deadline, and bounds how many run at once.
 class ApiRunner {
  public:
@@ -167,8 +130,9 @@ class ApiRunner {
     co_await session.close();
     --running_;
     finished_.notify_all();
-    co_return body.ok() ? json_response(*body)
-                        : error_response(http_status(body.code()), body.error().message);
+    co_return body.ok()
+        ? json_response(*body)
+        : error_response(admin::http_status(body.code(), admin::kApiRoutes), body.error().message);
   }
 
  private:

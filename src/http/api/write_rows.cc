@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "admin/http_status.h"
 #include "async/wait_list.h"
 #include "async/worker.h"
 #include "auth/access_control.h"
@@ -50,14 +51,7 @@ struct UploadCall {
 
 // Returns the response to an error that precedes the load.
 Response upload_refusal(const Error& error) {
-  constexpr std::pair<ErrorCode, int> kStatuses[] = {
-      {ErrorCode::kAuthorization, 403},  {ErrorCode::kRequestTimeOut, 408},
-      {ErrorCode::kRecordTooLarge, 413}, {ErrorCode::kUnsupportedVersion, 415},
-      {ErrorCode::kNetwork, 503},        {ErrorCode::kStorage, 507}};
-  for (const auto& [code, status] : kStatuses) {
-    if (code == error.code) return error_response(status, error.message);
-  }
-  return error_response(400, error.message);
+  return error_response(admin::http_status(error.code, admin::kUploadBody), error.message);
 }
 
 Status check_upload_size(const Host& host, uint64_t bytes) {

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "admin/http_status.h"
 #include "http/iceberg/handlers.h"
 #include "http/schemas/slots.h"
 
@@ -61,25 +62,10 @@ Response catalog_error(int status, std::string_view message, std::string_view ty
 }
 
 Response catalog_error(const Error& error) {
-  switch (error.code) {
-    case ErrorCode::kInvalidConfig:
-    case ErrorCode::kLakeStorageNotConfigured:
-      return catalog_error(400, error.message);
-    case ErrorCode::kAuthorization:
-    case ErrorCode::kSecurityToken:
-      return catalog_error(403, error.message);
-    case ErrorCode::kDatabaseNotExist:
-      return catalog_error(404, error.message, "NoSuchNamespaceException");
-    case ErrorCode::kTableNotExist:
-      return catalog_error(404, error.message, "NoSuchTableException");
-    case ErrorCode::kLakeSnapshotNotExist:
-    case ErrorCode::kStorage:
-      return catalog_error(500, error.message);
-    default:
-      return catalog_error(
-          error.code == ErrorCode::kRequestTimeOut || client::may_pass(error.code) ? 503 : 500,
-          error.message);
-  }
+  const int status = admin::http_status(error.code, admin::kCatalogRoutes);
+  if (status != 404) return catalog_error(status, error.message);
+  const bool table = error.code == ErrorCode::kTableNotExist;
+  return catalog_error(status, error.message, table ? "NoSuchTableException" : "NoSuchNamespaceException");
 }
 
 Response restate_refusal(Response refusal) {
