@@ -22,9 +22,7 @@ constexpr size_t kLongestError = 1500;  // errors may quote input of any size
 std::string_view remedy_for(const Error& error, const rpc::ClientSecurity& security) {
   if (error.code != ErrorCode::kAuthenticate && error.code != ErrorCode::kRetriableAuthenticate)
     return ". Check that the server is running, or set its address with --server or $STROM_SERVER";
-  for (const std::string_view explained : {" TLS ", "requires TLS", "too many failed logins"}) {
-    if (error.message.contains(explained)) return "";
-  }
+  if (error.cause == Cause::kTls || error.cause == Cause::kThrottled) return "";
   return security.user.empty() ? ". Log in with --user, $STROM_USER or --profile"
                                : ". Check --user, the password and --sasl-mechanism, or the profile";
 }

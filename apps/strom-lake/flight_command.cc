@@ -134,9 +134,7 @@ Status choose_login(const FlightArguments& arguments, sql::FlightOptions& option
   }
   if (anonymous.ok()) return {};
   // A rejected certificate has the same code as a missing login.
-  const std::string& reason = anonymous.error().message;
-  if (anonymous.code() != ErrorCode::kAuthenticate || reason.contains(" TLS ") ||
-      reason.contains("requires TLS"))
+  if (anonymous.code() != ErrorCode::kAuthenticate || anonymous.cause() == Cause::kTls)
     return anonymous.error();
   options.verify_login = [cluster](const client::BasicCredentials& user) -> Status {
     return with_cluster_as(cluster, user, [](const query::Source&) { return Status(); });

@@ -9,11 +9,10 @@ namespace strom::async {
 inline constexpr std::string_view kRefusalSuffix = ": Connection refused";
 
 inline Error connection_refused(const Address& address) {
-  return make_error(ErrorCode::kNetwork, "failed to connect to {}{}", address.to_string(), kRefusalSuffix);
+  return make_error(ErrorCode::kNetwork, Cause::kRefused, "failed to connect to {}{}", address.to_string(),
+                    kRefusalSuffix);
 }
 
-inline bool is_connection_refused(const Error& error) {
-  return error.code == ErrorCode::kNetwork && error.message.ends_with(kRefusalSuffix);
-}
+inline bool is_connection_refused(const Error& error) { return error.cause == Cause::kRefused; }
 
 }  // namespace strom::async

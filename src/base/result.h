@@ -5,6 +5,7 @@
 #include <new>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 #include <variant>  // for code that relies on this header to include it
@@ -14,10 +15,38 @@
 
 namespace strom {
 
+// Says what happened where the code does not. Callers decide by code and cause, never by the message.
+enum class Cause : uint8_t {
+  kNone,
+  kNotFound,      // The file does not exist.
+  kDenied,        // The store has denied access.
+  kCredentials,   // There are no credentials for the store, or it may have rejected them.
+  kUnsupported,   // The peer does not offer the operation.
+  kPeerFault,     // The peer has failed on this request, but may serve others.
+  kRefused,       // The host is up, and nothing listens on the port.
+  kTls,           // A TLS handshake has failed or is required.
+  kThrottled,     // The server refuses logins for a while.
+  kWrongProcess,  // The request was meant for another incarnation of the server.
+  kMetastore,     // The metadata store has failed.
+  kCorrupt,       // A local log is corrupt.
+  kQuoting,       // The quotes of a CSV record are malformed.
+  kOtherReader,   // Another reader has consumed the source's log.
+  kRepairing,     // A lake or bucket is being repaired.
+  kRepairFailed,
+};
+
 struct Error {
   ErrorCode code = ErrorCode::kUnknownServerError;
   std::string message;
+  Cause cause = Cause::kNone;
 };
+
+// Programs that use the client may bind an error as `auto [code, message]`.
+template <size_t I, class E>
+  requires std::is_same_v<std::remove_cvref_t<E>, Error>
+auto&& get(E&& error) {
+  return std::get<I>(std::forward_as_tuple(std::forward<E>(error).code, std::forward<E>(error).message));
+}
 
 // Error paths are compiled once, because inline copies at every call are a large part of the build time.
 namespace internal_result {
@@ -25,7 +54,8 @@ namespace internal_result {
 [[noreturn]] void no_value(const Error& error);
 [[noreturn]] void no_error();
 
-[[gnu::cold]] Error format_error(ErrorCode code, fmt::string_view format, fmt::format_args args);
+[[gnu::cold]] Error format_error(ErrorCode code, Cause cause, fmt::string_view format, fmt::format_args args);
+[[gnu::cold]] Error prefix_error(const Error& error, fmt::string_view format, fmt::format_args args);
 // `storage` must not hold an error yet.
 [[gnu::cold]] void construct(Error* storage, const Error& error);
 [[gnu::cold]] void construct(Error* storage, Error&& error) noexcept;
@@ -35,7 +65,22 @@ namespace internal_result {
 // error(ErrorCode::kTableNotExist, "table {} does not exist", path)
 template <class... Args>
 [[nodiscard]] Error make_error(ErrorCode code, fmt::format_string<Args...> format, Args&&... args) {
-  return internal_result::format_error(code, format, fmt::make_format_args(args...));
+  return internal_result::format_error(code, Cause::kNone, format, fmt::make_format_args(args...));
+}
+template <class... Args>
+[[nodiscard]] Error make_error(ErrorCode code, Cause cause, fmt::format_string<Args...> format,
+                               Args&&... args) {
+  return internal_result::format_error(code, cause, format, fmt::make_format_args(args...));
+}
+// Returns the code and cause of `error` with another message.
+template <class... Args>
+[[nodiscard]] Error reword(const Error& error, fmt::format_string<Args...> format, Args&&... args) {
+  return internal_result::format_error(error.code, error.cause, format, fmt::make_format_args(args...));
+}
+// Returns `error` with a context and a colon before its message.
+template <class... Args>
+[[nodiscard]] Error in_context(const Error& error, fmt::format_string<Args...> format, Args&&... args) {
+  return internal_result::prefix_error(error, format, fmt::make_format_args(args...));
 }
 
 // The state is a plain union, because a std::variant per result type makes every file slower to compile.
@@ -93,6 +138,7 @@ class [[nodiscard]] Result {
   const Error& error() const& { return check_error(), error_; }
   Error&& error() && { return check_error(), std::move(error_); }
   ErrorCode code() const { return ok() ? ErrorCode::kNone : error_.code; }
+  Cause cause() const { return ok_ ? Cause::kNone : error_.cause; }
 
  private:
   void check() const {
@@ -144,6 +190,7 @@ class [[nodiscard]] Result<void> {
   const Error& error() const& { return error_; }
   Error&& error() && { return std::move(error_); }
   ErrorCode code() const { return ok_ ? ErrorCode::kNone : error_.code; }
+  Cause cause() const { return ok_ ? Cause::kNone : error_.cause; }
 
  private:
   union {
@@ -155,6 +202,11 @@ class [[nodiscard]] Result<void> {
 using Status = Result<void>;
 
 }  // namespace strom
+
+template <>
+struct std::tuple_size<strom::Error> : std::integral_constant<size_t, 2> {};
+template <size_t I>
+struct std::tuple_element<I, strom::Error> : std::conditional<I == 0, strom::ErrorCode, std::string> {};
 
 // auto value = STROM_TRY(function_that_returns_a_result());   returns the error to the caller, else yields
 // the value.

@@ -101,5 +101,14 @@ TEST(ErrorCode, HasNameAndRetryRule) {
   EXPECT_EQ(error_name(static_cast<ErrorCode>(12345)), "UNKNOWN");
 }
 
+TEST(Result, ACauseSurvivesNewMessages) {
+  const Error missing = make_error(ErrorCode::kStorage, Cause::kNotFound, "no {}", "file");
+  const Status status = in_context(reword(missing, "{}; retry", missing.message), "table {}", 7);
+  const auto [code, message] = status.error();
+  EXPECT_EQ(code, ErrorCode::kStorage);
+  EXPECT_EQ(message, "table 7: no file; retry");
+  EXPECT_EQ(status.cause(), Cause::kNotFound);
+}
+
 }  // namespace
 }  // namespace strom

@@ -3,6 +3,7 @@
 #include "client/call.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/scan.pb.h"
+#include "rpc/remote_error.h"
 
 namespace strom::client {
 
@@ -106,7 +107,7 @@ Task<Status> Admin::probe_bucket(model::PhysicalTablePath path, model::BucketId 
   std::vector<model::BucketId> buckets(1, bucket);
   for (const BucketNumber& end : STROM_CO_TRY(co_await ask_offsets(
            std::move(channel), placement, std::move(buckets), Position::latest(), deadline))) {
-    if (end.error) co_return *end.error;
+    if (end.error) co_return rpc::remote_error(end.error->code, end.error->message);
   }
   co_return Status();
 }

@@ -182,7 +182,7 @@ bool is_pinned(const Metadata& metadata, int64_t snapshot) {
 // Some catalogs return a server error for a tag, which differs from an outage in that the table still loads.
 bool refuses_tag(TableHandle& table, const Error& error) {
   return error.code == ErrorCode::kInvalidConfig || error.code == ErrorCode::kAuthorization ||
-         ((error.message.contains("HTTP 500") || error.message.contains("HTTP 501")) && table.reload().ok());
+         (error.cause == Cause::kPeerFault && table.reload().ok());
 }
 
 }  // namespace

@@ -219,7 +219,7 @@ Result<webclient::HttpRequest> RestClient::prepare(const Call& call, const model
 Result<RestResponse> RestClient::send_with_retries(const Call& call, const model::Properties& options) {
   const auto failed = [&](const Error& error) {
     std::string reason = error.message;
-    if (reason.contains("cert")) reason += "; check datalake.iceberg.ssl.cabundle";
+    if (error.cause == Cause::kTls) reason += "; check datalake.iceberg.ssl.cabundle";
     if (call.asks_for_token) return Error{error.code, reason};
     return make_error(error.code, "request to the Iceberg REST catalog {} failed: {}",
                       printable_url(setting_or(options, "uri")), reason);
@@ -270,7 +270,8 @@ Error RestClient::failure(std::string_view action, const RestResponse& response)
         "; check the AWS identity and its permissions, datalake.iceberg.rest.signing-name and "
         "datalake.iceberg.rest.signing-region";
   }
-  return make_error(code, "the Iceberg REST catalog {} failed to {}: HTTP {} {}{}",
+  const Cause cause = response.status == 500 || response.status == 501 ? Cause::kPeerFault : Cause::kNone;
+  return make_error(code, cause, "the Iceberg REST catalog {} failed to {}: HTTP {} {}{}",
                     printable_url(setting_or(options_, "uri")), action, response.status, response.message,
                     remedy);
 }

@@ -21,8 +21,7 @@ std::string with_s3_scheme(const std::string& prefix) {
 // S3 returns 400 for an expired token, and other stores 403.
 bool may_be_about_credentials(const Error& error) {
   return error.code == ErrorCode::kStorage &&
-         (error.message.contains("HTTP 400") || error.message.contains("HTTP 401") ||
-          error.message.contains("HTTP 403"));
+         (error.cause == Cause::kCredentials || error.cause == Cause::kDenied);
 }
 
 }  // namespace
@@ -108,7 +107,7 @@ Result<T> TableStore::call(const std::string& path, const std::function<Result<T
   }
   if (result.ok()) return result;
   Error error = std::move(result).error();
-  if (!may_be_about_credentials(error) && !error.message.contains("credential chain")) return error;
+  if (!may_be_about_credentials(error) && error.cause != Cause::kCredentials) return error;
   if (route.is_vended) {
     error.message = error.message.substr(0, error.message.find(';', error.message.rfind("HTTP 4"))) +
                     "; the Iceberg REST catalog vended these credentials, so check the table's grants there";

@@ -62,8 +62,7 @@ Status FileStore::check_conditional_writes(const std::string& path) {
   const Result<bool> overwritten = create_unchecked(probe, {2});
   (void)remove(probe);
   // The plain write has just succeeded, so a rejection is about the header, unless it is about permissions.
-  const bool rejected =
-      overwritten.code() == ErrorCode::kStorage && !overwritten.error().message.contains("HTTP 403");
+  const bool rejected = overwritten.code() == ErrorCode::kStorage && overwritten.cause() != Cause::kDenied;
   if (rejected || STROM_TRY(Result<bool>(overwritten))) {
     return make_error(ErrorCode::kLakeStorageNotConfigured,
                       "the store of {} {} conditional writes (If-None-Match), so concurrent commits could "

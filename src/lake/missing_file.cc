@@ -18,7 +18,7 @@ Status probe_snapshot_files(Store& store, const std::vector<SnapshotFile>& files
   for (size_t i = store.random() % step; i < files.size(); i += step) {
     const auto& [path, bytes] = files[i];
     const Result<Buffer> end = store.read_range(path, bytes > 0 ? static_cast<uint64_t>(*bytes) - 1 : 0, 2);
-    if (!end.ok() && !end.error().message.ends_with("not found")) return end.error();
+    if (!end.ok() && end.cause() != Cause::kNotFound) return end.error();
     if (!end.ok())
       return make_error(ErrorCode::kLakeSnapshotNotExist, "file {} of the lake snapshot not found", path);
     if (bytes > 0 && end->size() != 1) {
@@ -30,8 +30,8 @@ Status probe_snapshot_files(Store& store, const std::vector<SnapshotFile>& files
 }
 
 bool cannot_be_listed(const std::string& directory, const Error& error) {
-  return error.message.contains("HTTP 405") ||
-         (is_in_table_bucket(directory) && error.message.contains("HTTP 403"));
+  return error.cause == Cause::kUnsupported ||
+         (is_in_table_bucket(directory) && error.cause == Cause::kDenied);
 }
 
 }  // namespace

@@ -10,8 +10,7 @@ namespace strom::load {
 
 Result<std::span<const text::CsvCell>> peek_record(text::CsvReader& reader, text::CsvDialect dialect) {
   auto cells = reader.peek(dialect);
-  if (cells.ok() || cells.code() != ErrorCode::kCorruptRecord || !cells.error().message.contains("quote"))
-    return cells;
+  if (cells.cause() != Cause::kQuoting) return cells;
   return make_error(cells.code(), "{}; use --no-quotes if quotes are ordinary characters in this file",
                     cells.error().message);
 }

@@ -52,8 +52,9 @@ class SegmentLoader {
 
   template <class... Args>
   Error damaged(fmt::format_string<Args...> format, Args&&... args) const {
-    return make_error(ErrorCode::kLogStorage, "the log of bucket {} in {} is corrupt: {}. {}", request_.name,
-                      request_.path, fmt::format(format, std::forward<Args>(args)...), kCorruptLogAdvice);
+    return make_error(ErrorCode::kLogStorage, Cause::kCorrupt,
+                      "the log of bucket {} in {} is corrupt: {}. {}", request_.name, request_.path,
+                      fmt::format(format, std::forward<Args>(args)...), kCorruptLogAdvice);
   }
   // A tear is what a crash leaves behind what was synced; anywhere else it is damage.
   Status judge(const ScanEnd& scan, bool last) const {
@@ -227,7 +228,7 @@ class SegmentLoader {
 
 }  // namespace
 
-bool is_corrupt_log(const Error& error) { return error.message.ends_with(kCorruptLogAdvice); }
+bool is_corrupt_log(const Error& error) { return error.cause == Cause::kCorrupt; }
 
 Result<LoadedSegments> load_segments(async::Disk& disk, const LoadRequest& request,
                                      const std::vector<model::Offset>& bases) {

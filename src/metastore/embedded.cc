@@ -112,7 +112,8 @@ class EmbeddedMetastore final : public Metastore {
 
  private:
   async::Task<Result<CommitOutcome>> commit_now(std::vector<Operation> operations) {
-    if (db_ == nullptr) co_return make_error(ErrorCode::kLogStorage, "the metadata store is closed");
+    if (db_ == nullptr)
+      co_return make_error(ErrorCode::kLogStorage, Cause::kMetastore, "the metadata store is closed");
     if (!broken_.ok()) co_return broken_.error();
     std::vector<Tree::Change> changes;
     CommitOutcome outcome = tree_->plan(operations, changes);

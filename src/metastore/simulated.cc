@@ -91,7 +91,7 @@ class SimMetastore final : public Metastore {
     last_arrival_ = std::max(arrival, last_arrival_ + async::Duration(1));
     co_await async::sleep_until(loop_, async::Deadline{last_arrival_});
     if (!*open_ || !service_.hears(session_)) {
-      co_return make_error(ErrorCode::kNetwork,
+      co_return make_error(ErrorCode::kNetwork, Cause::kMetastore,
                            "the session with the metadata store has ended, or it can't be reached");
     }
     co_return Status();

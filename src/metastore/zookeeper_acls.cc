@@ -74,13 +74,13 @@ Task<Status> ZooKeeperSession::check_root_access() {
 
 Error ZooKeeperSession::access_denied() const {
   if (config_.digests.empty()) {
-    return make_error(ErrorCode::kInvalidConfig,
+    return make_error(ErrorCode::kInvalidConfig, Cause::kMetastore,
                       "ZooKeeper at {} denied unauthenticated access under {}; set "
                       "strom.zookeeper.digest.password",
                       config_.servers, absolute("/"));
   }
   const std::string& digest = config_.digests.front();
-  return make_error(ErrorCode::kInvalidConfig,
+  return make_error(ErrorCode::kInvalidConfig, Cause::kMetastore,
                     "ZooKeeper at {} denied user '{}' access under {}; check strom.zookeeper.digest.username "
                     "and strom.zookeeper.digest.password",
                     config_.servers, digest.substr(0, digest.find(':')), absolute("/"));

@@ -275,9 +275,10 @@ void ZooKeeperSession::fail_calls() {
 }
 
 Error ZooKeeperSession::failure(int code) const {
-  if (ended_) return make_error(ErrorCode::kNetwork, "the ZooKeeper session has ended; retry");
+  if (ended_)
+    return make_error(ErrorCode::kNetwork, Cause::kMetastore, "the ZooKeeper session has ended; retry");
   if (code == ZNOAUTH) return access_denied();
-  return make_error(is_lost(code) ? ErrorCode::kNetwork : ErrorCode::kUnknownServerError,
+  return make_error(is_lost(code) ? ErrorCode::kNetwork : ErrorCode::kUnknownServerError, Cause::kMetastore,
                     "ZooKeeper at {}: {}", config_.servers, zerror(code));
 }
 

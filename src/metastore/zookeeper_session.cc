@@ -147,7 +147,7 @@ Task<Status> ZooKeeperSession::connected(async::Deadline deadline) {
   while (!connected_) {
     if (ended_) co_return failure(ZSESSIONEXPIRED);
     if (co_await moved_.wait(deadline) == async::WaitResult::kReady) continue;
-    co_return make_error(ErrorCode::kNetwork,
+    co_return make_error(ErrorCode::kNetwork, Cause::kMetastore,
                          "failed to connect to ZooKeeper at {}; check that it is running and that "
                          "zookeeper.address is correct",
                          config_.servers);

@@ -1,5 +1,5 @@
 // Fixed phrases in the errors of a bucket whose log ends before its lake snapshot. Such errors must have
-// codes that clients retry, so `strom cluster elect` recognizes them by these.
+// codes that clients retry, so rpc::remote_error() recognizes them by these.
 #pragma once
 
 #include <string_view>

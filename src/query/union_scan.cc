@@ -27,9 +27,8 @@ Error with_schema_change(const ScanParts& parts, const Error& error) {
 
 // Returns the error, with the offer to read the lake alone if a bucket is unavailable.
 Error with_lake_offer(const ScanParts& parts, Error error) {
-  const bool unavailable = error.code == ErrorCode::kLeaderNotAvailable ||
-                           error.code == ErrorCode::kNotLeaderOrFollower ||
-                           error.message.contains("no leader");
+  const bool unavailable =
+      error.code == ErrorCode::kLeaderNotAvailable || error.code == ErrorCode::kNotLeaderOrFollower;
   if (!unavailable) return error;
   const auto registered = usable_snapshot(parts);
   if (!registered.ok() || !*registered) return error;

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "async/event_loop.h"
+#include "base/result.h"
 #include "model/ids.h"
 
 namespace strom::remote {
@@ -21,6 +22,7 @@ struct TieringActivity {
   async::Duration upload_time{0};  // of those segments together
   uint64_t errors = 0;             // failed rounds
   std::string last_error;          // of the last round; empty if it succeeded
+  Cause last_cause = Cause::kNone;
   // Why the last round failed; at most one is set.
   bool unshared = false;          // another server cannot see the bucket's remote directory
   bool failing = false;           // any other reason, such as an outage of the store

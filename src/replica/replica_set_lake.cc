@@ -30,7 +30,7 @@ Task<Result<std::shared_ptr<Replica>>> ReplicaSet::reach_lake_end(std::shared_pt
   const auto lake = co_await lake_->registered_end(order.path.path, order.bucket);
   if (lake.ok() && (!*lake || (*lake)->offset <= replica->log().end_offset())) co_return replica;
   // A repair replaces a lost offsets file, and needs a leader for that. It takes no writes meanwhile.
-  if (!lake.ok() && lake.error().message.contains(model::kLakeRepairRuns)) {
+  if (lake.cause() == Cause::kRepairing) {
     replica->lake().hold_writes(true);
     co_return replica;
   }

@@ -5,6 +5,7 @@
 
 #include "base/endian.h"
 #include "base/strings.h"
+#include "rpc/remote_error.h"
 
 namespace strom::rpc {
 namespace {
@@ -150,7 +151,7 @@ Error decode_error(ByteView body) try {
   if (error_name(ErrorCode(code)) == "UNKNOWN") {
     return make_error(ErrorCode::kUnknownServerError, "unknown error code {}: {}", code, message);
   }
-  return Error{ErrorCode(code), std::move(message)};
+  return remote_error(ErrorCode(code), std::move(message));
 } catch (const protozero::exception& e) {
   return make_error(ErrorCode::kUnknownServerError, "the server returned a malformed error response: {}",
                     e.what());

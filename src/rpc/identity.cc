@@ -29,9 +29,6 @@ Status check_coordinator(const PeerIdentity& peer) {
   return unexpected_role(peer);
 }
 
-bool reached_wrong_process(const Error& error) {
-  return error.code == ErrorCode::kInvalidCoordinator &&
-         error.message.starts_with("the control request is for incarnation");
-}
+bool reached_wrong_process(const Error& error) { return error.cause == Cause::kWrongProcess; }
 
 }  // namespace strom::rpc

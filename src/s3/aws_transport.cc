@@ -275,7 +275,7 @@ void on_credentials(aws_credentials* found, int /*error*/, void* context) {
       static_cast<Transport::Done<Credentials>*>(context));
   if (found == nullptr) {
     // Transient, because a container or instance metadata service may be down.
-    (*done)(make_error(ErrorCode::kRequestTimeOut,
+    (*done)(make_error(ErrorCode::kRequestTimeOut, Cause::kCredentials,
                        "the AWS credential chain found no credentials; set s3.access-key and s3.secret-key"));
     return;
   }

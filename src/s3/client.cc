@@ -114,8 +114,10 @@ Task<Result<Credentials>> Client::find_credentials(EventLoop& loop, Deadline dea
       transport->find_credentials([pending](Result<Credentials> found) { pending->set(std::move(found)); });
   });
   auto result = co_await wait<Credentials>(pending, deadline.earlier(loop.now() + config_.request_timeout));
-  if (!result) co_return fs::interrupted("the AWS credential chain (s3.access-key is not set)", deadline);
-  co_return *std::move(result);
+  if (result) co_return *std::move(result);
+  Error error = fs::interrupted("the AWS credential chain (s3.access-key is not set)", deadline);
+  error.cause = Cause::kCredentials;
+  co_return error;
 }
 
 }  // namespace strom::s3

@@ -53,8 +53,8 @@ Task<Result<Credentials>> Identity::call_sts(EventLoop& loop, std::string form,
   const std::string code = error_code_of(response);
   // AWS limits the compressed size of policy and session tags, which no client can compute.
   co_return make_error(code.contains("PolicyTooLarge") ? ErrorCode::kRecordTooLarge : ErrorCode::kStorage,
-                       "{} returned HTTP {}{}{}", config_.sts_endpoint.url(), response.status,
-                       code.empty() ? "" : " ", code);
+                       cause_of(response), "{} returned HTTP {}{}{}", config_.sts_endpoint.url(),
+                       response.status, code.empty() ? "" : " ", code);
 }
 
 // The file is read each time, because it is rotated. A failure never falls back to another identity.

@@ -18,7 +18,7 @@ Error failed(std::string_view verb, const Location& object, const Error& reason)
 }
 
 Error rejected(std::string_view verb, const Location& object, const Response& response) {
-  return failed(verb, object, {ErrorCode::kStorage, describe_failure(response)});
+  return failed(verb, object, {ErrorCode::kStorage, describe_failure(response), cause_of(response)});
 }
 
 // A missing bucket, or a server that is no object store, also returns 404.

@@ -210,4 +210,19 @@ std::string describe_failure(const Response& response) {
   return text;
 }
 
+Cause cause_of(const Response& response) {
+  // S3 returns 400 for an expired token.
+  if (response.status == 400 || response.status == 401) return Cause::kCredentials;
+  if (response.status == 403) return Cause::kDenied;
+  return response.status == 405 ? Cause::kUnsupported : Cause::kNone;
+}
+
+std::optional<std::string> option_to_check(std::string_view error) {
+  const size_t advice = error.rfind("check ");
+  if (advice == std::string_view::npos) return std::nullopt;
+  const size_t begin = std::min(error.find("s3.", advice), error.find("remote.data.dir", advice));
+  if (begin == std::string_view::npos) return std::nullopt;
+  return std::string(error.substr(begin, error.find_first_of(" ,;", begin) - begin));
+}
+
 }  // namespace strom::s3

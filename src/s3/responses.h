@@ -49,5 +49,8 @@ std::string error_code_of(const Response& response);
 bool should_retry(const Response& response);
 // The status and error code, and the option to check.
 std::string describe_failure(const Response& response);
+Cause cause_of(const Response& response);
+// Returns the option that the advice in a message of this module names, as in "check s3.secret-key".
+std::optional<std::string> option_to_check(std::string_view error);
 
 }  // namespace strom::s3

@@ -103,7 +103,8 @@ Task<Result<Buffer>> S3FileSystem::read_range(EventLoop& loop, std::string path,
   Objects store = objects(loop, deadline);
   auto first = STROM_CO_TRY(
       co_await store.get(object, offset, std::clamp<uint64_t>(length, 1, config_.part_bytes), ""));
-  if (!first) co_return make_error(ErrorCode::kStorage, "failed to read {}: not found", path);
+  if (!first)
+    co_return make_error(ErrorCode::kStorage, Cause::kNotFound, "failed to read {}: not found", path);
   co_return co_await read_rest(store, object, *std::move(first), offset, length, config_.part_bytes);
 }
 

@@ -87,7 +87,8 @@ class Transfer {
     while (true) {
       const auto part = STROM_CO_TRY(co_await objects_.get(object_, content_.size, part_bytes, etag));
       if (!part || (content_.size > 0 && part->bytes.empty()))
-        co_return make_error(ErrorCode::kStorage, "failed to read {}: not found", object_.uri());
+        co_return make_error(ErrorCode::kStorage, Cause::kNotFound, "failed to read {}: not found",
+                             object_.uri());
       STROM_CO_TRY(co_await on_disk([this, bytes = ByteView(part->bytes)] { return write_part(bytes); }));
       if (content_.size >= part->object_size) co_return Status();
       etag = part->etag;

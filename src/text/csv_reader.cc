@@ -47,8 +47,9 @@ Result<bool> CsvReader::add_quoted(std::string_view text, size_t& at) {
     escaped = true;
   }
   if (at == std::string_view::npos) {
-    return buffer_.ended() ? Result<bool>(make_error(ErrorCode::kCorruptRecord, "unterminated quote"))
-                           : false;
+    return buffer_.ended()
+               ? Result<bool>(make_error(ErrorCode::kCorruptRecord, Cause::kQuoting, "unterminated quote"))
+               : false;
   }
   std::string_view content = text.substr(first, at++ - first);
   record_lines_ += static_cast<uint64_t>(std::ranges::count(content, newline_.value_or('\n')));
@@ -89,7 +90,8 @@ Result<bool> CsvReader::split(std::string_view text, CsvDialect dialect) {
       if (line_end > 0) break;
       if (!quoted) continue;
       const std::string_view rest = text.substr(at, 20);
-      return make_error(ErrorCode::kCorruptRecord, "expected '{}' after the closing quote, found '{}'",
+      return make_error(ErrorCode::kCorruptRecord, Cause::kQuoting,
+                        "expected '{}' after the closing quote, found '{}'",
                         printable({&dialect.delimiter, 1}), printable(rest.substr(0, rest.find('\n'))));
     }
     if (at == text.size() && !buffer_.ended()) return false;

@@ -117,7 +117,7 @@ class Stream final : public Connection {
 
  private:
   Error failed(const Error& error) const {
-    return make_error(error.code, "TLS connection with {} failed: {}", peer(), error.message);
+    return make_error(error.code, Cause::kTls, "TLS connection with {} failed: {}", peer(), error.message);
   }
   Error closed() const { return make_error(ErrorCode::kNetwork, "the connection with {} is closed", peer()); }
 
@@ -217,7 +217,7 @@ Task<Result<std::unique_ptr<Connection>>> connect(std::unique_ptr<Connection> co
         std::make_unique<Stream>(std::move(connection), std::move(*engine)));
   }
   connection->close();
-  co_return make_error(status.code(), "TLS handshake with {} failed: {}", connection->peer(),
+  co_return make_error(status.code(), Cause::kTls, "TLS handshake with {} failed: {}", connection->peer(),
                        status.error().message);
 }
 

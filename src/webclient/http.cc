@@ -67,6 +67,8 @@ Result<HttpResponse> perform(CURL* curl, const HttpRequest& request) {
   curl_easy_reset(curl);
   curl_slist_free_all(headers);
   if (code == CURLE_WRITE_ERROR) return make_error(ErrorCode::kNetwork, "the response exceeds 64 MiB");
+  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
+    return Error{ErrorCode::kNetwork, curl_easy_strerror(code), Cause::kTls};
   if (code != CURLE_OK) return Error{ErrorCode::kNetwork, curl_easy_strerror(code)};
   response.status = static_cast<int>(status);
   return response;

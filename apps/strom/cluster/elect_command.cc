@@ -77,9 +77,8 @@ async::Task<Status> await_lake_recovery(client::Connection& connection, ElectedB
   Admin admin(connection);
   while (true) {
     const Status probed = co_await admin.probe_bucket(bucket.path, bucket.id.bucket, until);
-    const std::string reason = probed.ok() ? "" : probed.error().message;
-    if (reason.contains(model::kLakeRecoveryFailed)) co_return probed;
-    if (!reason.contains(model::kLakeRecoveryRuns)) co_return Status();
+    if (probed.cause() == Cause::kRepairFailed) co_return probed;
+    if (probed.cause() != Cause::kRepairing) co_return Status();
     if (co_await connection.pause(kProbeInterval, until)) continue;
     fmt::print(stderr, "warning: the bucket {}; follow it with `strom cluster health`\n",
                model::kLakeRecoveryRuns);

@@ -71,8 +71,7 @@ model::TableDescriptor descriptor_of(Table table, bool with_lake) {
 }
 
 bool means_no_lake(const Error& error) {
-  return error.code == ErrorCode::kLakeStorageNotConfigured ||
-         (error.code == ErrorCode::kInvalidTable && error.message.contains(model::kLakeEnabledKey));
+  return error.code == ErrorCode::kLakeStorageNotConfigured || error.cause == Cause::kUnsupported;
 }
 
 // Clears `with_lake` if the server turns out to have none.

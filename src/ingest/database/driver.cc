@@ -188,7 +188,7 @@ void Driver::stop_until_resume(Table& table, std::string error) {
            table.state.target);
 }
 
-void Driver::stop_until_resync(Table& table, const std::string& reason) {
+void Driver::stop_until_resync(Table& table, const std::string& reason, Cause cause) {
   if (!table.state.broken.empty()) return;
   const model::Pipeline& pipeline = worker_.pipeline();
   const std::string command = has_history_ ? resync_command(pipeline, table.state.target)
@@ -196,6 +196,7 @@ void Driver::stop_until_resync(Table& table, const std::string& reason) {
   std::string error = fmt::format("{}; run {}", reason, command);
   stop_until_resume(table, error);
   table.state.broken = std::move(error);
+  table.state.other_reader = cause == Cause::kOtherReader;
   next_checkpoint_ = {};
 }
 
@@ -215,7 +216,7 @@ Status Driver::absorb(Table& table, Status status) {
 void Driver::lose_history(const Error& error) {
   has_history_ = false;
   for (Table& table : tables_) {
-    if (table.state.needs_log()) stop_until_resync(table, error.message);
+    if (table.state.needs_log()) stop_until_resync(table, error.message, error.cause);
   }
 }
 

@@ -74,7 +74,7 @@ class Driver {
   void publish();
   void leave_stream(Table& table) const;
   void stop_until_resume(Table& table, std::string error);
-  void stop_until_resync(Table& table, const std::string& reason);
+  void stop_until_resync(Table& table, const std::string& reason, Cause cause = Cause::kNone);
   // Stops the table if an error of its target concerns only that table. Returns any other.
   Status absorb(Table& table, Status status);
   void lose_history(const Error& error);

@@ -87,6 +87,7 @@ async::Task<Result<TableState>> Driver::make_durable(Table& table, TableState st
   STROM_CO_TRY(absorb(table, buckets.error()));
   // The rows since the last checkpoint may not have arrived.
   state.broken = table.state.broken;
+  state.other_reader = table.state.other_reader;
   co_return state.broken.empty() ? table.saved : state;
 }
 

@@ -44,7 +44,7 @@ async::Task<Status> Driver::start_stream() {
   if (started.code() == kHistoryLost && std::ranges::any_of(followers_, is_later)) {
     // The source may still have the log of the other tables, which the next run finds out.
     for (const auto& entry : followers_) {
-      if (!is_later(entry)) stop_until_resync(*entry.second, started.error().message);
+      if (!is_later(entry)) stop_until_resync(*entry.second, started.error().message, started.cause());
     }
     co_return Error{client::kSourceMustReplay, started.error().message};
   }

@@ -37,12 +37,10 @@ async::Task<Status> Driver::read_catalog() {
     table->listed = false;
     table->error.clear();
     table->state.broken.clear();
+    table->state.other_reader = false;
   }
   // Whoever has advanced the slot still needs it, such as the original of a copied cluster.
-  const auto shows_other_reader = [](const Table& table) {
-    return table.saved.broken.contains(" was advanced to ");
-  };
-  if (!has_history_ && std::ranges::none_of(tables_, shows_other_reader) &&
+  if (!has_history_ && std::ranges::none_of(tables_, &TableState::other_reader, &Table::saved) &&
       std::ranges::none_of(tables_, &TableState::needs_log, &Table::saved))
     STROM_CO_TRY(co_await ask(&Source::release_log));
   LogRetention retention = STROM_CO_TRY(co_await ask(&Source::retention));

@@ -20,6 +20,7 @@ model::Json table_json(const TableState& table) {
   if (table.replace) json["replace"] = true;
   json["phase"] = static_cast<int>(table.phase);
   if (!table.broken.empty()) json["broken"] = table.broken;
+  if (!table.broken.empty()) json["other_reader"] = table.other_reader;
   if (!table.unverified.empty()) json["unverified"] = table.unverified;
   json["id"] = table.id;
   json["marker"] = table.marker;
@@ -47,6 +48,9 @@ Result<TableState> parse_table_state(const model::Json& json) {
                       table.target);
   table.phase = static_cast<Phase>(phase);
   table.broken = STROM_TRY(object.optional_text("broken")).value_or("");
+  // A checkpoint of an earlier release has only the message.
+  table.other_reader =
+      STROM_TRY(object.boolean_or("other_reader", table.broken.contains(" was advanced to ")));
   table.unverified = STROM_TRY(object.optional_text("unverified")).value_or("");
   table.id = STROM_TRY(object.text("id"));
   table.marker = STROM_TRY(object.text("marker"));

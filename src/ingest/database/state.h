@@ -16,7 +16,8 @@ struct TableState {
   int64_t resync = 0;    // the last Pipeline::resync_revision() that was acted on
   bool replace = false;  // a user has agreed that the target loses its rows and columns
   Phase phase = Phase::kNew;
-  std::string broken = {};  // why only a resync can continue the table
+  std::string broken = {};    // why only a resync can continue the table
+  bool other_reader = false;  // It is broken because another reader has consumed the source's log.
 
   // The rest is set when the table leaves kNew.
   std::string id = {};

@@ -14,6 +14,7 @@ TEST(DatabaseState, SurvivesItsDocument) {
       .replace = true,
       .phase = Phase::kCopying,
       .broken = "why",
+      .other_reader = true,
       .id = "7",
       .marker = "m",
       .position = UINT64_MAX,
@@ -25,6 +26,13 @@ TEST(DatabaseState, SurvivesItsDocument) {
   const State state{"source", {table, TableState{}}};
   EXPECT_EQ(State::parse_json(state.to_json()).value(), state);
   EXPECT_EQ(State::parse_json(R"({"version":2,"source":"","tables":[]})").code(), ErrorCode::kInvalidConfig);
+}
+
+TEST(DatabaseState, OnlyAnOldCheckpointNamesAnotherReaderInItsMessage) {
+  std::string text = State{"", {{.broken = "slot s was advanced to 0/1"}}}.to_json();
+  EXPECT_FALSE(State::parse_json(text)->tables[0].other_reader);
+  text.insert(text.find("other_reader"), "no_");
+  EXPECT_TRUE(State::parse_json(text)->tables[0].other_reader);
 }
 
 }  // namespace

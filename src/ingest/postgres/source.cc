@@ -224,7 +224,8 @@ Status PostgresSource::start_stream(LogPosition from) {
   // PostgreSQL skips to the confirmed position without an error. Nothing else can move the slot now.
   const LogPosition confirmed = STROM_TRY(slot_.confirmed());
   if (confirmed > from) {
-    return make_error(kHistoryLost, "slot {} was advanced to {}, but the pipeline needs the changes from {}",
+    return make_error(kHistoryLost, Cause::kOtherReader,
+                      "slot {} was advanced to {}, but the pipeline needs the changes from {}",
                       options_.pipeline.slot_name(), lsn_text(confirmed), lsn_text(from));
   }
   stream_.emplace(std::move(session), confirmed, Stream::Context{session_, catalog_, *history_});

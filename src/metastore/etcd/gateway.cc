@@ -162,7 +162,7 @@ Task<Result<Response>> Gateway::call(Request request, Deadline deadline) {
     if (!is_member_failure(response.code())) co_return response;
     rejections = response.code() == ErrorCode::kAuthenticate ? rejections + 1 : 0;
     if (rejections == endpoints_.size())
-      co_return make_error(ErrorCode::kAuthenticate, "etcd at {}: {}", config_.endpoints,
+      co_return make_error(ErrorCode::kAuthenticate, Cause::kMetastore, "etcd at {}: {}", config_.endpoints,
                            response.error().message);
     if (loop_.now() - began >= kAnswerTime / 4) ++slow_attempts;
     if (attempts % endpoints_.size() == 0) {
@@ -186,7 +186,7 @@ void Gateway::fail_over(uint64_t generation, const Error& reason) {
 }
 
 Error Gateway::unavailable(const Error& reason) const {
-  return make_error(ErrorCode::kNetwork,
+  return make_error(ErrorCode::kNetwork, Cause::kMetastore,
                     "etcd at {} is unavailable ({}); check that most of its members are running, and "
                     "strom.etcd.endpoints and the strom.etcd.ssl options",
                     config_.endpoints, reason.message);

@@ -98,7 +98,8 @@ Error error_of(const Fields& fields) {
                       too_many ? kOperationsFlag : kRequestBytesFlag);
   }
   if (message.contains("database space exceeded"))
-    return make_error(kFull, "etcd has reached its quota and refuses writes; run `strom metadata compact`");
+    return make_error(kFull, Cause::kMetastore,
+                      "etcd has reached its quota and refuses writes; run `strom metadata compact`");
   if (message.contains("user name is empty") || message.contains("CommonName")) {
     return make_error(
         ErrorCode::kAuthenticate,

@@ -72,7 +72,7 @@ Task<void> Session::keep_alive() {
 
 Task<void> Session::close() {
   if (ended_) co_return;
-  ended_ = Error{ErrorCode::kNetwork, "the etcd session has ended"};
+  ended_ = Error{ErrorCode::kNetwork, "the etcd session has ended", Cause::kMetastore};
   gateway_.stop();
   if (lease_ == 0) co_return;
   std::vector<async::Address> members = gateway_.endpoints();
@@ -88,7 +88,7 @@ Task<void> Session::close() {
 Error Session::end(std::string_view reason) {
   if (ended_) return *ended_;
   log_warn("metastore", "etcd session ended reason={}", reason);
-  ended_ = make_error(ErrorCode::kNetwork, "the etcd session has ended: {}", reason);
+  ended_ = make_error(ErrorCode::kNetwork, Cause::kMetastore, "the etcd session has ended: {}", reason);
   gateway_.stop();
   expired_();
   return *ended_;

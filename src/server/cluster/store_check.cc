@@ -90,7 +90,8 @@ class StoreCheck::Session final : public Metastore {
     }
     if (outcome.committed() || outcome.failed < count) co_return outcome;
     STROM_CO_TRY(co_await confirm());
-    co_return make_error(ErrorCode::kNetwork, "the metadata store was being replaced; retry");
+    co_return make_error(ErrorCode::kNetwork, Cause::kMetastore,
+                         "the metadata store was being replaced; retry");
   }
 
   bool connected() const override { return !refusal_ && inner_->connected(); }

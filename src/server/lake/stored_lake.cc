@@ -120,7 +120,8 @@ Task<Result<std::optional<replica::LakeEnd>>> StoredLake::registered_end(model::
                                                   bucket.table);
         const Error lost = files.lost(uri);
         if (!node.holds_writes) co_return lost;
-        co_return make_error(lost.code, "table {} {}: {}", path, model::kLakeRepairRuns, lost.message);
+        co_return make_error(lost.code, Cause::kRepairing, "table {} {}: {}", path, model::kLakeRepairRuns,
+                             lost.message);
       }
       stored = STROM_CO_TRY(co_await read_offsets(path, bucket.table, uri));
       missing = uri;

@@ -12,7 +12,7 @@ namespace {
 Task<Result<MetadataCache::Schemas>> read_schemas_of(Home& home,
                                                      std::shared_ptr<const model::TableInfo> table) {
   if (!home.metastore.connected())
-    co_return make_error(ErrorCode::kNetwork, "the metadata store is unreachable");
+    co_return make_error(ErrorCode::kNetwork, Cause::kMetastore, "the metadata store is unreachable");
   auto schemas = STROM_CO_TRY(co_await read_schemas(home.metastore, table->path));
   // Schemas are stored by table name.
   const auto current = STROM_CO_TRY(co_await read_table(home.metastore, table->path));

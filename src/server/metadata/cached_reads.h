@@ -14,7 +14,8 @@ template <class T, class Read>
 async::Task<Result<T>> read_or_cached(const Services& services, Read read, std::optional<T> cached) {
   auto read_if_connected = [read = std::move(read), must_wait = !cached.has_value()](Home& home) {
     if (must_wait || home.metastore.connected()) return read(home);
-    return async::ready<Result<T>>(make_error(ErrorCode::kNetwork, "the metadata store is unreachable"));
+    return async::ready<Result<T>>(
+        make_error(ErrorCode::kNetwork, Cause::kMetastore, "the metadata store is unreachable"));
   };
   Result<T> stored = co_await services.home(std::move(read_if_connected));
   if (cached && stored.code() == ErrorCode::kNetwork) co_return *std::move(cached);

@@ -5,6 +5,7 @@
 #include "base/options_dynamic.h"
 #include "base/options_known.h"
 #include "metastore/etcd/config.h"
+#include "s3/responses.h"
 #include "s3/s3_file_system.h"
 #include "server/cluster/identity.h"
 #include "server/cluster/server_tls.h"
@@ -70,23 +71,6 @@ void write_effective_config(const Options& options, proto::PbServerStatus& statu
   }
 }
 
-// Errors of the S3 client end with advice such as "check s3.secret-key".
-std::optional<std::string> option_to_check(std::string_view error) {
-  const size_t advice = error.rfind("check ");
-  if (advice == std::string_view::npos) return std::nullopt;
-  const size_t begin = std::min(error.find("s3.", advice), error.find("remote.data.dir", advice));
-  if (begin == std::string_view::npos) return std::nullopt;
-  return std::string(error.substr(begin, error.find_first_of(" ,;", begin) - begin));
-}
-
-// A tiering round also reads the metadata store, whose errors say nothing about remote storage.
-bool is_metastore_error(std::string_view error) {
-  constexpr auto kPhrases =
-      std::to_array<std::string_view>({"the ZooKeeper session ", "ZooKeeper at ", "the etcd session ",
-                                       "etcd at ", "etcd has ", "the metadata store "});
-  return std::ranges::any_of(kPhrases, [error](std::string_view phrase) { return error.contains(phrase); });
-}
-
 void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals& totals,
                          proto::PbRemoteStorageStatus& remote) {
   remote.set_backlog_bytes(totals.backlog_bytes);
@@ -96,7 +80,9 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
   const bool root_failed = !roots.status.ok();
   const std::string error = root_failed ? roots.status.error().message : totals.upload_error;
   const bool failed = root_failed || totals.failing_uploads > 0;
-  if (!failed || (totals.backlog_bytes == 0 && is_metastore_error(error))) {
+  // A tiering round also reads the metadata store, whose errors say nothing about remote storage.
+  const Cause cause = root_failed ? roots.status.cause() : totals.upload_cause;
+  if (!failed || (totals.backlog_bytes == 0 && cause == Cause::kMetastore)) {
     remote.set_failing_buckets(0);
     remote.set_state("ok");
     return;
@@ -104,7 +90,7 @@ void write_remote_status(const LogTiering::RootHealth& roots, const LeaderTotals
   remote.set_error(error);
   if (root_failed) remote.set_failing_since_ms(roots.failing_since.value);
   const bool outage = root_failed && fs::is_transient(roots.status.error());
-  const auto key = outage ? std::nullopt : option_to_check(remote.error());
+  const auto key = outage ? std::nullopt : s3::option_to_check(remote.error());
   if (root_failed ? roots.status.code() == ErrorCode::kInvalidConfig : totals.unshared) {
     remote.set_state("unshared");
   } else if (key) {
@@ -127,7 +113,7 @@ void write_s3_checks(const s3::S3FileSystem& store, proto::PbServerStatus& statu
   }
   if (!tokens.ok()) remote.set_token_error(tokens.error().message);
   if (root.ok()) return;
-  const auto key = fs::is_transient(root.error()) ? std::nullopt : option_to_check(root.error().message);
+  const auto key = fs::is_transient(root.error()) ? std::nullopt : s3::option_to_check(root.error().message);
   remote.set_error(root.error().message);
   remote.set_state(key ? "misconfigured" : "failing");
   remote.clear_config_key();

@@ -58,6 +58,7 @@ void LeaderTotals::add(const ReplicaSample& replica) {
   if (replica.remote.last_error.empty()) return;
   ++failing_uploads;
   upload_error = replica.remote.last_error;
+  upload_cause = replica.remote.last_cause;
   unshared = replica.remote.unshared;
 }
 

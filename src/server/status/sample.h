@@ -49,6 +49,7 @@ struct LeaderTotals {
   int32_t failing_uploads = 0;
   // Of one failing bucket.
   std::string upload_error;
+  Cause upload_cause = Cause::kNone;
   bool unshared = false;
 };
 

@@ -26,7 +26,8 @@ Task<bool> hosts_topics(const Services& services) {
 
 Task<Result<IngestHolds>> read_ingest_holds(metastore::Metastore& store) {
   // A call would wait for the connection, and delay a shutdown.
-  if (!store.connected()) co_return Error{ErrorCode::kNetwork, "the metadata store is unreachable"};
+  if (!store.connected())
+    co_return Error{ErrorCode::kNetwork, "the metadata store is unreachable", Cause::kMetastore};
   const std::vector<std::string> names =
       STROM_CO_TRY(co_await store.children(std::string(model::kPipelineCheckpointsNode)));
   IngestHolds holds;

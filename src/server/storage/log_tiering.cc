@@ -59,6 +59,7 @@ Task<std::vector<TableBucket>> tiered_buckets(TabletShard& shard, const std::ato
 void record_round(remote::TieringActivity& activity, const Status& done) {
   activity.errors += done.ok() ? 0 : 1;
   activity.last_error = done.ok() ? "" : done.error().message;
+  activity.last_cause = done.cause();
   activity.unshared = done.code() == ErrorCode::kInvalidConfig;
   activity.failing = !done.ok() && !activity.unshared;
 }

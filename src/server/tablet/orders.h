@@ -14,13 +14,13 @@ namespace strom::server {
 using BucketErrorMap = std::map<model::TableBucket, Error>;
 
 // kInvalidCoordinator: the order is of a coordinator that was replaced, or meant for the process before this
-// one. Its leadership ended with it (INV-4). rpc::reached_wrong_process() relies on the text of the latter.
+// one. Its leadership ended with it (INV-4). rpc::remote_error() relies on the text of the latter.
 template <class Request>
 async::Task<Status> check_order(const Services& services, const Request& request) {
   const model::Incarnation own = services.facts().life.incarnation;
   if (request.has_incarnation() && model::Incarnation(request.incarnation()) != own) {
     return async::ready<Status>(make_error(
-        ErrorCode::kInvalidCoordinator,
+        ErrorCode::kInvalidCoordinator, Cause::kWrongProcess,
         "the control request is for incarnation {} of server {}, but the current incarnation is {}",
         request.incarnation(), services.facts().server, own));
   }
