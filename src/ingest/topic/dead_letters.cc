@@ -24,31 +24,6 @@ const model::Schema& letter_schema() {
   return kSchema;
 }
 
-Task<Result<LettersAhead>> scan_letters(Worker& worker, client::LogScanner& scanner,
-                                        const TopicState& state) {
-  LettersAhead found;
-  for (const auto& [bucket, start] : scanner.positions()) found.incomplete = start.value > 0;
-  while (!scanner.finished()) {
-    if (worker.stopping()) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
-    const auto batches = STROM_CO_TRY(co_await scanner.poll(worker.deadline()));
-    for (const client::LogRows& batch : batches) {
-      const auto rows = STROM_CO_TRY(batch.decode());
-      for (const format::RowValue& row : rows) {
-        const auto partition = row.fields[0].get<int32_t>();
-        const auto offset = row.fields[1].get<int64_t>();
-        if (static_cast<size_t>(partition) >= state.partitions.size()) continue;
-        const PartitionState& own = state.partitions[partition];
-        if (offset >= own.next && row.fields[2].get<int64_t>() == own.era) {
-          found.places.emplace(partition, offset);
-        } else {
-          found.incomplete = false;  // An older one is still there.
-        }
-      }
-    }
-  }
-  co_return found;
-}
-
 }  // namespace
 
 // The pipeline's table options are left out, since they may need its columns or a primary key.
@@ -100,9 +75,23 @@ Task<Result<LettersAhead>> read_letters(Worker& worker, TopicState state) {
   const auto scanner = co_await client::LogScanner::open(
       worker.connection(), {worker.pipeline().database, state.letter_table}, options, worker.deadline());
   if (!scanner.ok()) co_return retried(scanner.error());
-  Result<LettersAhead> found = co_await scan_letters(worker, **scanner, state);
-  co_await (*scanner)->close();
-  if (!found.ok()) co_return retried(found.error());
+  LettersAhead found;
+  for (const auto& [bucket, start] : (*scanner)->positions()) found.incomplete = start.value > 0;
+  const auto take = [&](const client::LogRows& batch) -> Status {
+    for (const format::RowValue& row : STROM_TRY(batch.decode())) {
+      const auto partition = row.fields[0].get<int32_t>();
+      const auto offset = row.fields[1].get<int64_t>();
+      if (static_cast<size_t>(partition) >= state.partitions.size()) continue;
+      const PartitionState& own = state.partitions[partition];
+      if (offset >= own.next && row.fields[2].get<int64_t>() == own.era) {
+        found.places.emplace(partition, offset);
+      } else {
+        found.incomplete = false;  // An older one is still there.
+      }
+    }
+    return {};
+  };
+  STROM_CO_TRY(co_await scan_to_end(worker, **scanner, take));
   co_return found;
 }
 

@@ -29,14 +29,14 @@ Status add_messages(const client::LogRows& batch, std::vector<Message>& messages
   return {};
 }
 
-Task<Result<std::vector<Message>>> scan_messages(Worker& worker, client::LogScanner& scanner) {
-  std::vector<Message> messages;
+Task<Status> take_batches(Worker& worker, client::LogScanner& scanner,
+                          std::function<Status(const client::LogRows&)> take) {
   while (!scanner.finished()) {
     if (worker.stopping()) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
     const auto batches = STROM_CO_TRY(co_await scanner.poll(worker.deadline()));
-    for (const client::LogRows& batch : batches) STROM_CO_TRY(add_messages(batch, messages));
+    for (const client::LogRows& batch : batches) STROM_CO_TRY(take(batch));
   }
-  co_return messages;
+  co_return Status();
 }
 
 class OwnTopicReader final : public TopicReader {
@@ -123,11 +123,11 @@ class OwnTopicReader final : public TopicReader {
       const auto scanner = co_await client::LogScanner::open_range(worker_.connection(), *table, options,
                                                                    range, worker_.deadline());
       if (!scanner.ok()) co_return retried(scanner.error());
-      const auto messages = co_await scan_messages(worker_, **scanner);
-      co_await (*scanner)->close();
-      if (!messages.ok()) co_return retried(messages.error());
-      const auto message = std::ranges::find(*messages, offset, &Message::offset);
-      if (message != messages->end()) found[partition] = sample_of(*message).checksum;
+      std::vector<Message> messages;
+      const auto take = [&](const client::LogRows& batch) { return add_messages(batch, messages); };
+      STROM_CO_TRY(co_await scan_to_end(worker_, **scanner, take));
+      const auto message = std::ranges::find(messages, offset, &Message::offset);
+      if (message != messages.end()) found[partition] = sample_of(*message).checksum;
     }
     co_return found;
   }
@@ -207,6 +207,13 @@ class OwnTopics final : public TopicSource {
 };
 
 }  // namespace
+
+Task<Status> scan_to_end(Worker& worker, client::LogScanner& scanner,
+                         std::function<Status(const client::LogRows&)> take) {
+  const Status taken = co_await take_batches(worker, scanner, std::move(take));
+  co_await scanner.close();
+  co_return taken.ok() ? taken : retried(taken.error());
+}
 
 Result<std::unique_ptr<TopicSource>> open_own_topics(Worker& worker) {
   const std::string& database = worker.options().get(option::kKafkaDatabase);

@@ -9,7 +9,6 @@ namespace strom::ingest::topic {
 
 using format::Value;
 using model::DataType;
-using model::TypeRoot;
 using Kind = ShapeNode::Kind;
 
 namespace {

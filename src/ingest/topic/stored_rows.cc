@@ -71,36 +71,26 @@ Task<Status> StoredRows::read_letters(Worker& worker, model::TablePath table) {
 }
 
 Task<Result<StoredRows::Digests>> StoredRows::read(Worker& worker, model::TablePath table,
-                                                   std::vector<std::string> columns) const {
-  const client::ScanOptions options{.columns = std::move(columns)};
+                                                   std::vector<std::string> names) const {
+  const client::ScanOptions options{.columns = std::move(names)};
   const auto scanner =
       co_await client::LogScanner::open(worker.connection(), std::move(table), options, worker.deadline());
   if (!scanner.ok()) co_return retried(scanner.error());
-  Result<Digests> found = co_await scan(worker, **scanner);
-  co_await (*scanner)->close();
-  if (!found.ok()) co_return retried(found.error());
-  co_return found;
-}
-
-Task<Result<StoredRows::Digests>> StoredRows::scan(Worker& worker, client::LogScanner& scanner) const {
-  const std::vector<model::Column>& columns = scanner.columns();
+  const std::vector<model::Column>& columns = (*scanner)->columns();
   const auto position = [&](std::string_view name) {
     return static_cast<size_t>(std::ranges::find(columns, name, &model::Column::name) - columns.begin());
   };
   const size_t partition = position("_kafka_partition");
   const size_t offset = position("_kafka_offset");
   Digests found{columns, {}};
-  while (!scanner.finished()) {
-    if (worker.stopping()) co_return make_error(ErrorCode::kNetwork, "the worker is stopping");
-    const auto batches = STROM_CO_TRY(co_await scanner.poll(worker.deadline()));
-    for (const client::LogRows& batch : batches) {
-      const auto rows = STROM_CO_TRY(batch.decode());
-      for (const format::RowValue& row : rows) {
-        if (covers(number_in(row, columns, partition), number_in(row, columns, offset)))
-          found.sorted.push_back(row_digest(row, columns));
-      }
+  const auto take = [&](const client::LogRows& batch) -> Status {
+    for (const format::RowValue& row : STROM_TRY(batch.decode())) {
+      if (covers(number_in(row, columns, partition), number_in(row, columns, offset)))
+        found.sorted.push_back(row_digest(row, columns));
     }
-  }
+    return {};
+  };
+  STROM_CO_TRY(co_await scan_to_end(worker, **scanner, take));
   std::ranges::sort(found.sorted);
   co_return found;
 }

@@ -4,10 +4,6 @@
 
 #include "ingest/topic/topic_source.h"
 
-namespace strom::client {
-class LogScanner;
-}  // namespace strom::client
-
 namespace strom::ingest::topic {
 
 class StoredRows {
@@ -32,8 +28,7 @@ class StoredRows {
   };
 
   async::Task<Result<Digests>> read(Worker& worker, model::TablePath table,
-                                    std::vector<std::string> columns) const;
-  async::Task<Result<Digests>> scan(Worker& worker, client::LogScanner& scanner) const;
+                                    std::vector<std::string> names) const;
 
   std::vector<std::pair<int64_t, int64_t>> ranges_;  // by partition, the first offset and the end
   Digests rows_;

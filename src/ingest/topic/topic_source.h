@@ -2,6 +2,7 @@
 // are retried, except for kHistoryLost. Lives on: the worker's loop.
 #pragma once
 
+#include "client/log_scanner.h"
 #include "ingest/source.h"
 #include "ingest/topic/mapper.h"
 #include "ingest/topic/state.h"
@@ -14,6 +15,10 @@ inline constexpr Millis kPollWait{100};
 
 // Hides a code that would stop a table.
 inline Error retried(const Error& error) { return {ErrorCode::kNetwork, error.message}; }
+
+// Hands every batch to `take`, and closes the scanner. All its errors are retried.
+async::Task<Status> scan_to_end(Worker& worker, client::LogScanner& scanner,
+                                std::function<Status(const client::LogRows&)> take);
 
 // Lets the tasks of all topics share the worker's thread for blocking calls.
 class BlockingCalls {
