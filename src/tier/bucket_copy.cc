@@ -48,12 +48,6 @@ Result<StateExpectation> delete_expected_rows(const BucketCopy& copy, const Buck
   return expectation;
 }
 
-model::Offset offset_after(const arrow::RecordBatch& changes) {
-  const format::Value last =
-      columnar::value_at(*changes.GetColumnByName(columnar::kOffsetColumn), changes.num_rows() - 1);
-  return model::Offset(last.get<int64_t>() + 1);
-}
-
 }  // namespace
 
 ChunkWriter::ChunkWriter(const model::TableInfo& table, columnar::Transaction& transaction,
@@ -119,7 +113,7 @@ Result<Copied> copy_bucket(const BucketCopy& copy, const BucketPlan& plan,
     if (batch->num_rows() == 0) continue;
     copied.records += batch->num_rows();
     STROM_TRY(chunks.add(batch));
-    if (from_log) read_to = offset_after(*batch);
+    if (from_log) read_to = model::Offset(RowPlaces(*batch).offsets.back() + 1);
     // A stream's batch ends where a log batch does, so the two records of an update stay together.
     if (from_log && copy.out_of_time()) {
       copied.reached = *read_to;

@@ -32,11 +32,10 @@ class ChunkWriter {
               columnar::WriteMode mode, size_t chunk_bytes);
 
   Status add(columnar::Batch batch);
+  Status flush();
   Status finish();
 
  private:
-  Status flush();
-
   const model::TableInfo& table_;
   columnar::Transaction& transaction_;
   columnar::LakeBucket bucket_;

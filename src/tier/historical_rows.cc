@@ -3,6 +3,8 @@
 #include <arrow/array.h>
 #include <arrow/record_batch.h>
 
+#include "tier/lake_rows.h"
+
 namespace strom::tier {
 
 using columnar::Batch;
@@ -22,43 +24,30 @@ class PartitionWriters {
   Status add(const Batch& changes) {
     for (auto& [name, rows] : STROM_TRY(split_by_partition(copy_.table, changes))) {
       bytes_ += columnar::memory_of(*rows);
-      partitions_[name].batches.push_back(std::move(rows));
+      const columnar::LakeBucket bucket{{}, source_.id.bucket.value, source_.bucket_count};
+      const auto entry = partitions_.try_emplace(name, copy_.table, copy_.transaction, bucket,
+                                                 columnar::WriteMode::kChanges, copy_.chunk_bytes);
+      STROM_TRY(entry.first->second.add(std::move(rows)));
     }
     return !copy_.table.has_primary_key() || bytes_ >= copy_.chunk_bytes ? flush() : Status();
   }
 
   Status finish() {
     STROM_TRY(flush());
-    for (auto& [name, partition] : partitions_) STROM_TRY(partition.writer->finish());
+    for (auto& [name, partition] : partitions_) STROM_TRY(partition.finish());
     return {};
   }
 
  private:
-  struct Partition {
-    std::vector<Batch> batches;
-    std::unique_ptr<columnar::BucketWriter> writer;
-  };
-
   Status flush() {
     bytes_ = 0;
-    for (auto& [name, partition] : partitions_) {
-      if (partition.batches.empty()) continue;
-      const Batch chunk = STROM_TRY(columnar::concatenate(std::exchange(partition.batches, {})));
-      if (partition.writer == nullptr) {
-        const columnar::LakeBucket bucket{
-            {columnar::value_at(*chunk->GetColumnByName(copy_.table.partition_keys.front()), 0)},
-            source_.id.bucket.value,
-            source_.bucket_count};
-        partition.writer = STROM_TRY(copy_.transaction.write_bucket(bucket, columnar::WriteMode::kChanges));
-      }
-      STROM_TRY(partition.writer->write(chunk));
-    }
+    for (auto& [name, partition] : partitions_) STROM_TRY(partition.flush());
     return {};
   }
 
   const BucketCopy& copy_;
   const SourceBucket& source_;
-  std::map<std::string, Partition> partitions_;
+  std::map<std::string, ChunkWriter> partitions_;
   size_t bytes_ = 0;
 };
 
@@ -92,8 +81,7 @@ Result<Copied> copy_historical_bucket(const BucketCopy& copy, const BucketPlan& 
     copied.records += batch->num_rows();
     STROM_TRY(writers.add(batch));
     if (copy.out_of_time() || writers.partitions() >= kMaxOpenPartitions) {
-      const auto offsets = batch->GetColumnByName(columnar::kOffsetColumn);
-      copied.reached = model::Offset(columnar::value_at(*offsets, batch->num_rows() - 1).get<int64_t>() + 1);
+      copied.reached = model::Offset(RowPlaces(*batch).offsets.back() + 1);
       break;
     }
   }
