@@ -12,34 +12,6 @@ using model::Offset;
 
 namespace {
 
-// What is wrong although the checksum is right will be wrong again. Clients send records that are said to be
-// damaged for ever.
-template <class Outcome>
-Outcome for_good(Outcome outcome) {
-  if (outcome.code() != ErrorCode::kCorruptRecord) return outcome;
-  return make_error(ErrorCode::kUnknownServerError, "{}", outcome.error().message);
-}
-
-// The batch that is all of `bytes`.
-Result<format::KvBatchView> parse_batch(ByteView bytes) {
-  const auto batch = STROM_TRY(format::KvBatchView::parse(bytes));
-  if (batch.size() < bytes.size()) {
-    return make_error(ErrorCode::kUnknownServerError,
-                      "{} trailing bytes after the KV batch; expected one batch per put",
-                      bytes.size() - batch.size());
-  }
-  STROM_TRY(batch.check_crc());
-  return batch;
-}
-
-Status check_schema(const Table& table, model::SchemaId schema) {
-  if (table.schemas().find(schema) != nullptr) return {};
-  return make_error(ErrorCode::kSchemaNotExist,
-                    "the rows have schema ID {}, but the latest of table {} on this server is {}; retry if "
-                    "the table was just altered",
-                    schema, table.info()->path, table.schemas().latest_id());
-}
-
 // Rows that have the columns of their keys, and null in all others.
 class KeyRows {
  public:
@@ -154,8 +126,8 @@ Task<Result<log::AppendResult>> KvTablet::append(Write write) {
 }
 
 Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
-  const auto batch = STROM_CO_TRY(parse_batch(request.records.view()));
-  const std::vector<KvRecord> records = STROM_CO_TRY(for_good(batch.records()));
+  const auto batch = STROM_CO_TRY(parse_put(request.records.view()));
+  const std::vector<KvRecord> records = STROM_CO_TRY(not_retriable(batch.records()));
 
   async::Turns::Turn turn = co_await turns_.next();
   STROM_CO_TRY(usable());
@@ -171,7 +143,7 @@ Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
   const StoredValues old = STROM_CO_TRY(co_await read_newest(merge.keys_to_read()));
   ChangelogBuilder changelog(table->rows(), batch.writer(), batch.sequence());
   changelog.reserve(records.size(), request.records.size());
-  STROM_CO_TRY(for_good(merge.run(old, ids_, changelog)));
+  STROM_CO_TRY(not_retriable(merge.run(old, ids_, changelog)));
   Result<Write> write = written(merge, std::move(changelog), std::move(turn));
   if (write.ok() && request.source) write->follows = request.source->follows;
   co_return write;
@@ -229,7 +201,7 @@ Task<Result<KvTablet::Inserted>> KvTablet::lookup_or_insert(std::vector<Slice> k
   }
   STROM_CO_TRY(make_room(0));
   Inserted inserted =
-      STROM_CO_TRY(for_good(co_await insert_keys(std::move(missing), routing, std::move(turn))));
+      STROM_CO_TRY(not_retriable(co_await insert_keys(std::move(missing), routing, std::move(turn))));
   for (size_t i = 0; i < places.size(); ++i) found.values[places[i]] = std::move(inserted.values[i]);
   found.end = inserted.end;
   co_return found;

@@ -11,7 +11,6 @@
 namespace strom::kv {
 namespace {
 
-using ::testing::ElementsAre;
 using Rows = std::map<std::string, std::optional<std::string>>;
 
 class MemTableTest : public ::testing::Test {

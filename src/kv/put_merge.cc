@@ -9,6 +9,25 @@ namespace strom::kv {
 
 using format::ChangeType;
 
+Result<format::KvBatchView> parse_put(ByteView bytes) {
+  const auto batch = STROM_TRY(format::KvBatchView::parse(bytes));
+  if (batch.size() < bytes.size()) {
+    return make_error(ErrorCode::kUnknownServerError,
+                      "{} trailing bytes after the KV batch; expected one batch per put",
+                      bytes.size() - batch.size());
+  }
+  STROM_TRY(batch.check_crc());
+  return batch;
+}
+
+Status check_schema(const Table& table, model::SchemaId schema) {
+  if (table.schemas().find(schema) != nullptr) return {};
+  return make_error(ErrorCode::kSchemaNotExist,
+                    "the rows have schema ID {}, but the latest of table {} on this server is {}; retry if "
+                    "the table was just altered",
+                    schema, table.info()->path, table.schemas().latest_id());
+}
+
 PutMerge::PutMerge(const Table& table, const Merger& merger, model::SchemaId schema,
                    std::span<const format::KvRecord> records, ExpiryCutoff cutoff, KeyRouting routing)
     : table_(table),

@@ -17,6 +17,17 @@
 
 namespace strom::kv {
 
+// Returns the batch that is all of `bytes`, after checking its CRC.
+Result<format::KvBatchView> parse_put(ByteView bytes);
+Status check_schema(const Table& table, model::SchemaId schema);
+
+// Clients retry a corrupt record forever, but one with a valid checksum stays invalid.
+template <class Outcome>
+Outcome not_retriable(Outcome outcome) {
+  if (outcome.code() != ErrorCode::kCorruptRecord) return outcome;
+  return Error{ErrorCode::kUnknownServerError, outcome.error().message};
+}
+
 // Where a put arrived, for the check that its keys belong there.
 struct KeyRouting {
   model::BucketId bucket{};

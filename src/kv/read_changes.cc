@@ -11,7 +11,6 @@ namespace strom::kv {
 
 using format::ChangeType;
 using format::FieldBytes;
-using format::RowFormat;
 using format::RowLayout;
 
 namespace {

@@ -17,7 +17,6 @@ using testing::apply;
 using testing::Changelog;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
-using testing::kNoEnd;
 using testing::read;
 using testing::rows_of;
 

@@ -101,8 +101,7 @@ void TabletSite::close() {
 void TabletSite::restart() {
   close();
   stores.reset();
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   boot();
   open().value();
 }
@@ -111,8 +110,7 @@ void TabletSite::crash(async::Crash kind) {
   site.machine.crash(kind);
   close();
   stores.reset();
-  site.stop(false);
-  site.boot();
+  site.restart(false);
   boot();
   open().value();
 }

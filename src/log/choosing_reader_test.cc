@@ -222,8 +222,7 @@ TEST(ChoosingReader, ChecksWhatItHasNotWritten) {
   for (int i = 0; i < 3; ++i) append_to(site, *log, Slice::own(arrow_batch(5)));
   const size_t size = arrow_batch(5).size();
   site.close(std::move(log));
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   log = site.log();
   const auto read = [&](int64_t from) {
     return site.run(log->read({.from = Offset(from), .upper_bound = kNoBound, .projection = columns({0})}));

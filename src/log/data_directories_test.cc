@@ -11,7 +11,6 @@ namespace strom::log {
 namespace {
 
 using async::Crash;
-using model::TableBucket;
 using testing::batch;
 using testing::bucket;
 using ::testing::HasSubstr;

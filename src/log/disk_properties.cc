@@ -12,10 +12,7 @@ namespace {
 
 std::map<std::string, std::string> parse_properties(std::string_view text) {
   std::map<std::string, std::string> properties;
-  while (!text.empty()) {
-    size_t end = std::min(text.find('\n'), text.size());
-    std::string_view line = trim(text.substr(0, end), " \t\r\f");
-    text.remove_prefix(std::min(end + 1, text.size()));
+  for (const std::string_view line : split(text, '\n', " \t\r\f")) {
     if (line.empty() || line.front() == '#' || line.front() == '!') continue;
     size_t separator = std::min(line.find_first_of("=:"), line.size());
     std::string_view value = line.substr(std::min(separator + 1, line.size()));

@@ -106,8 +106,7 @@ TEST(Incarnation, DirectoriesRemember) {
   const ServerLife killed = site.directory->life();
   EXPECT_GT(killed.incarnation, first.incarnation);
   EXPECT_EQ(killed.intact_since, first.incarnation);
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_EQ(site.directory->life().intact_since, first.incarnation);
   site.crash(Crash::kPowerLoss, nullptr);
   site.boot();

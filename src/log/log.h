@@ -72,11 +72,6 @@ struct SegmentInfo {
 // Counts since the log was opened.
 struct LogCounters {
   uint64_t appended_bytes = 0;
-  uint64_t appended_records = 0;
-  uint64_t appends = 0;
-  uint64_t duplicates = 0;
-  uint64_t reads = 0;
-  uint64_t cold_reads = 0;  // those that had to wait for the disk
   uint64_t read_bytes = 0;
   uint64_t flushes = 0;
 };

@@ -54,7 +54,6 @@ Result<AppendResult> Log::begin_append(Slice records, AppendOrigin origin, Appen
   AppendPlan plan = STROM_TRY(plan_append(records.view(), origin, options));
   const Offset base = plan.originals.empty() ? plan.base : plan.originals.front().base_offset();
   if (plan.batches.empty()) {
-    counters_.duplicates += plan.originals.size();
     const WrittenBatch& last = plan.originals.back();
     return AppendResult{base, last.last_offset.next(), last.timestamp, true};
   }
@@ -158,9 +157,7 @@ void Log::written(const AppendEffect& effect) {
   end_ = effect.next;
   max_timestamp_ = std::max(max_timestamp_, effect.timestamp);
   if (directory_.sync_before_ack()) durable_ = end_;
-  ++counters_.appends;
   counters_.appended_bytes += effect.bytes;
-  counters_.appended_records += static_cast<uint64_t>(effect.records);
   bytes_since_snapshot_ += effect.bytes;
   records_since_flush_ += effect.records;
   if (records_since_flush_ >= spec_.config.flush_interval_messages) flush_soon();

@@ -10,11 +10,9 @@ namespace {
 
 using async::Started;
 using model::Offset;
-using model::Timestamp;
 using testing::append_to;
 using testing::batch;
 using testing::fill;
-using testing::headers_of;
 using testing::kNoBound;
 using testing::numbers;
 using testing::read_all;
@@ -179,8 +177,7 @@ TEST(Log, FailedSyncTakesTheDirectoryOffline) {
   EXPECT_FALSE(site.run(other->close()).ok());
   log.reset();
   other.reset();
-  site.stop(false);
-  site.boot();
+  site.restart(false);
   EXPECT_FALSE(site.directory->started_clean());
   log = site.log(0);
   EXPECT_GE(log->end_offset(), Offset(20));

@@ -23,8 +23,7 @@ TEST(LogDirectory, Lock) {
   auto second = LogDirectory::open(*site.runtime, *site.files, config_of(0));
   ASSERT_EQ(second.code(), ErrorCode::kInvalidConfig);
   EXPECT_THAT(second.error().message, ::testing::HasSubstr("another process"));
-  site.stop(true);
-  site.boot();
+  site.restart(true);
 }
 
 // The identity is made once and kept; another server is refused.
@@ -32,8 +31,7 @@ TEST(LogDirectory, Identity) {
   SimSite site(2);
   const std::string id = site.directory->disk_id();
   EXPECT_EQ(id.size(), 36u);
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_EQ(site.directory->disk_id(), id);
   site.directories.reset();
   auto other = LogDirectory::open(*site.runtime, *site.files, config_of(1));
@@ -49,18 +47,15 @@ TEST(LogDirectory, CleanShutdown) {
   auto log = site.log(0);
   site.run(log->append_as_leader(batch({}))).value();
   site.close(std::move(log));
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_TRUE(site.directory->started_clean());
   site.crash(Crash::kProcess, nullptr);
   site.boot();
   EXPECT_FALSE(site.directory->started_clean());  // the marker is gone with the first start
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_FALSE(site.directory->started_clean());  // nobody recovered the log
   site.close(site.log(0));
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_TRUE(site.directory->started_clean());
 }
 
@@ -110,8 +105,7 @@ TEST(LogDirectory, FindsAndRemovesBuckets) {
   site.close(site.log(2));
   ASSERT_TRUE(site.runtime->disk().create_directories("/data/db/t-7/log-5.deleted").ok());
   ASSERT_TRUE(site.runtime->disk().create_directories("/data/remote-log-index-cache/x").ok());
-  site.stop(true);
-  site.boot();
+  site.restart(true);
 
   std::map<model::TableBucket, std::pair<std::string, std::string>> found;
   for (const FoundBucket& one : site.directory->found_buckets()) {
@@ -129,8 +123,7 @@ TEST(LogDirectory, FindsAndRemovesBuckets) {
   EXPECT_EQ(site.files->find(segment), nullptr);
   EXPECT_FALSE(site.runtime->disk().exists("/data/db/orders-12"));
   EXPECT_TRUE(site.runtime->disk().exists("/data/db/t-7/log-0"));
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_TRUE(site.directory->started_clean());
   EXPECT_EQ(site.directory->found_buckets().size(), 2u);
 }
@@ -154,8 +147,7 @@ TEST(LogDirectory, SetsLogsAside) {
   EXPECT_EQ(log->end_offset(), model::Offset(0));
   site.close(std::move(log));
   EXPECT_EQ(site.directory->remove_set_aside(day).value(), 1u);
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_TRUE(site.directory->started_clean());
   EXPECT_EQ(site.directory->found_buckets().size(), 1u);
   EXPECT_EQ(site.directory->remove_set_aside(day + kDay).value(), 0u);
@@ -173,8 +165,7 @@ TEST(LogDirectory, StatesGoWithTheirLogs) {
     EXPECT_EQ(state, fmt::format("/data/db/t-7/kv-{}", number));
     ASSERT_TRUE(disk->create_directories(state + "/db").ok());
   }
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   disk = &site.runtime->disk();
   EXPECT_FALSE(disk->exists("/data/db/t-7/kv-3"));
   EXPECT_TRUE(disk->exists("/data/db/t-7/kv-2/db"));
@@ -315,8 +306,7 @@ TEST(LogDirectory, EmptyLogsNeedNoClosing) {
   site.close(std::move(log));
   EXPECT_EQ(site.disk().directory_syncs(), syncs);
   EXPECT_EQ(site.disk().files(), files);
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   EXPECT_TRUE(site.directory->started_clean());
   log = site.log(0);
   site.run(log->append_as_leader(batch({}))).value();

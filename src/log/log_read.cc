@@ -121,7 +121,6 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
     ColdRead<SegmentRead> found{read_cached(io, segment, view, request, start), io.damaged()};
     if (io.missed()) {
       segment.note_eviction();
-      ++counters_.cold_reads;
       auto work = [&files, view = std::move(view), request, start] {
         return read_cold(files, view, request, start);
       };
@@ -135,7 +134,6 @@ async::Task<Result<ReadResult>> Log::read(ReadRequest request) {
     }
     if (Segment* read = segment_at(base)) read->note_checked(found.value->checked);
     ReadResult result = std::move(found.value->result);
-    ++counters_.reads;
     counters_.read_bytes += result.records.size() + result.range.size;
     if (result.next_offset > request.from) remember_position({result.next_offset, found.value->end_position});
     co_return result;

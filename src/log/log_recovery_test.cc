@@ -10,12 +10,10 @@ namespace {
 
 using async::Crash;
 using async::OpenMode;
-using async::Started;
 using model::Offset;
 using testing::batch;
 using testing::fill;
 using testing::fill_ids;
-using testing::headers_of;
 using testing::kNoBound;
 using testing::numbers;
 using testing::read_ids;
@@ -273,8 +271,7 @@ TEST(LogRecovery, DamageBeforeTheRecoveryPoint) {
   EXPECT_EQ(site.open().code(), ErrorCode::kLogStorage);
   site.close(site.log(1));
   site.run(site.directory->shut_down(site.loop())).value();
-  site.stop(false);
-  site.boot();
+  site.restart(false);
   EXPECT_FALSE(site.directory->started_clean());  // the damaged log is not forgotten
 }
 
@@ -284,8 +281,7 @@ TEST(LogRecovery, GarbageAfterCleanStop) {
   auto log = site.log();
   fill_ids(site, *log, 0, 10);
   site.close(std::move(log));
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   Buffer bytes = content(site, std::string(kFirst) + ".log");
   bytes.push_back(0);
   replace(site, std::string(kFirst) + ".log", bytes);
@@ -329,8 +325,7 @@ TEST(LogRecovery, DamagedIndexes) {
       const auto timestamp = log->max_timestamp();
       if (clean) {
         site.close(std::move(log));
-        site.stop(true);
-        site.boot();
+        site.restart(true);
       } else {
         crash_and_boot(site, std::move(log));
       }
@@ -403,8 +398,7 @@ TEST(LogRecovery, SnapshotsOutliveTheirSegments) {
   site.run(log->delete_segments_before(kNoBound, [](const SegmentInfo&) { return true; })).value();
   const Offset start = log->start_offset();
   ASSERT_GT(start, Offset(40));
-  site.crash(Crash::kReboot, std::move(log));
-  site.boot();
+  crash_and_boot(site, std::move(log));
   log = site.log();
   EXPECT_EQ(log->start_offset(), start);
   EXPECT_EQ(log->writer_count(), 60u);

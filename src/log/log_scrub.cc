@@ -3,8 +3,6 @@
 
 namespace strom::log {
 
-using model::Offset;
-
 namespace {
 
 // What a worker hands back to the shard.

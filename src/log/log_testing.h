@@ -52,6 +52,10 @@ class SimSite {
   void boot();
   // The process is gone, and the machine too when the power fails. Logs are closed before.
   void stop(bool clean);
+  void restart(bool clean) {
+    stop(clean);
+    boot();
+  }
   void crash(async::Crash kind, std::unique_ptr<Log> log);
 
   Result<std::unique_ptr<Log>> open(int32_t number = 0);

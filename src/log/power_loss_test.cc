@@ -12,7 +12,6 @@ using async::Started;
 using model::Offset;
 using testing::batch;
 using testing::fill_ids;
-using testing::headers_of;
 using testing::numbers;
 using testing::read_ids;
 using testing::SimSite;
@@ -101,8 +100,7 @@ TEST_P(Lives, KeepAPrefix) {
       for (auto& one : appends) site.run(one.join()).code();
       if (truncation) site.run(truncation->join()).code();
       log.reset();
-      site.stop(false);
-      site.boot();
+      site.restart(false);
       log = site.log();
       EXPECT_GE(log->end_offset(), safe);
       site.close(std::move(log));
@@ -129,8 +127,7 @@ TEST(PowerLoss, InTruncateFully) {
     Status closed = site.run(log->close());
     site.run(truncation->join()).code();
     log.reset();
-    site.stop(false);
-    site.boot();
+    site.restart(false);
     log = site.log();
     if (log->start_offset() == start) {
       EXPECT_EQ(log->end_offset(), start);
@@ -161,8 +158,7 @@ TEST(PowerLoss, InRetention) {
     Status closed = site.run(log->close());
     site.run(deletion->join()).code();
     log.reset();
-    site.stop(false);
-    site.boot();
+    site.restart(false);
     log = site.log();
     EXPECT_EQ(log->end_offset(), Offset(90));
     EXPECT_EQ(read_ids(site, *log).value(), numbers(log->start_offset().value, 90));

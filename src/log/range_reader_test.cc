@@ -37,8 +37,7 @@ class RangeReads : public ::testing::Test {
 
   void reopen() {
     site_.close(std::move(log_));
-    site_.stop(true);
-    site_.boot();
+    site_.restart(true);
     log_ = site_.log();
   }
 

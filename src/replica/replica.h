@@ -78,6 +78,11 @@ struct FetchAnswer {
   std::optional<model::ServerId> read_replica = std::nullopt;  // where to fetch instead; there are no records
 };
 
+// INV-6: a loss of power may take the end of a log, and leave what its state has of it. Before other rows get
+// these offsets, such a state is emptied.
+async::Task<Status> forget_lost_rows(const kv::TabletSurroundings& states, std::string directory,
+                                     model::Offset end);
+
 class Replica : public std::enable_shared_from_this<Replica> {
  public:
   struct Config {
@@ -262,6 +267,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void wake_followers();
 
   Status check_order(const model::LeaderAndIsr& next) const;
+  async::Worker* pool() const { return config_.states ? &config_.states->runtime.pool() : nullptr; }
   Error not_leader() const;
   Error not_caught_up() const;
   Status check_leads() const;
@@ -304,7 +310,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void update_standby();
   // From where retention keeps the changelog of a primary-key table.
   model::Offset changelog_needed_from() const;
-  void release_changelog();
   async::Task<Result<kv::KvTablet::Spec>> standby_spec();
   async::Task<void> close_standby(bool flush);
   async::Task<Status> discard_state_above(model::Offset committed);

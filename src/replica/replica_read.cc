@@ -23,10 +23,6 @@ Error no_projection(const model::TableBucket& bucket, std::string_view format) {
                     bucket, format);
 }
 
-async::Worker* pool_of(const Replica::Config& config) {
-  return config.states == nullptr ? nullptr : &config.states->runtime.pool();
-}
-
 }  // namespace
 
 Error Replica::not_caught_up() const {
@@ -88,7 +84,7 @@ Task<Result<FetchAnswer>> Replica::fetch(FetchSpec spec) {
     answer.records.add(std::move(read->records));
     answer.records.add(std::move(read->range));
   } else {
-    ReadConversion conversion(*schemas_, target, loop_, pool_of(config_));
+    ReadConversion conversion(*schemas_, target, loop_, pool());
     answer.records = STROM_CO_TRY(co_await conversion.convert(std::move(pending), request, *read));
   }
   if (!answer.records.empty()) table_traffic().fetches.observe(loop_.now() - began);
@@ -143,7 +139,7 @@ Task<Result<rpc::Payload>> Replica::last_records(int64_t limit, size_t max_bytes
   Offset from = std::max(end - limit, deleted_before_);
   if (from < log_->start_offset()) from = std::max(from, STROM_CO_TRY(co_await tiers_.start()));
   const ReadSchema target{.id = table_->schema_id, .format = table_->options.log_format};
-  ReadConversion conversion(*schemas_, target, loop_, pool_of(config_));
+  ReadConversion conversion(*schemas_, target, loop_, pool());
   rpc::Payload records;
   while (from < end) {
     const size_t left = max_bytes - records.size();

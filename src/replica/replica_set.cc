@@ -5,7 +5,6 @@
 #include "async/join.h"
 #include "base/contains.h"
 #include "base/logging.h"
-#include "kv/store_directory.h"
 #include "model/historical.h"
 #include "replica/log_opener.h"
 #include "replica/standby.h"
@@ -31,17 +30,6 @@ struct Closing {
   TableBucket bucket;
   std::shared_ptr<Replica> replica;
 };
-
-// INV-6: a loss of power may take the end of a log, and leave what its state has of it. Before other rows get
-// these offsets, such a state is emptied.
-Task<Status> forget_lost_rows(const kv::TabletSurroundings& states, std::string directory,
-                              model::Offset end) {
-  auto work = [&disk = states.runtime.disk(), directory = std::move(directory), end]() -> Status {
-    if (disk.exists(directory)) STROM_TRY(kv::StoreDirectory(disk, directory).prepare(end));
-    return {};
-  };
-  co_return co_await async::run_on(states.runtime.pool(), states.loop, std::move(work));
-}
 
 // A task begins when it is awaited: this one keeps the replica until then.
 Task<Status> close_one(Closing closing) { co_return co_await closing.replica->close(false); }

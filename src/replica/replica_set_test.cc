@@ -12,7 +12,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using testing::bucket;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using testing::Offset;

@@ -27,11 +27,7 @@ void Replica::update_standby() {
     standby_ = std::make_shared<Standby>(*config_.states, *config_.standby_limits, *log_,
                                          [this] { return standby_spec(); });
   standby_->follow(high_watermark_);
-  release_changelog();
-}
-
-void Replica::release_changelog() {
-  if (standby_ != nullptr) standby_->release(min_retain_);
+  standby_->release(min_retain_);
 }
 
 // A standby that crashes must be able to continue from its files, because remote storage may be unavailable.
@@ -69,18 +65,21 @@ Task<void> Replica::close_standby(bool flush) {
   standby_ = nullptr;
 }
 
+Task<Status> forget_lost_rows(const kv::TabletSurroundings& states, std::string directory,
+                              model::Offset end) {
+  auto work = [&disk = states.runtime.disk(), directory = std::move(directory), end]() -> Status {
+    if (disk.exists(directory)) STROM_TRY(kv::StoreDirectory(disk, directory).prepare(end));
+    return {};
+  };
+  co_return co_await async::run_on(states.runtime.pool(), states.loop, std::move(work));
+}
+
 // After an unclean election, rows that were committed may be uncommitted again, and be truncated later.
 Task<Status> Replica::discard_state_above(Offset committed) {
   if (!table_->has_primary_key() || committed >= log_->end_offset()) co_return Status();
   co_await close_standby(true);
   if (closed_) co_return Status();
-  async::Runtime& runtime = config_.states->runtime;
-  const auto discard = [&]() -> Status {
-    if (runtime.disk().exists(config_.state_directory))
-      STROM_TRY(kv::StoreDirectory(runtime.disk(), config_.state_directory).prepare(committed));
-    return {};
-  };
-  co_return co_await async::run_on(runtime.pool(), loop_, discard);
+  co_return co_await forget_lost_rows(*config_.states, config_.state_directory, committed);
 }
 
 }  // namespace strom::replica

@@ -136,16 +136,14 @@ void ReplicaSite::close() {
 
 void ReplicaSite::restart() {
   close();
-  site.stop(true);
-  site.boot();
+  site.restart(true);
   open();
 }
 
 void ReplicaSite::crash(async::Crash kind) {
   site.machine.crash(kind);
   close();
-  site.stop(false);
-  site.boot();
+  site.restart(false);
   open();
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/logging.h"
 #include "replica/replica.h"
+#include "replica/standby.h"
 
 namespace strom::replica {
 
@@ -61,7 +62,7 @@ bool Replica::is_due_to_roll(const log::SegmentInfo& active, model::Timestamp no
 Task<Status> Replica::expire_segments(model::Timestamp now, bool roll_active) {
   auto self = shared_from_this();
   if (closed_) co_return Status();
-  release_changelog();
+  if (standby_ != nullptr) standby_->release(min_retain_);
   const log::SegmentInfo active = log_->segments().back();
   const remote::Retention rule = retention(now);
   roll_active = roll_active || table_->is_topic();  // Kafka empties an idle partition too.

@@ -65,10 +65,9 @@ Task<Result<log::ReadResult>> Replica::read_topic(log::ReadRequest request, Read
   if (kafka_batches) {
     STROM_CO_TRY(add_kafka_batches(read, records));
   } else if (!read.records.empty()) {
-    async::Worker* pool = config_.states == nullptr ? nullptr : &config_.states->runtime.pool();
     kafka::ArrowRequest wanted{request.from, std::move(target.positions), request.max_bytes,
                                request.at_least_one_batch, request.largest_batch};
-    STROM_CO_TRY(co_await add_arrow_batches(loop_, pool, std::move(wanted), read, records));
+    STROM_CO_TRY(co_await add_arrow_batches(loop_, pool(), std::move(wanted), read, records));
   }
   co_return log::ReadResult{
       .base_offset = read.base_offset, .next_offset = read.next_offset, .too_large = read.too_large};

@@ -130,13 +130,6 @@ Task<Status> check_tail_memory(TabletShard& shard, async::EventLoop& loop, const
                        used, limit);
 }
 
-// Clients retry a corrupt record forever, but one with a valid checksum stays invalid.
-template <class Outcome>
-Outcome not_retriable(Outcome outcome) {
-  if (outcome.code() != ErrorCode::kCorruptRecord) return outcome;
-  return Error{ErrorCode::kUnknownServerError, outcome.error().message};
-}
-
 // A row of another partition would be merged with the wrong one, and tiered into its own.
 Status check_rows_partition(const kv::Table& table, ByteView changelog, const std::string& partition) {
   for (const HistoricalChange& change : STROM_TRY(read_historical_changes(table, changelog))) {
@@ -184,17 +177,6 @@ Status check_appended_rows(const format::LogBatchView& batch, const model::Table
   return {};
 }
 
-Result<format::KvBatchView> parse_historical_put(ByteView bytes) {
-  const auto batch = STROM_TRY(format::KvBatchView::parse(bytes));
-  if (batch.size() != bytes.size()) {
-    return make_error(ErrorCode::kUnknownServerError,
-                      "{} trailing bytes after the KV batch; expected one batch per put",
-                      bytes.size() - batch.size());
-  }
-  STROM_TRY(batch.check_crc());
-  return batch;
-}
-
 }  // namespace
 
 std::shared_ptr<const HistoricalTarget> historical_target(const Services& services,
@@ -240,8 +222,8 @@ Task<Result<replica::AppendAnswer>> append_historical(std::shared_ptr<replica::R
     if (batch.schema() != replica->table().schema_id)
       other = STROM_CO_TRY(co_await replica->schema(batch.schema()));
     const model::TableInfo& table = replica->table();
-    STROM_CO_TRY(
-        not_retriable(check_appended_rows(batch, table, other ? *other : table.schema, target->partition)));
+    STROM_CO_TRY(kv::not_retriable(
+        check_appended_rows(batch, table, other ? *other : table.schema, target->partition)));
   }
   co_return co_await replica->append(std::move(records), terms.acks, terms.deadline);
 }
@@ -249,18 +231,12 @@ Task<Result<replica::AppendAnswer>> append_historical(std::shared_ptr<replica::R
 Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<replica::Replica> replica,
                                            std::shared_ptr<const HistoricalTarget> target,
                                            kv::PutRequest request, WriteTerms terms) {
-  const auto batch = STROM_CO_TRY(parse_historical_put(request.records.view()));
-  const std::vector<format::KvRecord> records = STROM_CO_TRY(not_retriable(batch.records()));
+  const auto batch = STROM_CO_TRY(kv::parse_put(request.records.view()));
+  const std::vector<format::KvRecord> records = STROM_CO_TRY(kv::not_retriable(batch.records()));
   const HistoricalTurn turn = STROM_CO_TRY(co_await HistoricalTurn::take(shard, replica, target));
   STROM_CO_TRY(co_await check_tail_memory(shard, replica->loop(), target->services));
   kv::Table& table = *turn.table();
-  if (table.schemas().find(batch.schema()) == nullptr) {
-    co_return make_error(
-        ErrorCode::kSchemaNotExist,
-        "the rows have schema ID {}, but the latest of table {} on this server is {}; retry if "
-        "the table was just altered",
-        batch.schema(), table.info()->path, table.schemas().latest_id());
-  }
+  STROM_CO_TRY(kv::check_schema(table, batch.schema()));
   auto targets = STROM_CO_TRY(table.newest_positions(batch.schema(), std::move(request.target_columns)));
   const auto merger =
       STROM_CO_TRY(table.merger({.target_columns = std::move(targets), .overwrite = request.overwrite}));
@@ -271,10 +247,10 @@ Task<Result<kv::PutResult>> put_historical(TabletShard& shard, std::shared_ptr<r
       *replica, target.get(), read_tail(turn, *replica, target->partition, merge.keys_to_read())));
   kv::ChangelogBuilder changelog(table.rows(), batch.writer(), batch.sequence());
   kv::IdPool no_ids;
-  STROM_CO_TRY(not_retriable(merge.run(old, no_ids, changelog)));
+  STROM_CO_TRY(kv::not_retriable(merge.run(old, no_ids, changelog)));
   const int32_t offsets = std::max(changelog.record_count(), 1);
   Buffer changes = STROM_CO_TRY(std::move(changelog).finish());
-  STROM_CO_TRY(not_retriable(check_rows_partition(table, changes, target->partition)));
+  STROM_CO_TRY(kv::not_retriable(check_rows_partition(table, changes, target->partition)));
   STROM_CO_TRY(turn.check_still_leads());
   const auto appended =
       STROM_CO_TRY(co_await replica->append(Slice::own(std::move(changes)), terms.acks, terms.deadline));
