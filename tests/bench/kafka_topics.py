@@ -7,7 +7,8 @@ import struct
 import servers
 
 import kafka_broker
-from server import BINARY, free_port
+from ports import free_port
+from server import BINARY
 
 RECORD_BYTES, BATCH_BYTES, LATENCY_RECORDS = 200, 1_000_000, 10_000
 GROUPS, GROUPS_LIMIT_MB = 1000, 50

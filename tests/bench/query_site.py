@@ -11,7 +11,8 @@ import tempfile
 
 from lake import create_lake_table, lake_options, table_location
 from minio_server import Minio
-from server import Server, free_port
+from ports import free_port
+from server import Server
 from tpch import KEYS
 
 COLUMNS = ["id BIGINT", "city STRING", "amount BIGINT", "ratio DOUBLE", "note STRING"]

@@ -22,7 +22,8 @@ import paired
 
 import wire
 from certificates import Authority, TlsClient
-from server import Server, free_port
+from ports import free_port
+from server import Server
 
 TARGET, MB, IN_FLIGHT = 1.3, 1 << 20, 4
 FIGURES = [

@@ -12,8 +12,9 @@ from playwright.sync_api import expect, sync_playwright
 import shop
 from cluster import Cluster
 from office import CLUSTER_OPTIONS, Office
+from ports import free_port
 from secured import SecuredCluster
-from server import Server, free_port
+from server import Server
 
 # Only loopback resolves, so the browser's own background requests go nowhere.
 BROWSER_FLAGS = ["--disable-gpu", "--disable-quic", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost"]

@@ -4,8 +4,9 @@ import pytest
 from playwright.sync_api import expect
 
 from locators import button, cell, column, heading, health, link
+from ports import free_port
 from secured import SECURED, User, password, start
-from server import Server, free_port
+from server import Server
 
 
 @pytest.fixture

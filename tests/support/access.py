@@ -9,7 +9,8 @@ import subprocess
 import urllib.request
 
 import wire
-from server import BINARY, free_port
+from ports import free_port
+from server import BINARY
 from status_api import Metrics
 
 AUTHENTICATE, CREATE_ACLS, LIST_ACLS, DROP_ACLS, ALTER_USER, LIST_USERS = 1038, 1039, 1040, 1041, 20020, 20021

@@ -9,7 +9,7 @@ import pathlib
 import subprocess
 
 from harness import poll
-from server import free_port
+from ports import free_port
 
 ETCD = os.environ.get("STROM_TEST_ETCD", str(pathlib.Path(__file__).resolve().parents[2] / "build/etcd"))
 LIMITS = ("--max-txn-ops=32768", "--max-request-bytes=8388608")

@@ -6,7 +6,8 @@ import shutil
 import subprocess
 
 from harness import poll
-from server import BINARY, free_port
+from ports import free_port
+from server import BINARY
 
 
 class Members:

@@ -7,7 +7,7 @@ import subprocess
 from cli import scan, strom, write
 from harness import find, poll
 from server import BINARY
-from tiering import health_issues
+from status_api import health_issues
 
 COLUMNS = ["--column", "k INT", "--column", "v STRING"]
 ONE_LOCAL = ["--set", "table.log.tiered.local-segments=1"]

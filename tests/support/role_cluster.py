@@ -4,8 +4,9 @@ import contextlib
 import itertools
 import socket
 
+from ports import free_port
 from roles import Role
-from server import BINARY, free_port
+from server import BINARY
 
 
 class RoleCluster(contextlib.ExitStack):

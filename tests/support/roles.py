@@ -7,7 +7,8 @@ import subprocess
 
 import wire
 from harness import poll
-from server import BINARY, Server, free_port
+from ports import free_port
+from server import BINARY, Server
 
 
 class ZooKeeper:

@@ -14,7 +14,8 @@ import wire
 from access import MARKER, NOT_AUTHENTICATED, Shell, code_of, error_of, log_in, password
 from certificates import Authority
 from harness import poll
-from server import BINARY, free_port
+from ports import free_port
+from server import BINARY
 
 MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"]
 MODULE = "org.apache.fluss.security.auth.sasl.plain.PlainLoginModule"

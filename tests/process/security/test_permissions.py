@@ -5,7 +5,8 @@ import re
 import pytest
 
 import wire
-from server import ROOT, free_port, read_page
+from ports import free_port
+from server import ROOT, read_page
 
 AUTHORIZATION, STOP_REPLICA = 48, 1019
 CONTROL_REQUESTS = {1013, 1018, 1019, 1020, 1022, 1029, 1043, 20001}

@@ -10,7 +10,8 @@ import wire
 from certificates import Authority, start_secured
 from harness import poll
 from local_proxy import Proxy
-from server import BINARY, Server, free_port
+from ports import free_port
+from server import BINARY, Server
 
 
 @pytest.fixture(scope="module")

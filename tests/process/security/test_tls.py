@@ -8,7 +8,6 @@ import socket
 import ssl
 import threading
 import time
-import urllib.request
 
 import pytest
 
@@ -257,7 +256,7 @@ def test_certificates_rotate_under_load(make_server, ca, tmp_path):
         poll(lambda: "cannot be read" in server.text(), "no warning")
         assert presented() == "third"
         expiry = metric(http_port(server.text), "tls_certificateExpiryTime", certificate="server")
-    assert round((expiry - time.time()) / 86400) == 200
+        assert round((expiry - time.time()) / 86400) == 200
         assert metric(http_port(server.text), "tls_reloadFailures") > 0
         install(ca.issue("last", days=2), live)
         poll(lambda: presented() == "last" and "certificate expires soon" in server.text(), "no reload after a failure")

@@ -9,9 +9,10 @@ import pytest
 
 import cli
 from certificates import Authority
-from cluster import Cluster, free_ports
+from cluster import Cluster
 from harness import poll
 from local_proxy import Proxy
+from ports import free_ports
 from roles import ZooKeeper
 from secured import SecuredCluster
 from status_api import is_green

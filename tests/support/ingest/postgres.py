@@ -22,7 +22,8 @@ import psycopg
 
 from harness import poll
 from installs import conda_prefix
-from server import ROOT, free_port
+from ports import free_port
+from server import ROOT
 
 NEWEST_VERSION = "18.6"
 # That build cannot be moved, and `nobody` cannot reach root's home directory, so root installs it here.

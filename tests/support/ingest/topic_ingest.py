@@ -10,7 +10,7 @@ from cli import scan, strom
 from ingest_fixtures import INGEST_OPTIONS
 from kafka_clients import Clients
 from kafka_fixtures import with_kafka_listener
-from server import free_port
+from ports import free_port
 
 BY_TOPIC = {"subject.name.strategy.type": "TOPIC"}
 

@@ -7,7 +7,7 @@ import subprocess
 
 from harness import poll
 from installs import maven_prefix
-from server import free_port
+from ports import free_port
 
 POMS = pathlib.Path(__file__).parent
 QUIET = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dlog4j2.statusLoggerLevel=OFF"]

@@ -8,8 +8,8 @@ import secured
 from harness import poll
 from kafka_broker import KafkaBroker
 from kafka_clients import LIMIT_S, Clients
+from ports import free_port
 from role_cluster import RoleCluster
-from server import free_port
 from stores import SESSION_TIMEOUT, Store
 
 # Both brokers check for expired segments this often.
