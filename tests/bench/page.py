@@ -11,7 +11,7 @@ import figures
 import paired
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
-PERFORMANCE, BENCHMARKING = DOCS / "performance.md", DOCS / "benchmarking.md"
+PERFORMANCE, BENCHMARKING = DOCS / "performance.md", DOCS / "internals/benchmarking.md"
 
 LOG, KEYED, SERVER = "Log tables, against Fluss", "Primary-key tables, against Fluss", "Startup and memory, against Fluss"
 CLUSTER, REMOTE = "Three servers, against Fluss", "Uploads to S3, against Fluss"
