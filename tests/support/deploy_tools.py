@@ -9,7 +9,7 @@ from installs import conda_prefix, debian_prefix
 def prometheus_program(name):
     # Releases after Debian 12 have promtool in a package of its own.
     separate = ["promtool"] if "Depends: promtool" in subprocess.getoutput("LC_ALL=C apt-cache depends prometheus") else []
-    return shutil.which(name) or debian_prefix("prometheus", "prometheus", *separate) / "usr/bin" / name
+    return shutil.which(name) or debian_prefix("prometheus", *separate) / "usr/bin" / name
 
 
 def conda_program(name, package=None):

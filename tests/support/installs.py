@@ -35,20 +35,10 @@ def conda_prefix(name, *packages):
     return installed(name, lambda prefix: subprocess.run([*command, "--prefix", prefix], check=True))
 
 
-def debian_prefix(name, *packages):
+def debian_prefix(*packages):
     """Returns a directory into which these packages are unpacked. Installing them might start a service."""
-
-    def unpack(prefix):
-        prefix.mkdir()
-        download = ["apt-get", "download", "-q", *packages]
-        if subprocess.run(download, cwd=prefix, check=False).returncode:  # The package lists may be outdated.
-            subprocess.run([*(["sudo"] if os.geteuid() else []), "apt-get", "update", "-q"], check=True)
-            subprocess.run(download, cwd=prefix, check=True)
-        for package in list(prefix.glob("*.deb")):
-            subprocess.run(["dpkg-deb", "--extract", package, prefix], check=True)
-            package.unlink()
-
-    return installed(name, unpack)
+    fetch = pathlib.Path(__file__).resolve().parents[2] / "tools/fetch_debian_package"
+    return pathlib.Path(subprocess.check_output([fetch, *packages], text=True).strip())
 
 
 def maven_prefix(name, *arguments):

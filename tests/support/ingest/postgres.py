@@ -21,9 +21,8 @@ from typing import NamedTuple
 import psycopg
 
 from harness import poll
-from installs import conda_prefix
+from installs import conda_prefix, debian_prefix
 from ports import free_port
-from server import ROOT
 
 NEWEST_VERSION = "18.6"
 # That build cannot be moved, and `nobody` cannot reach root's home directory, so root installs it here.
@@ -57,8 +56,7 @@ def install_packaged():
     programs = f"usr/lib/postgresql/{major}/bin"
     if pathlib.Path("/", programs, "postgres").exists():
         return Installation(pathlib.Path("/"), programs)
-    root = subprocess.check_output([ROOT / "tools/fetch_debian_package", f"postgresql-{major}"], text=True).strip()
-    return Installation(pathlib.Path(root), programs, is_private=True)
+    return Installation(debian_prefix(f"postgresql-{major}"), programs, is_private=True)
 
 
 def install_newest():

@@ -14,7 +14,7 @@ def kcat_command():
     """Returns the command for Debian's kcat, whose librdkafka 2.0.2 is the oldest that is tested."""
     if found := shutil.which("kcat"):
         return [found]
-    prefix = debian_prefix("kcat", "kcat", "librdkafka1", "libyajl2", "libsasl2-2")
+    prefix = debian_prefix("kcat", "librdkafka1", "libyajl2", "libsasl2-2")
     return ["env", f"LD_LIBRARY_PATH={next(prefix.glob('usr/lib/*-linux-gnu'))}", prefix / "usr/bin/kcat"]
 
 
