@@ -36,8 +36,15 @@ def test_the_released_part_names_select_jobs():
         ("src/server/kafka/new.h", {"unit/server", "process/kafka_data"}, {"process/sql"}),
         ("src/log/new_test.cc", {"unit/log"}, {"cluster/crash"}),
         ("src/log/README.md", {"check"}, {"unit/log"}),
-        ("tests/process/security/test_access_cluster.py", {"process/access_cluster", "zookeeper/access_cluster"}, {"process/sql"}),
+        (
+            "tests/process/security/test_access_cluster.py",
+            {"process/access_cluster", "zookeeper/access_cluster"},
+            {"process/sql", "process/acls"},
+        ),
         ("tests/support/chaos_faults.py", {"process/chaos"}, {"process/sql"}),
+        ("tests/process/cluster/etcd_relay.py", {"process/etcd_faults"}, {"process/membership"}),
+        ("tests/process/cluster/resolver_mock.c", {"process/membership"}, {"process/sql"}),
+        ("tests/process/lake/conftest.py", {"process/lake_repair"}, {"process/sql"}),
         ("tests/console/test_sql.py", {"console/browser"}, {"process/kafka_data"}),
     ],
 )
@@ -45,7 +52,7 @@ def test_a_change_selects_its_area(path, selected, omitted):
     assert names(affected_jobs(MANIFEST, [path])) & (selected | omitted) == selected
 
 
-@pytest.mark.parametrize("path", ["src/log/new.cc", "src/new/a.cc", "tests/support/wire.py", "tests/support/s3/minio_stand_in.py"])
+@pytest.mark.parametrize("path", ["src/log/a.cc", "src/new/a.cc", "tests/support/wire.py", "tests/support/s3/minio_stand_in.py"])
 def test_core_and_unknown_paths_select_everything(path):
     assert affected_jobs(MANIFEST, [path]) == MANIFEST.group("default")
 
@@ -75,3 +82,39 @@ def test_tests_without_a_job_and_hidden_installs_are_refused(tmp_path):
     assert {line.split(":")[0] for line in audit.unselected_tests(manifest, paths)} == set(bad)
     assert [line.split(":")[0] for line in audit.hidden_installs(manifest, paths)] == ["tests/process/test_a.py"]
     assert list(audit.manifest_mistakes(manifest, paths)) == ["tests/suites.toml: no job matches typo"]
+
+
+def test_a_new_file_in_an_area_needs_no_entry(tmp_path):
+    jobs = [suite("p/{}", "run {file}", group, files="tests/process/*/test_*.py") for group in ("default", "full")]
+    project = Project(tmp_path, *jobs, '[areas.a]\nsources = ["src/a"]\njobs = ["tests/process/a"]')
+    project.write({"tests/process/a/test_new.py": "", "tests/process/ab/test_other.py": ""})
+    manifest = Manifest(project.root)
+    assert [job.command for job in affected_jobs(manifest, ["src/a/b.cc"])] == ["run tests/process/a/test_new.py"]
+    assert names(select(manifest, ["tests/process/a/"], False)) == {"p/new"}
+    assert names(select(manifest, ["full", "tests/process/a"], False)) == {"full/p/new"}
+
+
+def test_a_listed_file_must_exist(tmp_path):
+    project = Project(tmp_path, suite("p/{}", files="tests/test_{}.py", each=["typo"]))
+    with pytest.raises(UsageError, match="no file matches tests/test_typo"):
+        Manifest(project.root)
+
+
+@pytest.mark.parametrize(
+    ("path", "text", "complaint"),
+    [
+        ("tests/process/test_loose.py", "", "move it to"),
+        ("tests/process/b/test_a.py", "", "duplicate module name"),
+        ("tests/support/own.py", "", "duplicate module name"),
+        ("tests/process/b/test_b.py", "def f():\n    from test_a import g", "outside that area"),
+        ("tests/support/more.py", "import own", "outside that area"),
+        ("tests/process/conftest.py", "import own", "outside that area"),
+    ],
+)
+def test_a_file_that_breaks_the_layout_is_refused(tmp_path, path, text, complaint):
+    files = {f"tests/process/{name}": "" for name in ("run", "a/own.py", "a/conftest.py", "b/conftest.py", "b/program/own.py")}
+    files |= {"tests/support/shared.py": "", "tests/process/a/test_a.py": "import own\nimport shared", path: text}
+    project = Project(tmp_path)
+    project.write(files | {"pyproject.toml": 'tool.pytest.ini_options.pythonpath = ["tests/support"]'})
+    [found] = audit.layout_mistakes(Manifest(project.root), list(files))
+    assert found.startswith(f"{path}:1: ") and complaint in found

@@ -1,9 +1,12 @@
-"""The rules of tools/check that keep the manifest complete."""
+"""The rules of tools/check that keep the manifest complete and the process tests in their areas."""
 
 import collections
 import re
+import tomllib
 from collections.abc import Iterator
+from pathlib import Path
 
+from pool.changes import imported_modules, process_area
 from pool.manifest import MANIFEST, Manifest, matches
 
 INSTALLER = re.compile(r"""["'](mvn|micromamba|pip|cargo|npm|apt-get)["'],|^[^#\n]*\b(mvn -|cargo build|-m pip |npm ci)""", re.M)
@@ -37,9 +40,12 @@ def manifest_mistakes(manifest: Manifest, paths: list[str]) -> Iterator[str]:
     rules, names = manifest.rules, collections.Counter(job.name for job in manifest.jobs)
     yield from (f"{MANIFEST}: duplicate job {name}" for name, count in names.items() if count > 1)
     lists = [rules.smoke, rules.alone, rules.low_priority, *rules.locks.values()]
-    lists += [install.jobs for install in manifest.installs.values()] + [area.jobs for area in manifest.areas.values()]
+    lists += [install.jobs for install in manifest.installs.values()]
     for pattern in sorted({pattern for patterns in lists for pattern in patterns}):
         if not any(matches(name, [pattern]) for name in names):
+            yield f"{MANIFEST}: no job matches {pattern}"
+    for pattern in sorted({pattern for area in manifest.areas.values() for pattern in area.jobs}):
+        if not any(job.is_selected_by([pattern]) for job in manifest.jobs):
             yield f"{MANIFEST}: no job matches {pattern}"
     for pattern in (pattern for area in manifest.areas.values() for pattern in area.sources):
         if not any(matches(path, [pattern]) for path in paths):
@@ -52,3 +58,22 @@ def hidden_installs(manifest: Manifest, paths: list[str]) -> Iterator[str]:
             text = (manifest.root / path).read_text(errors="replace")
             if (found := INSTALLER.search(text)) and not re.search(r"STROM_INSTALL_LOG|\b(installed|report_use)\(", text):
                 yield f"{path}:1: the pool cannot see its use of {found[1] or found[2]}; use tests/support/installs.py"
+
+
+def layout_mistakes(manifest: Manifest, paths: list[str]) -> Iterator[str]:
+    """Modules are imported by their bare names, so one pytest process can tell them apart only if those are unique."""
+    shared = tomllib.loads((manifest.root / "pyproject.toml").read_text())["tool"]["pytest"]["ini_options"]["pythonpath"]
+    modules: dict[str, str] = {}
+    importing = []
+    for path in sorted(paths):
+        directory, name = str(Path(path).parent), Path(path).stem
+        if directory == "tests/process" and Path(path).name not in ("README.md", "conftest.py", "run"):
+            yield f"{path}:1: move it to tests/process/AREA, or to tests/support if several areas use it"
+        elif path.endswith(".py") and directory in (*shared, "tests/process", process_area(path)):
+            importing.append(path)
+            if name not in ("conftest", "search_path") and modules.setdefault(name, path) != path:
+                yield f"{path}:1: duplicate module name; rename it or {modules[name]}"
+    for path in importing:
+        for name in sorted(imported_modules(manifest.root / path) & modules.keys()):
+            if process_area(modules[name]) not in ("", process_area(path)):
+                yield f"{path}:1: it imports {modules[name]} from outside that area; move the shared code to tests/support"

@@ -8,12 +8,13 @@ from pool.manifest import Job, Manifest, matches
 EVERYTHING = ["*"]
 
 
+def imported_modules(file: Path) -> set[str]:
+    return set(re.findall(r"^\s*(?:from|import) (\w+)", file.read_text(), re.M))
+
+
 def importers(root: Path, path: str) -> set[str]:
     """Returns the Python file and those under tests/ that import it, directly or not."""
-    imports = {
-        str(file.relative_to(root)): set(re.findall(r"^\s*(?:from|import) (\w+)", file.read_text(), re.M))
-        for file in root.glob("tests/**/*.py")
-    }
+    imports = {str(file.relative_to(root)): imported_modules(file) for file in root.glob("tests/**/*.py")}
     found = {path}
     while more := {file for file, modules in imports.items() if modules & {Path(one).stem for one in found}} - found:
         found |= more
@@ -25,8 +26,14 @@ def unit_tests_of(path: str) -> list[str]:
     return {"src": [f"unit/{rest.partition('/')[0]}"], "apps": ["unit/app"]}.get(top, [])
 
 
+def process_area(path: str) -> str:
+    """Returns the directory tests/process/AREA that has the path, or an empty string."""
+    return found[1] if (found := re.match(r"(tests/process/\w+)/", path)) else ""
+
+
 def area_jobs(manifest: Manifest, path: str) -> list[str]:
-    return next((area.jobs for area in manifest.areas.values() if matches(path, area.sources)), EVERYTHING)
+    fallback = [process_area(path)] if process_area(path) else EVERYTHING
+    return next((area.jobs for area in manifest.areas.values() if matches(path, area.sources)), fallback)
 
 
 def patterns_for(manifest: Manifest, path: str) -> list[str]:
@@ -39,7 +46,7 @@ def patterns_for(manifest: Manifest, path: str) -> list[str]:
     for file in files - {job.file for job in manifest.jobs}:
         # A helper acts through the tests that import it. Fixtures and programs are used without an import.
         of_area = area_jobs(manifest, file)
-        if of_area != EVERYTHING or file.endswith("/conftest.py") or not patterns:
+        if of_area not in (EVERYTHING, [process_area(file)]) or file.endswith("/conftest.py") or not patterns:
             patterns += of_area
     return patterns
 
@@ -51,4 +58,4 @@ def affected_jobs(manifest: Manifest, paths: list[str]) -> list[Job]:
         if patterns.issuperset(EVERYTHING):
             print(f"{path} can affect every default job")
             break
-    return [job for job in manifest.group("default") if matches(job.name, patterns)]
+    return [job for job in manifest.group("default") if job.is_selected_by(patterns)]

@@ -1,7 +1,7 @@
 """Reads tests/suites.toml, whose first comment describes the format, into jobs."""
 
 import tomllib
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -51,6 +51,11 @@ class Job:
     @property
     def preset(self) -> str:
         return self.build.partition(" ")[0]
+
+    def is_selected_by(self, patterns: Collection[str]) -> bool:
+        """A pattern that begins with tests/ selects jobs by their file, and any other by their name."""
+        paths = [pattern.rstrip("/") for pattern in patterns if pattern.startswith("tests/")]
+        return matches(self.name, patterns) or matches(self.file, paths)
 
 
 @dataclass
@@ -124,8 +129,9 @@ class Manifest:
         """A part that only `full` has can be named without that word."""
         chosen: dict[str, Job] = {}
         for pattern in patterns:
-            found = [] if full else [job for job in self.group("default", "ci") if matches(job.name, [pattern])]
-            found = found or [job for job in self.group("full") if matches(job.name, ["full/" + pattern.removeprefix("full/")])]
+            found = [] if full else [job for job in self.group("default", "ci") if job.is_selected_by([pattern])]
+            in_full = pattern if pattern.startswith(("full/", "tests/")) else f"full/{pattern}"
+            found = found or [job for job in self.group("full") if job.is_selected_by([in_full])]
             if not found:
                 parts = self.parts("full" if full else "default")
                 raise UsageError(f"part '{pattern}' not found; valid values: {parts}. --dry-run lists a part's jobs")
