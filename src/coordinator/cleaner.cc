@@ -71,8 +71,14 @@ Task<bool> Cleaner::delete_some() {
     if (is_due(name, garbage)) round.left.emplace_back(name, garbage);
   }
   if (round.left.empty()) co_return false;
+  const auto permit = co_await coordinator_.permit_release(scope_.until_stopped());
+  if (scope_.stopping()) co_return false;
+  if (!permit.ok()) {
+    for (const auto& [name, garbage] : round.left) note_failure(name, permit.error());
+    co_return false;
+  }
   std::vector<Task<bool>> workers;
-  for (size_t i = 0; i < std::min(kAtOnce, round.left.size()); ++i) workers.push_back(work(round));
+  for (size_t i = 0; i < std::min(kAtOnce, round.left.size()); ++i) workers.push_back(work(round, *permit));
   co_await async::when_all(loop_, std::move(workers));
   if (round.deleted.empty()) co_return false;
   if (await_deletions_) {
@@ -105,11 +111,11 @@ Task<void> Cleaner::forget_when_deleted(std::vector<std::string> names) {
   }
 }
 
-Task<bool> Cleaner::work(Round& round) {
+Task<bool> Cleaner::work(Round& round, fs::ReleasePermit permit) {
   while (!round.left.empty() && !scope_.stopping()) {
     auto [name, garbage] = std::move(round.left.back());
     round.left.pop_back();
-    const Status removed = co_await remove(std::move(garbage));
+    const Status removed = co_await remove(permit, std::move(garbage));
     if (removed.ok()) {
       round.deleted.push_back(std::move(name));
     } else {
@@ -127,14 +133,16 @@ void Cleaner::note_failure(const std::string& name, const Error& error) {
            std::chrono::duration_cast<std::chrono::milliseconds>(failure.pause).count(), error.message);
 }
 
-Task<Status> Cleaner::remove(model::Garbage garbage) {
+Task<Status> Cleaner::remove(fs::ReleasePermit permit, model::Garbage garbage) {
   if (auto* snapshot = std::get_if<model::SnapshotGarbage>(&garbage))
-    co_return co_await remove_snapshot(std::move(*snapshot));
-  if (auto* numbers = std::get_if<model::NumbersGarbage>(&garbage))
-    co_return co_await remove_numbers(std::move(*numbers));
+    co_return co_await remove_snapshot(permit, std::move(*snapshot));
+  if (auto* numbers = std::get_if<model::NumbersGarbage>(&garbage)) {
+    const auto turn = co_await numbers_.take_turn(numbers->kind, numbers->owner);
+    co_return co_await numbers_.delete_unused(permit, coordinator_.state(), numbers->kind, numbers->owner);
+  }
   for (const std::string& directory : std::get<model::TableGarbage>(garbage).directories) {
     if (is_in_other_data_dir(directory, files_.root())) continue;
-    STROM_CO_TRY(co_await files_.remove_all(loop_, directory));
+    STROM_CO_TRY(co_await fs::release_all(permit, files_, loop_, directory));
     log_info("coordinator", "finished cleanup of a dropped table or partition directory={}", directory);
   }
   co_return Status();
@@ -142,7 +150,7 @@ Task<Status> Cleaner::remove(model::Garbage garbage) {
 
 // A snapshot shares files only with those before it that are still there when it begins, and with the newest
 // of them for certain. So what no committed snapshot refers to now, none will.
-Task<Status> Cleaner::remove_snapshot(model::SnapshotGarbage garbage) {
+Task<Status> Cleaner::remove_snapshot(fs::ReleasePermit permit, model::SnapshotGarbage garbage) {
   if (!coordinator_.state().find_bucket(garbage.bucket)) co_return Status();  // all goes with the table
   if (is_in_other_data_dir(garbage.metadata_path, files_.root())) co_return Status();
   auto document = STROM_CO_TRY(co_await files_.read(loop_, garbage.metadata_path));
@@ -157,10 +165,11 @@ Task<Status> Cleaner::remove_snapshot(model::SnapshotGarbage garbage) {
     }
     const auto in_use = STROM_CO_TRY(co_await shared_files_in_use(garbage.bucket));
     for (const model::KvSnapshotFile& file : ended->shared) {
-      if (!in_use.contains(file.remote_name())) STROM_CO_TRY(co_await files_.remove(loop_, file.path));
+      if (!in_use.contains(file.remote_name()))
+        STROM_CO_TRY(co_await fs::release(permit, files_, loop_, file.path));
     }
   }
-  co_return co_await files_.remove_all(loop_, async::parent_path(garbage.metadata_path));
+  co_return co_await fs::release_all(permit, files_, loop_, async::parent_path(garbage.metadata_path));
 }
 
 // Of all committed snapshots of a bucket, by name: two paths can lead to one file. An error when one can't be
@@ -178,20 +187,6 @@ Task<Result<std::set<std::string>>> Cleaner::shared_files_in_use(TableBucket buc
     for (const model::KvSnapshotFile& file : snapshot.shared) in_use.insert(file.remote_name());
   }
   co_return in_use;
-}
-
-Task<Status> Cleaner::remove_numbers(model::NumbersGarbage garbage) {
-  const auto turn = co_await numbers_.take_turn(garbage.kind, garbage.owner);
-  const State& state = coordinator_.state();
-  std::map<TableId, std::string> named;
-  if (garbage.kind == model::NumbersKind::kLease) {
-    auto lease = state.leases.find(garbage.owner);
-    if (lease != state.leases.end()) named = lease->second.node.files;
-  } else {
-    auto producer = state.producers.find(garbage.owner);
-    if (producer != state.producers.end()) named = producer->second.files;
-  }
-  co_return co_await numbers_.delete_others(garbage.kind, garbage.owner, std::move(named));
 }
 
 }  // namespace strom::coordinator

@@ -47,12 +47,11 @@ class Cleaner {
   async::Task<bool> delete_some();
   async::Task<void> forget_when_deleted(std::vector<std::string> names);
   bool is_due(const std::string& name, const model::Garbage& garbage) const;
-  async::Task<bool> work(Round& round);
+  async::Task<bool> work(Round& round, fs::ReleasePermit permit);
   void note_failure(const std::string& name, const Error& error);
 
-  async::Task<Status> remove(model::Garbage garbage);
-  async::Task<Status> remove_snapshot(model::SnapshotGarbage garbage);
-  async::Task<Status> remove_numbers(model::NumbersGarbage garbage);
+  async::Task<Status> remove(fs::ReleasePermit permit, model::Garbage garbage);
+  async::Task<Status> remove_snapshot(fs::ReleasePermit permit, model::SnapshotGarbage garbage);
   async::Task<Result<std::set<std::string>>> shared_files_in_use(TableBucket bucket);
 
   async::EventLoop& loop_;

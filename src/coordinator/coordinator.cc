@@ -6,6 +6,7 @@
 #include "base/logging.h"
 #include "coordinator/event_subject.h"
 #include "coordinator/load.h"
+#include "coordinator/release_guard.h"
 #include "coordinator/removal_commit.h"
 #include "coordinator/restore_election.h"
 #include "model/node_paths.h"
@@ -225,6 +226,15 @@ Task<Result<Answer>> Coordinator::answer_of(std::shared_ptr<Pending> pending) {
 Task<Status> Coordinator::until_leads() {
   while (!took_part_) co_await took_part_signal_.wait(async::Deadline{});
   co_return check_leads();
+}
+
+Task<Result<fs::ReleasePermit>> Coordinator::permit_release(async::Deadline deadline) {
+  constexpr async::Duration kFenceTimeout = std::chrono::seconds(15);
+  STROM_CO_TRY(co_await until_leads());
+  Status metadata;
+  if (config_.check_metadata) metadata = co_await config_.check_metadata();
+  const ReleaseGuard guard{files_, loop_, deadline.earlier(loop_.now() + kFenceTimeout)};
+  co_return co_await guard.check(state_.epoch, std::move(metadata));
 }
 
 Status Coordinator::check_leads() const { return leads_ ? Status() : Status(not_leader()); }

@@ -15,6 +15,7 @@
 #include "coordinator/plan.h"
 #include "coordinator/sender.h"
 #include "fs/file_system.h"
+#include "fs/release_permit.h"
 
 namespace strom::coordinator {
 
@@ -29,6 +30,8 @@ class Coordinator {
     // for await_copies(). Both may be null.
     std::function<bool(const std::vector<metastore::Operation>&)> on_commit = nullptr;
     std::function<async::Task<void>()> await_copies = nullptr;
+    // Fails unless remote storage is known to be no newer than the metadata. It may be null.
+    std::function<async::Task<Status>()> check_metadata = nullptr;
   };
   // All outlive the coordinator. `files` is the remote directory.
   Coordinator(async::Runtime& runtime, async::EventLoop& loop, metastore::Metastore& store,
@@ -64,6 +67,10 @@ class Coordinator {
 
   // Returns when start() has taken leadership, or failed. kNotCoordinatorLeader when it does not lead then.
   async::Task<Status> until_leads();
+  // Asks the ReleaseGuard, before a deletion or a commit that replaces files. An error is no rejection of
+  // that commit, which an earlier coordinator may have applied. The caller keeps all files, and retries
+  // later.
+  async::Task<Result<fs::ReleasePermit>> permit_release(async::Deadline deadline = {});
 
   bool leads() const { return leads_; }
   Status check_leads() const;  // kNotCoordinatorLeader

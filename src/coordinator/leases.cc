@@ -72,11 +72,9 @@ Task<Status> Leases::save(std::string id, LeaseState lease, std::set<TableId> ch
     saved = co_await coordinator_.submit(SaveLease{id, std::move(lease)});
   }
   if (saved.ok()) co_return saved;
-  auto before = coordinator_.state().leases.find(id);
-  std::map<TableId, std::string> named;
-  if (before != coordinator_.state().leases.end()) named = before->second.node.files;
   // Only this coordinator knows of the files, if it leads: a commit of unknown outcome has ended that.
-  if (coordinator_.leads()) (void)co_await files_.delete_others(NumbersKind::kLease, id, std::move(named));
+  if (const auto permit = co_await coordinator_.permit_release(); permit.ok())
+    (void)co_await files_.delete_unused(*permit, coordinator_.state(), NumbersKind::kLease, id);
   co_return saved;
 }
 

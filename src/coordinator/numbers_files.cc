@@ -74,10 +74,14 @@ Task<Result<std::map<TableId, std::string>>> NumbersFiles::write(NumbersKind kin
   co_return written;
 }
 
-Task<Status> NumbersFiles::delete_others(NumbersKind kind, std::string owner,
-                                         std::map<TableId, std::string> named) {
+Task<Status> NumbersFiles::delete_unused(fs::ReleasePermit permit, const State& state, NumbersKind kind,
+                                         std::string owner) {
+  std::map<TableId, std::string> named;
+  if (kind == NumbersKind::kLease && state.leases.contains(owner)) named = state.leases.at(owner).node.files;
+  if (kind == NumbersKind::kProducer && state.producers.contains(owner))
+    named = state.producers.at(owner).files;
   const std::string directory = owner_dir(files_, kind, owner);
-  if (named.empty()) co_return co_await files_.remove_all(loop_, directory);
+  if (named.empty()) co_return co_await fs::release_all(permit, files_, loop_, directory);
   auto tables = STROM_CO_TRY(co_await files_.list(loop_, directory));
   for (const fs::FileEntry& table : tables) {
     const std::string below = directory + "/" + table.name;
@@ -87,10 +91,10 @@ Task<Status> NumbersFiles::delete_others(NumbersKind kind, std::string owner,
       const std::string path = below + "/" + file.name;
       const bool is_named = std::ranges::any_of(named, [&](const auto& one) { return one.second == path; });
       if (is_named) continue;
-      STROM_CO_TRY(co_await files_.remove(loop_, path));
+      STROM_CO_TRY(co_await fs::release(permit, files_, loop_, path));
       --left;
     }
-    if (left == 0) STROM_CO_TRY(co_await files_.remove_all(loop_, below));
+    if (left == 0) STROM_CO_TRY(co_await fs::release_all(permit, files_, loop_, below));
   }
   co_return Status();
 }

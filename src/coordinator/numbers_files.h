@@ -9,7 +9,8 @@
 
 #include "async/runtime.h"
 #include "async/wait_list.h"
-#include "fs/file_system.h"
+#include "coordinator/state.h"
+#include "fs/release_permit.h"
 #include "model/bucket_numbers.h"
 
 namespace strom::coordinator {
@@ -47,9 +48,9 @@ class NumbersFiles {
   async::Task<Result<model::BucketNumbers>> read(model::NumbersKind kind, std::string path) {
     return read_numbers(files_, loop_, kind, std::move(path));
   }
-  // Deletes the files of `owner` but those that are named.
-  async::Task<Status> delete_others(model::NumbersKind kind, std::string owner,
-                                    std::map<model::TableId, std::string> named);
+  // Deletes the files of `owner` that `state` does not name.
+  async::Task<Status> delete_unused(fs::ReleasePermit permit, const State& state, model::NumbersKind kind,
+                                    std::string owner);
 
  private:
   async::Runtime& runtime_;

@@ -36,10 +36,8 @@ Task<Result<bool>> Producers::add(std::string id, BucketNumbers offsets,
     added = co_await coordinator_.submit(RegisterProducer{id, node});
   }
   if (added.ok()) co_return true;
-  before = known.find(id);
-  std::map<TableId, std::string> named;
-  if (before != known.end()) named = before->second.files;
-  if (coordinator_.leads()) (void)co_await files_.delete_others(NumbersKind::kProducer, id, std::move(named));
+  if (const auto permit = co_await coordinator_.permit_release(); permit.ok())
+    (void)co_await files_.delete_unused(*permit, coordinator_.state(), NumbersKind::kProducer, id);
   co_return added.error();
 }
 

@@ -84,11 +84,11 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   for (size_t i = 0; i < expired; ++i) obsolete.segments.push_back(next.segments[i].id);
   next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(expired));
   const size_t count = added.size();
-  STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
+  const auto permit = STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
   changed_ = true;
   log_info("remote", "committed remote log bucket={} table={} uploaded={} expired={} end={}",
            base_->manifest.bucket, base_->manifest.path, count, expired, base_->manifest.copied_end);
-  STROM_CO_TRY(co_await remove(std::move(obsolete)));
+  STROM_CO_TRY(co_await release(permit, std::move(obsolete)));
   co_return uploaded;
 }
 
@@ -102,8 +102,8 @@ Task<Status> LogUploader::replace(std::shared_ptr<const RemoteLog> current, Remo
   std::vector<std::string> added{segment.id};
   RemoteLogManifest next = base_->manifest;
   next.replace(std::move(segment));
-  STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
-  co_return co_await remove(std::move(obsolete));
+  const auto permit = STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
+  co_return co_await release(permit, std::move(obsolete));
 }
 
 Task<Result<LogUploader::Listing>> LogUploader::list_orphans() {
@@ -138,12 +138,12 @@ Task<Status> LogUploader::clean_up(bool has_work) {
         base_->directory, orphans.segments.size());
   }
   if (!has_work && orphans.segments.empty() && orphans.manifests.empty()) co_return Status();
-  STROM_CO_TRY(co_await commit(base_->manifest, {}));
+  const auto permit = STROM_CO_TRY(co_await commit(base_->manifest, {}));
   if (!orphans.segments.empty()) {
     log_info("remote", "deleting orphaned remote segments bucket={} count={}", base_->manifest.bucket,
              orphans.segments.size());
   }
-  co_return co_await remove(std::move(orphans));
+  co_return co_await release(permit, std::move(orphans));
 }
 
 // Every replica deletes its own segment once the copy exists, so the copy must not be corrupt. Returns the
@@ -202,7 +202,7 @@ Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
                      .min_schema = min_schema};
   const Status uploaded = co_await upload_files(copy);
   if (!uploaded.ok()) {
-    (void)co_await remove({.segments = {copy.id}});  // otherwise the next round's cleanup does it
+    (void)co_await discard({.segments = {copy.id}});  // otherwise the next round's cleanup does it
     co_return uploaded.error();
   }
   const async::Duration elapsed = store_.loop().now() - begin;
@@ -221,7 +221,8 @@ Task<Result<std::string>> LogUploader::read_writers(Offset end) {
   co_return writers;
 }
 
-Task<Status> LogUploader::commit(RemoteLogManifest manifest, std::vector<std::string> added) {
+Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
+                                                    std::vector<std::string> added) {
   const std::string name = manifest_file_name(new_id(), manifest);
   const std::string path = manifest_dir_of(*base_) + "/" + name;
   const std::string json = manifest.to_json();
@@ -239,19 +240,20 @@ Task<Status> LogUploader::commit(RemoteLogManifest manifest, std::vector<std::st
       done = make_error(result.code, "the coordinator rejected the manifest: {}", result.reason);
   }
   if (!done.ok()) {
-    (void)co_await remove({.segments = std::move(added), .manifests = {name}});  // or the next cleanup
-    co_return done;
+    (void)co_await discard({.segments = std::move(added), .manifests = {name}});  // or the next cleanup
+    co_return done.error();
   }
+  const auto permit = fs::ReleasePermit::from_coordinator();
   const std::string replaced = file_name_of(base_->committed_path);
   auto committed = std::make_shared<const RemoteLog>(RemoteLog{path, base_->directory, std::move(manifest)});
   log_.adopt(*base_, committed);
   base_ = std::move(committed);
-  if (!replaced.empty() && !(co_await remove({.manifests = {replaced}})).ok())
+  if (!replaced.empty() && !(co_await release(permit, {.manifests = {replaced}})).ok())
     log_.activity().may_have_orphans = true;
-  co_return Status();
+  co_return permit;
 }
 
-Task<Status> LogUploader::remove(Listing files) {
+Task<Status> LogUploader::discard(Listing files) {
   for (const std::string& id : files.segments)
     STROM_CO_TRY(co_await store_.files().remove_all(store_.loop(), base_->directory + "/" + id));
   for (const std::string& name : files.manifests)

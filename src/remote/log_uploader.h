@@ -10,6 +10,7 @@
 
 #include "async/runtime.h"
 #include "base/metrics.h"
+#include "fs/release_permit.h"
 #include "remote/loss.h"
 #include "remote/tiered_log.h"
 
@@ -88,8 +89,11 @@ class LogUploader {
   async::Task<Result<model::RemoteSegment>> upload(log::SegmentInfo segment);
   async::Task<Result<std::string>> read_writers(model::Offset end);
   // On rejection, deletes the manifest and the segments in `added`.
-  async::Task<Status> commit(model::RemoteLogManifest manifest, std::vector<std::string> added);
-  async::Task<Status> remove(Listing files);
+  async::Task<Result<fs::ReleasePermit>> commit(model::RemoteLogManifest manifest,
+                                                std::vector<std::string> added);
+  // Deletes files that this uploader has written and not committed. All others need a permit.
+  async::Task<Status> discard(Listing files);
+  async::Task<Status> release(fs::ReleasePermit, Listing files) { return discard(std::move(files)); }
   // log_uploader_repair.cc
   async::Task<Status> use_equal_segments(Repair& repair);
   async::Task<Status> heal(Repair& repair);

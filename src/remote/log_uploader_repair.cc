@@ -35,7 +35,7 @@ Task<Status> LogUploader::repair() {
   if (audit.take_news()) STROM_CO_TRY(co_await use_equal_segments(repair));
   const Status healed = co_await heal(repair);
   if (!healed.ok() && base_->rebuilt) {
-    (void)co_await remove({.segments = std::move(repair.added)});
+    (void)co_await discard({.segments = std::move(repair.added)});
     co_return healed;
   }
   STROM_CO_TRY(co_await commit_repair(std::move(repair)));
@@ -49,7 +49,7 @@ Task<Result<std::optional<RemoteLoss>>> LogUploader::accept_loss(int64_t request
   Repair repair{base_->manifest};
   STROM_CO_TRY(co_await use_equal_segments(repair));
   if (const Status healed = co_await heal(repair); !healed.ok()) {
-    (void)co_await remove({.segments = std::move(repair.added)});
+    (void)co_await discard({.segments = std::move(repair.added)});
     co_return healed.error();
   }
   const auto loss = find_loss(repair.manifest, audit.damage(), log_.local().start_offset());
@@ -157,7 +157,7 @@ Task<Status> LogUploader::commit_repair(Repair repair) {
   const Offset start = repair.manifest.contiguous_start(log_.local().start_offset());
   for (const RemoteSegment& segment : repair.manifest.segments) {
     if (!is_placeholder(segment) || segment.logical_end <= start) continue;
-    (void)co_await remove({.segments = std::move(repair.added)});
+    (void)co_await discard({.segments = std::move(repair.added)});
     co_return make_error(ErrorCode::kStorage, "offset {} left the local log during the repair",
                          segment.logical_start);
   }
@@ -167,17 +167,17 @@ Task<Status> LogUploader::commit_repair(Repair repair) {
   for (const std::string& id : repair.added) {
     if (!used.contains(id)) obsolete.segments.push_back(id);
   }
-  if (repair.manifest != base_->manifest || log_.audit().needs_commit()) {
-    for (const RemoteSegment& segment : base_->manifest.segments) {
-      if (!used.contains(segment.id) && !is_placeholder(segment)) obsolete.segments.push_back(segment.id);
-    }
-    if (base_->rebuilt) STROM_CO_TRY(co_await keep_unused_segments(repair));
-    STROM_CO_TRY(co_await commit(std::move(repair.manifest), std::move(repair.added)));
-    log_.audit().prune();
-    log_info("remote", "committed a repaired remote log bucket={} table={} segments={}",
-             base_->manifest.bucket, base_->manifest.path, used.size());
+  if (repair.manifest == base_->manifest && !log_.audit().needs_commit())
+    co_return co_await discard(std::move(obsolete));
+  for (const RemoteSegment& segment : base_->manifest.segments) {
+    if (!used.contains(segment.id) && !is_placeholder(segment)) obsolete.segments.push_back(segment.id);
   }
-  co_return co_await remove(std::move(obsolete));
+  if (base_->rebuilt) STROM_CO_TRY(co_await keep_unused_segments(repair));
+  const auto permit = STROM_CO_TRY(co_await commit(std::move(repair.manifest), std::move(repair.added)));
+  log_.audit().prune();
+  log_info("remote", "committed a repaired remote log bucket={} table={} segments={}", base_->manifest.bucket,
+           base_->manifest.path, used.size());
+  co_return co_await release(permit, std::move(obsolete));
 }
 
 // Without the manifest, nothing proves that these were never committed. If the metadata was restored from a

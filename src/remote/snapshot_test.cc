@@ -78,8 +78,12 @@ class SnapshotTest : public ::testing::Test {
     return contents;
   }
   BucketListing list() { return run(list_bucket(*files_, loop(), kBucketDir)); }
-  std::optional<KvSnapshot> tidy() {
-    return run(tidy_directory(*files_, loop(), kBucket, list(), committed_));
+  std::optional<KvSnapshot> tidy() { return tidy(list(), committed_); }
+  std::optional<model::KvSnapshot> tidy(BucketListing there, std::vector<model::KvSnapshotNode> known) {
+    DirectorySurvey found =
+        run(survey_directory(*files_, loop(), kBucket, std::move(there), std::move(known)));
+    run(remove_orphans(fs::ReleasePermit::from_coordinator(), *files_, loop(), found.orphans));
+    return found.base;
   }
   std::vector<std::string> remote_files() {
     std::vector<std::string> found;
@@ -256,7 +260,7 @@ TEST_F(SnapshotTest, LeavesWhatCameLater) {
   BucketListing there = list();
   commit(upload(upload_of(2, kSecond)).value());
   const auto before = remote_files();
-  EXPECT_EQ(run(tidy_directory(*files_, loop(), kBucket, std::move(there), known))->id, 1);
+  EXPECT_EQ(tidy(std::move(there), known)->id, 1);
   EXPECT_EQ(remote_files(), before);
 }
 

@@ -26,6 +26,7 @@ class FaultyChannel final : public rpc::Channel {
   explicit FaultyChannel(rpc::Channel& channel) : channel_(channel) {}
   Task<Result<Slice>> call(rpc::ApiKey key, rpc::ApiVersion version, rpc::Payload body,
                            async::Deadline deadline) override {
+    if (key != faulty) co_return co_await channel_.call(key, version, std::move(body), deadline);
     ++calls;
     if (fault == Fault::kRefuses) co_return make_error(ErrorCode::kFencedLeaderEpoch, "refused by the test");
     if (fault != Fault::kLosesRequests) {
@@ -39,6 +40,7 @@ class FaultyChannel final : public rpc::Channel {
   }
 
   Fault fault = Fault::kNone;
+  rpc::ApiKey faulty = rpc::ApiKey::kCommitKvSnapshot;
   int calls = 0;
 
  private:
@@ -237,6 +239,18 @@ TEST_F(KvSnapshotsTest, LooksAgainInANewLeaderEpoch) {
   put(3);
   world().run_for(60s);
   EXPECT_THAT(committed(), ElementsAre("1", "2"));
+}
+
+TEST_F(KvSnapshotsTest, OrphansStayUntilTheCoordinatorPermitsTheirRelease) {
+  to_coordinator_->faulty = rpc::ApiKey::kUpdateWalTails;
+  to_coordinator_->fault = Fault::kRefuses;
+  make_directory("77");
+  put(1);
+  world().run_for(60s);
+  EXPECT_THAT(directories(), ElementsAre("77"));
+  to_coordinator_->fault = Fault::kNone;
+  world().run_for(60s);
+  EXPECT_THAT(directories(), ElementsAre("0"));
 }
 
 // A leader that was replaced, and does not know it yet, leaves the remote directory as it is.

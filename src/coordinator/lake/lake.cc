@@ -199,6 +199,18 @@ Result<LakeHeartbeatResult> Lake::heartbeat(const LakeHeartbeat& request) {
   return result;
 }
 
+Task<Result<LakeHeartbeatResult>> Lake::guarded_heartbeat(LakeHeartbeat request) {
+  constexpr async::Duration kPermitTimeout = std::chrono::seconds(5);  // The worker is waiting.
+  LakeHeartbeatResult result = STROM_CO_TRY(heartbeat(request));
+  if (!result.assigned) co_return result;
+  const auto permit = co_await coordinator_.permit_release(scope_.deadline_after(kPermitTimeout));
+  if (permit.ok()) co_return result;
+  (void)schedule_.fail(result.assigned->second, permit.error().message, now());  // It may have ended already.
+  log_failures();
+  result.assigned.reset();
+  co_return result;
+}
+
 Result<const TableState*> Lake::find_lake_table(const TablePath& path) const {
   const TableState* table = coordinator_.state().find_table(path);
   if (table == nullptr) return make_error(ErrorCode::kTableNotExist, "table {} does not exist", path);

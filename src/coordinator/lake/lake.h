@@ -76,6 +76,9 @@ class Lake {
   // Coordinator::submit() for CreateTable and AlterTable: with the lake catalog's part, if any.
   async::Task<Status> submit_ddl(Event event, std::string client = {});
   Result<LakeHeartbeatResult> heartbeat(const LakeHeartbeat& request);
+  // Like heartbeat(), but an assigned round fails at once without a release permit, since rounds expire
+  // snapshots.
+  async::Task<Result<LakeHeartbeatResult>> guarded_heartbeat(LakeHeartbeat request);
   LakeRegistry& registry() { return registry_; }
   LakeVerifier& verifier() { return verifier_; }
   // LakeRegistry::prepare(), after the lineage check that the Flink job does not make itself.

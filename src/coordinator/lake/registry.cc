@@ -203,6 +203,8 @@ Task<Result<std::string>> LakeRegistry::prepare(TableId table, LakeOffsets offse
   const bool lake_only = how.has_lake_only_rows || offsets.size() < given ||
                          has_dropped_partition(coordinator_.state(), registered);
   if (!how.losses) how.losses = lake_losses(*found);
+  // The worker commits to the lake next, which may replace its files.
+  STROM_CO_TRY(co_await coordinator_.permit_release({.stop = &stop_}));
   STROM_CO_TRY(co_await flush_logs(std::move(advanced)));
   std::string stem = STROM_CO_TRY(co_await note_prepared(table, lake_only, how));
   co_return co_await files.write(std::move(stem), std::move(offsets));
@@ -270,6 +272,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
     keeps_latest =
         registered && !checked.latest()->tiered_file.empty() && !advances_lake(*registered, offsets);
   }
+  const auto permit = STROM_CO_TRY(co_await coordinator_.permit_release({.stop = &stop_}));
   auto turn = co_await changing_.next();
   const model::LakeTableNode before = STROM_CO_TRY(find(table))->lake.value_or(model::LakeTableNode());
   if (contains(before.snapshots, entry)) co_return Status();  // a retry has overtaken this request
@@ -294,7 +297,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
                                 std::move(notice), async::Deadline::after(loop_, kLakeNotifyTimeout, &stop_));
   if (before.holds_writes != after.holds_writes) co_await reload_replicas(table);
   for (const std::string& uri : before.files_dropped_by(after))
-    (void)co_await files.remove(uri);  // what is left goes with the table
+    (void)co_await files.remove(permit, uri);  // what is left goes with the table
   co_return Status();
 }
 

@@ -61,8 +61,9 @@ Task<Result<std::optional<LakeOffsets>>> LakeOffsetsFiles::read(std::string uri)
   co_return std::optional(std::move(file->offsets));
 }
 
-Task<Status> LakeOffsetsFiles::remove(const std::string& uri) const {
-  return files_.remove(loop_, in_own_root(uri), async::Deadline::after(loop_, kOffsetsFileTimeout));
+Task<Status> LakeOffsetsFiles::remove(fs::ReleasePermit permit, const std::string& uri) const {
+  return fs::release(permit, files_, loop_, in_own_root(uri),
+                     async::Deadline::after(loop_, kOffsetsFileTimeout));
 }
 
 Error LakeOffsetsFiles::lost(const std::string& uri) const {

@@ -3,7 +3,7 @@
 // counterpart: server/zk/data/lake/LakeTable.
 #pragma once
 
-#include "fs/file_system.h"
+#include "fs/release_permit.h"
 #include "metastore/metastore.h"
 #include "model/lake_table_node.h"
 
@@ -40,7 +40,7 @@ class LakeOffsetsFiles {
   async::Task<Result<std::optional<model::LakeOffsets>>> read(std::string uri) const;
   // The URI of this file in the configured remote directory.
   std::string in_own_root(std::string_view uri) const;
-  async::Task<Status> remove(const std::string& uri) const;
+  async::Task<Status> remove(fs::ReleasePermit permit, const std::string& uri) const;
 
   // kLakeSnapshotNotExist.
   async::Task<Result<RegisteredLakeSnapshot>> read_snapshot(metastore::Metastore& store,

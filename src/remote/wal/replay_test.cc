@@ -105,7 +105,8 @@ TEST(WalReplay, ClosedSpanFailsExactlyIfItsOwnOffsetsAreMissing) {
 TEST(WalReplay, TrimmedObjectsAreNoGap) {
   for (uint64_t start = 1; start <= RandomStream::kObjects; ++start) {
     RandomStream wal(start);
-    for (const uint64_t to : {start - 1, start, start / 2}) wal.site.run(wal.stream.trim(to)).value();
+    for (const uint64_t to : {start - 1, start, start / 2})
+      wal.site.run(wal.stream.trim(fs::ReleasePermit::from_coordinator(), to)).value();
     const StreamListing listing = wal.site.run(wal.stream.list()).value();
     EXPECT_EQ(listing.objects.size(), RandomStream::kObjects - start);
     EXPECT_EQ(listing.start_markers, std::vector{start});

@@ -63,20 +63,6 @@ Task<Result<std::vector<std::string>>> Store::streams() const {
   co_return names;
 }
 
-Task<Result<model::CoordinatorEpoch>> Store::last_restore() const {
-  int32_t last = -1;
-  for (const auto& entry : STROM_CO_TRY(co_await files.list(loop, directory() + "/restores", deadline))) {
-    const auto epoch = number_in_name("", entry);
-    if (epoch && *epoch <= INT32_MAX) last = std::max(last, static_cast<int32_t>(*epoch));
-  }
-  co_return model::CoordinatorEpoch(last);
-}
-
-Task<Status> Store::record_restore(model::CoordinatorEpoch epoch) const {
-  const std::string name = numbered_name("", static_cast<uint64_t>(epoch.value));
-  return files.write(loop, fmt::format("{}/restores/{}", directory(), name), {}, deadline);
-}
-
 Task<Status> Store::check_guarantees(uint64_t random) const {
   const std::string probes = fmt::format("{}/probe-{:016x}", directory(), random);
   const auto lack = co_await find_lacking_guarantee(*this, probes);
@@ -130,7 +116,7 @@ Task<Status> Stream::seal(Seal seal) const {
   co_return Status();
 }
 
-Task<Status> Stream::trim(uint64_t start) const {
+Task<Status> Stream::trim(fs::ReleasePermit permit, uint64_t start) const {
   const StreamListing listing = STROM_CO_TRY(co_await list());
   if (start > listing.start)
     STROM_CO_TRY(co_await store_.files.write(store_.loop, path(kStartPrefix, start), {}, store_.deadline));
@@ -142,14 +128,12 @@ Task<Status> Stream::trim(uint64_t start) const {
   for (const uint64_t marker : listing.start_markers) {
     if (marker < start) garbage.push_back(path(kStartPrefix, marker));
   }
-  const auto remove = [this](std::string file) {
-    return store_.files.remove(store_.loop, std::move(file), store_.deadline);
-  };
   // One failure ends the trim, because during an outage each deletion waits for its timeout.
   while (!garbage.empty()) {
     std::vector<Task<Status>> removals;
     for (; !garbage.empty() && removals.size() < kConcurrentTrims; garbage.pop_back())
-      removals.push_back(remove(std::move(garbage.back())));
+      removals.push_back(
+          fs::release(permit, store_.files, store_.loop, std::move(garbage.back()), store_.deadline));
     for (Status& removed : co_await async::when_all(store_.loop, std::move(removals)))
       STROM_CO_TRY(std::move(removed));
   }

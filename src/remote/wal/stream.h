@@ -3,13 +3,12 @@
 //     wal/STREAM/N          objects, numbered from 0
 //     wal/STREAM/seal-N     seals, numbered without gaps; the writer creates the empty seal 0
 //     wal/STREAM/start-N    objects before the highest N are no longer needed
-//     wal/restores/EPOCH    the coordinator epoch of each restore
 #pragma once
 
 #include <optional>
 #include <string>
 
-#include "fs/file_system.h"
+#include "fs/release_permit.h"
 #include "remote/wal/object.h"
 
 namespace strom::remote::wal {
@@ -32,9 +31,6 @@ struct Store {
 
   std::string directory() const { return files.root() + "/wal"; }
   async::Task<Result<std::vector<std::string>>> streams() const;
-  // Returns the coordinator epoch of the latest restore, or -1.
-  async::Task<Result<model::CoordinatorEpoch>> last_restore() const;
-  async::Task<Status> record_restore(model::CoordinatorEpoch epoch) const;
   // Fails with kInvalidConfig unless the store has conditional writes, and shows a write at once.
   async::Task<Status> check_guarantees(uint64_t random) const;
 };
@@ -57,7 +53,7 @@ class Stream {
   // nothing if the stream does not exist, since its writer then acknowledges nothing.
   async::Task<Status> seal(Seal seal) const;
   // Deletes the objects before `start`.
-  async::Task<Status> trim(uint64_t start) const;
+  async::Task<Status> trim(fs::ReleasePermit permit, uint64_t start) const;
 
  private:
   std::string path(std::string_view prefix, uint64_t number) const;

@@ -87,7 +87,9 @@ Task<Status> Backup::persist_descriptors(std::vector<TableBucket> buckets) {
   return descriptors_ ? descriptors_->persist(std::move(buckets)) : async::ready(Status());
 }
 
-Status Backup::check_not_outdated() const { return descriptors_ ? descriptors_->check_compared() : Status(); }
+Task<Status> Backup::check_not_outdated() {
+  return descriptors_ ? descriptors_->check_compared() : async::ready(Status());
+}
 
 // A round with failed buckets keeps retrying those alone, since each new round rolls every segment.
 Task<void> Backup::run() {

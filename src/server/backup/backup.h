@@ -33,13 +33,12 @@ class Backup {
   void start();
   async::Task<void> stop();
 
-  // These two are the coordinator's Config::on_commit and Config::await_copies.
+  // These three are the coordinator's Config::on_commit, await_copies and check_metadata.
   bool on_commit(const std::vector<metastore::Operation>& writes);
   async::Task<void> await_descriptors();
+  async::Task<Status> check_not_outdated();
   // See Descriptors::persist().
   async::Task<Status> persist_descriptors(std::vector<model::TableBucket> buckets);
-  // Fails with kStorage unless remote storage is known to be no newer than the metadata.
-  Status check_not_outdated() const;
   // Brings the next checkpoint forward, after a change that was no event of the coordinator.
   void checkpoint_soon();
 

@@ -171,8 +171,10 @@ Task<Status> Checkpoints::attempt() {
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "another coordinator has a higher epoch");
   confirmed_ = next;
   log_debug("backup", "confirmed checkpoint number={} bytes={}", next.number, last_bytes_);
+  const auto permit = co_await coordinator_.permit_release(scope_.until_stopped());
   for (const CheckpointId& older : listing.checkpoints) {
-    if (older < *written_) (void)co_await directory.remove(older);  // or after the next checkpoint
+    if (permit.ok() && older < *written_)
+      (void)co_await directory.remove(*permit, older);  // or after the next checkpoint
   }
   co_return Status();
 }

@@ -6,6 +6,7 @@
 
 #include "base/logging.h"
 #include "coordinator/read_nodes.h"
+#include "coordinator/release_guard.h"
 #include "model/cluster_marker.h"
 #include "model/node_paths.h"
 #include "model/server_registration.h"
@@ -169,10 +170,16 @@ Status Descriptors::health() const {
   return lasts || last_attempt_.code() == kOutdated ? last_attempt_ : Status();
 }
 
-Status Descriptors::check_compared() const {
-  if (compared_) return {};
-  if (!last_attempt_.ok()) return Error{ErrorCode::kStorage, last_attempt_.error().message};
-  return make_error(ErrorCode::kStorage, "the coordinator is still reading {}; retry", path_of(kIndexFile));
+Task<Status> Descriptors::check_compared() {
+  if (!compared_ && !last_attempt_.ok() && last_attempt_.code() != kOutdated) {  // The store may be back.
+    ++requested_;
+    wake_.notify_all();
+  }
+  co_await until_written();
+  if (compared_ || is_private_) co_return Status();
+  if (!last_attempt_.ok()) co_return last_attempt_;
+  co_return make_error(ErrorCode::kStorage, "the coordinator is still reading {}; retry",
+                       path_of(kIndexFile));
 }
 
 Task<void> Descriptors::run() {
@@ -216,17 +223,20 @@ Task<Status> Descriptors::write_changes() {
     STROM_CO_TRY(co_await compare_with_files(std::move(index)));
     compared_ = true;
   }
+  const coordinator::ReleaseGuard guard{files_, scope_.loop(), scope_.deadline_after(kDescriptorTimeout)};
+  const auto permit = STROM_CO_TRY(co_await guard.check(coordinator_.state().epoch, Status()));
   std::set<Subject> batch = std::exchange(urgent_, {});
   for (size_t i = 0; i < kConcurrentDescriptors && !deferred_.empty(); ++i)
     batch.insert(deferred_.extract(deferred_.begin()));
   for (const Subject& subject : batch) deferred_.erase(subject);
-  const Status written = co_await for_each_subject(scope_.loop(), std::vector(batch.begin(), batch.end()),
-                                                   [this](Subject one) { return write_descriptor(one); });
+  const Status written =
+      co_await for_each_subject(scope_.loop(), std::vector(batch.begin(), batch.end()),
+                                [&](Subject one) { return write_descriptor(permit, one); });
   if (!written.ok()) urgent_.merge(batch);
   STROM_CO_TRY(written);
   index_changed_ |= has_uploads_ && scope_.loop().now() >= renewal_due_;
   if (!std::exchange(index_changed_, false)) co_return Status();
-  Status indexed = co_await write_index();
+  Status indexed = co_await write_index(permit);
   index_changed_ |= !indexed.ok();
   co_return indexed;
 }
@@ -234,7 +244,9 @@ Task<Status> Descriptors::write_changes() {
 Task<Status> Descriptors::compare_with_files(std::optional<Nodes> index) {
   const async::Deadline deadline = scope_.deadline_after(kDescriptorTimeout);
   const std::string cluster = cluster_of(identity());
-  if (STROM_CO_TRY(co_await read_marker(files_, scope_.loop(), files_.root(), deadline)) != cluster) {
+  const auto marker = STROM_CO_TRY(co_await read_marker(files_, scope_.loop(), files_.root(), deadline));
+  is_private_ = !marker && !index && !coordinator_.settings().options.is_set(option::kRemoteDataDir);
+  if (marker != cluster) {
     co_return make_error(ErrorCode::kStorage, "{} lacks the marker of cluster {}; check that it is mounted",
                          files_.root(), cluster);
   }
@@ -315,7 +327,8 @@ std::set<Subject> Descriptors::live_subjects() const {
 }
 
 // A descriptor is deleted only once the index says that its table or partition was dropped.
-Task<Status> Descriptors::write_index() {
+Task<Status> Descriptors::write_index(fs::ReleasePermit permit) {
+  STROM_CHECK(compared_, "the index is replaced before it was compared with the metadata");
   has_uploads_ = false;
   const int64_t previous =
       STROM_CO_TRY(co_await reserve_range(coordinator_.store(), std::string(kIndexVersionNode), 1));
@@ -338,9 +351,9 @@ Task<Status> Descriptors::write_index() {
                                      scope_.deadline_after(kDescriptorTimeout)));
   std::vector<Subject> dropped;
   std::ranges::set_difference(stored_, live, std::back_inserter(dropped));
-  STROM_CO_TRY(co_await for_each_subject(scope_.loop(), dropped, [this](Subject subject) {
-    return files_.remove(scope_.loop(), path_of(subject.file_name()),
-                         scope_.deadline_after(kDescriptorTimeout));
+  STROM_CO_TRY(co_await for_each_subject(scope_.loop(), dropped, [&](Subject subject) {
+    return fs::release(permit, files_, scope_.loop(), path_of(subject.file_name()),
+                       scope_.deadline_after(kDescriptorTimeout));
   }));
   for (const Subject& subject : dropped) {
     stored_.erase(subject);
@@ -349,7 +362,8 @@ Task<Status> Descriptors::write_index() {
   co_return Status();
 }
 
-Task<Status> Descriptors::write_descriptor(Subject subject) {
+Task<Status> Descriptors::write_descriptor(fs::ReleasePermit, Subject subject) {
+  STROM_CHECK(compared_, "{} is replaced before it was compared with the metadata", subject.file_name());
   Nodes nodes;
   if (subject.is_partition) {
     nodes = describe_partition(model::PartitionId(subject.id));

@@ -33,8 +33,8 @@ class Descriptors {
   async::Task<Status> persist(std::vector<model::TableBucket> buckets);
   // Returns kOutdated, or why writes have failed for a minute.
   Status health() const;
-  // Fails with kStorage until the files are known to be no newer than the metadata.
-  Status check_compared() const;
+  // Waits like until_written(), and fails unless the files are known to be no newer than the metadata.
+  async::Task<Status> check_compared();
 
  private:
   bool note_write(const metastore::Operation& write);
@@ -43,8 +43,8 @@ class Descriptors {
   async::Task<Status> write_changes();
   async::Task<Status> compare_with_files(std::optional<Nodes> index);
   async::Task<Status> check_not_newer(Subject subject);
-  async::Task<Status> write_index();
-  async::Task<Status> write_descriptor(Subject subject);
+  async::Task<Status> write_index(fs::ReleasePermit permit);
+  async::Task<Status> write_descriptor(fs::ReleasePermit permit, Subject subject);
   async::Task<Result<Nodes>> describe_table(model::TableId id);
   Nodes describe_partition(model::PartitionId id) const;
   Nodes identity() const;
@@ -56,6 +56,7 @@ class Descriptors {
   fs::FileSystem& files_;
   std::string cluster_node_;
   bool compared_ = false;     // the files are known to be no newer than the metadata
+  bool is_private_ = false;   // the directory is a default one that no tablet server shares, so it has none
   std::set<Subject> stored_;  // that have a file
   std::set<Subject> urgent_;  // these and the following have changed since their file was written
   std::set<Subject> deferred_;

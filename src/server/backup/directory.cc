@@ -174,7 +174,9 @@ Task<Result<Nodes>> Directory::read(CheckpointId id) const {
                        path_of(id), root_);
 }
 
-Task<Status> Directory::remove(CheckpointId id) const { return files_.remove(loop_, path_of(id), deadline_); }
+Task<Status> Directory::remove(fs::ReleasePermit permit, CheckpointId id) const {
+  return fs::release(permit, files_, loop_, path_of(id), deadline_);
+}
 
 Task<Status> Directory::fence(int64_t generation) const {
   return files_.write(loop_, fmt::format("{}/{}/fence", root_, generation), {}, deadline_);

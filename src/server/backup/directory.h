@@ -8,7 +8,7 @@
 #include <compare>
 
 #include "base/options.h"
-#include "fs/file_system.h"
+#include "fs/release_permit.h"
 #include "model/ids.h"
 #include "server/storage/archive.h"
 
@@ -67,7 +67,7 @@ class Directory {
   async::Task<Status> claim(std::string cluster) const;
   async::Task<Status> write(CheckpointId id, Buffer archive) const;
   async::Task<Result<Nodes>> read(CheckpointId id) const;
-  async::Task<Status> remove(CheckpointId id) const;
+  async::Task<Status> remove(fs::ReleasePermit permit, CheckpointId id) const;
   async::Task<Status> fence(int64_t generation) const;
   async::Task<Result<bool>> is_fenced(int64_t generation) const;
 

@@ -7,6 +7,7 @@
 
 #include "base/contains.h"
 #include "coordinator/ingest/store.h"
+#include "coordinator/release_guard.h"
 #include "coordinator/wal/rules.h"
 #include "metastore/tree.h"
 #include "model/bucket_numbers.h"
@@ -346,7 +347,8 @@ Task<Result<RestorePlan>> Planner::run() {
   if (epoch > INT32_MAX - 2 * kEpochMargin)
     co_return make_error(ErrorCode::kCorruptRecord, "the coordinator epoch {} would overflow", epoch);
   const remote::wal::Store wal{files_, loop_};
-  const model::CoordinatorEpoch last_restore = STROM_CO_TRY(co_await wal.last_restore());
+  const coordinator::ReleaseGuard guard{files_, loop_};
+  const model::CoordinatorEpoch last_restore = STROM_CO_TRY(co_await guard.last_restore());
   nodes[std::string(node_paths::kCoordinatorEpoch)] =
       fmt::to_string(std::max(epoch + kEpochMargin, last_restore.value));
   STROM_CO_TRY(co_await merge_schema_copies(files_, loop_, root, nodes, findings_));
@@ -382,8 +384,10 @@ Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& 
 Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLoop& loop,
                                            RestoreRequest request, const Nodes& existing, RestorePlan plan) {
   const model::CoordinatorEpoch epoch(coordinator_epoch_of(plan.nodes));
-  if (STROM_CO_TRY(co_await seal_all_streams({files, loop}, epoch)))
-    plan = STROM_CO_TRY(co_await plan_restore(files, loop, request, existing));
+  const coordinator::ReleaseGuard guard{files, loop};
+  STROM_CO_TRY(co_await guard.record_restore(epoch));
+  STROM_CO_TRY(co_await seal_all_streams({files, loop}));
+  plan = STROM_CO_TRY(co_await plan_restore(files, loop, request, existing));
   if (!plan.checkpoint) co_return plan;
   const Directory directory(files, loop, request.backup_root);
   STROM_CO_TRY(co_await directory.fence(plan.checkpoint->generation));

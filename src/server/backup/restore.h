@@ -44,8 +44,8 @@ struct RestorePlan {
 // or belongs to another cluster, kCorruptRecord if a file is missing or corrupt, and those of `files`.
 async::Task<Result<RestorePlan>> plan_restore(fs::FileSystem& files, async::EventLoop& loop,
                                               RestoreRequest request, const Nodes& existing);
-// Fences the old cluster's write-ahead logs and checkpoints, and stores the plan as the first checkpoint of a
-// new generation. Returns the plan, which is made again if the old cluster may have written meanwhile.
+// Fences the old cluster's deletions, write-ahead logs and checkpoints, and plans again, since it may have
+// written meanwhile. Returns that plan, which is also the first checkpoint of a new generation.
 async::Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLoop& loop,
                                                   RestoreRequest request, const Nodes& existing,
                                                   RestorePlan plan);

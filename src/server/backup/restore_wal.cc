@@ -21,14 +21,12 @@ Task<Status> seal_whole_stream(remote::wal::Stream stream) {
 
 }  // namespace
 
-Task<Result<bool>> seal_all_streams(remote::wal::Store store, model::CoordinatorEpoch epoch) {
-  if (STROM_CO_TRY(co_await store.streams()).empty()) co_return false;
-  STROM_CO_TRY(co_await store.record_restore(epoch));
+Task<Status> seal_all_streams(remote::wal::Store store) {
   std::vector<std::string> names = STROM_CO_TRY(co_await store.streams());
   const auto seal = [&store](std::string name) { return seal_whole_stream({store, std::move(name)}); };
   for (Status& sealed : co_await async::for_each(store.loop, std::move(names), kConcurrentSeals, seal))
     STROM_CO_TRY(std::move(sealed));
-  co_return true;
+  co_return Status();
 }
 
 Task<Status> WalSurvey::read(remote::wal::Store store, const Nodes& nodes) {

@@ -8,9 +8,8 @@
 
 namespace strom::server::backup {
 
-// Ends all writes to diskless tables and all deletions of their objects, by clusters before `epoch`. Returns
-// whether there are any streams.
-async::Task<Result<bool>> seal_all_streams(remote::wal::Store store, model::CoordinatorEpoch epoch);
+// Ends all writes to diskless tables. The restore must have been recorded, so that no new stream is used.
+async::Task<Status> seal_all_streams(remote::wal::Store store);
 
 class WalSurvey {
  public:

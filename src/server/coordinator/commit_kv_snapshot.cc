@@ -3,7 +3,6 @@
 #include "rpc/typed.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
-#include "server/wal/restore_fence.h"
 
 namespace strom::server {
 
@@ -12,7 +11,6 @@ namespace {
 async::Task<Result<proto::CommitKvSnapshotResponse>> commit(Services& services,
                                                             proto::CommitKvSnapshotRequest request) {
   auto snapshot = STROM_CO_TRY(model::KvSnapshot::parse_json(request.completed_snapshot()));
-  STROM_CO_TRY(co_await check_may_replace_files(services, snapshot.bucket));
   const model::LeaderEpoch leader_epoch(request.bucket_leader_epoch());
   const model::CoordinatorEpoch coordinator_epoch(request.coordinator_epoch());
   STROM_CO_TRY(co_await on_coordinator(services, [snapshot = std::move(snapshot), leader_epoch,

@@ -4,31 +4,18 @@
 #include "model/remote_log_paths.h"
 #include "rpc/proto/remote_log.pb.h"
 #include "rpc/typed.h"
-#include "server/backup/backup.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
 #include "server/metadata/dynamic_options.h"
 #include "server/storage/reported_roots.h"
-#include "server/wal/restore_fence.h"
 
 namespace strom::server {
 
 namespace {
 
-// After a commit the leader deletes the bucket's other manifests, from which a restore would take later rows.
-// This is no rejection, because the request may repeat one that an earlier coordinator has applied.
-async::Task<Status> check_metadata_is_current(Home& home) {
-  const auto backup = home.backup;
-  if (backup == nullptr) co_return no_coordinator();
-  co_await backup->await_descriptors();
-  co_return backup->check_not_outdated();
-}
-
 async::Task<Result<proto::CommitRemoteLogManifestResponse>> commit_log_manifest(
     Services& services, proto::CommitRemoteLogManifestRequest request) {
-  STROM_CO_TRY(co_await services.home([](Home& home) { return check_metadata_is_current(home); }));
-  STROM_CO_TRY(co_await check_may_replace_files(services, table_bucket(request)));
   coordinator::CommitRemoteLog event{
       .bucket = table_bucket(request),
       .node = {request.remote_log_manifest_path(), model::Offset(request.remote_log_end_offset())},

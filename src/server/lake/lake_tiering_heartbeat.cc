@@ -70,20 +70,20 @@ void write_heartbeat_outcomes(const std::vector<LakeHeartbeat::Entry>& entries,
   }
 }
 
-Result<proto::LakeTieringHeartbeatResponse> handle_lake_heartbeat(coordinator::Lake& lake,
-                                                                  const LakeHeartbeat& heartbeat) {
-  const coordinator::LakeHeartbeatResult result = STROM_TRY(lake.heartbeat(heartbeat));
+Task<Result<proto::LakeTieringHeartbeatResponse>> handle_lake_heartbeat(coordinator::Lake& lake,
+                                                                        LakeHeartbeat heartbeat) {
+  const coordinator::LakeHeartbeatResult result = STROM_CO_TRY(co_await lake.guarded_heartbeat(heartbeat));
   proto::LakeTieringHeartbeatResponse response;
   response.set_coordinator_epoch(result.coordinator_epoch.value);
   write_heartbeat_outcomes(heartbeat.failed, result.failed, *response.mutable_failed_table_resp());
   write_heartbeat_outcomes(heartbeat.running, result.running, *response.mutable_tiering_table_resp());
   write_heartbeat_outcomes(heartbeat.finished, result.finished, *response.mutable_finished_table_resp());
-  if (!result.assigned) return response;
+  if (!result.assigned) co_return response;
   auto* table = response.mutable_tiering_table();
   write(result.assigned->first, *table->mutable_table_path());
   table->set_table_id(result.assigned->second.table.value);
   table->set_tiering_epoch(result.assigned->second.epoch);
-  return response;
+  co_return response;
 }
 
 }  // namespace
@@ -92,10 +92,9 @@ void serve_lake_tiering_heartbeat(rpc::Dispatcher& dispatcher, Services& service
   rpc::serve<rpc::ApiKey::kLakeTieringHeartbeat>(
       dispatcher,
       [&services](const rpc::RequestContext& context, const proto::LakeTieringHeartbeatRequest& request) {
-        return on_lake(services, [heartbeat = lake_heartbeat_of(request, context.connection->peer)](
-                                     coordinator::Lake& lake) {
-          return async::ready(handle_lake_heartbeat(lake, heartbeat));
-        });
+        return on_lake(services,
+                       [heartbeat = lake_heartbeat_of(request, context.connection->peer)](
+                           coordinator::Lake& lake) { return handle_lake_heartbeat(lake, heartbeat); });
       });
 }
 

@@ -75,11 +75,12 @@ class Registry {
                                kMaxAlterBytes, model::kMaxSchemaReferences);
     }
     STROM_CO_TRY(authorize_change(session, request));
-    if (home_.coordinator == nullptr) co_return no_coordinator();
+    const auto active = home_.coordinator;
+    if (active == nullptr) co_return no_coordinator();
     auth::AuditFields fields{{"request", std::string(rpc::api_name(rpc::ApiKey::kAlterRegistry))},
                              {"subject", request.subject()},
                              {"change", describe_change(request)}};
-    auto response = co_await store_.alter(std::move(request), copies(), now);
+    auto response = co_await store_.alter(std::move(request), *active, copies(), now);
     fields.emplace_back("result", response.ok() ? "OK" : error_name(response.code()));
     facts_.access->audit("admin request", session, std::move(fields));
     co_return response;

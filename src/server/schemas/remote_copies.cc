@@ -63,7 +63,7 @@ Task<Result<std::optional<Schema>>> RemoteCopies::read_schema(int32_t id) const 
   co_return std::optional(STROM_CO_TRY(parse_schema(file->at(schema_node(id)))));
 }
 
-Task<Status> RemoteCopies::erase_schema(int32_t id, std::string digest) const {
+Task<Status> RemoteCopies::erase_schema(fs::ReleasePermit, int32_t id, std::string digest) const {
   return files_.write(loop_, schema_file(id), backup::encode_archive({{kDigestNode, std::move(digest)}}),
                       deadline_);
 }

@@ -3,7 +3,7 @@
 // schemas. Any loop. Format: docs/formats/schema-registry.md.
 #pragma once
 
-#include "fs/file_system.h"
+#include "fs/release_permit.h"
 #include "server/schemas/catalog.h"
 #include "server/storage/archive.h"
 
@@ -21,6 +21,7 @@ class RemoteCopies {
   RemoteCopies(fs::FileSystem& files, async::EventLoop& loop, async::Deadline deadline)
       : files_(files), loop_(loop), deadline_(deadline) {}
 
+  async::Deadline deadline() const { return deadline_; }
   // Binds the schema's ID to it permanently. Returns false if the ID belongs to another schema.
   async::Task<Result<bool>> claim(Schema schema) const;
   // Claims and returns an ID that is at least `first`.
@@ -28,7 +29,7 @@ class RemoteCopies {
   // Returns nothing if the ID was never claimed, or its schema was erased.
   async::Task<Result<std::optional<Schema>>> read_schema(int32_t id) const;
   // Removes the text and keeps the claim.
-  async::Task<Status> erase_schema(int32_t id, std::string digest) const;
+  async::Task<Status> erase_schema(fs::ReleasePermit permit, int32_t id, std::string digest) const;
   async::Task<Status> write_subject(const Subject& subject) const;
   // Returns an unused subject if its file is missing or corrupt.
   async::Task<Result<Subject>> read_subject(std::string key) const;

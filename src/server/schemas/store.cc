@@ -56,11 +56,14 @@ std::vector<Operation> operations_of(const Change& change, Head head,
   return writes;
 }
 
-Task<Status> copy_change(const RemoteCopies& copies, async::EventLoop& loop, const Change& change) {
+Task<Status> copy_change(fs::ReleasePermit permit, const RemoteCopies& copies, async::EventLoop& loop,
+                         const Change& change) {
   constexpr size_t kConcurrentErasures = 16;
   STROM_CO_TRY(co_await copies.write_subject(change.subject));
   std::vector<std::pair<int32_t, std::string>> freed(change.freed.begin(), change.freed.end());
-  const auto erase = [&copies](const auto& entry) { return copies.erase_schema(entry.first, entry.second); };
+  const auto erase = [&](const auto& entry) {
+    return copies.erase_schema(permit, entry.first, entry.second);
+  };
   for (Status& done : co_await async::for_each(loop, std::move(freed), kConcurrentErasures, erase))
     STROM_CO_TRY(std::move(done));
   co_return Status();
@@ -215,7 +218,8 @@ Task<Status> Store::load(std::optional<metastore::Node> node) {
 
 // The version check on the head also covers a former coordinator that still takes requests.
 Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequest request,
-                                                        RemoteCopies copies, model::Timestamp now) {
+                                                        coordinator::Coordinator& active, RemoteCopies copies,
+                                                        model::Timestamp now) {
   const auto turn = co_await writes_.next();
   STROM_CO_TRY(co_await refresh());
   STROM_CO_TRY(co_await repair_copies(copies));
@@ -224,10 +228,16 @@ Task<Result<proto::AlterRegistryResponse>> Store::alter(proto::AlterRegistryRequ
   Head head = head_;
   Change change = STROM_CO_TRY(plan_change(catalog_, request));
   change.subject.set_modified_ms(std::max(change.subject.modified_ms() + 1, now.value));
-  if (change.added) STROM_CO_TRY(co_await claim_id(copies, head, change));
-  // A removal is copied first, because afterwards no node would show that its copy is due.
   const bool removes = request.remove().permanent() || is_unused(change.subject);
-  if (removes) STROM_CO_TRY(co_await copy_change(copies, loop_, change));
+  if (removes || !is_unused(catalog_.subject(request.subject()))) {  // A new subject replaces no file.
+    const auto permit = co_await active.permit_release(copies.deadline());
+    if (permit.code() == ErrorCode::kStorage)
+      co_return model::registry_error(model::RegistryCode::kStoreFailed, "{}", permit.error().message);
+    if (!permit.ok()) co_return permit.error();  // Clients retry these.
+    // A removal is copied first, because afterwards no node would show that its copy is due.
+    if (removes) STROM_CO_TRY(co_await copy_change(*permit, copies, loop_, change));
+  }
+  if (change.added) STROM_CO_TRY(co_await claim_id(copies, head, change));
   const std::vector<Operation> writes = operations_of(change, std::move(head), read);
   const auto outcome = co_await metastore_.commit(writes);
   if (!outcome.ok()) {

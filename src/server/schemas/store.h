@@ -3,6 +3,7 @@
 #pragma once
 
 #include "async/turns.h"
+#include "coordinator/coordinator.h"
 #include "metastore/metastore.h"
 #include "model/ids.h"
 #include "server/schemas/change.h"
@@ -24,6 +25,7 @@ class Store {
 
   // Has the errors of plan_change(). After any other error, the change may have been made.
   async::Task<Result<proto::AlterRegistryResponse>> alter(proto::AlterRegistryRequest request,
+                                                          coordinator::Coordinator& active,
                                                           RemoteCopies copies, model::Timestamp now);
 
   // In a cluster with diskless tables, fails unless remote storage has this subject of the catalog. Otherwise

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/logging.h"
-#include "server/cluster/cluster_id.h"
 
 namespace strom::server {
 
@@ -139,13 +138,8 @@ Task<Status> KvSnapshots::look_at(BucketRef bucket, Occasion occasion) {
              done.error().message);
   }
   bool is_lost = bucket->failing && bucket->latest_is_lost && !fs::is_transient(done.error());
-  if (is_lost) {  // An unreachable or unmounted store has lost nothing.
-    const Status reached =
-        co_await services_.home([remote = services_.facts().remote, root = bucket->root](Home& home) {
-          return check_remote_root(*remote, home.metastore, home.loop, root);
-        });
-    is_lost = reached.ok();
-  }
+  // An unreachable or unmounted store has lost nothing.
+  if (is_lost) is_lost = (co_await check_root(bucket->root)).ok();
   bucket->error = is_lost ? done.error().message : "";
   if (bucket->failing) bucket->widening_retry = scope_.loop().now() + kWideningRetry;
   if (occasion == Occasion::kInterval) {

@@ -106,7 +106,9 @@ class KvSnapshots {
   async::Task<Status> take_if_changed(Bucket& bucket, Occasion occasion);
   async::Task<Status> take(Bucket& bucket, std::string directory);
   async::Task<Status> tidy(Bucket& bucket, model::LeaderEpoch epoch);
+  async::Task<Status> remove_orphans(model::TableBucket id, std::vector<fs::FileEntry> orphans);
   async::Task<Status> commit(const model::KvSnapshot& snapshot, model::LeaderEpoch epoch, Bucket& bucket);
+  async::Task<Status> check_root(std::string root) const;
   async::Task<void> keep_log_from(model::TableBucket id, model::Offset offset);
   async::Task<void> remove_local(std::string directory);
   std::string remote_dir(const Bucket& bucket) const;

@@ -14,6 +14,7 @@
 #include "remote/snapshot_upload.h"
 #include "replica/source_positions.h"
 #include "rpc/proto/snapshot.pb.h"
+#include "rpc/proto/wal.pb.h"
 #include "rpc/typed.h"
 #include "server/cluster/cluster_id.h"
 #include "server/core/id_ranges.h"
@@ -166,9 +167,7 @@ Task<Status> KvSnapshots::take_if_changed(Bucket& bucket, Occasion occasion) {
 
 Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
   const async::Instant begin = scope_.loop().now();
-  STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
-    return check_remote_root(*remote, home.metastore, home.loop, root);
-  }));
+  STROM_CO_TRY(co_await check_root(bucket.root));
   const size_t owner = services_.owner(bucket.id);
   const auto checkpoint = STROM_CO_TRY(co_await services_.tablet(
       owner,
@@ -218,9 +217,7 @@ Task<Status> KvSnapshots::take(Bucket& bucket, std::string directory) {
 Task<Status> KvSnapshots::import_checkpoint(Imported imported) {
   Bucket bucket{.id = imported.bucket, .path = imported.path, .last = scope_.loop().now()};
   bucket.root = STROM_CO_TRY(co_await remote_root_of(services_, bucket.path));
-  STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
-    return check_remote_root(*remote, home.metastore, home.loop, root);
-  }));
+  STROM_CO_TRY(co_await check_root(bucket.root));
   // It removes what failed attempts have uploaded.
   STROM_CO_TRY(co_await tidy(bucket, imported.epoch));
   const int64_t id = STROM_CO_TRY(co_await services_.home([id = bucket.id](Home& home) {
@@ -244,11 +241,7 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
   if (bucket.tidy_in == epoch) co_return Status();
   bucket.root = STROM_CO_TRY(co_await remote_root_of(services_, bucket.path));
   // Startup has checked only remote.data.dir; another directory may belong to another cluster.
-  if (bucket.root != services_.facts().remote_data_dir) {
-    STROM_CO_TRY(co_await services_.home([remote = services_.facts().remote, root = bucket.root](Home& home) {
-      return check_remote_root(*remote, home.metastore, home.loop, root);
-    }));
-  }
+  if (bucket.root != services_.facts().remote_data_dir) STROM_CO_TRY(co_await check_root(bucket.root));
   auto there = co_await remote::list_bucket(*services_.facts().remote, scope_.loop(), remote_dir(bucket));
   auto committed = STROM_CO_TRY(co_await services_.home(
       [id = bucket.id](Home& home) { return coordinator::read_kv_snapshots(home.metastore, id); }));
@@ -266,8 +259,8 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
   // The log is kept for each of them: the newest may turn out to be damaged, and clients read the others.
   if (!committed.empty()) co_await keep_log_from(bucket.id, committed.back().log_offset);
   const int64_t latest = committed.empty() ? -1 : committed.front().id;
-  auto base = co_await remote::tidy_directory(*services_.facts().remote, scope_.loop(), bucket.id,
-                                              std::move(there), std::move(committed));
+  auto [base, orphans] = co_await remote::survey_directory(*services_.facts().remote, scope_.loop(),
+                                                           bucket.id, std::move(there), std::move(committed));
   bucket.latest_is_lost = latest != (base ? base->id : -1);
   if (!base || !bucket.base || base->id != bucket.base->id) bucket.store.reset();
   if (base) {
@@ -276,7 +269,22 @@ Task<Status> KvSnapshots::tidy(Bucket& bucket, model::LeaderEpoch epoch) {
     });
   }
   bucket.base = std::move(base);
+  if (!orphans.empty()) STROM_CO_TRY(co_await remove_orphans(bucket.id, std::move(orphans)));
   bucket.tidy_in = epoch;
+  co_return Status();
+}
+
+// Without buckets, STROM_UPDATE_WAL_TAILS only asks for a release permit. If a coordinator is too old to have
+// that API, the orphans stay until the next leader epoch.
+Task<Status> KvSnapshots::remove_orphans(TableBucket id, std::vector<fs::FileEntry> orphans) {
+  auto permitted = co_await rpc::call<rpc::ApiKey::kUpdateWalTails>(
+      coordinator_, proto::UpdateWalTailsRequest(), scope_.deadline_after(kCommitTime));
+  if (permitted.code() == ErrorCode::kUnsupportedVersion) co_return Status();
+  STROM_CO_TRY(std::move(permitted));
+  const size_t removed = co_await remote::remove_orphans(
+      fs::ReleasePermit::from_coordinator(), *services_.facts().remote, scope_.loop(), std::move(orphans));
+  if (removed > 0)
+    log_info("remote", "removed files of incomplete uploads bucket={} entries={}", id, removed);
   co_return Status();
 }
 
@@ -311,6 +319,12 @@ Task<Status> KvSnapshots::verify_local(TableBucket id, std::string path) {
   co_return co_await services_.tablet(
       services_.owner(id), [id, path](TabletShard& shard) { return verify_checkpoint_file(shard, id, path); },
       Services::stopping);
+}
+
+Task<Status> KvSnapshots::check_root(std::string root) const {
+  return services_.home([remote = services_.facts().remote, root = std::move(root)](Home& home) {
+    return check_remote_root(*remote, home.metastore, home.loop, root);
+  });
 }
 
 Task<void> KvSnapshots::keep_log_from(TableBucket id, model::Offset offset) {

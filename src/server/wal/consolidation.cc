@@ -66,13 +66,15 @@ Task<void> Consolidation::trim() {
 Task<Status> Consolidation::trim_oldest_round() {
   const Backlog::Round round = writer_.backlog().closed().front();
   // The first check spares the coordinator from writing descriptors at each poll.
-  for (const bool persist : {false, true}) STROM_CO_TRY(co_await check_released(round.ends, persist));
-  STROM_CO_TRY(co_await writer_.stream().trim(round.end));
+  STROM_CO_TRY(co_await check_released(round.ends, false));
+  const auto permit = STROM_CO_TRY(co_await check_released(round.ends, true));
+  STROM_CO_TRY(co_await writer_.stream().trim(permit, round.end));
   writer_.backlog().release();
   co_return Status();
 }
 
-Task<Status> Consolidation::check_released(Backlog::Ends ends, bool persist) {
+Task<Result<fs::ReleasePermit>> Consolidation::check_released(Backlog::Ends ends, bool persist) {
+  STROM_CHECK(!ends.empty(), "INV-15: an empty round would be released without asking the coordinator");
   std::vector<TailUpdate> questions;
   questions.reserve(ends.size());
   for (const auto& [term, end] : ends) questions.push_back({.bucket = term.bucket, .persist = persist});
@@ -86,7 +88,7 @@ Task<Status> Consolidation::check_released(Backlog::Ends ends, bool persist) {
     }
     ++state;
   }
-  co_return Status();
+  co_return fs::ReleasePermit::from_coordinator();
 }
 
 // Log tiering reports a store that cannot be listed.

@@ -24,7 +24,7 @@ class Consolidation {
   async::Task<void> trim();
   async::Task<void> audit();
   async::Task<Status> trim_oldest_round();
-  async::Task<Status> check_released(remote::wal::Backlog::Ends ends, bool persist);
+  async::Task<Result<fs::ReleasePermit>> check_released(remote::wal::Backlog::Ends ends, bool persist);
   async::Task<bool> pause(async::Duration duration);
 
   remote::wal::Writer& writer_;

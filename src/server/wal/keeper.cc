@@ -14,7 +14,6 @@
 #include "server/backup/deferred_deletions.h"
 #include "server/convert/names.h"
 #include "server/storage/stored_logs.h"
-#include "server/wal/restore_fence.h"
 
 namespace strom::server {
 
@@ -103,11 +102,6 @@ Task<Status> WalKeeper::admit(coordinator::CreateTable event) {
   co_return co_await coordinator::require_feature(coordinator_, model::feature::kDisklessTables);
 }
 
-Task<Status> WalKeeper::check_not_restored() {
-  return check_restore_fence({files_, scope_.loop(), scope_.deadline_after(kKeeperTimeout)},
-                             coordinator_.state().epoch);
-}
-
 Task<Status> WalKeeper::check_shared(std::string stream) {
   if (shared_.contains(stream)) co_return Status();
   STROM_CO_TRY(check_one_host());
@@ -123,9 +117,14 @@ Task<Status> WalKeeper::check_shared(std::string stream) {
 
 Task<Result<proto::UpdateWalTailsResponse>> WalKeeper::update(proto::UpdateWalTailsRequest request) {
   STROM_CO_TRY(co_await coordinator_.until_leads());
+  if (request.buckets().empty()) {
+    STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
+    co_return proto::UpdateWalTailsResponse();
+  }
   if (const Status current = co_await backup_.persist_descriptors({}); !current.ok()) {
     // After a restore, the remedy for outdated metadata would fence the new cluster.
-    if (!fs::is_transient(current.error())) STROM_CO_TRY(co_await check_not_restored());
+    if (!fs::is_transient(current.error()))
+      STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
     co_return current.error();
   }
   const coordinator::AttachSpans event = attachments_of(request);
@@ -145,7 +144,7 @@ Task<Result<proto::UpdateWalTailsResponse>> WalKeeper::update(proto::UpdateWalTa
     state.set_schema_id(place->table->schema_id.value);
   }
   STROM_CO_TRY(co_await backup_.persist_descriptors(std::move(persisted)));
-  STROM_CO_TRY(co_await check_not_restored());
+  STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
   co_return response;
 }
 
@@ -203,8 +202,8 @@ Task<Status> WalKeeper::sweep_stream(std::string name) {
   }
   if (!listing.objects.empty()) {
     STROM_CO_TRY(co_await backup_.persist_descriptors({}));
-    STROM_CO_TRY(co_await check_not_restored());
-    STROM_CO_TRY(co_await stream.trim(listing.objects.rbegin()->first + 1));
+    const auto permit = STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
+    STROM_CO_TRY(co_await stream.trim(permit, listing.objects.rbegin()->first + 1));
   }
   std::vector<metastore::Operation> writes{
       metastore::Operation::remove_tree(fmt::format("{}/{}", model::kWalFloorsNode, name))};

@@ -27,7 +27,6 @@ class WalKeeper {
 
  private:
   Status check_one_host() const;
-  async::Task<Status> check_not_restored();
   async::Task<Status> check_shared(std::string stream);
   async::Task<void> await_first_use();
   async::Task<void> keep_sweeping();
