@@ -234,7 +234,9 @@ Task<Result<fs::ReleasePermit>> Coordinator::permit_release(async::Deadline dead
   Status metadata;
   if (config_.check_metadata) metadata = co_await config_.check_metadata();
   const ReleaseGuard guard{files_, loop_, deadline.earlier(loop_.now() + kFenceTimeout)};
-  co_return co_await guard.check(state_.epoch, std::move(metadata));
+  const auto permit = STROM_CO_TRY(co_await guard.check(state_.epoch, std::move(metadata)));
+  STROM_CO_TRY(check_leads());
+  co_return permit;
 }
 
 Status Coordinator::check_leads() const { return leads_ ? Status() : Status(not_leader()); }

@@ -69,6 +69,7 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   // A power loss must not take offsets from the local log that the remote log has.
   Status uploaded = pending.empty() ? Status() : co_await log_.local().flush();
   for (size_t i = 0; uploaded.ok() && i < pending.size(); ++i) {
+    STROM_CHECK(pending[i].end_offset <= round_.high_watermark, "an upload passes the high watermark");
     auto segment = co_await upload(pending[i]);
     if (segment.ok()) {
       added.push_back(segment->id);
@@ -83,6 +84,7 @@ Task<Status> LogUploader::run(bool remove_orphans) {
   Listing obsolete;
   for (size_t i = 0; i < expired; ++i) obsolete.segments.push_back(next.segments[i].id);
   next.segments.erase(next.segments.begin(), next.segments.begin() + static_cast<ptrdiff_t>(expired));
+  STROM_CHECK(next.copied_end >= base_->manifest.copied_end, "the end of the remote log moves back");
   const size_t count = added.size();
   const auto permit = STROM_CO_TRY(co_await commit(std::move(next), std::move(added)));
   changed_ = true;
@@ -190,6 +192,7 @@ Task<Status> LogUploader::upload_files(const RemoteSegment& segment) {
 }
 
 Task<Result<RemoteSegment>> LogUploader::upload(log::SegmentInfo segment) {
+  STROM_CHECK(!segment.active, "the active segment {} is uploaded", segment.base_offset);
   const auto min_schema = STROM_CO_TRY(co_await check_segment(segment));
   const async::Instant begin = store_.loop().now();
   RemoteSegment copy{.id = new_id(),

@@ -180,6 +180,7 @@ Task<Result<std::string>> LakeRegistry::note_prepared(TableId table, bool lake_o
                                               make_uuid(high, runtime_.random()));
   const int64_t losses = how.losses.value_or(lake_losses(found));
   after.add_prepared({stem + ".offsets", losses, how.is_repair});
+  STROM_CHECK(after.find_prepared(stem + ".offsets") != nullptr, "the lake node does not name {}", stem);
   if (lake_only || (before.lake_only_since == 0 && model::has_lake_only_rows(before, found.is_partitioned())))
     after.lake_only_since = after.prepared_count;
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{table, before, std::move(after), losses}));
@@ -287,6 +288,7 @@ Task<Status> LakeRegistry::commit(TableId table, model::LakeSnapshotEntry entry,
                        *after.commit_time);
   }
   const model::PreparedOffsets* prepared = before.find_prepared(model::offsets_file_name(entry.tiered_file));
+  STROM_CHECK(after.latest() != nullptr, "a commit leaves table {} without a lake snapshot", table);
   if (prepared != nullptr && prepared->is_repair) after.holds_writes = false;
   STROM_CO_TRY(co_await coordinator_.submit(CommitLakeSnapshot{
       table, before, after, prepared != nullptr ? std::optional(prepared->losses) : std::nullopt}));

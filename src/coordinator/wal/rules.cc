@@ -62,6 +62,8 @@ Plan plan_attach_spans(const State& state, const AttachSpans& event) {
     }
     if (!next.wal.spans.empty() && span.start < next.wal.spans.back().start) continue;
     next.wal.attach(span);
+    STROM_CHECK(next.wal.consolidated <= span.start, "INV-15: bucket {} would reuse uploaded offsets",
+                bucket);
     if (state.is_incomplete(next.leader, bucket))
       plan.changes.emplace_back(EraseFailure{{next.leader, bucket}});
     for (const ServerId stray : next.strays) {

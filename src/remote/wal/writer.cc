@@ -67,6 +67,7 @@ Task<void> Writer::upload(uint64_t number, std::vector<Chunk> chunks) {
     }
     config_.metrics.puts.add();
     config_.metrics.bytes.add(static_cast<double>(bytes));
+    STROM_CHECK(number >= committed_, "INV-15: object {} was committed before it was stored", number);
     uploads_[number - committed_].bytes = bytes;
     uploads_[number - committed_].stored = true;
     changed_.notify_all();
@@ -94,12 +95,14 @@ Task<void> Writer::commit_objects() {
     if (!checked.ok() || scope_.stopping()) continue;
     std::vector<Entry> entries;
     for (size_t i = 0; i < stored; ++i) {
+      STROM_CHECK(uploads_.front().stored, "INV-15: object {} is committed before it is stored", committed_);
       backlog_.add(uploads_.front().entries, uploads_.front().bytes, scope_.loop().now());
       std::ranges::copy_if(uploads_.front().entries, std::back_inserter(entries),
                            [this](const Entry& entry) { return !sealed_.covers(entry.term); });
       sizes_[committed_++] = uploads_.front().bytes;
       uploads_.pop_front();
     }
+    STROM_CHECK(backlog_.open().end == committed_, "the backlog does not end at object {}", committed_);
     if (stored > 0 && !std::exchange(last_error_, {}).empty())
       log_info("wal", "write-ahead log resumed stream={}", stream_.name());
     finished_checks_ = requested;

@@ -119,6 +119,7 @@ Task<void> Backup::run() {
 }
 
 void Backup::begin_round() {
+  STROM_CHECK(concluded_round_ == round_, "backup round {} has not concluded", round_);
   ++round_;
   round_time_ = home_.now();
   round_began_ = scope_.loop().now();
@@ -202,6 +203,7 @@ Status Backup::upload_failure() const {
 
 // Tables with a failed bucket keep their recovery point.
 Task<void> Backup::conclude_round() {
+  STROM_CHECK(has_only_failures(), "the recovery point would pass an upload that is still running");
   std::map<model::TableId, model::Timestamp> lagging;
   for (const auto& [bucket, upload] : uploads_) lagging[bucket.table] = checkpoints_->uploaded(bucket.table);
   checkpoints_->set_uploaded_default(round_time_);

@@ -169,6 +169,8 @@ Task<Status> Checkpoints::attempt() {
   if (STROM_CO_TRY(co_await directory.is_fenced(next.generation))) co_return fenced_generation(root_);
   if (!STROM_CO_TRY(co_await confirm(next)).committed())
     co_return make_error(ErrorCode::kNotCoordinatorLeader, "another coordinator has a higher epoch");
+  STROM_CHECK(next.number == confirmed_.number + 1, "checkpoint {} follows {}", next.number,
+              confirmed_.number);
   confirmed_ = next;
   log_debug("backup", "confirmed checkpoint number={} bytes={}", next.number, last_bytes_);
   const auto permit = co_await coordinator_.permit_release(scope_.until_stopped());

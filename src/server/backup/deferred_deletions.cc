@@ -112,6 +112,7 @@ Task<Status> DeferredDeletions::release(metastore::Metastore& store, async::Task
   const auto unconfirmed = released_by_.upper_bound(progress.number);
   if (unconfirmed == released_by_.begin()) co_return Status();
   const uint64_t released = std::prev(unconfirmed)->second;
+  STROM_CHECK(released <= queued, "deletion {} is released, but only {} were queued", released, queued);
   released_by_.erase(released_by_.begin(), unconfirmed);
   std::vector<std::string> paths;
   {

@@ -194,6 +194,7 @@ Task<void> Descriptors::run() {
     if (last_attempt_.ok()) failing_since_ = scope_.loop().now();
     stalled_ = stalled_ && !done.ok();
     last_attempt_ = std::move(done);
+    STROM_CHECK(compared_ || !last_attempt_.ok(), "descriptors were confirmed without a comparison");
     attempted_ = requested;
     attempt_ended_.notify_all();
     if (requested_ > requested) continue;

@@ -74,6 +74,7 @@ void Mirror::apply(const std::vector<Operation>& writes) {
 
 // Events go on during the reads. Replaying their writes over whatever was read gives the state after them.
 Task<Status> Mirror::load() {
+  STROM_CHECK(!missed_ && !nodes_, "the metadata is mirrored twice");
   missed_.emplace();
   auto read = co_await read_subtrees(coordinator_.store(), loop_, mirrored_roots());
   // This event changes nothing, and ends after the one whose writes the reads may have seen in part.

@@ -369,6 +369,7 @@ Task<Result<RestorePlan>> Planner::run() {
   STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kLease, node_paths::kKvSnapshotLeases));
   STROM_CO_TRY(co_await drop_incomplete(model::NumbersKind::kProducer, node_paths::kProducers));
   STROM_CO_TRY(finish_nodes());
+  STROM_CHECK(coordinator_epoch_of(nodes) >= last_restore.value, "the restored cluster would be fenced");
   STROM_CO_TRY(conclude());
   co_return std::move(plan_);
 }
@@ -385,6 +386,7 @@ Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLo
                                            RestoreRequest request, const Nodes& existing, RestorePlan plan) {
   const model::CoordinatorEpoch epoch(coordinator_epoch_of(plan.nodes));
   const coordinator::ReleaseGuard guard{files, loop};
+  STROM_CHECK(epoch.value >= kEpochMargin, "a restore in epoch {} would not fence the old cluster", epoch);
   STROM_CO_TRY(co_await guard.record_restore(epoch));
   STROM_CO_TRY(co_await seal_all_streams({files, loop}));
   plan = STROM_CO_TRY(co_await plan_restore(files, loop, request, existing));

@@ -101,6 +101,7 @@ WalSurvey::RestoredTail WalSurvey::restore(const model::TableBucket& bucket, con
       break;
     }
   }
+  STROM_CHECK(end >= remote_end, "INV-15: bucket {} would reuse the offsets from {}", bucket, end);
   tail.attach({"", epoch, end});
   return restored;
 }

@@ -69,6 +69,7 @@ Task<Status> Consolidation::trim_oldest_round() {
   STROM_CO_TRY(co_await check_released(round.ends, false));
   const auto permit = STROM_CO_TRY(co_await check_released(round.ends, true));
   STROM_CO_TRY(co_await writer_.stream().trim(permit, round.end));
+  STROM_CHECK(writer_.backlog().closed().front().end == round.end, "the round changed while it was trimmed");
   writer_.backlog().release();
   co_return Status();
 }
@@ -80,6 +81,7 @@ Task<Result<fs::ReleasePermit>> Consolidation::check_released(Backlog::Ends ends
   for (const auto& [term, end] : ends) questions.push_back({.bucket = term.bucket, .persist = persist});
   const auto states = STROM_CO_TRY(
       co_await update_tails(coordinator_, std::move(questions), scope_.deadline_after(kReleaseTimeout)));
+  STROM_CHECK(states.size() == ends.size(), "{} terms got {} tails", ends.size(), states.size());
   auto state = states.begin();
   for (const auto& [term, end] : ends) {
     if (state->exists && state->tail.needs(term.epoch, end)) {
