@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "rpc/acl_messages.h"
-#include "rpc/typed.h"
 #include "server/access/at_home.h"
 #include "server/core/handlers.h"
 
@@ -214,21 +213,12 @@ Task<Result<proto::ListAclsResponse>> list_acls(Services& services, rpc::Request
 }  // namespace
 
 void serve_list_acls(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kListAcls>(
-      dispatcher, [&services](rpc::RequestContext context, proto::ListAclsRequest request) {
-        return list_acls(services, std::move(context), std::move(request));
-      });
+  serve_with<rpc::ApiKey::kListAcls>(dispatcher, services, list_acls);
 }
 
 void serve_alter_acls(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kCreateAcls>(
-      dispatcher, [&services](rpc::RequestContext context, proto::CreateAclsRequest request) {
-        return create_acls(services, std::move(context), std::move(request));
-      });
-  rpc::serve<rpc::ApiKey::kDropAcls>(
-      dispatcher, [&services](rpc::RequestContext context, proto::DropAclsRequest request) {
-        return drop_acls(services, std::move(context), std::move(request));
-      });
+  serve_with<rpc::ApiKey::kCreateAcls>(dispatcher, services, create_acls);
+  serve_with<rpc::ApiKey::kDropAcls>(dispatcher, services, drop_acls);
 }
 
 }  // namespace strom::server

@@ -1,6 +1,5 @@
 // DATABASE_EXISTS.
 #include "rpc/proto/database.pb.h"
-#include "rpc/typed.h"
 #include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
@@ -20,10 +19,7 @@ async::Task<Result<proto::DatabaseExistsResponse>> exists(Services& services,
 }  // namespace
 
 void serve_database_exists(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kDatabaseExists>(
-      dispatcher, [&services](rpc::RequestContext, proto::DatabaseExistsRequest request) {
-        return exists(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kDatabaseExists>(dispatcher, services, exists);
 }
 
 }  // namespace strom::server

@@ -1,6 +1,5 @@
 // GET_DATABASE_INFO: comment, properties and times of a database.
 #include "rpc/proto/database.pb.h"
-#include "rpc/typed.h"
 #include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
@@ -22,10 +21,7 @@ async::Task<Result<proto::GetDatabaseInfoResponse>> get(Services& services,
 }  // namespace
 
 void serve_get_database_info(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kGetDatabaseInfo>(
-      dispatcher, [&services](rpc::RequestContext, proto::GetDatabaseInfoRequest request) {
-        return get(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kGetDatabaseInfo>(dispatcher, services, get);
 }
 
 }  // namespace strom::server

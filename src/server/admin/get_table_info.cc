@@ -2,7 +2,6 @@
 // soon as it is created, before the caches have heard of it.
 #include "coordinator/lake/config.h"
 #include "rpc/proto/table.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/lake/reported_catalog.h"
@@ -48,10 +47,7 @@ async::Task<Result<proto::GetTableInfoResponse>> get(Services& services, proto::
 }  // namespace
 
 void serve_get_table_info(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kGetTableInfo>(
-      dispatcher, [&services](rpc::RequestContext, proto::GetTableInfoRequest request) {
-        return get(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kGetTableInfo>(dispatcher, services, get);
 }
 
 }  // namespace strom::server

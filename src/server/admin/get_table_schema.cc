@@ -1,6 +1,5 @@
 // GET_TABLE_SCHEMA: one of a table's schemas, or its newest.
 #include "rpc/proto/table.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/metadata/cached_reads.h"
@@ -39,10 +38,7 @@ async::Task<Result<proto::GetTableSchemaResponse>> get(Services& services,
 }  // namespace
 
 void serve_get_table_schema(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kGetTableSchema>(
-      dispatcher, [&services](rpc::RequestContext, proto::GetTableSchemaRequest request) {
-        return get(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kGetTableSchema>(dispatcher, services, get);
 }
 
 }  // namespace strom::server

@@ -1,6 +1,5 @@
 // LIST_DATABASES: names, or summaries when the request asks for them.
 #include "rpc/proto/database.pb.h"
-#include "rpc/typed.h"
 #include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
@@ -45,10 +44,7 @@ async::Task<Result<proto::ListDatabasesResponse>> list(Services& services,
 }  // namespace
 
 void serve_list_databases(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kListDatabases>(
-      dispatcher, [&services](rpc::RequestContext, proto::ListDatabasesRequest request) {
-        return list(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kListDatabases>(dispatcher, services, list);
 }
 
 }  // namespace strom::server

@@ -1,7 +1,6 @@
 // LIST_PARTITION_INFOS: a table's partitions, all or those that match some values.
 #include "model/partition.h"
 #include "rpc/proto/partition.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/metadata/cached_reads.h"
@@ -69,10 +68,7 @@ async::Task<Result<proto::ListPartitionInfosResponse>> list(Services& services,
 }  // namespace
 
 void serve_list_partition_infos(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kListPartitionInfos>(
-      dispatcher, [&services](rpc::RequestContext, proto::ListPartitionInfosRequest request) {
-        return list(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kListPartitionInfos>(dispatcher, services, list);
 }
 
 }  // namespace strom::server

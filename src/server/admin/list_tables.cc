@@ -1,6 +1,5 @@
 // LIST_TABLES: names of a database's tables.
 #include "rpc/proto/table.pb.h"
-#include "rpc/typed.h"
 #include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
 
@@ -20,10 +19,7 @@ async::Task<Result<proto::ListTablesResponse>> list(Services& services, proto::L
 }  // namespace
 
 void serve_list_tables(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kListTables>(dispatcher,
-                                       [&services](rpc::RequestContext, proto::ListTablesRequest request) {
-                                         return list(services, std::move(request));
-                                       });
+  serve_with<rpc::ApiKey::kListTables>(dispatcher, services, list);
 }
 
 }  // namespace strom::server

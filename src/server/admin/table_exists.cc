@@ -1,6 +1,5 @@
 // TABLE_EXISTS.
 #include "rpc/proto/table.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/metadata/metadata_reader.h"
@@ -21,10 +20,7 @@ async::Task<Result<proto::TableExistsResponse>> exists(Services& services,
 }  // namespace
 
 void serve_table_exists(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kTableExists>(dispatcher,
-                                        [&services](rpc::RequestContext, proto::TableExistsRequest request) {
-                                          return exists(services, std::move(request));
-                                        });
+  serve_with<rpc::ApiKey::kTableExists>(dispatcher, services, exists);
 }
 
 }  // namespace strom::server

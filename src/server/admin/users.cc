@@ -157,10 +157,7 @@ void serve_list_users(rpc::Dispatcher& dispatcher, Services& services) {
 }
 
 void serve_alter_user(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kAlterUser>(
-      dispatcher, [&services](rpc::RequestContext context, proto::AlterUserRequest request) {
-        return alter_user(services, std::move(context), std::move(request));
-      });
+  serve_with<rpc::ApiKey::kAlterUser>(dispatcher, services, alter_user);
 }
 
 }  // namespace strom::server

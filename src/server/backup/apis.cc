@@ -7,6 +7,7 @@
 #include "rpc/typed.h"
 #include "server/backup/backup.h"
 #include "server/convert/names.h"
+#include "server/core/handlers.h"
 #include "server/storage/log_tiering.h"
 
 namespace strom::server::backup {
@@ -109,10 +110,7 @@ void serve_operator_apis(rpc::Dispatcher& dispatcher, Services& services) {
 }
 
 void serve_flush(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kBackupFlush>(
-      dispatcher, [&services](const rpc::RequestContext&, proto::BackupFlushRequest request) {
-        return flush_buckets(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kBackupFlush>(dispatcher, services, flush_buckets);
 }
 
 }  // namespace strom::server::backup

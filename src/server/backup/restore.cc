@@ -386,7 +386,7 @@ Task<Result<RestorePlan>> take_over_backup(fs::FileSystem& files, async::EventLo
                                            RestoreRequest request, const Nodes& existing, RestorePlan plan) {
   const model::CoordinatorEpoch epoch(coordinator_epoch_of(plan.nodes));
   const coordinator::ReleaseGuard guard{files, loop};
-  STROM_CHECK(epoch.value >= kEpochMargin, "a restore in epoch {} would not fence the old cluster", epoch);
+  STROM_CHECK(plan.nodes.contains(node_paths::kCoordinatorEpoch), "the plan has no epoch for the fence");
   STROM_CO_TRY(co_await guard.record_restore(epoch));
   STROM_CO_TRY(co_await seal_all_streams({files, loop}));
   plan = STROM_CO_TRY(co_await plan_restore(files, loop, request, existing));

@@ -1,6 +1,5 @@
 // ADJUST_ISR: a tablet server says which replicas are in sync with the buckets that it leads.
 #include "rpc/proto/replication.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/isr.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
@@ -18,10 +17,7 @@ async::Task<Result<proto::AdjustIsrResponse>> adjust(Services& services, proto::
 }  // namespace
 
 void serve_adjust_isr(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kAdjustIsr>(dispatcher,
-                                      [&services](rpc::RequestContext, proto::AdjustIsrRequest request) {
-                                        return adjust(services, std::move(request));
-                                      });
+  serve_with<rpc::ApiKey::kAdjustIsr>(dispatcher, services, adjust);
 }
 
 }  // namespace strom::server

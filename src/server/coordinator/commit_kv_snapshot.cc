@@ -1,6 +1,5 @@
 // COMMIT_KV_SNAPSHOT: the leader of a bucket has a snapshot of it in the remote directory.
 #include "rpc/proto/snapshot.pb.h"
-#include "rpc/typed.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
 
@@ -23,10 +22,7 @@ async::Task<Result<proto::CommitKvSnapshotResponse>> commit(Services& services,
 }  // namespace
 
 void serve_commit_kv_snapshot(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kCommitKvSnapshot>(
-      dispatcher, [&services](rpc::RequestContext, proto::CommitKvSnapshotRequest request) {
-        return commit(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kCommitKvSnapshot>(dispatcher, services, commit);
 }
 
 }  // namespace strom::server

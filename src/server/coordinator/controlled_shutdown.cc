@@ -1,6 +1,5 @@
 // CONTROLLED_SHUTDOWN: a tablet server is about to stop; the answer comes when others lead its buckets.
 #include "rpc/proto/replication.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
@@ -22,10 +21,7 @@ async::Task<Result<proto::ControlledShutdownResponse>> take_leave(Services& serv
 }  // namespace
 
 void serve_controlled_shutdown(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kControlledShutdown>(
-      dispatcher, [&services](rpc::RequestContext, proto::ControlledShutdownRequest request) {
-        return take_leave(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kControlledShutdown>(dispatcher, services, take_leave);
 }
 
 }  // namespace strom::server

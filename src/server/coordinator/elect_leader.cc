@@ -2,7 +2,6 @@
 #include "base/logging.h"
 #include "coordinator/table_names.h"
 #include "rpc/proto/replication.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/recorded_log.h"
 #include "server/coordinator/submit.h"
@@ -46,10 +45,7 @@ async::Task<Result<proto::ElectLeaderResponse>> elect(Services& services, proto:
 }  // namespace
 
 void serve_elect_leader(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kElectLeader>(dispatcher,
-                                        [&services](rpc::RequestContext, proto::ElectLeaderRequest request) {
-                                          return elect(services, std::move(request));
-                                        });
+  serve_with<rpc::ApiKey::kElectLeader>(dispatcher, services, elect);
 }
 
 }  // namespace strom::server

@@ -87,14 +87,8 @@ Task<Result<proto::DropKvSnapshotLeaseResponse>> drop(Services& services, std::s
 }  // namespace
 
 void serve_kv_snapshot_leases(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kAcquireKvSnapshotLease>(
-      dispatcher, [&services](rpc::RequestContext, proto::AcquireKvSnapshotLeaseRequest request) {
-        return acquire(services, std::move(request));
-      });
-  rpc::serve<rpc::ApiKey::kReleaseKvSnapshotLease>(
-      dispatcher, [&services](rpc::RequestContext, proto::ReleaseKvSnapshotLeaseRequest request) {
-        return release(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kAcquireKvSnapshotLease>(dispatcher, services, acquire);
+  serve_with<rpc::ApiKey::kReleaseKvSnapshotLease>(dispatcher, services, release);
   rpc::serve<rpc::ApiKey::kDropKvSnapshotLease>(
       dispatcher, [&services](rpc::RequestContext, proto::DropKvSnapshotLeaseRequest request) {
         return drop(services, request.lease_id());

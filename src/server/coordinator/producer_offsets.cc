@@ -68,10 +68,7 @@ Task<Result<proto::DeleteProducerOffsetsResponse>> remove(Services& services, st
 }  // namespace
 
 void serve_producer_offsets(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kRegisterProducerOffsets>(
-      dispatcher, [&services](rpc::RequestContext, proto::RegisterProducerOffsetsRequest request) {
-        return add(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kRegisterProducerOffsets>(dispatcher, services, add);
   rpc::serve<rpc::ApiKey::kGetProducerOffsets>(
       dispatcher, [&services](rpc::RequestContext, proto::GetProducerOffsetsRequest request) {
         return get(services, request.producer_id());

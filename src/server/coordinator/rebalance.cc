@@ -78,10 +78,7 @@ Task<Result<proto::ListRebalanceProgressResponse>> list(Services& services, std:
 }  // namespace
 
 void serve_rebalance(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kRebalance>(dispatcher,
-                                      [&services](rpc::RequestContext, proto::RebalanceRequest request) {
-                                        return rebalance(services, std::move(request));
-                                      });
+  serve_with<rpc::ApiKey::kRebalance>(dispatcher, services, rebalance);
   rpc::serve<rpc::ApiKey::kListRebalanceProgress>(
       dispatcher, [&services](rpc::RequestContext, proto::ListRebalanceProgressRequest request) {
         return list(services, rebalance_id(request));

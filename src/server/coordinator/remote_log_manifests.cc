@@ -68,10 +68,7 @@ async::Task<Result<proto::ListRemoteLogManifestsResponse>> list_log_manifests(
 }  // namespace
 
 void serve_remote_log_manifests(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kCommitRemoteLogManifest>(
-      dispatcher, [&services](const rpc::RequestContext&, proto::CommitRemoteLogManifestRequest request) {
-        return commit_log_manifest(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kCommitRemoteLogManifest>(dispatcher, services, commit_log_manifest);
   rpc::serve<rpc::ApiKey::kListRemoteLogManifests>(
       dispatcher,
       [&services](const rpc::RequestContext&, const proto::ListRemoteLogManifestsRequest& request) {

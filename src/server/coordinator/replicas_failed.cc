@@ -2,7 +2,6 @@
 // damage was found.
 #include "base/logging.h"
 #include "rpc/proto/replication.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
@@ -32,10 +31,7 @@ async::Task<Result<proto::ReplicasFailedResponse>> take_note(Services& services,
 }  // namespace
 
 void serve_replicas_failed(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kReplicasFailed>(
-      dispatcher, [&services](rpc::RequestContext, proto::ReplicasFailedRequest request) {
-        return take_note(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kReplicasFailed>(dispatcher, services, take_note);
 }
 
 }  // namespace strom::server

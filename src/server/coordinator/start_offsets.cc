@@ -1,6 +1,5 @@
 // STROM_DELETE_RECORDS: the leader of buckets of a Kafka topic raises their start offsets.
 #include "rpc/proto/topic.pb.h"
-#include "rpc/typed.h"
 #include "server/coordinator/submit.h"
 #include "server/core/handlers.h"
 
@@ -23,10 +22,7 @@ async::Task<Result<proto::DeleteRecordsResponse>> submit_start_offsets(Services&
 }  // namespace
 
 void serve_delete_records(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kDeleteRecords>(
-      dispatcher, [&services](const rpc::RequestContext&, proto::DeleteRecordsRequest request) {
-        return submit_start_offsets(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kDeleteRecords>(dispatcher, services, submit_start_offsets);
 }
 
 }  // namespace strom::server

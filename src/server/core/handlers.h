@@ -2,10 +2,27 @@
 // its own. Which functions are called decides what the server advertises. `services` outlives the dispatcher.
 #pragma once
 
-#include "rpc/dispatcher.h"
+#include "rpc/typed.h"
 #include "server/core/context.h"
 
 namespace strom::server {
+
+template <rpc::ApiKey kKey, class... Leading>
+using ApiFunction = async::Task<Result<typename rpc::ApiMessages<kKey>::Response>> (*)(
+    Leading..., typename rpc::ApiMessages<kKey>::Request);
+
+// These serve an API with a function that runs on the connection's shard, and may take the request's context.
+template <rpc::ApiKey kKey>
+void serve_with(rpc::Dispatcher& dispatcher, Services& services, ApiFunction<kKey, Services&> function) {
+  rpc::serve<kKey>(dispatcher, [&services, function](const rpc::RequestContext&, auto request) {
+    return function(services, std::move(request));
+  });
+}
+template <rpc::ApiKey kKey>
+void serve_with(rpc::Dispatcher& dispatcher, Services& services,
+                ApiFunction<kKey, Services&, rpc::RequestContext> function) {
+  rpc::serve<kKey>(dispatcher, std::bind_front(function, std::ref(services)));
+}
 
 // --- data, in tablet/
 void serve_produce_log(rpc::Dispatcher& dispatcher, Services& services);

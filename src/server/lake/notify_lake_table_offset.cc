@@ -133,10 +133,7 @@ Task<Result<proto::NotifyLakeTableOffsetResponse>> notify_lake_offsets(
 }  // namespace
 
 void serve_notify_lake_table_offset(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kNotifyLakeTableOffset>(
-      dispatcher, [&services](const rpc::RequestContext&, proto::NotifyLakeTableOffsetRequest request) {
-        return notify_lake_offsets(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kNotifyLakeTableOffset>(dispatcher, services, notify_lake_offsets);
 }
 
 Task<Result<std::vector<TableBucket>>> RpcControlClient::notify_lake(coordinator::Receiver to,

@@ -1,6 +1,5 @@
 // STROM_GET_REPLICA_STATUS: offsets and sizes of this server's replicas, one by one or summed by table.
 #include "rpc/proto/status.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/status/cluster_view.h"
@@ -113,10 +112,7 @@ async::Task<Result<proto::GetReplicaStatusResponse>> get_replica_status(
 }  // namespace
 
 void serve_get_replica_status(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kGetReplicaStatus>(
-      dispatcher, [&services](const rpc::RequestContext&, proto::GetReplicaStatusRequest request) {
-        return get_replica_status(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kGetReplicaStatus>(dispatcher, services, get_replica_status);
 }
 
 }  // namespace strom::server

@@ -2,7 +2,6 @@
 // watermark, less what compaction has removed; the state of a primary-key table counts its own.
 #include "async/join.h"
 #include "rpc/proto/scan.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/tablet/lake_offsets.h"
@@ -100,10 +99,7 @@ Task<Result<proto::GetTableStatsResponse>> get_table_stats(Services& services,
 }  // namespace
 
 void serve_get_table_stats(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kGetTableStats>(
-      dispatcher, [&services](rpc::RequestContext, proto::GetTableStatsRequest request) {
-        return get_table_stats(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kGetTableStats>(dispatcher, services, get_table_stats);
 }
 
 }  // namespace strom::server

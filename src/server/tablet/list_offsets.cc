@@ -1,7 +1,6 @@
 // LIST_OFFSETS: earliest, latest, or by commit timestamp, for buckets of one table or partition.
 #include "async/join.h"
 #include "rpc/proto/log.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/tablet/routing.h"
@@ -105,10 +104,7 @@ Task<Result<proto::ListOffsetsResponse>> list_offsets(Services& services, proto:
 }  // namespace
 
 void serve_list_offsets(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kListOffsets>(dispatcher,
-                                        [&services](rpc::RequestContext, proto::ListOffsetsRequest request) {
-                                          return list_offsets(services, std::move(request));
-                                        });
+  serve_with<rpc::ApiKey::kListOffsets>(dispatcher, services, list_offsets);
 }
 
 }  // namespace strom::server

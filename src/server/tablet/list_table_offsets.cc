@@ -1,6 +1,5 @@
 // STROM_LIST_TABLE_OFFSETS: what LIST_OFFSETS returns as earliest and latest, for buckets of many partitions.
 #include "rpc/proto/table_offsets.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
@@ -65,10 +64,7 @@ Task<Result<proto::ListTableOffsetsResponse>> list_table_offsets(Services& servi
 }  // namespace
 
 void serve_list_table_offsets(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kListTableOffsets>(
-      dispatcher, [&services](rpc::RequestContext context, proto::ListTableOffsetsRequest request) {
-        return list_table_offsets(services, std::move(context), std::move(request));
-      });
+  serve_with<rpc::ApiKey::kListTableOffsets>(dispatcher, services, list_table_offsets);
 }
 
 }  // namespace strom::server

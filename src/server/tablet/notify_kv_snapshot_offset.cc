@@ -1,7 +1,6 @@
 // NOTIFY_KV_SNAPSHOT_OFFSET: the coordinator says which part of a changelog is in a snapshot, so that old
 // segments may go.
 #include "rpc/proto/snapshot.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 
@@ -30,10 +29,7 @@ Task<Result<proto::NotifyKvSnapshotOffsetResponse>> notify(Services& services,
 }  // namespace
 
 void serve_notify_kv_snapshot_offset(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kNotifyKvSnapshotOffset>(
-      dispatcher, [&services](rpc::RequestContext, proto::NotifyKvSnapshotOffsetRequest request) {
-        return notify(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kNotifyKvSnapshotOffset>(dispatcher, services, notify);
 }
 
 }  // namespace strom::server

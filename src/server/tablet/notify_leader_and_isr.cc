@@ -1,6 +1,5 @@
 // NOTIFY_LEADER_AND_ISR: the coordinator says which buckets this server leads or follows.
 #include "rpc/proto/replication.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/control.h"
 #include "server/core/handlers.h"
 #include "server/tablet/orders.h"
@@ -24,10 +23,7 @@ Task<Result<proto::NotifyLeaderAndIsrResponse>> notify(Services& services,
 }  // namespace
 
 void serve_notify_leader_and_isr(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kNotifyLeaderAndIsr>(
-      dispatcher, [&services](rpc::RequestContext, proto::NotifyLeaderAndIsrRequest request) {
-        return notify(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kNotifyLeaderAndIsr>(dispatcher, services, notify);
 }
 
 }  // namespace strom::server

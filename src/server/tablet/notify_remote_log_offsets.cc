@@ -1,7 +1,6 @@
 // NOTIFY_REMOTE_LOG_OFFSETS: a bucket has a new manifest, so a follower may free its disk. The offsets in the
 // request are not trusted: the follower reads the metadata node and verifies the copies itself.
 #include "rpc/proto/remote_log.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
 #include "server/core/handlers.h"
 #include "server/storage/log_tiering.h"
@@ -30,10 +29,7 @@ Task<Result<proto::NotifyRemoteLogOffsetsResponse>> notify_remote_offsets(
 }  // namespace
 
 void serve_notify_remote_log_offsets(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kNotifyRemoteLogOffsets>(
-      dispatcher, [&services](const rpc::RequestContext&, proto::NotifyRemoteLogOffsetsRequest request) {
-        return notify_remote_offsets(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kNotifyRemoteLogOffsets>(dispatcher, services, notify_remote_offsets);
 }
 
 }  // namespace strom::server

@@ -4,8 +4,8 @@
 #include "auth/access_control.h"
 #include "replica/source_positions.h"
 #include "rpc/proto/source_positions.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/names.h"
+#include "server/core/handlers.h"
 #include "server/tablet/buckets.h"
 
 namespace strom::server {
@@ -88,10 +88,7 @@ Task<Result<proto::SourcePositionsResponse>> source_positions(Services& services
 }  // namespace
 
 void serve_source_positions(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kSourcePositions>(
-      dispatcher, [&services](rpc::RequestContext context, proto::SourcePositionsRequest request) {
-        return source_positions(services, std::move(context), std::move(request));
-      });
+  serve_with<rpc::ApiKey::kSourcePositions>(dispatcher, services, source_positions);
 }
 
 Status authorize_source_write(const Services& services, const rpc::RequestContext& context) {

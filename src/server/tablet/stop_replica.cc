@@ -1,6 +1,5 @@
 // STOP_REPLICA: the coordinator takes buckets away from this server, mostly because their table was dropped.
 #include "rpc/proto/replication.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/control.h"
 #include "server/core/handlers.h"
 #include "server/tablet/orders.h"
@@ -23,10 +22,7 @@ Task<Result<proto::StopReplicaResponse>> stop_replica(Services& services, proto:
 }  // namespace
 
 void serve_stop_replica(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kStopReplica>(dispatcher,
-                                        [&services](rpc::RequestContext, proto::StopReplicaRequest request) {
-                                          return stop_replica(services, std::move(request));
-                                        });
+  serve_with<rpc::ApiKey::kStopReplica>(dispatcher, services, stop_replica);
 }
 
 }  // namespace strom::server

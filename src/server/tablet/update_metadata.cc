@@ -1,7 +1,6 @@
 // UPDATE_METADATA: news of the cluster for this server's metadata caches, one on each shard.
 #include "async/join.h"
 #include "rpc/proto/metadata.pb.h"
-#include "rpc/typed.h"
 #include "server/convert/metadata.h"
 #include "server/core/handlers.h"
 #include "server/tablet/orders.h"
@@ -42,10 +41,7 @@ Task<Result<proto::UpdateMetadataResponse>> update_metadata(Services& services,
 }  // namespace
 
 void serve_update_metadata(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kUpdateMetadata>(
-      dispatcher, [&services](rpc::RequestContext, proto::UpdateMetadataRequest request) {
-        return update_metadata(services, std::move(request));
-      });
+  serve_with<rpc::ApiKey::kUpdateMetadata>(dispatcher, services, update_metadata);
 }
 
 }  // namespace strom::server

@@ -4,8 +4,8 @@
 
 #include "base/logging.h"
 #include "remote/wal/scanner.h"
-#include "rpc/proto/status.pb.h"
 #include "server/core/costs.h"
+#include "server/core/status_messages.h"
 
 namespace strom::server {
 
@@ -262,29 +262,26 @@ Task<bool> WalService::is_current(Term term) {
 
 void WalService::report(proto::PbServerStatus& status) const {
   const model::ServerId server = around_.home.facts().server;
-  const auto add = [&](const char* code, const char* severity, std::string_view what,
-                       std::string_view reason) {
-    proto::PbHealthIssue& issue = *status.add_issues();
-    issue.set_code(code);
-    issue.set_severity(severity);
-    issue.set_server_id(server.value);
-    issue.set_message(fmt::format("tablet server {} {}: {}", server, what, reason));
+  const auto add = [&](const char* code, Severity severity, std::string_view what, std::string_view reason) {
+    add_issue(status, severity, code, fmt::format("tablet server {} {}: {}", server, what, reason))
+        .set_server_id(server.value);
   };
   const async::Instant now = loop().now();
   const Status progress = writer_ != nullptr ? writer_->check_progress(kWalPatience) : Status();
   if (!progress.ok()) {
-    add("wal_failing", "red", "cannot commit writes to diskless tables", progress.error().message);
+    add("wal_failing", Severity::kRed, "cannot commit writes to diskless tables", progress.error().message);
   } else if (delayed_recovery_ && now < delayed_recovery_->last + kTroubleMemory &&
              now >= delayed_recovery_->first + kWalPatience) {
-    add("wal_failing", "red", "cannot open diskless buckets", delayed_recovery_->reason);
+    add("wal_failing", Severity::kRed, "cannot open diskless buckets", delayed_recovery_->reason);
   }
   const auto is_assigned = [&](const auto& one) { return around_.home.metadata().knows(one.first); };
   if (const auto first = std::ranges::find_if(damaged_, is_assigned); first != damaged_.end())
-    add("wal_damaged", "yellow", "cannot read the write-ahead log of diskless buckets", first->second.reason);
+    add("wal_damaged", Severity::kYellow, "cannot read the write-ahead log of diskless buckets",
+        first->second.reason);
   if (lost_stream_ && now < lost_stream_->last + kTroubleMemory)
-    add("wal_replaced", "yellow", "had to give up its write-ahead stream", lost_stream_->reason);
+    add("wal_replaced", Severity::kYellow, "had to give up its write-ahead stream", lost_stream_->reason);
   if (const Status trimmed = consolidation_ != nullptr ? consolidation_->health() : Status(); !trimmed.ok())
-    add("wal_backlog", "yellow", "cannot shorten its write-ahead log", trimmed.error().message);
+    add("wal_backlog", Severity::kYellow, "cannot shorten its write-ahead log", trimmed.error().message);
 }
 
 }  // namespace strom::server
