@@ -18,7 +18,7 @@ if(STROM_THIN_LTO) # Other projects could not link these libraries.
 endif()
 
 set(client_modules base async tls model auth format fs rpc client)
-foreach(module IN LISTS client_modules ITEMS rpc_proto)
+foreach(module IN LISTS client_modules ITEMS rpc_proto json) # No installed header includes those of json.
   set_target_properties(strom_${module} PROPERTIES EXPORT_NAME ${module})
   install(TARGETS strom_${module} EXPORT strom COMPONENT client)
 endforeach()

@@ -79,9 +79,6 @@ void use_json_values(Json& json, const Json& other, Values... values) {
 
 template <class Json>
 void use_json(Json& json, const Json& other, std::string& text) {
-  json = Json::parse(std::string_view(text), nullptr, false);
-  json = Json::parse(text);
-  json = Json::parse(std::as_const(text));
   json = {{"key", text}, {"key", other}, {"key", Json::array()}, {"key", Json::object()}};
   json["key"] = other.at("key");
   json[text] = other[0];

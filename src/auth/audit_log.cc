@@ -3,10 +3,10 @@
 #include <ctime>
 
 #include <fmt/chrono.h>
-#include <nlohmann/json.hpp>
 
 #include "base/display_text.h"
 #include "base/logging.h"
+#include "json/json.h"
 #include "model/json.h"
 
 namespace strom::auth {
@@ -37,7 +37,7 @@ std::string AuditEvent::to_json() const {
                              fmt::gmtime(static_cast<std::time_t>(time_ms / 1000)), time_ms % 1000);
   json["event"] = name;
   for (const auto& [key, value] : fields) json[key] = value;
-  return json.dump(-1, ' ', true, model::Json::error_handler_t::replace);
+  return json::print(json, {.ascii = true});
 }
 
 void log_audit_event(const AuditEvent& event) {

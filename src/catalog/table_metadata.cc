@@ -3,45 +3,19 @@
 #include <map>
 #include <set>
 
-#include <nlohmann/json.hpp>
-
 #include "auth/crypto.h"
 #include "base/options_dynamic.h"
+#include "json/object.h"
 
 namespace strom::catalog {
 
 namespace {
 
-using Document = nlohmann::json;
+using Document = json::Sorted;
+using json::member;
+using json::text_member;
 
 constexpr int kMaxMetadataDepth = 512;
-
-// The library parses without recursion, but copies and prints with it. Its own depth callback takes quadratic
-// time in the number of snapshots.
-bool is_too_deep(std::string_view text) {
-  int depth = 0;
-  bool quoted = false;
-  for (size_t i = 0; i < text.size() && depth <= kMaxMetadataDepth; ++i) {
-    const char c = text[i];
-    if (c == '\\') ++i;
-    if (c == '"') quoted = !quoted;
-    if (!quoted && (c == '[' || c == '{')) ++depth;
-    if (!quoted && (c == ']' || c == '}')) --depth;
-  }
-  return depth > kMaxMetadataDepth;
-}
-
-// Returns null for a missing member, and for anything but an object.
-const Document& member(const Document& object, const char* name) {
-  static const Document kAbsent;
-  const auto found = object.find(name);
-  return found == object.end() ? kAbsent : *found;
-}
-
-std::string text_member(const Document& object, const char* name) {
-  const Document& value = member(object, name);
-  return value.is_string() ? value.get<std::string>() : "";
-}
 
 std::optional<int64_t> integer_member(const Document& object, const char* name) {
   const Document& value = member(object, name);
@@ -84,7 +58,7 @@ Result<model::LakeSighting> sight(const Document& document) {
     // Some engines erase the ID of an expired parent.
     seen.whole_history = !next && integer_member(snapshot, "sequence-number").value_or(0) <= 1;
   }
-  const Document last = Document::parse(text_member(properties, "strom.last-commit"), nullptr, false);
+  const Document last = json::parse_or_null(text_member(properties, "strom.last-commit"));
   if (next && integer_member(last, "snapshot-id") == next) sight_tiering(last, seen);
   return seen;
 }
@@ -122,9 +96,10 @@ std::string comparable_directory(std::string_view path) {
 }  // namespace
 
 Result<TableMetadata> parse_table_metadata(std::string_view text, Snapshots snapshots) {
-  if (is_too_deep(text))
+  Document document;
+  const auto error = json::parse_into(document, text, {.max_depth = kMaxMetadataDepth});
+  if (error && error->kind == json::ParseError::Kind::kTooDeep)
     return make_error(ErrorCode::kCorruptMessage, "it is nested deeper than {} levels", kMaxMetadataDepth);
-  Document document = Document::parse(text, nullptr, false);
   TableMetadata metadata;
   metadata.uuid = text_member(document, "table-uuid");
   metadata.location = text_member(document, "location");
@@ -141,7 +116,7 @@ Result<TableMetadata> parse_table_metadata(std::string_view text, Snapshots snap
     document["location"] = "file://" + local.substr(0, local.size() - 1);
   remove_secret_properties(document);
   if (snapshots == Snapshots::kReferenced) keep_referenced_snapshots(document, metadata.sighting.current);
-  metadata.json = document.dump(-1, ' ', false, Document::error_handler_t::replace);
+  metadata.json = json::print(document);
   metadata.digest = auth::digest(auth::Hash::kSha256, metadata.json);
   return metadata;
 }

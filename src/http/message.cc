@@ -4,9 +4,9 @@
 #include <iterator>
 
 #include <fmt/format.h>
-#include <nlohmann/json.hpp>
 
 #include "base/options_value.h"
+#include "json/object.h"
 
 namespace strom::http {
 
@@ -86,10 +86,13 @@ std::string media_type(const Request& request) {
 }
 
 Response error_response(int status, std::string_view message) {
-  nlohmann::ordered_json body;
+  json::Ordered body;
   body["error"] = {{"status", status}, {"message", message}};
-  return {.status = status,
-          .body = body.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n"};
+  return {.status = status, .body = json::print(body) + "\n"};
+}
+
+std::string error_message(const Response& response) {
+  return json::text_member(json::member(json::parse_or_null(response.body), "error"), "message");
 }
 
 std::string response_head(const Response& response, bool keep_alive) {

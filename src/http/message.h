@@ -52,6 +52,8 @@ struct Response {
 
 // The body is {"error": {"status": ..., "message": ...}}.
 Response error_response(int status, std::string_view message);
+// Returns the message that error_response() was given.
+std::string error_message(const Response& response);
 
 // The status line and the headers, including Content-Length and the security headers of every response.
 std::string response_head(const Response& response, bool keep_alive);

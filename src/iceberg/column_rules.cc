@@ -82,7 +82,7 @@ Result<columnar::Batch> with_write_defaults(columnar::Batch rows, const Layout& 
       return make_error(
           ErrorCode::kInvalidTable,
           "column '{}' of the Iceberg table has the default {}; expected a value of type {}. Change it there",
-          field.name, dump_json(text), field.type_text());
+          field.name, json::print(text), field.type_text());
     }
     const auto column = STROM_TRY(columnar::from_arrow(arrow::MakeArrayFromScalar(*value, rows->num_rows())));
     rows = STROM_TRY(columnar::from_arrow(rows->AddColumn(rows->num_columns(), field.name, column)));

@@ -24,16 +24,16 @@ void update_lake_field(Field& field, const Field& wanted) {
 Result<std::map<int32_t, const char*>> fields_in_use(const Metadata& metadata) {
   return guarded("Iceberg table metadata", [&] {
     std::map<int32_t, const char*> uses;
-    const Members in(metadata.document);
+    const Object in(metadata.document);
     const auto add = [&](const Json& entry, const char* use) {
-      for (const Json& field : Members(entry).array("fields")) {
-        if (const auto id = Members(field).optional_int32("source-id")) uses[*id] = use;
-        for (const Json& id : Members(field).array("source-ids")) uses[as_int32(id, "source-ids")] = use;
+      for (const Json& field : Object(entry).array("fields")) {
+        if (const auto id = Object(field).optional_int32("source-id")) uses[*id] = use;
+        for (const int32_t id : Object(field).int32s("source-ids")) uses[id] = use;
       }
     };
     for (const Json& spec : in.array("partition-specs")) add(spec, "a partition spec");
     for (const Json& order : in.array("sort-orders")) {
-      if (Members(order).int32("order-id") == in.optional_int32("default-sort-order-id"))
+      if (Object(order).int32("order-id") == in.optional_int32("default-sort-order-id"))
         add(order, "the sort order");
     }
     return uses;
@@ -139,8 +139,8 @@ const Json* tiered_schema(const Metadata& metadata) {
       newest = &snapshot;
   }
   if (newest == nullptr) return nullptr;
-  for (const Json& json : Members(metadata.document).array("schemas")) {
-    if (Members(json).int32("schema-id") == newest->schema_id) return &json;
+  for (const Json& json : Object(metadata.document).array("schemas")) {
+    if (Object(json).int32("schema-id") == newest->schema_id) return &json;
   }
   return nullptr;
 }
@@ -149,7 +149,7 @@ const Json* tiered_schema(const Metadata& metadata) {
 Result<int32_t> schema_id_for(const Metadata& metadata, Schema schema) {
   return guarded("Iceberg table metadata", [&] {
     if (schema_to_json(schema) == schema_to_json(metadata.schema)) return metadata.schema.id;
-    for (const Json& json : Members(metadata.document).array("schemas")) {
+    for (const Json& json : Object(metadata.document).array("schemas")) {
       const Schema known = schema_from_json(json);
       schema.id = known.id;
       if (schema_to_json(schema) == schema_to_json(known)) return known.id;

@@ -33,9 +33,9 @@ std::map<int64_t, int64_t> replacement_times(const Metadata& metadata) {
     previous = snapshot;
   }
   (void)guarded("Iceberg snapshot log", [&] {
-    const Json& log = Members(metadata.document).array("snapshot-log");
+    const Json& log = Object(metadata.document).array("snapshot-log");
     for (size_t i = 1; i < log.size(); ++i)
-      raise(Members(log[i - 1]).int64("snapshot-id"), Members(log[i]).int64("timestamp-ms"));
+      raise(Object(log[i - 1]).int64("snapshot-id"), Object(log[i]).int64("timestamp-ms"));
     return true;
   });
   return times;

@@ -298,7 +298,7 @@ inline void edit_metadata(Fixture& fixture, const std::function<void(Json&)>& ed
   const MetadataPtr base = fixture.metadata();
   Json document = base->document;
   edit(document);
-  const std::string text = dump_json(document);
+  const std::string text = json::print(document);
   fixture.store
       .write(fmt::format("/lake/db/t/metadata/v{}.metadata.json", base->version + 1),
              {text.begin(), text.end()})

@@ -217,7 +217,7 @@ class HadoopMetastore final : public Metastore {
       document.update({{"format-version", 3}, {"next-row-id", 0}});
       document.erase("current-snapshot-id");
     }
-    if (!STROM_TRY(files.create(1, buffer_of(dump_json(document))))) return false;
+    if (!STROM_TRY(files.create(1, buffer_of(json::print(document))))) return false;
     files.write_hint(1);
     return true;
   }
@@ -238,7 +238,7 @@ class HadoopMetastore final : public Metastore {
     Json document = STROM_TRY(apply_updates(base, updates, log));
     const auto previous_versions =
         static_cast<int64_t>(std::max(log.max_entries, document["metadata-log"].size()));
-    const Buffer content = buffer_of(dump_json(document));
+    const Buffer content = buffer_of(json::print(document));
     MetadataPtr next =
         STROM_TRY(versioned_metadata(std::move(document), version, content, files.path(version)));
     bool created = STROM_TRY(files.create(version, content));

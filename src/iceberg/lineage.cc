@@ -32,9 +32,9 @@ class EarlierVersions {
   bool read_next(int64_t since_ms) {
     if (std::ssize(read_) == kMaxEarlierVersionsRead) return false;
     const auto path = guarded("Iceberg metadata log", [&] {
-      for (const Json& json : Members(metadata_.document).array("metadata-log")) {
-        std::string file = Members(json).text("metadata-file");
-        if (Members(json).int64("timestamp-ms") >= since_ms && !read_.contains(file)) return file;
+      for (const Json& json : Object(metadata_.document).array("metadata-log")) {
+        std::string file = Object(json).text("metadata-file");
+        if (Object(json).int64("timestamp-ms") >= since_ms && !read_.contains(file)) return file;
       }
       return std::string();
     });
@@ -71,7 +71,7 @@ std::optional<Snapshot> commit_in_property(const Metadata& metadata, const char*
   const auto json = parse_json(property->second);
   if (!json.ok()) return std::nullopt;
   const auto snapshot = guarded(name, [&] {
-    const Members in(*json);
+    const Object in(*json);
     return Snapshot{.id = in.int64("snapshot-id"),
                     .parent = in.optional_int64("parent-snapshot-id"),
                     .sequence = in.int64("sequence-number"),
@@ -141,7 +141,7 @@ std::string last_commit_property(const Snapshot& snapshot) {
                {"manifest-list", snapshot.manifest_list},
                {"summary", marks}};
   if (snapshot.parent) json["parent-snapshot-id"] = *snapshot.parent;
-  return dump_json(json);
+  return json::print(json);
 }
 
 Updates with_previous_commit(const Metadata& base, Updates updates) {

@@ -134,9 +134,9 @@ Result<NewManifest> write_manifest(std::span<const ManifestEntry> entries, const
                         .min_sequence = snapshot.sequence,
                         .snapshot = snapshot.id};
   avro::AvroFile avro{.schema = manifest_schema(layout),
-                      .metadata = {{"schema", dump_json(schema_to_json(layout.schema))},
+                      .metadata = {{"schema", json::print(schema_to_json(layout.schema))},
                                    {"schema-id", std::to_string(layout.schema.id)},
-                                   {"partition-spec", dump_json(spec_to_json(layout.spec))},
+                                   {"partition-spec", json::print(spec_to_json(layout.spec))},
                                    {"partition-spec-id", std::to_string(layout.spec_id)},
                                    {"format-version", std::to_string(layout.format_version)},
                                    {"content", manifest.has_deletes ? "deletes" : "data"}}};

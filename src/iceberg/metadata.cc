@@ -7,63 +7,52 @@ namespace {
 
 // Leaves room to add to sequence numbers and IDs.
 constexpr int64_t kMaxSequence = int64_t{1} << 62;
-constexpr int32_t kMaxAssignedId = 1 << 30;
+constexpr json::Range kAssignedIds{.max = 1 << 30};
 
-const Json& entry_with_id(const Members& in, const char* array, const char* id_name, int32_t id) {
+const Json& entry_with_id(const Object& in, const char* array, const char* id_name, int32_t id) {
   for (const Json& entry : in.array(array)) {
-    if (Members(entry).int32(id_name) == id) return entry;
+    if (Object(entry).int32(id_name) == id) return entry;
   }
   throw_malformed(array, fmt::format("an entry with {} {}", id_name, id));
 }
 
-int32_t assigned_id(const Members& in, const char* name) {
-  const int32_t id = in.int32(name);
-  if (id > kMaxAssignedId) throw_malformed(name, "an ID of at most 2^30");
-  return id;
-}
-
 // In format version 3, a transform can have several sources. The result is then -1.
-int32_t source_id_of(const Members& field) {
-  if (field.find("source-id") != nullptr || field.find("source-ids") == nullptr)
-    return field.int32("source-id");
-  const Json& ids = field.array("source-ids");
-  return ids.size() == 1 ? as_int32(ids[0], "source-ids") : -1;
+int32_t source_id_of(const Object& field) {
+  if (field.has("source-id") || !field.has("source-ids")) return field.int32("source-id");
+  return field.array("source-ids").size() == 1 ? field.int32s("source-ids")[0] : -1;
 }
 
-void read_sort_orders(const Members& in, Metadata& metadata) {
+void read_sort_orders(const Object& in, Metadata& metadata) {
   metadata.sort_order_id = in.optional_int32("default-sort-order-id").value_or(0);
-  for (const Json& order : in.array("sort-orders")) {
+  for (const Object& order : in.objects("sort-orders")) {
     std::vector<SortField> fields;
-    for (const Json& json : Members(order).array("fields")) {
-      const Members field(json);
+    for (const Object& field : order.objects("fields")) {
       fields.push_back({source_id_of(field), field.text("transform"), field.text("direction") == "desc",
                         field.text("null-order") == "nulls-last"});
     }
-    metadata.sort_orders.try_emplace(assigned_id(Members(order), "order-id"), std::move(fields));
+    metadata.sort_orders.try_emplace(order.int32("order-id", kAssignedIds), std::move(fields));
   }
 }
 
-void read_specs(const Members& in, Metadata& metadata) {
-  metadata.last_partition_id = in.find("last-partition-id") != nullptr ? assigned_id(in, "last-partition-id")
-                                                                       : kFirstPartitionFieldId - 1;
-  for (const Json& spec : in.array("partition-specs")) {
+void read_specs(const Object& in, Metadata& metadata) {
+  metadata.last_partition_id =
+      in.optional_int32("last-partition-id", kAssignedIds).value_or(kFirstPartitionFieldId - 1);
+  for (const Object& spec : in.objects("partition-specs")) {
     std::vector<PartitionField> fields;
-    for (const Json& json : Members(spec).array("fields")) {
-      const Members field(json);
-      fields.push_back(
-          {source_id_of(field), assigned_id(field, "field-id"), field.text("name"), field.text("transform")});
+    for (const Object& field : spec.objects("fields")) {
+      fields.push_back({source_id_of(field), field.int32("field-id", kAssignedIds), field.text("name"),
+                        field.text("transform")});
       metadata.last_partition_id = std::max(metadata.last_partition_id, fields.back().field_id);
     }
-    metadata.specs.try_emplace(assigned_id(Members(spec), "spec-id"), std::move(fields));
+    metadata.specs.try_emplace(spec.int32("spec-id", kAssignedIds), std::move(fields));
   }
   if (!metadata.specs.contains(metadata.spec_id))
     throw_malformed("partition-specs", fmt::format("an entry with spec-id {}", metadata.spec_id));
   metadata.spec = metadata.specs.at(metadata.spec_id);
 }
 
-void read_snapshots(const Members& in, Metadata& metadata) {
-  for (const Json& json : in.array("snapshots")) {
-    const Members entry(json);
+void read_snapshots(const Object& in, Metadata& metadata) {
+  for (const Object& entry : in.objects("snapshots")) {
     Snapshot snapshot{.id = entry.int64("snapshot-id"),
                       .parent = entry.optional_int64("parent-snapshot-id"),
                       .sequence = entry.optional_int64("sequence-number").value_or(0),
@@ -77,17 +66,14 @@ void read_snapshots(const Members& in, Metadata& metadata) {
   }
 }
 
-void read_refs(const Members& in, Metadata& metadata) {
-  if (const Json* refs = in.find("refs")) {
-    if (!refs->is_object()) throw_malformed("refs", "an object");
-    for (auto ref = refs->begin(); ref != refs->end(); ++ref) {
-      const Members entry(*ref);
-      metadata.refs[ref.key()] = {.snapshot = entry.int64("snapshot-id"),
-                                  .is_branch = entry.text("type") == "branch",
-                                  .min_snapshots = entry.optional_int64("min-snapshots-to-keep"),
-                                  .max_snapshot_age_ms = entry.optional_int64("max-snapshot-age-ms"),
-                                  .max_ref_age_ms = entry.optional_int64("max-ref-age-ms")};
-    }
+void read_refs(const Object& in, Metadata& metadata) {
+  for (const auto& [name, ref] : in.entries("refs")) {
+    const Object entry(ref);
+    metadata.refs[name] = {.snapshot = entry.int64("snapshot-id"),
+                           .is_branch = entry.text("type") == "branch",
+                           .min_snapshots = entry.optional_int64("min-snapshots-to-keep"),
+                           .max_snapshot_age_ms = entry.optional_int64("max-snapshot-age-ms"),
+                           .max_ref_age_ms = entry.optional_int64("max-ref-age-ms")};
   }
   const int64_t current = in.optional_int64("current-snapshot-id").value_or(-1);
   if (current != -1) metadata.refs.try_emplace(kMainBranch, Ref{.snapshot = current});
@@ -96,25 +82,20 @@ void read_refs(const Members& in, Metadata& metadata) {
   }
 }
 
-Metadata metadata_from_json(const Members& in) {
+Metadata metadata_from_json(const Object& in) {
   Metadata metadata{
       .uuid = in.text("table-uuid"),
       .location = in.text("location"),
-      .last_sequence = in.int64("last-sequence-number"),
+      .last_sequence = in.int64("last-sequence-number", {.max = kMaxSequence}),
       .last_updated_ms = in.int64("last-updated-ms"),
-      .last_column_id = in.int32("last-column-id"),
+      .last_column_id = in.int32("last-column-id", kAssignedIds),
       .schema = schema_from_json(entry_with_id(in, "schemas", "schema-id", in.int32("current-schema-id"))),
       .spec_id = in.int32("default-spec-id"),
       .properties = in.strings("properties")};
   while (metadata.location.ends_with('/')) metadata.location.pop_back();
-  for (const Json& schema : in.array("schemas"))
-    metadata.last_schema_id = std::max(metadata.last_schema_id, Members(schema).int32("schema-id"));
-  if (metadata.last_sequence > kMaxSequence) throw_malformed("last-sequence-number", "at most 2^62");
-  if (std::max(metadata.last_column_id, metadata.last_schema_id) > kMaxAssignedId)
-    throw_malformed("schemas", "IDs of at most 2^30");
-  metadata.next_row_id = in.optional_int64("next-row-id").value_or(0);
-  if (metadata.next_row_id < 0 || metadata.next_row_id > kMaxSequence)
-    throw_malformed("next-row-id", "0 to 2^62");
+  for (const Object& schema : in.objects("schemas"))
+    metadata.last_schema_id = std::max(metadata.last_schema_id, schema.int32("schema-id", kAssignedIds));
+  metadata.next_row_id = in.optional_int64("next-row-id", {0, kMaxSequence}).value_or(0);
   read_specs(in, metadata);
   read_sort_orders(in, metadata);
   read_snapshots(in, metadata);
@@ -161,7 +142,7 @@ std::string Metadata::owner() const {
 
 Result<Metadata> parse_metadata(Json document) {
   constexpr std::string_view kWhat = "Iceberg table metadata";
-  const Members in(document);
+  const Object in(document);
   const int32_t version = STROM_TRY(guarded(kWhat, [&] { return in.int32("format-version"); }));
   if (version != 2 && version != 3) {
     return make_error(ErrorCode::kInvalidTable, "Iceberg format version {} is not supported; expected 2 or 3",

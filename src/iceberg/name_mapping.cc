@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "json/json.h"
-
 namespace strom::iceberg {
 namespace {
 
@@ -11,9 +9,9 @@ lake::NameMapping name_mapping_from_json(const Json& array) {
   if (!array.is_array()) throw_malformed("fields", "an array");
   lake::NameMapping mapping;
   for (const Json& json : array) {
-    const Members in(json);
+    const Object in(json);
     mapping.push_back({.id = in.optional_int32("field-id").value_or(-1),
-                       .names = in.array("names").get<std::vector<std::string>>(),
+                       .names = in.texts("names"),
                        .children = name_mapping_from_json(in.array("fields"))});
   }
   return mapping;
@@ -59,7 +57,7 @@ std::optional<std::string> updated_name_mapping(const StringMap& properties, con
   lake::NameMapping after = *before;
   add_current_names(after, schema.columns);
   if (after == *before) return std::nullopt;
-  return dump_json(name_mapping_to_json(after));
+  return json::print(name_mapping_to_json(after));
 }
 
 }  // namespace strom::iceberg

@@ -22,7 +22,7 @@ std::string puffin_footer(const ContentFile& vector) {
                      {"length", vector.deletion_vector->bytes},
                      {"properties", properties}};
   const std::string payload =
-      dump_json({{"blobs", Json::array({blob})}, {"properties", StringMap{{"created-by", "Strom"}}}});
+      json::print(Json{{"blobs", Json::array({blob})}, {"properties", StringMap{{"created-by", "Strom"}}}});
   Buffer size_and_flags(8, 0);
   store_le(size_and_flags.data(), static_cast<int32_t>(payload.size()));
   return fmt::format("{0}{1}{2}{0}", kPuffinMagic, payload, as_text(size_and_flags));

@@ -78,7 +78,7 @@ std::string namespace_location(const RestResponse& response) {
   const auto body = parse_json(response.body);
   if (!body.ok()) return "";
   const auto location = guarded("namespace", [&] {
-    const Members properties(Members(*body).get("properties"));
+    const Object properties(Object(*body).get("properties"));
     return properties.text(properties.find("location") != nullptr ? "location" : "locationUri");
   });
   return location.ok() ? without_final_slashes(*location) : "";
@@ -107,14 +107,14 @@ class RestMetastore final : public Metastore {
       return unless_it_exists(path, not_offered(action, kCreateTableEndpoint));
     const std::string parent = STROM_TRY(create_namespace(path.database, *catalog));
     Json request = creation_request(path, table, catalog->options);
-    RestResponse response = STROM_TRY(client_.send({tables_resource(path), dump_json(request)}));
+    RestResponse response = STROM_TRY(client_.send({tables_resource(path), json::print(request)}));
     const auto is_about_location = [&] {
       return response.status == 400 && to_lower(response.message).contains("location");
     };
     // Glue derives no location from that of the database.
     if (is_about_location() && !request.contains("location") && !parent.empty()) {
       request["location"] = fmt::format("{}/{}", parent, path.table);
-      response = STROM_TRY(client_.send({tables_resource(path), dump_json(request)}));
+      response = STROM_TRY(client_.send({tables_resource(path), json::print(request)}));
     }
     if (response.succeeded() || response.status == 409) return response.succeeded();
     Error error = client_.failure(action, response);
@@ -130,7 +130,7 @@ class RestMetastore final : public Metastore {
     Json body = commit_request(base, with_previous_commit(base, updates));
     body["identifier"] = {{"namespace", Json::array({path.database})}, {"name", path.table}};
     const TableStore& store = session_of(path).store;
-    RestRequest request{table_resource(path), dump_json(body), store.table_config()};
+    RestRequest request{table_resource(path), json::print(body), store.table_config()};
     RestResponse response = STROM_TRY(client_.send(request));
     if (response.is_unauthenticated() && !request.options.empty()) {
       STROM_TRY(load_table(path, *catalog));
@@ -248,7 +248,7 @@ class RestMetastore final : public Metastore {
     }
     if (!offers(catalog, kCreateNamespaceEndpoint)) return std::string();
     const Json request = {{"namespace", Json::array({name})}, {"properties", Json::object()}};
-    const RestResponse response = STROM_TRY(client_.send({"namespaces", dump_json(request)}));
+    const RestResponse response = STROM_TRY(client_.send({"namespaces", json::print(request)}));
     if (response.succeeded() || response.status == 409 || !can_look) return std::string();
     return client_.failure("create namespace " + name, response);
   }

@@ -25,19 +25,15 @@ Json response_object(std::string_view body) {
 // Some catalogs send numbers and booleans where the specification has strings, and the reverse.
 std::string scalar_text(const Json& value, std::string_view name) {
   if (value.is_structured()) throw_malformed(name, "a string");
-  return value.is_string() ? value.get<std::string>() : dump_json(value);
+  return json::unquoted(value);
 }
 
-model::Properties remote_options(const Members& in, const char* member) {
+model::Properties remote_options(const Object& in, const char* member) {
   model::Properties options;
-  const Json* map = in.find(member);
-  if (map == nullptr) return options;
-  if (!map->is_object()) throw_malformed(member, "an object");
-  for (auto entry = map->begin(); entry != map->end(); ++entry) {
-    const std::string& key = entry.key();
-    if (!is_remote_option(key) || entry->is_null()) continue;
-    const std::string name = dump_json(key.substr(0, 100));
-    const std::string value = scalar_text(*entry, name);
+  for (const auto& [key, entry] : in.entries(member)) {
+    if (!is_remote_option(key) || entry.is_null()) continue;
+    const std::string name = json::print(Json(key.substr(0, 100)));
+    const std::string value = scalar_text(entry, name);
     if (value.empty() && key != "prefix" && !key.starts_with(kHeaderPrefix)) continue;
     if (key.size() + value.size() > kMaxRemoteOptionBytes) throw_malformed(name, "at most 64 KiB");
     if (const std::string_view expected = unmet_expectation(key, value); !expected.empty())
@@ -53,8 +49,8 @@ model::Properties remote_options(const Members& in, const char* member) {
 std::string unmasked_message(std::string_view body) {
   const auto message = guarded("error", [&] {
     const Json json = response_object(body);
-    const Json* error = Members(json).find("error");
-    const Members in(error != nullptr && error->is_object() ? *error : json);
+    const Json* error = Object(json).find("error");
+    const Object in(error != nullptr && error->is_object() ? *error : json);
     std::string text;
     for (const char* member : {"error", "error_description", "message", "Message"}) {
       if (const auto part = in.optional_text(member)) text += (text.empty() ? "" : ": ") + *part;
@@ -80,7 +76,7 @@ void add_with_words(std::string_view header, std::vector<std::string_view>& secr
 Result<CatalogConfig> parse_catalog_config(std::string_view body) {
   return guarded("configuration of the Iceberg REST catalog", [&] {
     const Json json = response_object(body);
-    const Members in(json);
+    const Object in(json);
     CatalogConfig config{remote_options(in, "defaults"), remote_options(in, "overrides"), {}};
     for (const Json& endpoint : in.array("endpoints")) {
       std::string text = scalar_text(endpoint, "endpoints");
@@ -94,15 +90,15 @@ Result<CatalogConfig> parse_catalog_config(std::string_view body) {
 
 Result<TableAccess> parse_table_access(const Json& body) {
   return guarded("table configuration", [&] {
-    const Members in(body);
+    const Object in(body);
     TableAccess access{remote_options(in, "config"), {}};
     const Json& credentials = in.array("storage-credentials");
     if (credentials.size() > kMaxStorageCredentials)
       throw_malformed("storage-credentials", "at most 100 entries");
     for (const Json& credential : credentials) {
-      model::Properties config = remote_options(Members(credential), "config");
+      model::Properties config = remote_options(Object(credential), "config");
       if (config.contains(kAccessKeyOption))
-        access.credentials[Members(credential).text("prefix")] = std::move(config);
+        access.credentials[Object(credential).text("prefix")] = std::move(config);
     }
     return access;
   });
@@ -111,11 +107,11 @@ Result<TableAccess> parse_table_access(const Json& body) {
 Result<IssuedToken> parse_issued_token(std::string_view body) {
   return guarded("token response", [&] {
     const Json json = response_object(body);
-    IssuedToken issued{Members(json).text("access_token"), std::nullopt};
+    IssuedToken issued{Object(json).text("access_token"), std::nullopt};
     if (issued.token.empty() || issued.token.size() > kMaxRemoteOptionBytes ||
         !unmet_expectation("token", issued.token).empty())
       throw_malformed("access_token", "1 to 65,536 printable characters");
-    if (const Json* lifetime = Members(json).find("expires_in")) {
+    if (const Json* lifetime = Object(json).find("expires_in")) {
       const std::string text = scalar_text(*lifetime, "expires_in");
       const std::optional<int64_t> seconds = parse_integer(text.substr(0, text.find('.')));
       if (!seconds) throw_malformed("expires_in", "a number of seconds");

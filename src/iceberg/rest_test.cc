@@ -41,7 +41,7 @@ MetadataPtr served_metadata(int64_t sequence = 1, StringMap properties = {}) {
 webclient::HttpResponse table_response(Json members = Json::object(),
                                        const MetadataPtr& table = served_metadata()) {
   members["metadata"] = table->document;
-  return {200, dump_json(members)};
+  return {200, json::print(members)};
 }
 
 // Each access key has a store of its own, so a file's place tells which key wrote it.
@@ -106,7 +106,7 @@ Json vended_keys(const std::string& key, int64_t expiry_ms = INT64_MAX) {
 
 TEST(IcebergRest, UsesThePrefixAndRenewsItsToken) {
   ScriptedCatalog catalog({{"uri", "http://localhost/api/"}, {"credential", "id:p&w"}, {"warehouse", "a b"}});
-  const webclient::HttpResponse table{200, dump_json({{"metadata", served_metadata()->document}})};
+  const webclient::HttpResponse table{200, json::print(Json{{"metadata", served_metadata()->document}})};
   const auto token = [](int n) {
     return webclient::HttpResponse{200, fmt::format(R"({{"access_token":"t{}","expires_in":100}})", n)};
   };
@@ -151,7 +151,7 @@ TEST(IcebergRest, FilesAreDeletedAfterARejectionButNotAfterAnUnknownOutcome) {
     ScriptedCatalog catalog(model::Properties{{"uri", "http://localhost"}});
     const MetadataPtr base = served_metadata();
     catalog.store.write(base->current()->manifest_list, write_manifest_list({}, {}).value()).value();
-    const webclient::HttpResponse table{200, dump_json({{"metadata", base->document}})};
+    const webclient::HttpResponse table{200, json::print(Json{{"metadata", base->document}})};
     catalog.responses = {{200, "{}"}, table, {status, ""}, table, {403, ""}, table};
     TableHandle handle(*catalog.metastore, catalog.store, {"db", "t"});
     {

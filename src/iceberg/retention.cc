@@ -35,11 +35,10 @@ lake::ExpiredRows expired_rows_of(const Metadata& metadata, const model::TableIn
   const auto json = parse_json(property->second);
   if (!json.ok()) return {};
   auto record = guarded(kExpiredRowsProperty, [&] {
-    const Members in(*json);
+    const Object in(*json);
     if (in.text("table") != lake::table_identity(table.table_id, table.created)) return lake::ExpiredRows();
     lake::ExpiredRows found{std::clamp<int64_t>(in.int64("rows"), 0, kMaxRowId), in.int64("due-ms")};
-    for (const Json& entry : in.array("tails")) {
-      const Members tail(entry);
+    for (const Object& tail : in.objects("tails")) {
       found.tails[{tail.text("partition"), tail.int32("bucket")}] = {tail.int64("from"), tail.int64("to"),
                                                                      tail.int64("newest-ms")};
     }
@@ -131,10 +130,10 @@ std::string PartitionRetention::property() const {
                      {"to", tail.to},
                      {"newest-ms", tail.newest_ms}});
   }
-  return dump_json({{"table", lake::table_identity(table_.table_id, table_.created)},
-                    {"rows", record_.rows},
-                    {"due-ms", record_.due_ms},
-                    {"tails", std::move(tails)}});
+  return json::print(Json{{"table", lake::table_identity(table_.table_id, table_.created)},
+                          {"rows", record_.rows},
+                          {"due-ms", record_.due_ms},
+                          {"tails", std::move(tails)}});
 }
 
 }  // namespace strom::iceberg

@@ -102,7 +102,7 @@ Field field_from_json(int32_t id, std::string name, bool required, const Json& t
     }
     return field;
   }
-  const Members in(type);
+  const Object in(type);
   const std::string nested = in.text("type");
   if (nested == "struct") {
     field.kind = Kind::kStruct;
@@ -125,7 +125,7 @@ Field field_from_json(int32_t id, std::string name, bool required, const Json& t
 std::vector<Field> fields_from_json(const Json& array) {
   std::vector<Field> fields;
   for (const Json& json : array) {
-    const Members in(json);
+    const Object in(json);
     fields.push_back(
         field_from_json(in.int32("id"), in.text("name"), in.boolean("required"), in.get("type")));
     fields.back().doc = in.optional_text("doc");
@@ -177,7 +177,7 @@ lake::LakeField lake_field_of(const Field& field, bool with_ids) {
   if (field.doc || !field.defaults.empty()) {
     Json stored = field.defaults;
     if (field.doc) stored["doc"] = *field.doc;
-    result.stored = dump_json(stored);
+    result.stored = json::print(stored);
   }
   for (const Field& child : field.children) result.children.push_back(lake_field_of(child, with_ids));
   return result;
@@ -230,7 +230,7 @@ Field from_lake_field(const lake::LakeField& field) {
   if (field.type == lake::kListType && field.children.size() == 1) result.kind = Kind::kList;
   if (field.type == lake::kMapType && field.children.size() == 2) result.kind = Kind::kMap;
   if (auto stored = parse_json(field.stored); stored.ok()) {
-    result.doc = Members(*stored).optional_text("doc");
+    result.doc = Object(*stored).optional_text("doc");
     stored->erase("doc");
     result.defaults = *std::move(stored);
   }
@@ -247,11 +247,10 @@ bool is_promotion(std::string_view from, std::string_view to) {
 }
 
 Schema schema_from_json(const Json& json) {
-  const Members in(json);
-  Schema schema{.id = in.int32("schema-id"), .columns = fields_from_json(in.array("fields"))};
-  for (const Json& id : in.array("identifier-field-ids"))
-    schema.identifier_ids.push_back(as_int32(id, "identifier-field-ids"));
-  return schema;
+  const Object in(json);
+  return {.id = in.int32("schema-id"),
+          .columns = fields_from_json(in.array("fields")),
+          .identifier_ids = in.int32s("identifier-field-ids")};
 }
 
 Json schema_to_json(const Schema& schema) {

@@ -81,7 +81,7 @@ void apply_layout(const Metadata& base, const Updates& updates, Json& document) 
   if (version < 3) return;
   document["format-version"] = version;
   document["next-row-id"] = base.next_row_id + (updates.snapshot ? updates.snapshot->assigned_rows : 0);
-  if (Members(document).optional_int64("current-snapshot-id") == -1) document.erase("current-snapshot-id");
+  if (Object(document).optional_int64("current-snapshot-id") == -1) document.erase("current-snapshot-id");
 }
 
 // The refs that the updates set. The main branch keeps its retention settings.
@@ -136,14 +136,11 @@ Json requirements_of(const Metadata& base, const Updates& updates) {
 }
 
 void remove_snapshots(Json& document, const std::set<int64_t>& ids) {
-  const auto is_removed = [&](const Json& entry) {
-    return ids.contains(Members(entry).int64("snapshot-id"));
-  };
+  const auto is_removed = [&](const Json& entry) { return ids.contains(Object(entry).int64("snapshot-id")); };
   for (const char* list : {"snapshots", "statistics", "partition-statistics"}) {
-    if (Members(document).find(list) != nullptr)
-      std::erase_if(document[list].get_ref<Json::array_t&>(), is_removed);
+    if (Object(document).has(list)) std::erase_if(document[list].get_ref<Json::array_t&>(), is_removed);
   }
-  if (Members(document).find("snapshot-log") == nullptr) return;
+  if (!Object(document).has("snapshot-log")) return;
   // With a gap in the log, time travel would return a snapshot that was not current at that time.
   auto& log = document["snapshot-log"].get_ref<Json::array_t&>();
   log.erase(log.begin(), std::find_if(log.rbegin(), log.rend(), is_removed).base());
@@ -154,7 +151,7 @@ void trim_metadata_log(Json::array_t& files, const MetadataLogOptions& log, int6
   size_t first = 0;
   for (; files.size() - first > log.max_entries; ++first) {
     const int64_t replaced_ms =
-        first + 1 < files.size() ? Members(files[first + 1]).int64("timestamp-ms") : now_ms;
+        first + 1 < files.size() ? Object(files[first + 1]).int64("timestamp-ms") : now_ms;
     const bool young = log.min_age_ms > 0 && replaced_ms > now_ms - log.min_age_ms;
     if (young && files.size() - first <= kMaxYoungVersions) break;
   }

@@ -1,8 +1,7 @@
 #include "kv/mark_file.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/crc32c.h"
+#include "json/json.h"
 
 namespace strom::kv {
 namespace {
@@ -40,7 +39,7 @@ Result<ManifestPrefix> parse_manifest_prefix(const Json& object) {
 
 Result<FileMarks> parse_marks(std::string_view json) {
   const size_t end = json.rfind(kChecksum);
-  const Json document = Json::parse(json, nullptr, false);
+  const Json document = json::parse_or_null(json);
   if (end == std::string_view::npos || !document.is_object()) return malformed("a JSON object");
   const int64_t checksum = crc32c(as_bytes(json.substr(0, end)));
   if (STROM_TRY(number(document, "crc32c", 0)) != checksum)
@@ -94,8 +93,7 @@ Status MarkFile::write(const FileMarks& marks) const {
 
 Status MarkFile::write_damage(std::string_view reason) const {
   const Json text = reason;
-  return replace(fmt::format(R"({{"version":{},"damage":{})", kVersion,
-                             text.dump(-1, ' ', false, Json::error_handler_t::replace)));
+  return replace(fmt::format(R"({{"version":{},"damage":{})", kVersion, json::print(text)));
 }
 
 Status MarkFile::replace(std::string json) const {

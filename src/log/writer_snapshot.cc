@@ -2,9 +2,8 @@
 
 #include <map>
 
-#include <nlohmann/json.hpp>
-
 #include "base/crc32c.h"
+#include "json/json.h"
 
 namespace strom::log {
 namespace {
@@ -121,7 +120,7 @@ WriterSnapshot make_writer_snapshot(const WriterState& writers, model::Offset of
 }
 
 Result<WriterState> parse_writer_snapshot(std::string_view json, model::Offset offset) {
-  Json document = Json::parse(json, nullptr, false);
+  Json document = json::parse_or_null(json);
   if (!document.is_object()) return malformed("expected a JSON object");
   STROM_TRY(check_crc(document, json));
   STROM_TRY(number(document, "version", kVersion, kVersion));

@@ -1,2 +1,2 @@
-strom_module(model DEPS base LIBS nlohmann_json::nlohmann_json APART data_type.cc local_paths.cc OWN kCode kVersion
+strom_module(model DEPS base json APART data_type.cc local_paths.cc OWN kCode kVersion
              UNITS pipeline TEST_UNITS schema pipeline)

@@ -3,8 +3,8 @@
 #include <charconv>
 
 #include <fmt/ranges.h>
-#include <nlohmann/json.hpp>
 
+#include "json/object.h"
 #include "model/json.h"
 
 namespace strom::model {
@@ -31,31 +31,21 @@ Result<BucketId> bucket_id(std::string_view name) {
   return BucketId(id);
 }
 
-Result<BucketAssignments> buckets_from(const nlohmann::json& json) {
-  auto found = json.find("buckets");
-  if (found == json.end() || !found->is_object()) {
-    return make_error(kCode, "assignment node: expected an object 'buckets'");
-  }
-  BucketAssignments buckets;
-  for (const auto& [name, replicas] : found->items()) {
-    std::vector<ServerId>& servers = buckets[STROM_TRY(bucket_id(name))];
+Result<PartitionAssignment> assignment_from(std::string_view text, bool has_table_id) {
+  const json::Sorted document = json::parse_or_null(text);
+  if (!document.is_object()) return make_error(kCode, "assignment node: not a JSON object");
+  Status status;
+  const json::Object in(document, status);
+  const json::Object lists(in.get("buckets"), status);
+  PartitionAssignment assignment{TableId(has_table_id ? in.int64("table_id") : 0), {}};
+  for (const auto& [name, replicas] : in.entries("buckets")) {
+    std::vector<ServerId>& servers = assignment.buckets[STROM_TRY(bucket_id(name))];
     if (!replicas.is_array())
       return make_error(kCode, "assignment node: bucket {} has no replica list", name);
-    for (const nlohmann::json& replica : replicas) {
-      if (!replica.is_number_integer()) {
-        return make_error(kCode, "assignment node: bucket {} has an invalid server ID", name);
-      }
-      servers.emplace_back(replica.get<int32_t>());
-    }
+    for (const int64_t id : lists.int64s(name)) servers.emplace_back(static_cast<int32_t>(id));
   }
-  return buckets;
-}
-
-Result<nlohmann::json> parse_plain(std::string_view text) {
-  nlohmann::json json = nlohmann::json::parse(text.begin(), text.end(), nullptr, /*allow_exceptions=*/false);
-  if (json.is_discarded() || !json.is_object())
-    return make_error(kCode, "assignment node: not a JSON object");
-  return json;
+  if (!status.ok()) return make_error(kCode, "assignment node: {}", status.error().message);
+  return assignment;
 }
 
 // What Fluss does not know of a bucket; nothing while there is nothing to say.
@@ -65,7 +55,7 @@ Json own_json(const LeaderAndIsr& state) {
   if (!state.unclean.empty()) own["unclean"] = json_of(state.unclean);
   if (!state.strays.empty()) own["strays"] = json_of(state.strays);
   if (state.loss_epoch != LeaderAndIsr().loss_epoch) own["loss_epoch"] = state.loss_epoch.value;
-  if (state.wal != WalTail()) own["wal"] = Json::parse(state.wal.to_json());
+  if (state.wal != WalTail()) own["wal"] = json::parse<Json>(state.wal.to_json()).value();
   return own;
 }
 
@@ -87,7 +77,7 @@ std::string TableAssignment::to_json() const {
 }
 
 Result<TableAssignment> TableAssignment::parse_json(std::string_view json) {
-  return TableAssignment{STROM_TRY(buckets_from(STROM_TRY(parse_plain(json))))};
+  return TableAssignment{STROM_TRY(assignment_from(json, /*has_table_id=*/false)).buckets};
 }
 
 std::string PartitionAssignment::to_json() const {
@@ -95,12 +85,7 @@ std::string PartitionAssignment::to_json() const {
 }
 
 Result<PartitionAssignment> PartitionAssignment::parse_json(std::string_view json) {
-  nlohmann::json document = STROM_TRY(parse_plain(json));
-  auto id = document.find("table_id");
-  if (id == document.end() || !id->is_number_integer()) {
-    return make_error(kCode, "assignment node: expected a number 'table_id'");
-  }
-  return PartitionAssignment{TableId(id->get<int64_t>()), STROM_TRY(buckets_from(document))};
+  return assignment_from(json, /*has_table_id=*/true);
 }
 
 std::string LeaderAndIsr::to_json() const {

@@ -1,5 +1,5 @@
 // Reading and writing the JSON documents of this module. Internal to src/model: other modules call
-// to_json/parse_json of the types. Exceptions of the JSON library stop in json.cc.
+// to_json/parse_json of the types. It adapts src/json to results with the caller's error code.
 #pragma once
 
 #include <cstdint>
@@ -62,7 +62,8 @@ class JsonObject {
   Result<Properties> properties(std::string_view name) const;  // an object of strings
 
  private:
-  Error wrong(std::string_view name, std::string_view expected) const;
+  template <class Read>
+  auto read(const Read& from) const;
 
   const Json& json_;
   ErrorCode code_;

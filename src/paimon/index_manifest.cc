@@ -29,14 +29,14 @@ Json index_manifest_schema() {
                                 {"_EXTERNAL_PATH", avro_optional("string")}});
 }
 
-IndexFile parse_index_file(const JsonFields& record, Status& status) {
-  IndexFile file{.name = record.file_name("_FILE_NAME"), .bytes = record.integer("_FILE_SIZE", 0, kMaxCount)};
+IndexFile parse_index_file(const json::Object& record) {
+  IndexFile file{.name = file_name_in(record, "_FILE_NAME"), .bytes = record.int64("_FILE_SIZE", kCounts)};
   if (record.has("_EXTERNAL_PATH")) file.external_path = record.text("_EXTERNAL_PATH");
-  for (const Json& item : record.array(kRangesField)) {
-    const JsonFields fields(item, status);
-    VectorRange range{
-        .data_file = fields.text("f0"), .offset = fields.int32("f1", 1), .length = fields.int32("f2")};
-    if (fields.has("_CARDINALITY")) range.cardinality = fields.integer("_CARDINALITY", 0, kMaxCount);
+  for (const json::Object& fields : record.objects(kRangesField)) {
+    VectorRange range{.data_file = fields.text("f0"),
+                      .offset = fields.int32("f1", {1, kIndexes.max}),
+                      .length = fields.int32("f2", kIndexes)};
+    if (fields.has("_CARDINALITY")) range.cardinality = fields.int64("_CARDINALITY", kCounts);
     file.vectors.push_back(std::move(range));
   }
   return file;
@@ -87,12 +87,12 @@ Result<IndexManifest> IndexManifest::parse(ByteView bytes) {
   IndexManifest manifest;
   for (const Json& json : avro.records) {
     Status status;
-    const JsonFields record(json, status);
-    record.integer("_VERSION", kIndexManifestVersion, kIndexManifestVersion);
-    record.integer("_KIND", 0, 0);  // The manifest is complete, so it never deletes an entry.
+    const json::Object record(json, status);
+    record.int64("_VERSION", {kIndexManifestVersion, kIndexManifestVersion});
+    record.int64("_KIND", {0, 0});  // The manifest is complete, so it never deletes an entry.
     if (record.text("_INDEX_TYPE") == kVectorIndexType) {
-      const BucketKey bucket{record.bytes("_PARTITION"), record.int32("_BUCKET")};
-      manifest.buckets[bucket].push_back(parse_index_file(record, status));
+      const BucketKey bucket{record.bytes("_PARTITION"), record.int32("_BUCKET", kIndexes)};
+      manifest.buckets[bucket].push_back(parse_index_file(record));
     } else {
       manifest.other_entries.push_back(json);
     }

@@ -1,6 +1,5 @@
 #include "paimon/lake_fields.h"
 
-#include "json/json.h"
 #include "model/schema_mapping.h"
 #include "paimon/types.h"
 
@@ -15,11 +14,11 @@ std::string comparable_type(std::string name) { return name.starts_with("TIME(")
 // `members` is a field of a row, or an object with the name and type of an element, key or value.
 lake::LakeField lake_field_of_json(Json members, bool with_ids) {
   Status ignored;
-  const JsonFields in(members, ignored);
+  const json::Object in(members, ignored);
   const Json& type = in["type"];
-  const JsonFields nested(type, ignored);
+  const json::Object nested(type, ignored);
   lake::LakeField field{.id = !in.has("id") ? 0
-                              : with_ids    ? in.int32("id")
+                              : with_ids    ? in.int32("id", kIndexes)
                                             : lake::kUnknownField,
                         .name = in.text("name")};
   std::string name = type.is_string() ? type.get<std::string>() : nested.text("type");

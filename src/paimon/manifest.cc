@@ -72,7 +72,7 @@ Json statistics_record(const Statistics& statistics) {
           {"_NULL_COUNTS", std::move(counts)}};
 }
 
-Statistics parse_statistics(const JsonFields& record) {
+Statistics parse_statistics(const json::Object& record) {
   Statistics statistics{.min = record.bytes("_MIN_VALUES"), .max = record.bytes("_MAX_VALUES")};
   for (const Json& count : record.array("_NULL_COUNTS"))
     statistics.null_counts.push_back(count.is_number_integer() ? std::optional(count.get<int64_t>())
@@ -107,31 +107,32 @@ Json entry_record(const ManifestEntry& entry) {
           {"_FILE", std::move(record)}};
 }
 
-ManifestEntry parse_entry(const JsonFields& entry) {
-  const JsonFields record = entry.object("_FILE");
-  DataFile file{.location = {entry.bytes("_PARTITION"), entry.int32("_BUCKET")},
-                .total_buckets = entry.int32("_TOTAL_BUCKETS", -1),
-                .name = record.file_name("_FILE_NAME"),
-                .bytes = record.integer("_FILE_SIZE", 0, kMaxCount),
-                .rows = record.integer("_ROW_COUNT", 0, kMaxCount),
+ManifestEntry parse_entry(const json::Object& entry) {
+  const json::Object record = entry.object("_FILE");
+  DataFile file{.location = {entry.bytes("_PARTITION"), entry.int32("_BUCKET", kIndexes)},
+                .total_buckets = entry.int32("_TOTAL_BUCKETS", {-1, kIndexes.max}),
+                .name = file_name_in(record, "_FILE_NAME"),
+                .bytes = record.int64("_FILE_SIZE", kCounts),
+                .rows = record.int64("_ROW_COUNT", kCounts),
                 .min_key = record.bytes("_MIN_KEY"),
                 .max_key = record.bytes("_MAX_KEY"),
                 .key_statistics = parse_statistics(record.object("_KEY_STATS")),
                 .value_statistics = parse_statistics(record.object("_VALUE_STATS")),
-                .min_sequence = record.integer("_MIN_SEQUENCE_NUMBER"),
-                .max_sequence = record.integer("_MAX_SEQUENCE_NUMBER"),
-                .schema_id = record.integer("_SCHEMA_ID", 0),
-                .level = record.int32("_LEVEL"),
+                .min_sequence = record.int64("_MIN_SEQUENCE_NUMBER", kNumbers),
+                .max_sequence = record.int64("_MAX_SEQUENCE_NUMBER", kNumbers),
+                .schema_id = record.int64("_SCHEMA_ID", kIds),
+                .level = record.int32("_LEVEL", kIndexes),
                 .extra_files = record.texts("_EXTRA_FILES"),
-                .created_ms = record.optional_integer("_CREATION_TIME"),
-                .deleted_rows = record.optional_integer("_DELETE_ROW_COUNT"),
-                .source = record.optional_integer("_FILE_SOURCE")};
+                .created_ms = record.optional_int64("_CREATION_TIME", kNumbers),
+                .deleted_rows = record.optional_int64("_DELETE_ROW_COUNT", kNumbers),
+                .source = record.optional_int64("_FILE_SOURCE", kNumbers)};
   if (record.has("_VALUE_STATS_COLS")) file.statistics_columns = record.texts("_VALUE_STATS_COLS");
-  if (!std::ranges::all_of(file.extra_files, is_file_name)) record.fail("_EXTRA_FILES", "file names");
+  if (!std::ranges::all_of(file.extra_files, is_file_name))
+    record.reject("_EXTRA_FILES", "expected file names");
   for (const char* name : {"_EMBEDDED_FILE_INDEX", "_EXTERNAL_PATH", "_FIRST_ROW_ID", "_WRITE_COLS"}) {
     if (record.has(name)) file.other[name] = record[name];
   }
-  return {entry.integer("_KIND", 0, 1) == 0, std::make_shared<const DataFile>(std::move(file))};
+  return {entry.int64("_KIND", {0, 1}) == 0, std::make_shared<const DataFile>(std::move(file))};
 }
 
 template <class T, class Parse>
@@ -141,8 +142,8 @@ Result<std::vector<T>> parse_records(ByteView bytes, Parse parse) {
     if (records.size() == kMaxManifestRecords)
       return make_error(ErrorCode::kCorruptRecord, "the file has more than {} entries", kMaxManifestRecords);
     Status status;
-    const JsonFields record(json, status);
-    record.integer("_VERSION", kManifestVersion, kManifestVersion);
+    const json::Object record(json, status);
+    record.int64("_VERSION", {kManifestVersion, kManifestVersion});
     records.push_back(parse(record, json));
     return status;
   };
@@ -181,7 +182,7 @@ DataFiles files_except(DataFiles files, const DataFiles& others) {
 
 Result<ManifestEntries> parse_manifest(ByteView bytes) {
   return parse_records<ManifestEntry>(
-      bytes, [](const JsonFields& record, const Json&) { return parse_entry(record); });
+      bytes, [](const json::Object& record, const Json&) { return parse_entry(record); });
 }
 
 Result<Buffer> serialize_manifest(std::span<const ManifestEntry> entries) {
@@ -220,17 +221,17 @@ Result<Manifest> describe_manifest(const std::string& name, int64_t bytes,
 
 Result<Statistics> partition_bounds(const Manifest& manifest) {
   Status status;
-  Statistics bounds = parse_statistics(JsonFields(manifest.stored, status).object("_PARTITION_STATS"));
+  Statistics bounds = parse_statistics(json::Object(manifest.stored, status).object("_PARTITION_STATS"));
   STROM_TRY(std::move(status));
   return bounds;
 }
 
 Result<Manifests> parse_manifest_list(ByteView bytes) {
-  return parse_records<Manifest>(bytes, [](const JsonFields& record, const Json& json) {
-    return Manifest{.name = record.file_name("_FILE_NAME"),
-                    .bytes = record.integer("_FILE_SIZE", 0, kMaxCount),
-                    .added = record.integer("_NUM_ADDED_FILES", 0, kMaxCount),
-                    .deleted = record.integer("_NUM_DELETED_FILES", 0, kMaxCount),
+  return parse_records<Manifest>(bytes, [](const json::Object& record, const Json& json) {
+    return Manifest{.name = file_name_in(record, "_FILE_NAME"),
+                    .bytes = record.int64("_FILE_SIZE", kCounts),
+                    .added = record.int64("_NUM_ADDED_FILES", kCounts),
+                    .deleted = record.int64("_NUM_DELETED_FILES", kCounts),
                     .stored = json};
   });
 }

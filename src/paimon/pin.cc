@@ -57,7 +57,7 @@ bool extends_vectors(const Snapshot& copy, const Snapshot& oldest, std::span<con
 Result<bool> extends_manifests(TableDirectory& directory, const Snapshot& copy, const Snapshot& oldest,
                                const Manifests& later) {
   Status status;
-  const JsonFields members(copy.stored, status);
+  const json::Object members(copy.stored, status);
   const std::vector<std::string> names = members.texts(kPinnedManifests);
   const auto common = std::ranges::mismatch(names, later, {}, {}, &Manifest::name);
   if (!status || !members.has(kPinnedManifests) || common.in1 != names.end()) return false;

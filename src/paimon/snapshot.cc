@@ -1,24 +1,22 @@
 #include "paimon/snapshot.h"
 
-#include "json/json.h"
-
 namespace strom::paimon {
 
 Result<Snapshot> Snapshot::parse(ByteView bytes) {
   Snapshot snapshot;
   snapshot.stored = STROM_TRY(json::parse(as_text(bytes)));
   Status status;
-  const JsonFields members(snapshot.stored, status);
-  if (members.has("version")) members.integer("version", 1, 3);
-  snapshot.id = members.integer("id", 1);
-  snapshot.schema_id = members.integer("schemaId", 0);
-  snapshot.base_list = members.file_name("baseManifestList");
-  snapshot.delta_list = members.file_name("deltaManifestList");
+  const json::Object members(snapshot.stored, status);
+  if (members.has("version")) members.int64("version", {1, 3});
+  snapshot.id = members.int64("id", {1, kMaxId});
+  snapshot.schema_id = members.int64("schemaId", kIds);
+  snapshot.base_list = file_name_in(members, "baseManifestList");
+  snapshot.delta_list = file_name_in(members, "deltaManifestList");
   if (members.has("changelogManifestList"))
-    snapshot.changelog_list = members.file_name("changelogManifestList");
-  if (members.has("indexManifest")) snapshot.index_manifest = members.file_name("indexManifest");
-  snapshot.time_ms = members.integer("timeMillis");
-  const JsonFields properties = members.object("properties");
+    snapshot.changelog_list = file_name_in(members, "changelogManifestList");
+  if (members.has("indexManifest")) snapshot.index_manifest = file_name_in(members, "indexManifest");
+  snapshot.time_ms = members.int64("timeMillis", kNumbers);
+  const json::Object properties(members["properties"], status);
   if (members.text("commitUser") == lake::kTieringUser && properties.has(lake::kOffsetsProperty))
     snapshot.offsets_path = properties.text(lake::kOffsetsProperty);
   if (properties.has(lake::kOwnerProperty)) snapshot.owner = properties.text(lake::kOwnerProperty);
@@ -34,7 +32,7 @@ std::optional<lake::TieringSnapshot> Snapshot::tiering() const {
 Result<int64_t> parse_consumer(ByteView bytes) {
   const Json json = STROM_TRY(json::parse(as_text(bytes)));
   Status status;
-  const int64_t next = JsonFields(json, status).integer("nextSnapshot");
+  const int64_t next = json::Object(json, status).int64("nextSnapshot", kNumbers);
   STROM_TRY(status);
   return next;
 }

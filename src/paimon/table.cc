@@ -55,7 +55,7 @@ lake::LakeHead Table::head() const {
 std::optional<int64_t> Table::row_count() const {
   if (!head_.latest) return std::nullopt;
   Status status;
-  const int64_t rows = JsonFields(head_.latest->stored, status).integer("totalRecordCount", 0);
+  const int64_t rows = json::Object(head_.latest->stored, status).int64("totalRecordCount", kIds);
   return status ? std::optional(rows) : std::nullopt;
 }
 
@@ -67,10 +67,10 @@ Result<std::optional<lake::TieringSnapshot>> Table::tiering_snapshot(int64_t id)
 Status Table::visit_history(const std::function<bool(lake::SnapshotSummary)>& visit) {
   for (std::optional<Snapshot> snapshot = head_.latest; snapshot;) {
     Status ignored;  // only a listing shows these members
-    const JsonFields members(snapshot->stored, ignored);
+    const json::Object members(snapshot->stored, ignored);
     std::string kind = members.has("commitKind") ? to_lower(members.text("commitKind")) : "";
     const int64_t id = snapshot->id;
-    if (!visit({id, snapshot->time_ms, std::move(kind), members.optional_integer("totalRecordCount"),
+    if (!visit({id, snapshot->time_ms, std::move(kind), members.optional_int64("totalRecordCount", kNumbers),
                 snapshot->tiering()}) ||
         id == 1)
       break;

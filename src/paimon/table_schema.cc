@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "json/json.h"
 #include "paimon/types.h"
 
 namespace strom::paimon {
@@ -28,27 +27,26 @@ Status check_keys(const TableSchema& schema, const std::vector<std::string>& key
 Result<TableSchema> TableSchema::parse(ByteView bytes) {
   const Json json = STROM_TRY(json::parse(as_text(bytes)));
   Status status;
-  const JsonFields members(json, status);
-  TableSchema schema{
-      .id = members.integer("id", 0),
-      .highest_field_id = static_cast<int32_t>(members.integer("highestFieldId", 0, kMaxFieldId)),
-      .partition_keys = members.texts("partitionKeys"),
-      .primary_keys = members.texts("primaryKeys"),
-      .options = members.text_map("options")};
+  const json::Object members(json, status);
+  TableSchema schema{.id = members.int64("id", kIds),
+                     .highest_field_id = members.int32("highestFieldId", {0, kMaxFieldId}),
+                     .partition_keys = members.texts("partitionKeys"),
+                     .primary_keys = members.texts("primaryKeys")};
+  for (const auto& [key, value] : members.entries("options")) schema.options[key] = json::unquoted(value);
   if (members.has("comment")) schema.comment = members.text("comment");
-  schema.time_ms = members.optional_integer("timeMillis").value_or(0);
+  schema.time_ms = members.optional_int64("timeMillis", kNumbers).value_or(0);
   // Earlier versions had other defaults.
-  const int64_t version = members.has("version") ? members.integer("version", 1, kSchemaVersion) : 1;
+  const int64_t version = members.has("version") ? members.int64("version", {1, kSchemaVersion}) : 1;
   if (version < 2) schema.options.emplace("bucket", "1");
   if (version < 3) schema.options.emplace("file.format", "orc");
   std::set<std::string> names;
   for (const Json& item : members.array("fields")) {
-    const JsonFields field(item, status);
-    schema.fields.push_back({.id = static_cast<int32_t>(field.integer("id", 0, schema.highest_field_id)),
+    const json::Object field(item, status);
+    schema.fields.push_back({.id = field.int32("id", {0, schema.highest_field_id}),
                              .name = field.text("name"),
                              .type = type_from_json(field["type"]),
                              .stored = item});
-    if (!names.insert(schema.fields.back().name).second) members.fail("fields", "distinct names");
+    if (!names.insert(schema.fields.back().name).second) members.reject("fields", "expected distinct names");
   }
   STROM_TRY(status);
   STROM_TRY(check_keys(schema, schema.partition_keys));

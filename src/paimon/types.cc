@@ -82,7 +82,7 @@ std::optional<DataType> parse_type(const Json& json) {
     return type && type->is_nested() ? std::nullopt : type;
   }
   Status status;
-  const JsonFields members(json, status);
+  const json::Object members(json, status);
   std::optional<DataType> type = parse_type_name(members.text("type"));
   if (!type || !type->is_nested()) return std::nullopt;
   std::vector<const char*> children;
@@ -94,11 +94,11 @@ std::optional<DataType> parse_type(const Json& json) {
     type->children.push_back(*std::move(child));
   }
   if (type->root != TypeRoot::kRow) return type;
-  for (const Json& item : members.array("fields")) {
-    const JsonFields field(item, status);
+  for (const json::Object& field : members.objects("fields")) {
     std::optional<DataType> child = parse_type(field["type"]);
     if (!child) return std::nullopt;
-    type->fields.push_back({.name = field.text("name"), .type = *std::move(child), .id = field.int32("id")});
+    type->fields.push_back(
+        {.name = field.text("name"), .type = *std::move(child), .id = field.int32("id", kIndexes)});
   }
   return status.ok() ? type : std::nullopt;
 }

@@ -1,5 +1,4 @@
-strom_module(s3 DEPS base async fs APART aws_transport.cc)
-target_link_libraries(strom_s3 PRIVATE nlohmann_json::nlohmann_json)
+strom_module(s3 DEPS base json async fs APART aws_transport.cc)
 if(TARGET AWS::aws-c-auth)
   target_link_libraries(strom_s3 PRIVATE AWS::aws-c-auth)
   target_compile_definitions(strom_s3 PRIVATE STROM_WITH_S3)

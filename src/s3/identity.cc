@@ -1,9 +1,8 @@
 #include "s3/identity.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/logging.h"
 #include "base/strings.h"
+#include "json/json.h"
 #include "s3/responses.h"
 #include "s3/session_policy.h"
 
@@ -19,10 +18,6 @@ constexpr size_t kMaxTokenFileBytes = 64 << 10;
 constexpr size_t kMaxCachedTokens = 256;
 // The limit depends on the tags of the server's own session, which may change.
 constexpr int64_t kTooLargeMemoryMs = 3'600'000;
-
-std::string dump(const nlohmann::json& json) {
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
 
 // Names the principal in the store's access log. GetFederationToken allows 32 of these characters.
 std::string session_name(std::string_view principal) {
@@ -210,10 +205,10 @@ Task<Result<fs::AccessToken>> Identity::issue(EventLoop& loop, TokenRequest requ
   }
   // Java clients read the first spelling of the region; Hadoop, Rust and Python the second.
   fs::AccessToken token{.scheme = std::move(scheme),
-                        .token = dump({{"version", 1},
-                                       {"access_key_id", credentials->access_key},
-                                       {"access_key_secret", credentials->secret_key},
-                                       {"security_token", credentials->session_token}}),
+                        .token = json::print(json::Sorted{{"version", 1},
+                                                          {"access_key_id", credentials->access_key},
+                                                          {"access_key_secret", credentials->secret_key},
+                                                          {"security_token", credentials->session_token}}),
                         .expires_ms = credentials->expires_ms,
                         .settings = {{"fs.s3a.region", config_.region},
                                      {"fs.s3a.endpoint.region", config_.region},

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <map>
 
-#include <nlohmann/json.hpp>
+#include "json/json.h"
 
 namespace strom::s3 {
 
@@ -44,7 +44,7 @@ nlohmann::json allow_reading(const std::vector<Location>& directories, const Con
 std::string policy_document(Statements statements, const Config& config) {
   if (config.sts_endpoint.is_aws()) statements.push_back(allow_statement({"kms:Decrypt"}, {"*"}));
   const nlohmann::json document{{"Version", "2012-10-17"}, {"Statement", statements}};
-  return document.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
+  return json::print(document, {.ascii = true});
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 #include "s3/token.h"
 
-#include <nlohmann/json.hpp>
+#include "json/object.h"
 
 namespace strom::s3 {
 namespace {
@@ -22,11 +22,8 @@ Result<Credentials> credentials_of_token(const fs::AccessToken& token) {
   if (token.token.size() > kMaxClientTokenBytes)
     return invalid_token(
         fmt::format("it has {} bytes, expected at most {}", token.token.size(), kMaxClientTokenBytes));
-  const auto json = nlohmann::json::parse(token.token, nullptr, false);
-  const auto member = [&](const char* name) {
-    const auto found = json.find(name);
-    return found != json.end() && found->is_string() ? found->get<std::string>() : std::string();
-  };
+  const auto json = json::parse_or_null(token.token);
+  const auto member = [&](const char* name) { return json::text_member(json, name); };
   Credentials credentials{member("access_key_id"), member("access_key_secret"), member("security_token"),
                           token.expires_ms};
   if (credentials.access_key.empty() || credentials.secret_key.empty())

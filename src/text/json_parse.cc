@@ -38,90 +38,29 @@ FiniteJson replace_non_finite(std::string_view text) {
   return finite;
 }
 
-// Builds a document from nlohmann's events, within the limits.
-class DocumentBuilder {
- public:
-  DocumentBuilder(Json& root, std::span<const std::string_view> nulls) : root_(root), nulls_(nulls) {}
-  const std::string& failure() const { return failure_; }
+// Gives each null the word that it stood in for, in the form of a number that keeps its digits.
+void restore_non_finite(Json& json, std::span<const std::string_view>& nulls) {
+  if (json.is_structured()) {
+    for (Json& child : json) restore_non_finite(child, nulls);
+  } else if (json.is_null() && !nulls.empty()) {
+    if (nulls[0] != "null") json = Json::binary(std::vector<uint8_t>(nulls[0].begin(), nulls[0].end()));
+    nulls = nulls.subspan(1);
+  }
+}
 
-  bool null() {
-    const std::string_view word =
-        nulls_read_ < nulls_.size() ? nulls_[nulls_read_++] : std::string_view("null");
-    return word == "null" ? add(nullptr) : add(Json::binary(std::vector<uint8_t>(word.begin(), word.end())));
-  }
-  bool boolean(bool value) { return add(value); }
-  bool number_integer(int64_t value) { return add(value); }
-  bool number_unsigned(uint64_t value) { return add(value); }
-  bool number_float(double, const std::string& text) { return add(Json::binary({text.begin(), text.end()})); }
-  bool string(std::string& value) { return add(std::move(value)); }
-  bool binary(Json::binary_t&) { return false; }
-  bool start_object(size_t) { return open(Json::object()); }
-  bool start_array(size_t) { return open(Json::array()); }
-  bool key(std::string& name) {
-    key_ = std::move(name);
-    return true;
-  }
-  bool end_array() {
-    open_.pop_back();
-    return true;
-  }
-  bool end_object() {
-    std::vector<std::string_view> names;
-    for (const auto& member : open_.back()->get_ref<Json::object_t&>()) names.push_back(member.first);
-    std::ranges::sort(names);
-    const auto twice = std::ranges::adjacent_find(names);
-    if (twice != names.end()) return fail(fmt::format("the field '{}' appears twice", excerpt(*twice)));
-    return end_array();
-  }
-  bool parse_error(size_t position, const std::string&, const Json::exception&) {
-    error_position = position;
-    return false;
-  }
-
-  size_t error_position = 0;
-
- private:
-  bool fail(std::string reason) {
-    failure_ = std::move(reason);
-    return false;
-  }
-  bool add(Json value) {
-    if (++values_ > kMaxJsonValues)
-      return fail(fmt::format("the record has more than {} JSON values", kMaxJsonValues));
-    if (open_.empty()) {
-      last_ = &(root_ = std::move(value));
-    } else if (open_.back()->is_array()) {
-      last_ = &open_.back()->emplace_back(std::move(value));
-    } else {  // not emplace(), which searches all members
-      last_ =
-          &open_.back()->get_ref<Json::object_t&>().emplace_back(std::move(key_), std::move(value)).second;
-    }
-    return true;
-  }
-  bool open(Json container) {
-    if (open_.size() == kMaxJsonDepth)
-      return fail(fmt::format("the JSON is nested deeper than {} levels", kMaxJsonDepth));
-    if (!add(std::move(container))) return false;
-    open_.push_back(last_);
-    return true;
-  }
-
-  Json& root_;
-  std::span<const std::string_view> nulls_;
-  size_t nulls_read_ = 0;
-  Json* last_ = nullptr;
-  std::vector<Json*> open_;
-  std::string key_;
-  std::string failure_;
-  size_t values_ = 0;
-};
-
-Result<Json> parse_document(std::string_view text, std::string_view expected,
-                            std::span<const std::string_view> nulls = {}) {
+Result<Json> parse_document(std::string_view text, std::string_view expected) {
+  using enum json::ParseError::Kind;
+  constexpr json::ParseOptions kOptions{
+      .max_depth = kMaxJsonDepth, .max_values = kMaxJsonValues, .unique_names = true, .keep_digits = true};
   Json json;
-  DocumentBuilder builder(json, nulls);
-  if (Json::sax_parse(text, &builder)) return json;
-  if (!builder.failure().empty()) return Error{ErrorCode::kCorruptRecord, builder.failure()};
+  const auto error = json::parse_into(json, text, kOptions);
+  if (!error) return json;
+  if (error->kind == kRepeatedName)
+    return make_error(ErrorCode::kCorruptRecord, "the field '{}' appears twice", excerpt(error->detail));
+  if (error->kind == kTooLarge)
+    return make_error(ErrorCode::kCorruptRecord, "the record has more than {} JSON values", kMaxJsonValues);
+  if (error->kind == kTooDeep)
+    return make_error(ErrorCode::kCorruptRecord, "the JSON is nested deeper than {} levels", kMaxJsonDepth);
   if (!is_utf8(text)) {
     return make_error(ErrorCode::kCorruptRecord,
                       "the text is not UTF-8; give its encoding, such as --encoding windows-1252");
@@ -129,7 +68,7 @@ Result<Json> parse_document(std::string_view text, std::string_view expected,
   constexpr size_t kContext = 30;
   if (text.size() <= 2 * kContext)
     return make_error(ErrorCode::kCorruptRecord, "expected {}, found '{}'", expected, excerpt(text));
-  const size_t at = std::min(builder.error_position, text.size());
+  const size_t at = std::min(error->position, text.size());
   return make_error(ErrorCode::kCorruptRecord, "expected {}, found a syntax error at byte {}, after '{}'",
                     expected, at,
                     printable(text.substr(at - std::min(at, kContext), std::min(at, kContext))));
@@ -145,7 +84,9 @@ Result<Json> parse_json_record(std::string_view text) {
   Result<Json> parsed = parse_document(text, "a JSON object");
   if (!parsed.ok() && (text.contains("NaN") || text.contains("Infinity"))) {
     const FiniteJson finite = replace_non_finite(text);
-    parsed = parse_document(finite.text, "a JSON object", finite.nulls);
+    parsed = parse_document(finite.text, "a JSON object");
+    std::span nulls(finite.nulls);
+    if (parsed.ok()) restore_non_finite(*parsed, nulls);
   }
   if (!parsed.ok()) return parsed;
   Json record = *std::move(parsed);
@@ -155,7 +96,7 @@ Result<Json> parse_json_record(std::string_view text) {
 
 std::string json_source_text(const Json& json) {
   if (json.is_binary()) return {json.get_binary().begin(), json.get_binary().end()};
-  if (!json.is_structured()) return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  if (!json.is_structured()) return json::print(json);
   std::string text;
   for (const auto& member : json.items()) {
     if (!text.empty()) text += ',';

@@ -37,8 +37,6 @@ Json object_of(const format::RowValue& row, const std::vector<DataField>& fields
 }
 
 // A file's text that is not UTF-8 is shown, not refused.
-std::string dumped(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
-
 Error expected(std::string_view what, const Json& json) {
   return make_error(ErrorCode::kCorruptRecord, "expected {}, found {}", what,
                     excerpt(json_source_text(json)));
@@ -119,7 +117,7 @@ Json json_of(const Value& value, const DataType& type) {
       return value.get<int64_t>();
     case TypeRoot::kFloat:
       // Through its own text: 0.1f is 0.1, not 0.10000000149011612.
-      if (std::isfinite(value.get<float>())) return Json::parse(value_text(value, type));
+      if (std::isfinite(value.get<float>())) return json::parse_or_null<Json>(value_text(value, type));
       return value_text(value, type);
     case TypeRoot::kDouble:
       if (std::isfinite(value.get<double>())) return value.get<double>();
@@ -135,7 +133,7 @@ Json json_of(const Value& value, const DataType& type) {
   }
 }
 
-std::string json_text(const Value& value, const DataType& type) { return dumped(json_of(value, type)); }
+std::string json_text(const Value& value, const DataType& type) { return json::print(json_of(value, type)); }
 
 Result<Value> value_from(const Json& json, const DataType& type, const LeafParser& leaves) {
   if (json.is_null()) {

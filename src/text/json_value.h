@@ -7,15 +7,14 @@
 #include <string>
 #include <string_view>
 
-#include <nlohmann/json.hpp>
-
 #include "base/result.h"
 #include "format/row/value.h"
+#include "json/json.h"
 #include "model/data_type.h"
 
 namespace strom::text {
 
-using Json = nlohmann::ordered_json;
+using Json = json::Ordered;
 
 Json json_of(const format::Value& value, const model::DataType& type);
 std::string json_text(const format::Value& value, const model::DataType& type);

@@ -56,7 +56,7 @@ void use_table_metadata(std::string_view text) {
   updates->spec.emplace();
   updates->sort_order.emplace(1);
   updates->remove_snapshots = {5};
-  (void)iceberg::dump_json(iceberg::commit_request(*metadata, *updates));
+  (void)json::print(iceberg::commit_request(*metadata, *updates));
   (void)iceberg::apply_updates(*metadata, *updates, {"v1", 1, 0});
 }
 

@@ -13,6 +13,7 @@
 #include "tests/fuzz/iceberg_metadata.h"
 #include "tests/fuzz/iceberg_responses.h"
 #include "tests/fuzz/input_files.h"
+#include "tests/fuzz/json_texts.h"
 #include "tests/fuzz/kafka_admin.h"
 #include "tests/fuzz/kafka_inputs.h"
 #include "tests/fuzz/logins.h"
@@ -65,6 +66,7 @@ std::span<const Target> targets() {
       {"log_files", log_files, log_file_seeds},
       {"small_files", small_files, small_file_seeds},
       {"documents", documents, document_seeds},
+      {"json_texts", json_texts, json_text_seeds},
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
       {"etcd_responses", etcd_responses, etcd_response_seeds},

@@ -3,10 +3,10 @@
 #include <charconv>
 
 #include <fmt/ranges.h>
-#include <nlohmann/json.hpp>
 
 #include "auth/access_control.h"
 #include "base/strings.h"
+#include "json/json.h"
 #include "rpc/proto/partition.pb.h"
 #include "rpc/proto/table.pb.h"
 #include "text/value_text.h"
@@ -134,9 +134,7 @@ Task<Result<client::Admin>> ApiCall::admin() {
   co_return client::Admin(*connection);
 }
 
-Response json_response(const Json& body) {
-  return {.body = body.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n"};
-}
+Response json_response(const Json& body) { return {.body = json::print(body) + "\n"}; }
 
 std::string cut_cell(std::string text) {
   if (text.size() <= kMaxCellBytes) return text;

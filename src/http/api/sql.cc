@@ -1,9 +1,8 @@
 #include "http/api/sql.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/logging.h"
 #include "http/api/call.h"
+#include "json/object.h"
 #include "model/store_settings.h"
 #include "process/executable.h"
 #include "process/memory_shares.h"
@@ -22,12 +21,7 @@ constexpr Millis kWriteHeadStart{1'000};
 constexpr std::string_view kUnknownOutcome =
     "; if the statement writes, some of its changes may have been made";
 
-// Null unless `object` is an object with that member.
-const Json& member(const Json& object, const char* name) {
-  static const Json kNull;
-  const auto found = object.find(name);
-  return found == object.end() ? kNull : *found;
-}
+using json::member;
 
 std::string query_input(const Host& host, const Options& options, const Request& request,
                         const std::string& sql) {
@@ -57,7 +51,7 @@ Response query_crashed(const process::Captured& child, std::string_view caveat) 
 }
 
 Response query_response(const process::Captured& child, Millis elapsed, std::string_view caveat) {
-  Json result = Json::parse(child.output, nullptr, false);
+  Json result = json::parse_or_null<Json>(child.output);
   if (const Json& error = member(result, "error"); member(error, "message").is_string()) {
     const Json& kind = member(error, "kind");
     return error_response(kind == "timeout"                     ? 504
@@ -105,7 +99,7 @@ async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& 
   const std::string_view type = request.header("content-type").value_or("");
   if (to_lower(split(type, ';').front()) != "application/json")
     co_return error_response(415, fmt::format("expected Content-Type application/json, found '{}'", type));
-  const Json body = Json::parse(request.body, nullptr, false);
+  const Json body = json::parse_or_null<Json>(request.body);
   if (!member(body, "sql").is_string() || body.size() != 1)
     co_return error_response(400, R"(invalid request body; expected {"sql": "SELECT ..."})");
   const auto options = co_await host_.current_options(loop_);

@@ -8,35 +8,37 @@ namespace strom::http {
 namespace {
 
 // Returns a placeholder if the type is invalid.
-model::DataType column_type_of(const JsonBody& column) {
-  const auto type = model::parse_type(column.required_text("type"));
+model::DataType column_type_of(const json::OrderedObject& column) {
+  const auto type = model::parse_type(column.nonempty_text("type"));
   if (!type.ok()) {
     column.reject("type", type.error().message);
     return model::DataType::big_int();
   }
-  const bool nullable = column.flag("nullable").value_or(type->nullable);
+  const bool nullable = column.optional_boolean("nullable").value_or(type->nullable);
   if (nullable && !type->nullable) column.reject("nullable", "the type says NOT NULL");
   return type->with_nullable(nullable);
 }
 
-model::Column column_of(const JsonBody& fields) {
-  model::Column column{fields.required_text("name"), column_type_of(fields), fields.text("comment")};
-  if (const auto function = fields.text("aggregate")) column.agg_function = model::AggFunction{*function, {}};
+model::Column column_of(const json::OrderedObject& fields) {
+  model::Column column{fields.nonempty_text("name"), column_type_of(fields), fields.optional_text("comment")};
+  if (const auto function = fields.optional_text("aggregate"))
+    column.agg_function = model::AggFunction{*function, {}};
   return column;
 }
 
-std::optional<model::ColumnPosition> column_position_of(const JsonBody& column) {
-  const bool first = column.flag("first").value_or(false);
-  const model::ColumnPosition position{column.text("after")};
+std::optional<model::ColumnPosition> column_position_of(const json::OrderedObject& column) {
+  const bool first = column.optional_boolean("first").value_or(false);
+  const model::ColumnPosition position{column.optional_text("after")};
   if (first && position.after) column.reject("after", "the column is also to be the first");
   return first || position.after ? std::optional(position) : std::nullopt;
 }
 
-model::ModifyColumn modification_of(const JsonBody& column) {
-  model::ModifyColumn modify{.name = column.required_text("name"),
-                             .comment = column.text("comment"),
+model::ModifyColumn modification_of(const json::OrderedObject& column) {
+  model::ModifyColumn modify{.name = column.nonempty_text("name"),
+                             .comment = column.optional_text("comment"),
                              .position = column_position_of(column)};
-  if (column.text("type") || column.flag("nullable").has_value()) modify.type = column_type_of(column);
+  if (column.optional_text("type") || column.optional_boolean("nullable").has_value())
+    modify.type = column_type_of(column);
   if (!modify.type && !modify.comment && !modify.position)
     column.reject("name", "nothing to change; expected type, comment, first or after beside it");
   return modify;
@@ -47,10 +49,10 @@ Result<model::Schema> new_schema_of(const JsonBody& body) {
   const auto columns =
       body.objects("columns", {"name", "type", "nullable", "comment", "aggregate", "auto_increment"});
   if (columns.empty()) body.reject("columns", "expected at least one column");
-  for (const JsonBody& fields : columns) {
+  for (const json::OrderedObject& fields : columns) {
     const model::Column column = column_of(fields);
     schema.column(column.name, column.type, column.comment, column.agg_function);
-    if (fields.flag("auto_increment").value_or(false)) schema.auto_increment(column.name);
+    if (fields.optional_boolean("auto_increment").value_or(false)) schema.auto_increment(column.name);
   }
   if (auto key = body.texts("primary_key"); !key.empty()) schema.primary_key(std::move(key));
   STROM_TRY(body.status());
@@ -62,19 +64,19 @@ Result<model::Schema> new_schema_of(const JsonBody& body) {
 Result<NewTable> parse_new_table(std::string_view json) {
   const JsonBody body(json, {"database", "table", "columns", "primary_key", "partition_keys", "bucket_keys",
                              "bucket_count", "comment", "options", "if_not_exists"});
-  model::TablePath path{body.required_text("database"), body.required_text("table")};
+  model::TablePath path{body.nonempty_text("database"), body.nonempty_text("table")};
   model::Schema schema = STROM_TRY(new_schema_of(body));
   model::TableDescriptor table{.schema = std::move(schema),
-                               .comment = body.text("comment"),
+                               .comment = body.optional_text("comment"),
                                .partition_keys = body.texts("partition_keys")};
   model::Distribution distribution{.bucket_keys = body.texts("bucket_keys")};
-  distribution.bucket_count = body.positive("bucket_count");
+  distribution.bucket_count = body.optional_int32("bucket_count", {.min = 1});
   if (distribution.bucket_count || !distribution.bucket_keys.empty())
     table.distribution = std::move(distribution);
-  for (const auto& [key, value] : body.entries("options")) {
+  for (const auto& [key, value] : body.settings("options")) {
     if (value) (model::is_table_property(key) ? table.properties : table.custom_properties).set(key, *value);
   }
-  const bool if_not_exists = body.flag("if_not_exists").value_or(false);
+  const bool if_not_exists = body.optional_boolean("if_not_exists").value_or(false);
   STROM_TRY(body.status());
   STROM_TRY(path.validate());
   model::TableDescriptor normalized = STROM_TRY(model::normalize(std::move(table)));
@@ -84,15 +86,15 @@ Result<NewTable> parse_new_table(std::string_view json) {
 Result<admin::TableChange> parse_table_change(std::string_view json) {
   const JsonBody body(
       json, {"options", "bucket_count", "add_columns", "rename_columns", "drop_columns", "modify_columns"});
-  admin::TableChange change{.bucket_count = body.positive("bucket_count")};
-  for (const auto& [key, value] : body.entries("options")) change.properties.push_back({key, value});
+  admin::TableChange change{.bucket_count = body.optional_int32("bucket_count", {.min = 1})};
+  for (const auto& [key, value] : body.settings("options")) change.properties.push_back({key, value});
   change.columns.drop = body.texts("drop_columns");
-  for (const JsonBody& column : body.objects("rename_columns", {"from", "to"}))
-    change.columns.rename.push_back({column.required_text("from"), column.required_text("to")});
-  for (const JsonBody& column :
+  for (const json::OrderedObject& column : body.objects("rename_columns", {"from", "to"}))
+    change.columns.rename.push_back({column.nonempty_text("from"), column.nonempty_text("to")});
+  for (const json::OrderedObject& column :
        body.objects("modify_columns", {"name", "type", "nullable", "comment", "first", "after"}))
     change.columns.modify.push_back(modification_of(column));
-  for (const JsonBody& column :
+  for (const json::OrderedObject& column :
        body.objects("add_columns", {"name", "type", "nullable", "comment", "first", "after"})) {
     change.columns.add.push_back({column_of(column), column_position_of(column)});
     // The coordinator reports this as a server error, as Fluss does.

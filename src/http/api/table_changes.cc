@@ -31,9 +31,9 @@ async::Task<Result<model::TableInfo>> partitioned_table(ApiCall& call) {
 
 ApiTask create_database(ApiCall& call) {
   const JsonBody body(call.request.body, {"database", "comment", "if_not_exists"});
-  const std::string name = body.required_text("database");
-  const model::DatabaseDescriptor descriptor{.comment = body.text("comment")};
-  const auto if_exists = if_exists_of(body.flag("if_not_exists").value_or(false));
+  const std::string name = body.nonempty_text("database");
+  const model::DatabaseDescriptor descriptor{.comment = body.optional_text("comment")};
+  const auto if_exists = if_exists_of(body.optional_boolean("if_not_exists").value_or(false));
   STROM_CO_TRY(body.status());
   auto cluster = STROM_CO_TRY(co_await call.admin());
   STROM_CO_TRY(co_await cluster.create_database(name, descriptor, if_exists, call.deadline));
@@ -82,11 +82,11 @@ ApiTask drop_table(ApiCall& call) {
 ApiTask create_partition(ApiCall& call) {
   const JsonBody body(call.request.body, {"values", "if_not_exists"});
   model::PartitionSpec spec;
-  for (const auto& [key, value] : body.entries("values")) {
+  for (const auto& [key, value] : body.settings("values")) {
     if (!value) body.reject("values", fmt::format("'{}' is null", excerpt(key)));
     spec.entries.emplace_back(key, value.value_or(""));
   }
-  const auto if_exists = if_exists_of(body.flag("if_not_exists").value_or(false));
+  const auto if_exists = if_exists_of(body.optional_boolean("if_not_exists").value_or(false));
   STROM_CO_TRY(body.status());
   const auto table = STROM_CO_TRY(co_await partitioned_table(call));
   const auto partition = STROM_CO_TRY(

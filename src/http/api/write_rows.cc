@@ -1,7 +1,5 @@
 #include "http/api/write_rows.h"
 
-#include <nlohmann/json.hpp>
-
 #include "admin/http_status.h"
 #include "async/wait_list.h"
 #include "async/worker.h"
@@ -12,6 +10,7 @@
 #include "http/api/upload_options.h"
 #include "http/api/write_guard.h"
 #include "http/upload.h"
+#include "json/object.h"
 #include "model/writer_ranges.h"
 #include "process/capture.h"
 #include "process/memory_shares.h"
@@ -108,7 +107,7 @@ Json loader_outcome(const UploadCall& call, const Result<process::Captured>& chi
   if (!child.ok() && stopping) return failure(503, "the server is shutting down");
   if (child.code() == ErrorCode::kRequestTimeOut) return failure(504, "the load timed out after 1 h");
   if (!child.ok()) return failure(500, child.error().message);
-  Json body = Json::parse(child->output, nullptr, false);
+  Json body = json::parse_or_null<Json>(child->output);
   if (child->exit.success() && body.is_object()) return body;
   log_warn("http", "upload process failed end=\"{}\" stderr={:?}", child->exit.to_string(), child->errors);
   return failure(500, fmt::format("the loading process ended with {}", child->exit.to_string()));
@@ -199,7 +198,7 @@ class UploadRunner {
       host_.access.audit("http write", *call.request.user,
                          {{"request", std::string(call.route.name)},
                           {"table", call.table},
-                          {"rows", rows == body.end() ? "unknown" : rows->dump()},
+                          {"rows", rows == body.end() ? "unknown" : json::print(*rows)},
                           {"result", std::to_string(response.status)}});
     }
     co_return response;

@@ -69,8 +69,7 @@ Response catalog_error(const Error& error) {
 }
 
 Response restate_refusal(Response refusal) {
-  const auto message = Json::parse(refusal.body).at("error").at("message").get<std::string>();
-  refusal.body = catalog_error(refusal.status, message).body;
+  refusal.body = catalog_error(refusal.status, error_message(refusal)).body;
   return refusal;
 }
 

@@ -1,5 +1,4 @@
 // One table of the catalog: its metadata and the credentials for its files.
-#include <nlohmann/json.hpp>
 
 #include "admin/lake_engines.h"
 #include "auth/access_control.h"
@@ -7,6 +6,8 @@
 #include "catalog/storage_access.h"
 #include "client/lake_record.h"
 #include "http/iceberg/handlers.h"
+#include "json/json.h"
+#include "model/json.h"
 
 namespace strom::http::iceberg {
 
@@ -61,12 +62,6 @@ Task<Result<OpenTable>> open_table(ApiCall& call, const Context& context, catalo
   co_return OpenTable{table.path, std::move(site), *std::move(loaded), std::move(files)};
 }
 
-Json settings_json(const model::Properties& settings) {
-  Json json = Json::object();
-  for (const auto& [key, value] : settings) json[key] = value;
-  return json;
-}
-
 // Returns the member `storage-credentials`. Fails with kSecurityToken unless a retry may help.
 Task<Result<Json>> storage_credentials(ApiCall& call, const OpenTable& table) {
   const auth::Session user = call.request.user != nullptr ? *call.request.user : auth::Session();
@@ -79,8 +74,8 @@ Task<Result<Json>> storage_credentials(ApiCall& call, const OpenTable& table) {
   }
   Json list = Json::array();
   if (keys->empty()) co_return list;
-  Json config = settings_json(catalog::store_address(*table.files));
-  config.update(settings_json(*keys));
+  Json config = model::json_of(catalog::store_address(*table.files));
+  config.update(model::json_of(*keys));
   list.push_back({{"prefix", table.loaded.metadata.location}, {"config", std::move(config)}});
   co_return list;
 }
@@ -116,7 +111,7 @@ Reply load_table(ApiCall& call, const Context& context) {
   const bool all = STROM_CO_TRY(call.choice("snapshots", {"all", "refs"})) == "all";
   const OpenTable table = STROM_CO_TRY(co_await open_table(call, context, all ? kAll : kReferenced));
   Json envelope{{"metadata-location", table.loaded.file},
-                {"config", settings_json(catalog::store_address(*table.files))}};
+                {"config", model::json_of(catalog::store_address(*table.files))}};
   if (header_lists(call.request, "x-iceberg-access-delegation", "vended-credentials")) {
     const auto vended = co_await storage_credentials(call, table);
     if (vended.code() == ErrorCode::kSecurityToken) {
@@ -144,7 +139,7 @@ Reply load_credentials(ApiCall& call, const Context& context) {
 // Engines send a report after each scan. It is accepted and discarded.
 Reply report_metrics(ApiCall& call, const Context&) {
   STROM_CO_TRY(co_await readable_table(call));
-  if (Json::accept(call.request.body)) co_return Response{.status = 204};
+  if (json::parse(call.request.body).ok()) co_return Response{.status = 204};
   co_return Error{ErrorCode::kInvalidConfig, "invalid metrics report; expected JSON"};
 }
 

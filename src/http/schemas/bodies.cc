@@ -2,11 +2,10 @@
 
 #include <set>
 
-#include <nlohmann/json.hpp>
-
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/strings.h"
+#include "json/object.h"
 #include "model/schema_registry.h"
 
 namespace strom::http::schemas {
@@ -16,29 +15,25 @@ using model::RegistryCode;
 
 namespace {
 
-// Parsing and destroying a value are linear and do not recurse. A body is never copied or printed, which
-// would.
-using Body = nlohmann::json;
+using Body = json::Sorted;
 
 Result<Body> parse_body(std::string_view text) {
-  Body body = Body::parse(text, nullptr, false);
+  Body body = json::parse_or_null(text);
   if (!body.is_object())
     return registry_error(RegistryCode::kBadRequest, "invalid request body; expected a JSON object");
   return body;
 }
 
 Result<std::string> body_text(const Body& object, const char* name, RegistryCode code) {
-  const auto found = object.find(name);
-  if (found != object.end() && found->is_string() && *found != "") return found->get<std::string>();
+  if (std::string text = json::text_member(object, name); !text.empty()) return text;
   return registry_error(code, "expected '{}' to be a string that is not empty", name);
 }
 
 // Returns 0 if the member is absent.
 Result<int32_t> body_number(const Body& object, const char* name) {
-  const auto found = object.find(name);
-  if (found == object.end() || found->is_null()) return 0;
-  if (found->is_number_integer() && found->get<double>() >= -1 && found->get<double>() <= INT32_MAX)
-    return found->get<int32_t>();
+  Status status;
+  const auto number = json::Object(object, status).optional_int32(name, {.min = -1});
+  if (status.ok()) return number.value_or(0);
   return registry_error(RegistryCode::kInvalidSchema, "expected '{}' to be a positive 32-bit integer", name);
 }
 

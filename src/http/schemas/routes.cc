@@ -71,7 +71,7 @@ Response failure_response(const model::RegistryFailure& failure) {
 
 // Gives an error_response() the body that registry clients expect.
 Response restate_refusal(Response refusal) {
-  Response response = failure_response({refusal.status, Json::parse(refusal.body).at("error").at("message")});
+  Response response = failure_response({refusal.status, error_message(refusal)});
   response.headers = std::move(refusal.headers);
   return response;
 }

@@ -14,21 +14,21 @@ Result<size_t> add_connect_node(const Json& schema, Shape& shape) {
     return make_error(kBadRecord, "the schema has more than {} types", kMaxSchemaNodes);
   const std::string type = text_member(schema, "type");
   const std::string name = text_member(schema, "name");
-  ShapeNode node{.nullable = member_of(schema, "optional") == true};
+  ShapeNode node{.nullable = json::member(schema, "optional") == true};
   const auto add_member = [&](const Json& member) -> Status {
     const size_t index = STROM_TRY(add_connect_node(member, shape));
     node.members.push_back({text_member(member, "field"), index, !shape[index].nullable});
     return {};
   };
   if (const auto primitive = connect_primitive(type)) {
-    node.scalar = connect_logical(name, *primitive, text_members(member_of(schema, "parameters")))
+    node.scalar = connect_logical(name, *primitive, text_members(json::member(schema, "parameters")))
                       .value_or(Scalar{*primitive});
   } else if (name == kVariableDecimalName) {
     node.scalar.form = Scalar::Form::kVariableDecimal;
   } else if (type == "struct") {
     node.kind = ShapeNode::Kind::kRecord;
     std::set<std::string> names;
-    for (const Json& field : member_of(schema, "fields")) {
+    for (const Json& field : json::member(schema, "fields")) {
       STROM_TRY(add_member(field));
       if (!names.insert(node.members.back().name).second)
         return make_error(kBadRecord, "duplicate field '{}' in the schema",
@@ -36,11 +36,11 @@ Result<size_t> add_connect_node(const Json& schema, Shape& shape) {
     }
   } else if (type == "array") {
     node.kind = ShapeNode::Kind::kArray;
-    STROM_TRY(add_member(member_of(schema, "items")));
+    STROM_TRY(add_member(json::member(schema, "items")));
   } else if (type == "map") {
     node.kind = ShapeNode::Kind::kMap;
-    STROM_TRY(add_member(member_of(schema, "keys")));
-    STROM_TRY(add_member(member_of(schema, "values")));
+    STROM_TRY(add_member(json::member(schema, "keys")));
+    STROM_TRY(add_member(json::member(schema, "values")));
   } else {
     return make_error(kBadRecord, "unknown type '{}' in the record's schema", excerpt(type));
   }
@@ -64,8 +64,8 @@ class ConnectJsonDecoder final : public Decoder {
     if (document.size() != 2 || !document.contains("schema") || !document.contains("payload"))
       return make_error(kBadRecord,
                         "expected only the fields 'schema' and 'payload'; plain JSON needs --format json");
-    const Json& schema = member_of(document, "schema");
-    const Json& payload = member_of(document, "payload");
+    const Json& schema = json::member(document, "schema");
+    const Json& payload = json::member(document, "payload");
     if (schema.is_null()) return untyped_->decode(as_bytes(text::json_source_text(payload)), columns);
     STROM_TRY(compile(schema));
     return read(payload);

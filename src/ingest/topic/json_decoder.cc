@@ -18,7 +18,7 @@ class JsonDecoder final : public Decoder {
       record.operation = text_member(document, "op");
       if (record.operation->empty()) return not_an_envelope();
     }
-    const Json& row = naming_.envelope ? member_of(document, "after") : document;
+    const Json& row = naming_.envelope ? json::member(document, "after") : document;
     record.present = !row.is_null();
     if (record.present && !row.is_object() && !naming_.key)
       return make_error(kBadRecord, "expected a JSON object, found {}", excerpt(text::json_source_text(row)));

@@ -129,17 +129,6 @@ Result<Json> parse_document(std::string_view text) {
   return make_error(kBadRecord, "expected JSON, found '{}'; check --format", excerpt(text));
 }
 
-const Json& member_of(const Json& object, std::string_view name) {
-  static const Json kNull;
-  const auto found = object.find(std::string(name));
-  return found == object.end() ? kNull : *found;
-}
-
-std::string text_member(const Json& object, std::string_view name) {
-  const Json& member = member_of(object, name);
-  return member.is_string() ? member.get<std::string>() : "";
-}
-
 ConnectParameters text_members(const Json& object) {
   ConnectParameters members;
   for (auto member = object.begin(); object.is_object() && member != object.end(); ++member) {

@@ -3,16 +3,15 @@
 #pragma once
 
 #include "ingest/topic/shape.h"
+#include "json/object.h"
 #include "text/json_value.h"
 
 namespace strom::ingest::topic {
 
+using json::text_member;
 using text::Json;
 
 Result<Json> parse_document(std::string_view text);
-// These return null and "" if `object` has no such member, or is not an object.
-const Json& member_of(const Json& object, std::string_view name);
-std::string text_member(const Json& object, std::string_view name);
 ConnectParameters text_members(const Json& object);
 
 // Adds the fields of a value that no schema describes. A null adds nothing.

@@ -21,14 +21,14 @@ Scalar json_schema_scalar(const Json& schema, const std::string& type) {
   if (format == "date") return {DataType::date(), Scalar::Form::kText};
   if (format == "date-time") return {DataType::timestamp_ltz(9), Scalar::Form::kText};
   return connect_logical(text_member(schema, "title"), *primitive,
-                         text_members(member_of(schema, "connect.parameters")))
+                         text_members(json::member(schema, "connect.parameters")))
       .value_or(Scalar{*primitive});
 }
 
 // Returns the one type that a schema allows besides null, or "" if there are several.
 std::string sole_type(const Json& schema, bool& nullable) {
   std::vector<std::string> types;
-  for (const Json& type : member_of(schema, "type")) {
+  for (const Json& type : json::member(schema, "type")) {
     if (type == "null") {
       nullable = true;
     } else if (type.is_string()) {
@@ -38,7 +38,7 @@ std::string sole_type(const Json& schema, bool& nullable) {
   if (!types.empty()) return types.size() == 1 ? types[0] : "";
   nullable = true;
   if (schema.contains("properties")) return "object";
-  const Json& symbols = member_of(schema, schema.contains("const") ? "const" : "enum");
+  const Json& symbols = json::member(schema, schema.contains("const") ? "const" : "enum");
   const bool strings = std::all_of(symbols.begin(), symbols.end(),
                                    [](const Json& one) { return one.is_string() || one.is_null(); });
   return strings && !symbols.empty() ? "string" : "";
@@ -86,7 +86,7 @@ class JsonShapeBuilder {
       }
       std::vector<const Json*> branches;
       for (const char* keyword : {"oneOf", "anyOf", "allOf"}) {
-        for (const Json& branch : member_of(*place.schema, keyword)) {
+        for (const Json& branch : json::member(*place.schema, keyword)) {
           const bool is_null = text_member(branch, "type") == "null";
           nullable = nullable || is_null;
           if (!is_null) branches.push_back(&branch);
@@ -106,7 +106,7 @@ class JsonShapeBuilder {
     place = STROM_TRY(resolve(place, node.nullable));
     const Json& schema = *place.schema;
     const std::string type = sole_type(schema, node.nullable);
-    const Json& properties = member_of(schema, "properties");
+    const Json& properties = json::member(schema, "properties");
     node.scalar = json_schema_scalar(schema, type);
     const bool flattens = type == "object" && properties.is_object() && !properties.empty() &&
                           depth < max_depth_ && std::ranges::count(enclosing_, &schema) == 0;
@@ -115,7 +115,7 @@ class JsonShapeBuilder {
     } else if (flattens || (depth == 0 && (type == "object" || type.empty()))) {
       STROM_TRY(add_properties(place, depth, node));
     } else if (type == "array" && depth <= max_depth_ && !schema.contains("prefixItems")) {
-      const size_t items = STROM_TRY(add({place.document, &member_of(schema, "items")}, max_depth_ + 1));
+      const size_t items = STROM_TRY(add({place.document, &json::member(schema, "items")}, max_depth_ + 1));
       if (shape_[items].scalar.form != Scalar::Form::kJson) node.kind = ShapeNode::Kind::kArray;
       node.members = {{.node = items}};
     }
@@ -124,8 +124,8 @@ class JsonShapeBuilder {
   }
 
   Status add_properties(Place place, size_t depth, ShapeNode& node) {
-    const Json& properties = member_of(*place.schema, "properties");
-    const Json& required = member_of(*place.schema, "required");
+    const Json& properties = json::member(*place.schema, "properties");
+    const Json& required = json::member(*place.schema, "required");
     node.kind = ShapeNode::Kind::kRecord;
     enclosing_.push_back(place.schema);
     for (auto property = properties.begin(); properties.is_object() && property != properties.end();
@@ -176,8 +176,8 @@ class JsonSchemaDecoder final : public Decoder {
     if (naming_.envelope)
       row = std::ranges::find(shape[row].members, "after", &ShapeNode::Member::name)->node;
     UndeclaredFields undeclared{shape, columns, record};
-    STROM_TRY(
-        undeclared.add(row, naming_.prefix, naming_.envelope ? member_of(document, "after") : document, 0));
+    STROM_TRY(undeclared.add(row, naming_.prefix,
+                             naming_.envelope ? json::member(document, "after") : document, 0));
     return record;
   }
 
