@@ -11,6 +11,7 @@
 
 #include "base/contains.h"
 #include "base/options_value.h"
+#include "base/strings.h"
 #include "load/directory_values.h"
 #include "load/file_warnings.h"
 #include "load/input_file.h"

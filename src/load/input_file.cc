@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <filesystem>
 
 #include <fcntl.h>
 #include <unistd.h>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "load/csv_record.h"
 #include "load/infer_schema.h"
 #include "text/workbook.h"
@@ -21,10 +21,8 @@ const ArrowReaders* arrow_readers = nullptr;
 Error (*arrow_fallback)() = nullptr;
 
 // Returns the extension in lower case, without that of the compression.
-std::string format_extension(std::string name) {
-  std::ranges::transform(name, name.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  std::filesystem::path path(name);
+std::string format_extension(std::string_view name) {
+  std::filesystem::path path(to_lower(name));
   if (path.extension() == ".gz" || path.extension() == ".zst" || path.extension() == ".zstd")
     path.replace_extension();
   return path.extension();

@@ -7,6 +7,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "base/strings.h"
 
 namespace strom::load {
 
@@ -28,8 +29,7 @@ std::string quantity_of(uint64_t count, std::string_view noun) {
 
 std::string folded_name(std::string_view name) {
   std::string folded;
-  for (const unsigned char c : text::trim_spaces(name))
-    folded += c == ' ' || c == '-' ? '_' : static_cast<char>(std::tolower(c));
+  for (const char c : text::trim_spaces(name)) folded += c == ' ' || c == '-' ? '_' : ascii_lower(c);
   return folded;
 }
 

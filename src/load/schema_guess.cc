@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/options_value.h"
+#include "base/strings.h"
 #include "load/common_type.h"
 #include "text/json_value.h"
 

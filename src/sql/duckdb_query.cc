@@ -68,7 +68,7 @@ bool may_leave_effects(DUCKDB_V2_STATEMENT_TYPE type, const SqlTokens& tokens) {
   return std::ranges::any_of(tokens, [type](const SqlToken& token) {
     if (token.word == "COPY") return true;
     return type == DUCKDB_V2_STATEMENT_TYPE_EXPLAIN && token.is_word() &&
-           (same_name(token.name(), "ANALYZE") || same_name(token.name(), "ANALYSE"));
+           (equal_ignoring_case(token.name(), "ANALYZE") || equal_ignoring_case(token.name(), "ANALYSE"));
   });
 }
 

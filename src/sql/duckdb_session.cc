@@ -89,7 +89,7 @@ Result<SqlTokens> DuckdbSession::tokenize(std::string_view text, bool* untermina
     if (type == DUCKDB_V2_TOKEN_TYPE_END_OF_INPUT) return tokens;
     if (type == DUCKDB_V2_TOKEN_TYPE_COMMENT) continue;
     const std::string_view token = text.substr(start, length);
-    tokens.push_back({token_kind(type), token, upper_case(token)});
+    tokens.push_back({token_kind(type), token, to_upper(token)});
   }
 }
 

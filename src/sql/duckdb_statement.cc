@@ -68,7 +68,7 @@ Result<std::vector<size_t>> parameter_columns(const std::vector<duckdb_v2_str>& 
     by_position.push_back(by_position.size());
     if (name.find_first_not_of("0123456789") == std::string_view::npos) continue;
     const auto found =
-        std::ranges::find_if(given, [&](const std::string& own) { return same_name(own, name); });
+        std::ranges::find_if(given, [&](const std::string& own) { return equal_ignoring_case(own, name); });
     if (found != given.end()) by_name.push_back(static_cast<size_t>(found - given.begin()));
   }
   if (by_name.empty()) return by_position;

@@ -44,7 +44,7 @@ void SqlCatalog::use(std::string database) {
 std::optional<TablePath> SqlCatalog::path_of(const SqlName& name) const {
   if (name.size() == 1) return TablePath{database_, name[0]};
   if (name.size() == 2) return TablePath{name[0], name[1]};
-  if (name.size() == 3 && same_name(name[0], kCatalogName)) return TablePath{name[1], name[2]};
+  if (name.size() == 3 && equal_ignoring_case(name[0], kCatalogName)) return TablePath{name[1], name[2]};
   return std::nullopt;
 }
 

@@ -19,7 +19,7 @@ Result<std::optional<ClusterTable>> SqlNameScope::table(const SqlName& name) {
 }
 
 Result<std::optional<std::string>> SqlNameScope::database(const SqlName& name) {
-  const bool in_catalog = !name.empty() && same_name(name.front(), kCatalogName);
+  const bool in_catalog = !name.empty() && equal_ignoring_case(name.front(), kCatalogName);
   std::optional<std::string> found;
   if (name.size() == 1 || (name.size() == 2 && in_catalog))
     found = STROM_TRY(catalog_.find_database(name.back()));
@@ -68,7 +68,7 @@ Result<SqlResult> SqlNameScope::use(const std::string& text, const SqlTokens& to
 bool SqlNameScope::sets_search_path(const SqlTokens& tokens) {
   if (!TokenReader(tokens).is(0, {"SET", "RESET", "PRAGMA"})) return false;
   return std::ranges::any_of(tokens, [](const SqlToken& token) {
-    return same_name(token.name(), "search_path") || same_name(token.name(), "schema");
+    return equal_ignoring_case(token.name(), "search_path") || equal_ignoring_case(token.name(), "schema");
   });
 }
 

@@ -4,13 +4,12 @@
 #include <map>
 
 #include "base/display_text.h"
+#include "sql/lexer.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
 
 namespace {
-
-char upper_letter(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
 std::string enclose(std::string_view text, char quote) {
   std::string quoted(1, quote);
@@ -22,9 +21,7 @@ std::string enclose(std::string_view text, char quote) {
 
 std::string SqlToken::name() const {
   if (text.size() < 2 || !std::string_view("\"`'").contains(text.front())) return std::string(text);
-  std::string plain;
-  for (size_t i = 1; i + 1 < text.size(); i += text[i] == text.front() ? 2 : 1) plain += text[i];
-  return plain;
+  return Lexeme{Lexeme::Kind::kQuotedName, text}.unquoted();
 }
 
 bool starts_with(std::span<const SqlToken> tokens, std::initializer_list<std::string_view> words) {
@@ -32,22 +29,12 @@ bool starts_with(std::span<const SqlToken> tokens, std::initializer_list<std::st
          std::ranges::equal(words, tokens.first(words.size()), {}, {}, &SqlToken::word);
 }
 
-bool same_name(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, {}, upper_letter, upper_letter);
-}
-
-std::string upper_case(std::string_view text) {
-  std::string upper(text);
-  std::ranges::transform(upper, upper.begin(), upper_letter);
-  return upper;
-}
-
 Result<std::optional<std::string>> find_name(const std::vector<std::string>& names,
                                              const std::string& wanted) {
   if (std::ranges::count(names, wanted) > 0) return std::optional<std::string>(wanted);
   std::optional<std::string> found;
   for (const std::string& name : names) {
-    if (!same_name(name, wanted)) continue;
+    if (!equal_ignoring_case(name, wanted)) continue;
     if (found) {
       return make_error(kQueryInvalid, "{} could mean {} or {}; write the name in its exact case",
                         excerpt(wanted, 200), *found, name);
@@ -59,9 +46,9 @@ Result<std::optional<std::string>> find_name(const std::vector<std::string>& nam
 
 std::vector<std::string> distinct_names(std::vector<std::string> names) {
   std::map<std::string, size_t> next_suffix;  // The keys are all taken names, in upper case.
-  for (const std::string& name : names) next_suffix.emplace(upper_case(name), 0);
+  for (const std::string& name : names) next_suffix.emplace(to_upper(name), 0);
   for (std::string& name : names) {
-    size_t& suffix = next_suffix.at(upper_case(name));
+    size_t& suffix = next_suffix.at(to_upper(name));
     if (suffix == 0) {
       suffix = 1;
       continue;
@@ -69,7 +56,7 @@ std::vector<std::string> distinct_names(std::vector<std::string> names) {
     const std::string prefix = name + "_";
     do {
       name = prefix + std::to_string(suffix++);
-    } while (!next_suffix.emplace(upper_case(name), 0).second);
+    } while (!next_suffix.emplace(to_upper(name), 0).second);
   }
   return names;
 }

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/strings.h"
 
 namespace strom::sql {
 
@@ -30,9 +31,6 @@ using SqlTokens = std::vector<SqlToken>;
 using SqlName = std::vector<std::string>;
 
 bool starts_with(std::span<const SqlToken> tokens, std::initializer_list<std::string_view> words);
-// Compares as SQL compares names, without regard to the case of ASCII letters.
-bool same_name(std::string_view a, std::string_view b);
-std::string upper_case(std::string_view text);
 
 // Returns the exact name or else the one that differs only in case. Several of those are kQueryInvalid.
 Result<std::optional<std::string>> find_name(const std::vector<std::string>& names,

@@ -68,8 +68,8 @@ TableReference::View TableReference::take_suffix(std::string& name) {
   const size_t dollar = name.rfind('$');
   if (dollar == std::string::npos) return View::kRows;
   const std::string_view suffix = std::string_view(name).substr(dollar);
-  const bool changelog = same_name(suffix, kChangelogSuffix);
-  if (!changelog && !same_name(suffix, kLakeSuffix)) return View::kRows;
+  const bool changelog = equal_ignoring_case(suffix, kChangelogSuffix);
+  if (!changelog && !equal_ignoring_case(suffix, kLakeSuffix)) return View::kRows;
   name.resize(dollar);
   return changelog ? View::kChangelog : View::kLake;
 }
@@ -104,7 +104,7 @@ Status TableReference::add_metadata(const std::vector<std::string>& names) {
   for (const std::string& name : names) {
     if (std::ranges::count(kMetadataColumns, name) == 0)
       return make_error(kQueryInvalid, "expected __bucket, __offset or __timestamp, found {}", name);
-    const auto is_named = [&](const model::Column& column) { return same_name(column.name, name); };
+    const auto is_named = [&](const model::Column& column) { return equal_ignoring_case(column.name, name); };
     if (std::ranges::none_of(columns, is_named)) columns.push_back({name, metadata_type(name)});
   }
   return columns.size() == schema_.columns().size() ? Status() : set_columns(std::move(columns));

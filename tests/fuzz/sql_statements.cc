@@ -22,7 +22,7 @@ sql::SqlTokens spaced_tokens(std::string_view text) {
     Kind kind = first == '\'' ? Kind::kString : Kind::kOther;
     if (std::isupper(first) != 0) kind = Kind::kKeyword;
     if (std::islower(first) != 0 || first == '_' || first == '"') kind = Kind::kIdentifier;
-    tokens.push_back({kind, token, sql::upper_case(token)});
+    tokens.push_back({kind, token, to_upper(token)});
   }
   return tokens;
 }

@@ -5,7 +5,8 @@
 
 #include <arrow/record_batch.h>
 
-#include "sql_words.h"
+#include "base/strings.h"
+#include "sql/sql_tokens.h"
 #include "terminal_signals.h"
 
 namespace strom::app {
@@ -33,7 +34,7 @@ CompletionNames::List names_or_none(Result<CompletionNames::List> names) {
 CompletionNames::List tables_in(const sql::SqlNames& names, const std::string& database) {
   CompletionNames::List tables;
   for (const model::TablePath& path : names.tables) {
-    if (ascii_lower_case(path.database) == ascii_lower_case(database)) tables.push_back(path.table);
+    if (to_lower(path.database) == to_lower(database)) tables.push_back(path.table);
   }
   return tables;
 }
@@ -72,8 +73,8 @@ CompletionNames completion_names(sql::SqlEngine& engine) {
   };
   const auto columns = [&engine](const std::string& database, const std::string& table) {
     if (TerminalSignals::pending(SIGINT)) return CompletionNames::List();
-    const std::string prefix = database.empty() ? "" : sql_quoted(database, '"') + '.';
-    return names_or_none(engine.column_names(prefix + sql_quoted(table, '"')));
+    const std::string prefix = database.empty() ? "" : sql::quoted_name(database) + '.';
+    return names_or_none(engine.column_names(prefix + sql::quoted_name(table)));
   };
   return {.keywords = [all] { return all().keywords; },
           .reserved_words = [&engine] { return names_or_none(reserved_keywords(engine)); },

@@ -4,13 +4,16 @@
 #include <span>
 
 #include "base/display_text.h"
-#include "sql_words.h"
+#include "base/strings.h"
+#include "sql/lexer.h"
+#include "sql/sql_tokens.h"
 
 namespace strom::app {
 
 namespace {
 
 using NameList = CompletionNames::List;
+using sql::Lexeme;
 
 constexpr size_t kMaxCompletedTables = 16;
 constexpr std::string_view kBeforeTable =
@@ -31,16 +34,14 @@ struct NamedTable {
   std::string alias;
 };
 
-bool same_name(std::string_view a, std::string_view b) { return ascii_lower_case(a) == ascii_lower_case(b); }
-
 NameList split_keywords(std::string_view keywords) {
   NameList list;
-  for (SqlWord& word : sql_words(keywords)) list.push_back(std::move(word.text));
+  for (const std::string_view word : split(keywords, ' ')) list.emplace_back(word);
   return list;
 }
 
 // Whether a table's name is expected after these words.
-bool expects_table(std::span<const SqlWord> before) {
+bool expects_table(std::span<const Lexeme> before) {
   if (before.empty() || !before.back().is_any_of(","))
     return !before.empty() && before.back().is_any_of(kBeforeTable);
   int depth = 0;
@@ -52,29 +53,29 @@ bool expects_table(std::span<const SqlWord> before) {
   return false;
 }
 
-std::vector<NamedTable> named_tables(std::span<const SqlWord> words) {
+std::vector<NamedTable> named_tables(std::span<const Lexeme> words) {
   std::vector<NamedTable> tables;
   for (size_t i = 0; i < words.size() && tables.size() < kMaxCompletedTables; ++i) {
     if (!words[i].is_name() || !expects_table(words.first(i))) continue;
-    NamedTable found{.table = words[i].text};
+    NamedTable found{.table = words[i].unquoted()};
     for (; i + 2 < words.size() && words[i + 1].is_any_of(".") && words[i + 2].is_name(); i += 2)
-      found.database = std::exchange(found.table, words[i + 2].text);
+      found.database = std::exchange(found.table, words[i + 2].unquoted());
     const size_t alias = i + 1 < words.size() && words[i + 1].is_any_of("as") ? i + 2 : i + 1;
-    if (alias < words.size() && words[alias].is_name()) found.alias = words[alias].text;
+    if (alias < words.size() && words[alias].is_name()) found.alias = words[alias].unquoted();
     tables.push_back(std::move(found));
   }
   return tables;
 }
 
 // The words of the statement that has the cursor, without comments.
-std::vector<SqlWord> statement_words(std::string_view text, size_t cursor) {
-  std::vector<SqlWord> words;
-  for (SqlWord& word : sql_words(text)) {
-    if (word.is_any_of(";") && word.begin >= cursor) break;
+std::vector<Lexeme> statement_words(std::string_view text, size_t cursor) {
+  std::vector<Lexeme> words;
+  for (const Lexeme& word : sql::shell_lexemes(text)) {
+    if (word.is_any_of(";") && word.text.data() >= text.data() + cursor) break;
     if (word.is_any_of(";")) {
       words.clear();
-    } else if (word.kind != SqlWord::Kind::kComment) {
-      words.push_back(std::move(word));
+    } else if (word.kind != Lexeme::Kind::kComment) {
+      words.push_back(word);
     }
   }
   return words;
@@ -82,10 +83,11 @@ std::vector<SqlWord> statement_words(std::string_view text, size_t cursor) {
 
 class Completer {
  public:
-  Completer(const CompletionNames& names, SqlWord typed) : names_(names), typed_(std::move(typed)) {}
+  Completer(const CompletionNames& names, const Lexeme& typed)
+      : names_(names), typed_(typed.unquoted()), quoted_(typed.kind == Lexeme::Kind::kQuotedName) {}
 
   // `before` are the statement's words before the typed one.
-  NameList find(std::span<const SqlWord> before, const std::vector<NamedTable>& tables) {
+  NameList find(std::span<const Lexeme> before, const std::vector<NamedTable>& tables) {
     if (before.empty()) {
       add_keywords(split_keywords(kStatementKeywords));
     } else if (before.size() >= 2 && before.back().is_any_of(".")) {
@@ -96,7 +98,7 @@ class Completer {
     } else if (expects_table(before)) {
       add_names(names_.tables(""));
       add_names(names_.databases(), ".");
-      if (found_.empty() && !typed_.text.empty()) add_functions();
+      if (found_.empty() && !typed_.empty()) add_functions();
     } else {
       add_expression_words(tables);
     }
@@ -104,11 +106,11 @@ class Completer {
   }
 
  private:
-  void add_members(std::span<const SqlWord> before, const std::vector<NamedTable>& tables) {
-    const std::string& qualifier = before.back().text;
+  void add_members(std::span<const Lexeme> before, const std::vector<NamedTable>& tables) {
+    const std::string qualifier = before.back().unquoted();
     if (!expects_table(before.first(before.size() - 1))) {
       for (const NamedTable& table : tables) {
-        if (same_name(table.alias, qualifier) || same_name(table.table, qualifier))
+        if (equal_ignoring_case(table.alias, qualifier) || equal_ignoring_case(table.table, qualifier))
           add_names(names_.columns(table.database, table.table));
       }
     }
@@ -117,7 +119,7 @@ class Completer {
 
   void add_expression_words(const std::vector<NamedTable>& tables) {
     for (const NamedTable& table : tables) add_names(names_.columns(table.database, table.table));
-    if (typed_.text.empty()) return;
+    if (typed_.empty()) return;
     add_keywords(split_keywords(kCommonKeywords));
     if (found_.empty()) add_names(names_.tables(""));
     if (!found_.empty()) return;
@@ -126,38 +128,37 @@ class Completer {
   }
 
   void add_names(const NameList& names, std::string_view suffix = "") {
-    for (const std::string& name : complete_word(typed_.text, names).candidates) {
-      const bool quoted = typed_.kind == SqlWord::Kind::kQuoted || needs_quotes(name);
-      found_.push_back((quoted ? sql_quoted(name, '"') : name) + std::string(suffix));
+    for (const std::string& name : complete_word(typed_, names).candidates) {
+      const bool quoted = quoted_ || needs_quotes(name);
+      found_.push_back((quoted ? sql::quoted_name(name) : name) + std::string(suffix));
     }
   }
 
   // A keyword is in lower case only if the user began it so.
   void add_keywords(const NameList& keywords) {
-    if (typed_.kind == SqlWord::Kind::kQuoted) return;
-    const bool lower = !typed_.text.empty() && typed_.text == ascii_lower_case(typed_.text);
-    for (std::string& word : complete_word(typed_.text, keywords).candidates) {
-      for (char& c : word) c = static_cast<char>(lower ? std::tolower(c) : std::toupper(c));
-      found_.push_back(std::move(word));
-    }
+    if (quoted_) return;
+    const bool lower = !typed_.empty() && typed_ == to_lower(typed_);
+    for (const std::string& word : complete_word(typed_, keywords).candidates)
+      found_.push_back(lower ? to_lower(word) : to_upper(word));
   }
 
   void add_functions() {
-    if (typed_.kind == SqlWord::Kind::kQuoted) return;
-    for (const std::string& name : complete_word(typed_.text, names_.functions()).candidates)
+    if (quoted_) return;
+    for (const std::string& name : complete_word(typed_, names_.functions()).candidates)
       found_.push_back(name + '(');
   }
 
   bool needs_quotes(const std::string& name) {
-    const std::vector<SqlWord> words = sql_words(name);
-    if (words.size() != 1 || words[0].kind != SqlWord::Kind::kBare || words[0].text != name) return true;
+    const std::vector<Lexeme> words = sql::shell_lexemes(name);
+    if (words.size() != 1 || words[0].kind != Lexeme::Kind::kWord || words[0].text != name) return true;
     if (reserved_.empty()) reserved_ = names_.reserved_words();
     return (name[0] >= '0' && name[0] <= '9') ||
-           std::ranges::find(reserved_, ascii_lower_case(name)) != reserved_.end();
+           std::ranges::find(reserved_, to_lower(name)) != reserved_.end();
   }
 
   const CompletionNames& names_;
-  const SqlWord typed_;
+  const std::string typed_;
+  const bool quoted_;
   NameList reserved_;
   NameList found_;
 };
@@ -170,22 +171,24 @@ void sort_candidates(NameList& candidates) {
 }  // namespace
 
 Completion complete_sql(std::string_view text, size_t cursor, const CompletionNames& names) {
-  const std::vector<SqlWord> typed_words = sql_words(text.substr(0, cursor));
-  SqlWord typed{.kind = SqlWord::Kind::kBare, .begin = cursor, .end = cursor};
-  if (!typed_words.empty() && typed_words.back().end == cursor &&
-      (typed_words.back().open || typed_words.back().kind == SqlWord::Kind::kBare))
-    typed = typed_words.back();
-  Completion completion{.replaced_bytes = cursor - typed.begin};
+  const std::vector<Lexeme> typed_words = sql::shell_lexemes(text.substr(0, cursor));
+  Lexeme typed{.kind = Lexeme::Kind::kWord};
+  if (!typed_words.empty() && typed_words.back().text.end() == text.begin() + cursor) {
+    const Lexeme& last = typed_words.back();
+    if (last.open || last.kind == Lexeme::Kind::kWord || last.text.starts_with("--")) typed = last;
+  }
+  const size_t begin = cursor - typed.text.size();
+  Completion completion{.replaced_bytes = typed.text.size()};
   if (typed.is_name()) {
     // The typed word is left out, because its open quote would hide the rest of the statement.
-    const std::string others =
-        std::string(text.substr(0, typed.begin)).append(" ").append(text.substr(cursor));
-    const std::vector<SqlWord> words = statement_words(others, typed.begin);
-    const auto next = std::ranges::lower_bound(words, typed.begin, {}, &SqlWord::begin);
+    const std::string others = std::string(text.substr(0, begin)).append(" ").append(text.substr(cursor));
+    const std::vector<Lexeme> words = statement_words(others, begin);
+    const auto next = std::ranges::lower_bound(words, others.data() + begin, {},
+                                               [](const Lexeme& word) { return word.text.data(); });
     completion.candidates = Completer(names, typed).find({words.begin(), next}, named_tables(words));
-  } else if (text[typed.begin] == '\'') {
-    for (const std::string& path : complete_word("", names.files(typed.text)).candidates) {
-      completion.candidates.push_back(sql_quoted(path, '\''));
+  } else if (typed.text.starts_with('\'')) {
+    for (const std::string& path : complete_word("", names.files(typed.unquoted())).candidates) {
+      completion.candidates.push_back(sql::string_literal(path));
       if (path.ends_with('/')) completion.candidates.back().pop_back();
     }
   }
@@ -197,7 +200,7 @@ Completion complete_word(std::string_view typed, const std::vector<std::string>&
   Completion completion{.replaced_bytes = typed.size()};
   for (const std::string& word : words) {
     // Other users choose the names, so one with control characters never enters the editor.
-    if (same_name(std::string_view(word).substr(0, typed.size()), typed) && printable(word) == word)
+    if (equal_ignoring_case(std::string_view(word).substr(0, typed.size()), typed) && printable(word) == word)
       completion.candidates.push_back(word);
   }
   sort_candidates(completion.candidates);
@@ -207,7 +210,7 @@ Completion complete_word(std::string_view typed, const std::vector<std::string>&
 std::string common_prefix(const std::vector<std::string>& words) {
   std::string prefix = words.front();
   for (const std::string& word : words) {
-    while (!same_name(std::string_view(word).substr(0, prefix.size()), prefix) || !is_utf8(prefix))
+    while (!equal_ignoring_case(std::string_view(word).substr(0, prefix.size()), prefix) || !is_utf8(prefix))
       prefix.pop_back();
   }
   return prefix;

@@ -7,10 +7,12 @@
 #include <unistd.h>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "catalog_names.h"
 #include "result_box.h"
 #include "script_runner.h"
-#include "sql_words.h"
+#include "sql/lexer.h"
+#include "sql/sql_tokens.h"
 #include "terminal_signals.h"
 #include "terminal_text.h"
 
@@ -62,24 +64,23 @@ std::optional<size_t> whole_number(std::string_view text) {
 std::string command_argument(std::string_view rest) {
   rest = rest.substr(0, rest.find_last_not_of(" \t\r;") + 1);
   rest.remove_prefix(std::min(rest.find_first_not_of(" \t"), rest.size()));
-  const std::vector<SqlWord> words = sql_words(rest);
-  return words.size() == 1 && rest.starts_with('\'') ? words[0].text : std::string(rest);
+  const std::vector<sql::Lexeme> words = sql::shell_lexemes(rest);
+  return words.size() == 1 && rest.starts_with('\'') ? words[0].unquoted() : std::string(rest);
 }
 
 // Quotes each part of a name such as `sales.orders`, so that the argument cannot be taken for SQL.
 std::optional<std::string> quoted_table_name(std::string_view argument) {
   std::vector<std::string> parts(1);
-  size_t next = 0;
-  for (const SqlWord& word : sql_words(argument)) {
-    if (word.begin != std::exchange(next, word.end) || word.open) return std::nullopt;
+  const char* next = argument.data();
+  for (const sql::Lexeme& word : sql::shell_lexemes(argument)) {
+    if (word.text.begin() != std::exchange(next, word.text.end()) || word.open) return std::nullopt;
     if (word.is_any_of(".")) {
       parts.emplace_back();
     } else {
-      parts.back() += word.text;
+      parts.back() += word.unquoted();
     }
   }
-  for (std::string& part : parts) part = sql_quoted(part, '"');
-  return fmt::to_string(fmt::join(parts, "."));
+  return sql::quoted_name(parts);
 }
 
 Result<std::string> read_script_file(const std::string& path) {
@@ -176,7 +177,7 @@ Status ScriptRunner::tables(const std::string& argument) {
   std::vector<std::string> names;
   for (const model::TablePath& path : all.tables) {
     const std::string name = path.database.empty() ? path.table : path.database + '.' + path.table;
-    if (ascii_lower_case(name).contains(ascii_lower_case(argument))) names.push_back(name);
+    if (to_lower(name).contains(to_lower(argument))) names.push_back(name);
   }
   return print_names(names);
 }
@@ -198,7 +199,7 @@ Status ScriptRunner::schema(const std::string& argument) {
   for (const std::string& table : unqualified_tables(all, engine_)) {
     if (TerminalSignals::pending(SIGINT)) break;
     STROM_TRY(write_out(stdout, printable(table) + '\n'));
-    STROM_TRY(describe(sql_quoted(table, '"')));
+    STROM_TRY(describe(sql::quoted_name(table)));
   }
   return {};
 }

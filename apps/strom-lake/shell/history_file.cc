@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "process/descriptor.h"
 
 namespace strom::app {
@@ -45,7 +46,7 @@ bool has_url_password(std::string_view entry) {
 
 bool may_hold_credential(std::string entry) {
   if (has_url_password(entry)) return true;
-  std::ranges::transform(entry, entry.begin(), [](unsigned char c) { return std::tolower(c); });
+  entry = to_lower(entry);
   return std::ranges::any_of(std::array{"secret", "password", "access_key", "access-key", "access.key",
                                         "token", "signature", "&sig=", "?sig=", "encryption_key"},
                              [&](const char* word) { return entry.contains(word); });

@@ -9,8 +9,9 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/strings.h"
 #include "history_file.h"
-#include "sql_words.h"
+#include "sql/lexer.h"
 #include "terminal_signals.h"
 #include "terminal_text.h"
 
@@ -30,8 +31,11 @@ bool is_pasting() {
   return ::ioctl(STDIN_FILENO, FIONREAD, &bytes) == 0 && bytes > 0;
 }
 
-int character_count(std::string_view text) {
-  return static_cast<int>(std::ranges::count_if(text, [](unsigned char c) { return (c & 0xc0) != 0x80; }));
+int character_count(std::string_view text) { return static_cast<int>(count_characters(text)); }
+
+bool ends_in_quotes(std::string_view text) {
+  const std::vector<sql::Lexeme> words = sql::shell_lexemes(text);
+  return !words.empty() && words.back().open && words.back().kind != sql::Lexeme::Kind::kComment;
 }
 
 // An upper bound of the screen rows that the text takes.

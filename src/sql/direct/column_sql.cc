@@ -33,7 +33,7 @@ bool has_nanosecond_leaf(const arrow::DataType& type) {
 
 bool are_distinct_names(const std::vector<std::string>& names, std::set<std::string> taken) {
   return std::ranges::all_of(names, [&](const std::string& name) {
-    return !name.empty() && !name.contains('\0') && taken.insert(upper_case(name)).second;
+    return !name.empty() && !name.contains('\0') && taken.insert(to_upper(name)).second;
   });
 }
 

@@ -60,10 +60,10 @@ std::string describe_query(const ClusterTable& table) {
 // Answers SHOW DATABASES, SHOW SCHEMAS and SHOW TABLES.
 std::optional<std::string> listing_query(const SqlName& name, const std::optional<std::string>& current) {
   if (name.size() != 1) return std::nullopt;
-  if (same_name(name[0], "databases"))
+  if (equal_ignoring_case(name[0], "databases"))
     return "SELECT database_name AS name FROM strom_catalog('databases') ORDER BY ALL";
-  if (same_name(name[0], "tables") && current) return tables_query(*current);
-  if (!same_name(name[0], "schemas")) return std::nullopt;
+  if (equal_ignoring_case(name[0], "tables") && current) return tables_query(*current);
+  if (!equal_ignoring_case(name[0], "schemas")) return std::nullopt;
   return fmt::format(
       "SELECT database_name, schema_name, \"current\" AND {} AS \"current\" FROM (SHOW SCHEMAS) UNION ALL "
       "SELECT 'strom', database_name, database_name = {} FROM strom_catalog('databases') ORDER BY ALL",
@@ -89,10 +89,10 @@ Result<std::optional<std::string>> query_of_command(const CatalogCommand& comman
 }
 
 std::optional<std::string> query_of_information_schema(const SqlName& name) {
-  if (name.size() < 2 || name.size() > 3 || !same_name(name[name.size() - 2], "information_schema"))
+  if (name.size() < 2 || name.size() > 3 || !equal_ignoring_case(name[name.size() - 2], "information_schema"))
     return std::nullopt;
   for (const InformationView& view : kInformationViews) {
-    if (!same_name(view.name, name.back())) continue;
+    if (!equal_ignoring_case(view.name, name.back())) continue;
     return fmt::format("SELECT * FROM system.information_schema.{} UNION ALL BY NAME SELECT {} {} {}",
                        view.name, view.of_tables ? kTableNameColumns : "",
                        view.of_keys ? kKeyNameColumns : "", view.rest);

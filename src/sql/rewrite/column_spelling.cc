@@ -28,7 +28,7 @@ struct Namesakes {
   std::string column = {};  // This is the table's column that contains the fields.
 
   bool misreads(const std::string& written) const {
-    return written != names.front() && same_name(written, names.front());
+    return written != names.front() && equal_ignoring_case(written, names.front());
   }
 };
 
@@ -47,7 +47,7 @@ void find_namesakes(const std::optional<std::string>& row, const std::vector<Mem
   if (std::ranges::equal(sql_names, members, {}, {}, &Member::name)) return;
   std::map<std::string, Namesakes> groups;
   for (size_t i = 0; i < members.size(); ++i) {
-    Namesakes& group = groups.try_emplace(upper_case(members[i].name), Namesakes{row}).first->second;
+    Namesakes& group = groups.try_emplace(to_upper(members[i].name), Namesakes{row}).first->second;
     group.names.push_back(members[i].name);
     group.sql_names.push_back(quoted_name(sql_names[i]));
   }
@@ -97,7 +97,7 @@ class SpellingCheck {
       if (in_.is(i, {")", "]", "}"})) open.pop_back();
       if (!in_.holds_query(i)) continue;
       const size_t alias = in_.after(i) + (in_.word(in_.after(i)) == "AS" ? 1 : 0);
-      if (in_.is_table_alias(alias)) binds_other_[upper_case(in_.name(alias))] = false;
+      if (in_.is_table_alias(alias)) binds_other_[to_upper(in_.name(alias))] = false;
     }
   }
 
@@ -108,14 +108,14 @@ class SpellingCheck {
       table_names_.insert(named.name.range.begin);
       if (!named.alias.empty()) table_names_.insert(named.alias.begin);
       const auto columns = named.is_cte ? std::vector<std::string>() : table_.other_columns(named.name.parts);
-      binds_other_.try_emplace(upper_case(named.binding), true).first->second &= !columns.empty();
+      binds_other_.try_emplace(to_upper(named.binding), true).first->second &= !columns.empty();
       only_others = only_others && !columns.empty() && in_.word(named.alias.end - 1) != ")";
       visible.insert(visible.end(), columns.begin(), columns.end());
     }
     other_columns_.insert(visible.begin(), visible.end());
     if (!only_others || block.is_aliased_join) return;
     for (const std::string& column : visible)
-      resolved_elsewhere_.emplace(places_[block.tables.front().name.range.begin].select, upper_case(column));
+      resolved_elsewhere_.emplace(places_[block.tables.front().name.range.begin].select, to_upper(column));
   }
 
   // Returns the word before the bracket that encloses the token.
@@ -138,8 +138,7 @@ class SpellingCheck {
   bool is_member_of_table(size_t i) const {
     size_t owner = in_.word(i - 1) == "(" ? i - 4 : i - 2;
     while (in_.word(owner) == ")") --owner;
-    const auto table =
-        in_.is_name(owner) ? binds_other_.find(upper_case(in_.name(owner))) : binds_other_.end();
+    const auto table = in_.is_name(owner) ? binds_other_.find(to_upper(in_.name(owner))) : binds_other_.end();
     return table != binds_other_.end() && !table->second;
   }
 
@@ -168,15 +167,15 @@ class SpellingCheck {
   bool expands(const WrittenName& name, const Namesakes& group) const {
     const std::string_view next = in_.word(name.range.end);
     if (!group.row || (next != "." && caller(name.range.begin) != "UNNEST")) return false;
-    const auto is_column = [&](const std::string& part) { return same_name(part, group.column); };
-    return same_name(name.parts.back(), *group.row) ||
+    const auto is_column = [&](const std::string& part) { return equal_ignoring_case(part, group.column); };
+    return equal_ignoring_case(name.parts.back(), *group.row) ||
            (next != ")" && next != "." && std::ranges::any_of(name.parts, is_column));
   }
 
   Status check(const WrittenName& name) const {
     const auto [begin, end] = name.range;
     const bool member = is_member(begin);
-    const std::string first = upper_case(name.parts.front());
+    const std::string first = to_upper(name.parts.front());
     if (!member && name.parts.size() == 1 && resolved_elsewhere_.contains({places_[begin].select, first}))
       return {};
     std::span<const std::string> parts = name.parts;

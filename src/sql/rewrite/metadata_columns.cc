@@ -12,7 +12,7 @@ namespace {
 
 std::optional<std::string_view> metadata_column(std::string_view name) {
   for (const std::string_view column : {"__bucket", "__offset", "__timestamp"}) {
-    if (same_name(name, column)) return column;
+    if (equal_ignoring_case(name, column)) return column;
   }
   return std::nullopt;
 }
@@ -46,14 +46,14 @@ class MetadataFinder {
   // Whether the table is the cluster's, and does not show the column anyway.
   Result<bool> hides(const NamedTable& table, std::string_view column) const {
     const ClusterTable* found = STROM_TRY(lookup_(table));
-    const auto is_column = [&](const std::string& name) { return same_name(name, column); };
+    const auto is_column = [&](const std::string& name) { return equal_ignoring_case(name, column); };
     return found != nullptr && std::ranges::none_of(found->columns, is_column);
   }
 
   Status add_qualified(const QueryBlock* block, const std::string& binding, std::string_view column) {
     for (; block != nullptr; block = parent_of(*block)) {
       for (const NamedTable& table : block->tables) {
-        if (!same_name(table.binding, binding)) continue;
+        if (!equal_ignoring_case(table.binding, binding)) continue;
         if (STROM_TRY(hides(table, column))) use_.columns[&table].insert(column);
         return {};
       }
@@ -89,8 +89,8 @@ class MetadataFinder {
 bool is_excluded(const Star& star, const SqlTokens& tokens, const NamedTable& table,
                  std::string_view column) {
   for (size_t i = star.excluded.begin; i < star.excluded.end; ++i) {
-    if (!same_name(tokens[i].name(), column)) continue;
-    if (tokens[i - 1].word != "." || same_name(tokens[i - 2].name(), table.binding)) return true;
+    if (!equal_ignoring_case(tokens[i].name(), column)) continue;
+    if (tokens[i - 1].word != "." || equal_ignoring_case(tokens[i - 2].name(), table.binding)) return true;
   }
   return false;
 }
@@ -102,7 +102,7 @@ std::string hidden_from(const Star& star, const QueryBlock& block, const Metadat
   for (const NamedTable& table : block.tables) {
     const auto added = use.columns.find(&table);
     if (added == use.columns.end() || !table.in_star) continue;
-    if (!star.qualifier.empty() && !same_name(star.qualifier, table.binding)) continue;
+    if (!star.qualifier.empty() && !equal_ignoring_case(star.qualifier, table.binding)) continue;
     for (const std::string_view column : added->second) {
       if (!is_excluded(star, tokens, table, column))
         hidden.push_back(fmt::format("{}.{}", quoted_name(table.binding), column));

@@ -189,7 +189,7 @@ class OutlineParser {
     NamedTable table{in_.qualified_name(i), {}};
     if (table.name.parts.empty()) return table;
     table.binding = table.name.parts.back();
-    const auto is_table = [&](const std::string& cte) { return same_name(cte, table.binding); };
+    const auto is_table = [&](const std::string& cte) { return equal_ignoring_case(cte, table.binding); };
     table.is_cte = table.name.parts.size() == 1 && std::ranges::any_of(ctes_, is_table);
     return table;
   }

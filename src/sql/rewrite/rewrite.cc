@@ -74,14 +74,14 @@ class StatementRewriter {
 
   // DuckDB would bind `T.x` to a subquery's table `t`, although `T` is another table further out.
   Status require_distinct_binding(const QueryBlock& block, const NamedTable& table) {
-    if (!same_name(table.binding, table.name.parts.back())) return {};
+    if (!equal_ignoring_case(table.binding, table.name.parts.back())) return {};
     for (auto parent = block.parent; parent; parent = outline_.blocks[*parent].parent) {
       for (const NamedTable& outer : outline_.blocks[*parent].tables) {
-        if (outer.binding == table.binding || !same_name(outer.binding, table.binding)) continue;
+        if (outer.binding == table.binding || !equal_ignoring_case(outer.binding, table.binding)) continue;
         const ClusterTable* near = STROM_TRY(lookup(table));
         const ClusterTable* far = STROM_TRY(lookup(outer));
         if (near == nullptr || far == nullptr || near->name == far->name ||
-            !same_name(near->name, far->name) || !qualifies_near(table, outer.binding))
+            !equal_ignoring_case(near->name, far->name) || !qualifies_near(table, outer.binding))
           continue;
         return make_error(kQueryInvalid,
                           "the tables {} and {} differ only in case; give one of them an alias", far->name,
@@ -158,12 +158,13 @@ class StatementRewriter {
   // Whether the first `count` parts of the column's name are the database, or the catalog and the database,
   // of the table.
   Result<bool> is_qualified_by(const NamedTable& table, const SqlName& column, size_t count) {
-    if (table.has_alias || column.size() <= count || !same_name(column[count], table.binding)) return false;
+    if (table.has_alias || column.size() <= count || !equal_ignoring_case(column[count], table.binding))
+      return false;
     if (query_of_information_schema(table.name.parts))
-      return same_name(column[count - 1], "information_schema");
-    if (count == 2 && !same_name(column[0], "strom")) return false;
+      return equal_ignoring_case(column[count - 1], "information_schema");
+    if (count == 2 && !equal_ignoring_case(column[0], "strom")) return false;
     const ClusterTable* found = STROM_TRY(lookup(table));
-    if (found == nullptr || !same_name(column[count - 1], found->database)) return false;
+    if (found == nullptr || !equal_ignoring_case(column[count - 1], found->database)) return false;
     // Another database may have exactly this spelling.
     return column[count - 1] == found->database ||
            STROM_TRY(resolver_.database({column[count - 1]})) == found->database;
@@ -188,7 +189,9 @@ class StatementRewriter {
   // The shorter name must not bind to a source of a nearer block.
   static Status require_uncaptured(const NamedTable& table, const WrittenName& column,
                                    const std::vector<const QueryBlock*>& nearer) {
-    const auto is_namesake = [&](const NamedTable& other) { return same_name(other.binding, table.binding); };
+    const auto is_namesake = [&](const NamedTable& other) {
+      return equal_ignoring_case(other.binding, table.binding);
+    };
     for (const QueryBlock* block : nearer) {
       if (!block->has_other_sources && std::ranges::none_of(block->tables, is_namesake)) continue;
       return make_error(kQueryInvalid,

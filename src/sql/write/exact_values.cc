@@ -7,6 +7,7 @@
 #include <arrow/compute/cast.h>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "columnar/arrow_status.h"
 #include "sql/query_errors.h"
 #include "sql/write/arrow_values.h"
@@ -142,8 +143,7 @@ Result<Overridden> convert_exactly(const arrow::Array& array, const DataType& ty
 Status check_length(const format::Value& value, const DataType& type) {
   if (type.root != TypeRoot::kChar) return {};
   const auto& text = value.get<std::string>();
-  if (std::ranges::count_if(text, [](unsigned char c) { return (c & 0xc0) != 0x80; }) <= type.length)
-    return {};
+  if (std::cmp_less_equal(count_characters(text), type.length)) return {};
   return make_error(kQueryInvalid, "'{}' is too long for {}", excerpt(text), type);
 }
 

@@ -67,7 +67,7 @@ class TableAlteration {
   // SQL could not tell two columns apart whose names differ only in case.
   Status check_unused(const std::string& name, const std::string& except) const {
     for (const model::Column& used : table_.schema.columns()) {
-      if (used.name != except && same_name(used.name, name))
+      if (used.name != except && equal_ignoring_case(used.name, name))
         return make_error(kQueryInvalid, "column {} of {} already exists", used.name, table_.path);
     }
     return {};

@@ -17,18 +17,37 @@ int bracket_step(const Lexeme& lexeme) {
   return std::string_view(")]}").contains(lexeme.text) ? -1 : 0;
 }
 
-std::string without_quotes(std::string_view text) {
-  const char quote = text.front();
-  if (quote == '$') {
-    const size_t tag = text.find('$', 1) + 1;
-    return std::string(text.substr(tag, text.size() - 2 * tag));
+bool is_one_balanced_statement(const std::vector<Lexeme>& lexemes) {
+  constexpr std::string_view kOpening = "([{";
+  constexpr std::string_view kClosing = ")]}";
+  std::string awaited;
+  for (const Lexeme& lexeme : lexemes) {
+    if (lexeme.kind != Lexeme::Kind::kSymbol) continue;
+    const char symbol = lexeme.text.front();
+    if (symbol == ';') return false;
+    if (kOpening.contains(symbol)) awaited += kClosing[kOpening.find(symbol)];
+    if (!kClosing.contains(symbol)) continue;
+    if (!awaited.ends_with(symbol)) return false;
+    awaited.pop_back();
   }
-  std::string plain;
-  for (size_t at = 1; at + 1 < text.size(); at += text[at] == quote ? 2 : 1) plain += text[at];
-  return plain;
+  return awaited.empty();
 }
 
 }  // namespace
+
+std::optional<SqlCursor> SqlCursor::open(std::string_view text, size_t max_lexemes) {
+  SqlCursor cursor;
+  while (!text.empty()) {
+    if (cursor.lexemes_.size() == max_lexemes) return cursor;
+    const Lexeme next = take_lexeme(text);
+    if (next.open) return std::nullopt;
+    if (next.kind != Lexeme::Kind::kComment && next.kind != Lexeme::Kind::kEnd)
+      cursor.lexemes_.push_back(next);
+  }
+  while (!cursor.lexemes_.empty() && cursor.lexemes_.back().text == ";") cursor.lexemes_.pop_back();
+  if (!is_one_balanced_statement(cursor.lexemes_)) return std::nullopt;
+  return cursor;
+}
 
 const Lexeme& SqlCursor::peek(size_t ahead) const {
   static constexpr Lexeme kPastTheEnd;
@@ -85,11 +104,9 @@ std::string_view SqlCursor::take_until(std::initializer_list<Phrase> stops) {
 }
 
 Result<std::string> SqlCursor::name() {
-  const Lexeme& next = peek();
-  if (next.kind == Lexeme::Kind::kString) return string();
-  if (next.kind != Lexeme::Kind::kWord && next.kind != Lexeme::Kind::kQuotedName) return unexpected("a name");
-  ++next_;
-  return next.kind == Lexeme::Kind::kWord ? std::string(next.text) : without_quotes(next.text);
+  if (peek().kind == Lexeme::Kind::kString) return string();
+  if (!peek().is_name()) return unexpected("a name");
+  return lexemes_[next_++].unquoted();
 }
 
 Result<std::vector<std::string>> SqlCursor::dotted_name() {
@@ -114,8 +131,7 @@ Result<std::string> SqlCursor::string() {
   const std::string_view text = peek().text;
   if (peek().kind != Lexeme::Kind::kString || (text.front() != '\'' && text.front() != '$'))
     return unexpected("a string in single quotes, without a prefix");
-  ++next_;
-  return without_quotes(text);
+  return lexemes_[next_++].unquoted();
 }
 
 Result<int32_t> SqlCursor::integer() {

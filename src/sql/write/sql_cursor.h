@@ -1,5 +1,5 @@
-// SqlCursor: the lexemes of one SQL statement, and a parser's position in them. It splits text as DuckDB
-// does, but needs no DuckDB. Pure; any thread. All errors are kQueryInvalid.
+// SqlCursor: the lexemes of one SQL statement, and a parser's position in them.
+// Pure; any thread. All errors are kQueryInvalid.
 #pragma once
 
 #include <cstdint>
@@ -10,14 +10,9 @@
 #include <vector>
 
 #include "base/result.h"
+#include "sql/lexer.h"
 
 namespace strom::sql {
-
-struct Lexeme {
-  enum class Kind : uint8_t { kWord, kQuotedName, kString, kNumber, kParameter, kSymbol, kEnd };
-  Kind kind = Kind::kEnd;
-  std::string_view text;  // as written, with any quotes; a symbol is one character
-};
 
 class SqlCursor {
  public:

@@ -125,7 +125,7 @@ class WriteHook final : public StatementHook {
       return make_error(kQueryInvalid, "the cluster stores no views; use CREATE TEMP VIEW with a plain name");
     }
     const bool in_memory =
-        name.size() == 2 && same_name(name[0], "main") && !context_.catalog().uses_duckdb();
+        name.size() == 2 && equal_ignoring_case(name[0], "main") && !context_.catalog().uses_duckdb();
     if (!path && !in_memory) return false;
     warn(fmt::format("{} {} is temporary; {}write CREATE TEMP to avoid this warning", view ? "view" : "table",
                      excerpt(name.back()),
@@ -146,7 +146,7 @@ class WriteHook final : public StatementHook {
   Result<bool> claims_database(ClusterStatement& statement) {
     const StatementHead& head = statement.head;
     const bool creates = head.verb == HookVerb::kCreateDatabase;
-    const bool qualified = head.name.size() == 2 && same_name(head.name[0], kCatalogName);
+    const bool qualified = head.name.size() == 2 && equal_ignoring_case(head.name[0], kCatalogName);
     if (!qualified && head.name.size() > 1) return false;
     const std::string& name = head.name.back();
     const bool may_be_duckdbs = head.schema && !qualified;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/display_text.h"
+#include "base/strings.h"
 #include "sql/query_errors.h"
 #include "sql/write/write_plan.h"
 #include "text/cell_text.h"
@@ -78,9 +79,7 @@ Result<model::Schema> table_schema(const CreateTableStatement& create) {
   model::SchemaBuilder builder;
   std::set<std::string> folded_names;
   for (const model::Column& column : create.columns) {
-    std::string folded;
-    for (const unsigned char c : column.name) folded += static_cast<char>(c < 0x80 ? std::tolower(c) : c);
-    if (!folded_names.insert(folded).second)
+    if (!folded_names.insert(to_lower(column.name)).second)
       return make_error(kQueryInvalid, "duplicate column '{}'", excerpt(column.name));
     const auto is_in = [&](const auto& names) { return std::ranges::count(names, column.name) > 0; };
     if (!create.auto_increment.empty() && !column.type.nullable && !is_in(create.primary_key) &&

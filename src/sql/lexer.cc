@@ -1,7 +1,10 @@
-// SqlCursor::open(): splits text into lexemes.
+#include "sql/lexer.h"
+
 #include <algorithm>
 
-#include "sql/write/sql_cursor.h"
+#include <fmt/format.h>
+
+#include "base/strings.h"
 
 namespace strom::sql {
 
@@ -50,10 +53,8 @@ size_t block_comment_length(std::string_view text) {
   return kNotClosed;
 }
 
-// Returns 0 if `text` starts with neither white space nor a comment.
+// Returns 0 unless `text` starts with white space.
 size_t blank_length(std::string_view text) {
-  if (text.starts_with("--")) return std::min(text.find_first_of("\r\n"), text.size());
-  if (text.starts_with("/*")) return block_comment_length(text);
   return std::string_view(" \t\r\n\f\v").contains(text.front()) ? 1 : unicode_space_length(text);
 }
 
@@ -85,6 +86,8 @@ std::pair<Lexeme::Kind, size_t> first_lexeme(std::string_view text) {
   using enum Lexeme::Kind;
   const char first = text.front();
   const char second = text.size() > 1 ? text[1] : ' ';
+  if (text.starts_with("--")) return {kComment, std::min(text.find_first_of("\r\n"), text.size())};
+  if (text.starts_with("/*")) return {kComment, block_comment_length(text)};
   if (first == '\'') return {kString, quoted_length(text, 0)};
   if ((first == 'e' || first == 'E') && second == '\'') return {kString, quoted_length(text, 1)};
   if (first == '"' || first == '`') return {kQuotedName, quoted_length(text, 0)};
@@ -99,40 +102,47 @@ std::pair<Lexeme::Kind, size_t> first_lexeme(std::string_view text) {
   return {kString, closing == kNotClosed ? kNotClosed : closing + tag + 1};
 }
 
-bool is_one_balanced_statement(const std::vector<Lexeme>& lexemes) {
-  constexpr std::string_view kOpening = "([{";
-  constexpr std::string_view kClosing = ")]}";
-  std::string awaited;
-  for (const Lexeme& lexeme : lexemes) {
-    if (lexeme.kind != Lexeme::Kind::kSymbol) continue;
-    const char symbol = lexeme.text.front();
-    if (symbol == ';') return false;
-    if (kOpening.contains(symbol)) awaited += kClosing[kOpening.find(symbol)];
-    if (!kClosing.contains(symbol)) continue;
-    if (!awaited.ends_with(symbol)) return false;
-    awaited.pop_back();
-  }
-  return awaited.empty();
-}
-
 }  // namespace
 
-std::optional<SqlCursor> SqlCursor::open(std::string_view text, size_t max_lexemes) {
-  SqlCursor cursor;
-  while (!text.empty()) {
-    if (cursor.lexemes_.size() == max_lexemes) return cursor;
-    size_t length = blank_length(text);
-    if (length == 0) {
-      const auto [kind, found] = first_lexeme(text);
-      length = found;
-      cursor.lexemes_.push_back({kind, text.substr(0, length)});
+bool Lexeme::is_any_of(std::string_view words) const {
+  return (kind == Kind::kWord || kind == Kind::kSymbol) &&
+         fmt::format(" {} ", words).contains(fmt::format(" {} ", to_lower(text)));
+}
+
+std::string Lexeme::unquoted() const {
+  if ((kind != Kind::kQuotedName && kind != Kind::kString) || is_sql_letter(text.front()))
+    return std::string(text);
+  const char quote = text.front();
+  const size_t quote_size = quote == '$' ? text.find('$', 1) + 1 : 1;
+  const std::string_view inner = text.substr(quote_size, text.size() - (open ? 1 : 2) * quote_size);
+  if (quote == '$') return std::string(inner);
+  std::string plain;
+  for (size_t at = 0; at < inner.size(); at += inner[at] == quote ? 2 : 1) plain += inner[at];
+  return plain;
+}
+
+Lexeme take_lexeme(std::string_view& text) {
+  while (!text.empty() && blank_length(text) > 0) text.remove_prefix(blank_length(text));
+  if (text.empty()) return {};
+  const auto [kind, length] = first_lexeme(text);
+  const Lexeme lexeme{kind, text.substr(0, length), length == kNotClosed};
+  text.remove_prefix(lexeme.text.size());
+  return lexeme;
+}
+
+std::vector<Lexeme> shell_lexemes(std::string_view text) {
+  using enum Lexeme::Kind;
+  std::vector<Lexeme> lexemes;
+  for (Lexeme next = take_lexeme(text); next.kind != kEnd; next = take_lexeme(text)) {
+    if (next.kind == kNumber) {
+      text = {next.text.begin(), text.end()};
+      const size_t name = name_length(text, 0, is_tag_character);
+      next = name > 0 ? Lexeme{kWord, text.substr(0, name)} : Lexeme{kSymbol, text.substr(0, 1)};
+      text.remove_prefix(next.text.size());
     }
-    if (length == kNotClosed) return std::nullopt;
-    text.remove_prefix(length);
+    lexemes.push_back(next);
   }
-  while (!cursor.lexemes_.empty() && cursor.lexemes_.back().text == ";") cursor.lexemes_.pop_back();
-  if (!is_one_balanced_statement(cursor.lexemes_)) return std::nullopt;
-  return cursor;
+  return lexemes;
 }
 
 }  // namespace strom::sql
