@@ -1,9 +1,6 @@
 // strom-lake bucket-rows: streams one bucket of a registered lake snapshot to a tablet server, one page for
 // each line of input. docs/formats/lake-children.md has the protocol.
-#include <cstdio>
 #include <iostream>
-
-#include <nlohmann/json.hpp>
 
 #include "async/system_runtime.h"
 #include "lake_options.h"
@@ -15,23 +12,17 @@ namespace strom::app {
 
 namespace {
 
-bool print_bucket_response(const nlohmann::json& response) {
-  fmt::print("{}\n", response.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-  return std::fflush(stdout) == 0;
-}
-
 Status print_bucket_pages(tier::BucketRows& rows) {
   for (std::string next;;) {
-    nlohmann::json page = nlohmann::json::array();
+    process::Message page = process::Message::array();
     for (const tier::EncodedLakeRow& row : STROM_TRY(rows.next_page()))
-      page.push_back(nlohmann::json::array({to_hex(row.key), to_hex(row.value), row.timestamp}));
-    if (!print_bucket_response({{"rows", std::move(page)}}) || !std::getline(std::cin, next)) return {};
+      page.push_back(process::Message::array({to_hex(row.key), to_hex(row.value), row.timestamp}));
+    if (!process::send_response({{"rows", std::move(page)}}) || !std::getline(std::cin, next)) return {};
   }
 }
 
-Status stream_bucket_rows(const std::string& line) {
-  const auto request = nlohmann::json::parse(line);
-  model::TableInfo table = STROM_TRY(piped_table(line));
+Result<process::Message> stream_bucket_rows(const process::Message& request) {
+  model::TableInfo table = STROM_TRY(piped_table(request));
   table.options.lake_enabled = true;  // a disabled lake still has the rows of its registered snapshot
   tier::RegisteredBucket bucket{.partition = std::nullopt,
                                 .bucket = request.at("bucket"),
@@ -41,24 +32,18 @@ Status stream_bucket_rows(const std::string& line) {
   if (request.contains("partition")) bucket.partition = request.at("partition").get<std::string>();
   async::SystemRuntime runtime({.shards = 1, .pool_threads = 1, .remote_threads = 1});
   const tier::Warehouse warehouse =
-      STROM_TRY(tier::open_warehouse(runtime, table, STROM_TRY(parse_piped_options(line))));
+      STROM_TRY(tier::open_warehouse(runtime, table, STROM_TRY(parse_piped_options(request))));
   const auto lake = STROM_TRY(warehouse.catalog->open_table(table));
   tier::BucketRows rows = STROM_TRY(tier::BucketRows::open(*lake, table, bucket));
-  return print_bucket_pages(rows);
+  STROM_TRY(print_bucket_pages(rows));
+  return process::Message();
 }
 
 int serve_bucket_rows() {
-  std::string line;
-  std::getline(std::cin, line);
-  Status done;
-  try {
-    done = stream_bucket_rows(line);
-  } catch (const nlohmann::json::exception& malformed) {
-    done = make_error(ErrorCode::kInvalidConfig, "malformed request: {}", malformed.what());
-  }
-  if (done.ok()) return 0;
-  print_bucket_response({{"message", done.error().message}});
-  std::getline(std::cin, line);  // the server reads the reason before it sees the exit
+  const process::Message last = process::respond(process::receive_line(), stream_bucket_rows);
+  if (process::response_status(last).ok()) return 0;
+  process::send_response(last);
+  process::receive_line();  // the server reads the reason before it sees the exit
   return 1;
 }
 

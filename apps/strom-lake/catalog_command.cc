@@ -1,9 +1,5 @@
 // strom-lake catalog: creates, alters or evolves one lake table for the coordinator.
 // docs/formats/lake-children.md has the protocol.
-#include <iostream>
-
-#include <nlohmann/json.hpp>
-
 #include "async/system_runtime.h"
 #include "lake_options.h"
 #include "lance_catalog.h"
@@ -16,11 +12,11 @@ namespace strom::app {
 
 namespace {
 
-Result<model::TableDescriptor> descriptor_of(const nlohmann::json& member) {
+Result<model::TableDescriptor> descriptor_of(const process::Message& member) {
   return model::TableDescriptor::parse_json(member.is_string() ? member.get<std::string>() : member.dump());
 }
 
-lake::Evolution evolution_of(const nlohmann::json& committed, lake::Evolution::Mode mode,
+lake::Evolution evolution_of(const process::Message& committed, lake::Evolution::Mode mode,
                              const model::TableDescriptor& descriptor) {
   return {.mode = mode,
           .table = lake::table_identity(model::TableId(committed.at("table_id").get<int64_t>()),
@@ -49,7 +45,7 @@ Status enable_lake_table(columnar::Catalog& catalog, const model::TablePath& pat
 }
 
 Status change_lake_table(columnar::Catalog& catalog, const model::TablePath& path,
-                         const model::TableDescriptor& descriptor, const nlohmann::json& request) {
+                         const model::TableDescriptor& descriptor, const process::Message& request) {
   using enum lake::Evolution::Mode;
   const std::string op = request.at("op");
   if (op == "create" && !request.contains("committed"))
@@ -76,9 +72,9 @@ Status change_lake_table(columnar::Catalog& catalog, const model::TablePath& pat
 // Returns whether the operation may touch the lake table. The options of a table whose lake table is missing
 // or another's can still be altered, which may be the way out.
 Result<bool> check_standing(columnar::Catalog& catalog, const model::TablePath& path,
-                            const model::TableDescriptor& descriptor, const nlohmann::json& request) {
+                            const model::TableDescriptor& descriptor, const process::Message& request) {
   using enum model::LakeLineage;
-  const nlohmann::json& committed = request.at("committed");
+  const process::Message& committed = request.at("committed");
   const model::TableId id(committed.at("table_id").get<int64_t>());
   const auto registration = STROM_TRY(model::TableRegistration::make(
       id, descriptor, std::nullopt, model::Timestamp(committed.at("created").get<int64_t>())));
@@ -104,9 +100,8 @@ Result<bool> check_standing(columnar::Catalog& catalog, const model::TablePath& 
                     model::check_lineage(lineage, record, sighted.seen).error().message);
 }
 
-Status run_catalog_request(const std::string& line) {
-  const model::Properties options = STROM_TRY(parse_piped_options(line));
-  const auto request = nlohmann::json::parse(line);
+Status run_catalog_request(const process::Message& request) {
+  const model::Properties options = STROM_TRY(parse_piped_options(request));
   const model::TablePath path{request.at("database"), request.at("table")};
   const model::TableDescriptor descriptor = STROM_TRY(descriptor_of(request.at("descriptor")));
   const bool create = request.at("op") == "create";
@@ -128,26 +123,16 @@ Status run_catalog_request(const std::string& line) {
                            request);
 }
 
-int run_catalog() {
-  std::string line;
-  std::getline(std::cin, line);
-  Status status;
-  try {
-    status = run_catalog_request(line);
-  } catch (const nlohmann::json::exception& malformed) {
-    status = make_error(ErrorCode::kInvalidConfig, "malformed catalog request: {}", malformed.what());
-  }
-  const nlohmann::json response{{"error_code", static_cast<int>(status.code())},
-                                {"message", status.ok() ? "" : status.error().message}};
-  fmt::print("{}\n", response.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-  return 0;
-}
-
 }  // namespace
 
 Command add_catalog_command(CLI::App& app) {
   app.add_subcommand("catalog", "Create or alter a lake table. The coordinator runs this.");
-  return run_catalog;
+  return [] {
+    return process::serve_call([](const process::Message& request) -> Result<process::Message> {
+      STROM_TRY(run_catalog_request(request));
+      return process::Message();
+    });
+  };
 }
 
 }  // namespace strom::app

@@ -1,10 +1,8 @@
 // strom-lake historical-lookup: finds keys in lake tables for a tablet server, one request per line, until
 // its input ends or is idle. docs/formats/lake-children.md has the protocol.
-#include <cstdio>
 #include <iostream>
 #include <map>
 
-#include <nlohmann/json.hpp>
 #include <poll.h>
 #include <unistd.h>
 
@@ -23,8 +21,7 @@ constexpr size_t kMaxOpenLookupTables = 16;
 
 class LookupServer {
  public:
-  Result<std::vector<std::optional<Buffer>>> answer(const std::string& line) {
-    const auto request = nlohmann::json::parse(line);
+  Result<process::Message> answer(const process::Message& request) {
     tier::KeyLookup lookup{
         .partition = request.at("partition"),
         .bucket = request.at("bucket"),
@@ -35,12 +32,15 @@ class LookupServer {
                                              request.at("schema_id").dump(), request.at("options").dump());
     if (!tables_.contains(identity)) {
       if (tables_.size() >= kMaxOpenLookupTables) tables_.clear();
-      tables_.emplace(identity, STROM_TRY(open(line)));
+      tables_.emplace(identity, STROM_TRY(open(request)));
     }
     const OpenTable& table = tables_.at(identity);
     auto rows = tier::look_up_in_lake(*table.lake, table.info, lookup);
     if (!rows.ok()) tables_.erase(identity);
-    return rows;
+    process::Message values = process::Message::array();
+    for (const auto& row : STROM_TRY(std::move(rows)))
+      values.push_back(row ? process::Message(to_hex(*row)) : process::Message());
+    return process::Message{{"values", std::move(values)}};
   }
 
  private:
@@ -50,9 +50,9 @@ class LookupServer {
     std::unique_ptr<columnar::LakeTable> lake;
   };
 
-  Result<OpenTable> open(const std::string& line) {
-    OpenTable table{STROM_TRY(piped_table(line))};
-    const model::Properties options = STROM_TRY(parse_piped_options(line));
+  Result<OpenTable> open(const process::Message& request) {
+    OpenTable table{STROM_TRY(piped_table(request))};
+    const model::Properties options = STROM_TRY(parse_piped_options(request));
     table.warehouse = STROM_TRY(tier::open_warehouse(runtime_, table.info, options));
     table.lake = STROM_TRY(table.warehouse.catalog->open_table(table.info));
     return table;
@@ -62,21 +62,14 @@ class LookupServer {
   std::map<std::string, OpenTable> tables_;
 };
 
-nlohmann::json lookup_result(LookupServer& server, const std::string& line) {
-  try {
-    const auto rows = server.answer(line);
-    if (!rows.ok()) {
-      // A file that is reported as corrupt stays so, whatever clients make of that code.
-      const bool retry = rows.code() == ErrorCode::kLakeSnapshotNotExist ||
-                         (is_retriable(rows.code()) && rows.code() != ErrorCode::kCorruptRecord);
-      return {{"message", rows.error().message}, {"retry", retry}};
-    }
-    nlohmann::json values = nlohmann::json::array();
-    for (const auto& row : *rows) values.push_back(row ? nlohmann::json(to_hex(*row)) : nlohmann::json());
-    return {{"values", std::move(values)}};
-  } catch (const nlohmann::json::exception& malformed) {
-    return {{"message", fmt::format("malformed lookup request: {}", malformed.what())}, {"retry", false}};
+process::Message lookup_result(LookupServer& server, const std::string& line) {
+  auto response = process::respond(line, std::bind_front(&LookupServer::answer, &server));
+  if (const Status status = process::response_status(response); !status.ok()) {
+    // A file that is reported as corrupt stays so, whatever clients make of that code.
+    response["retry"] = status.code() == ErrorCode::kLakeSnapshotNotExist ||
+                        (is_retriable(status.code()) && status.code() != ErrorCode::kCorruptRecord);
   }
+  return response;
 }
 
 // The server sends a request only after the previous response, so the stream buffers nothing in between.
@@ -85,9 +78,7 @@ int serve_lake_lookups() {
   LookupServer server;
   pollfd input{STDIN_FILENO, POLLIN, 0};
   for (std::string line; ::poll(&input, 1, kLookupIdleMs) != 0 && std::getline(std::cin, line);) {
-    fmt::print("{}\n",
-               lookup_result(server, line).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-    if (std::fflush(stdout) != 0) return 1;
+    if (!process::send_response(lookup_result(server, line))) return 1;
   }
   return 0;
 }

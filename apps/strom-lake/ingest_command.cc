@@ -1,7 +1,6 @@
 // strom-lake ingest-check, ingest-drop and ingest-worker: the children that a coordinator starts for a
 // pipeline. Each reads one model::IngestJob from its standard input.
 #include <csignal>
-#include <iostream>
 
 #include <poll.h>
 #include <sys/eventfd.h>
@@ -12,6 +11,7 @@
 #include "cli/session.h"
 #include "cli/stop_signals.h"
 #include "ingest/jobs.h"
+#include "process/envelope.h"
 #include "rpc/login_properties.h"
 #include "subcommands.h"
 
@@ -30,9 +30,7 @@ struct IngestChild {
 };
 
 Result<IngestChild> open_ingest_child() {
-  std::string line;
-  std::getline(std::cin, line);
-  model::IngestJob job = STROM_TRY(model::IngestJob::parse_json(line));
+  model::IngestJob job = STROM_TRY(model::IngestJob::parse_json(process::receive_line()));
   ServerArguments server{.servers = job.server};
   server.login.resolved = rpc::take_login(job.options);
   std::vector<OptionSetting> settings;

@@ -1,7 +1,5 @@
 #include "lake_options.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/options.h"
 #include "base/options_known.h"
 #include "cli/file_access.h"
@@ -28,8 +26,7 @@ Result<model::Properties> load_lake_options(const LakeArguments& arguments) {
   return options;
 }
 
-Result<model::Properties> parse_piped_options(const std::string& json) {
-  const auto document = nlohmann::json::parse(json, nullptr, false);
+Result<model::Properties> parse_piped_options(const process::Message& document) {
   if (!document.is_object() || !document.contains("options") || !document["options"].is_object()) {
     return make_error(ErrorCode::kInvalidConfig, "expected a JSON object with \"options\" on standard input");
   }
@@ -41,8 +38,7 @@ Result<model::Properties> parse_piped_options(const std::string& json) {
   return options;
 }
 
-Result<model::TableInfo> piped_table(const std::string& json) {
-  const auto request = nlohmann::json::parse(json);
+Result<model::TableInfo> piped_table(const process::Message& request) {
   const auto registration =
       STROM_TRY(model::TableRegistration::parse_json(request.at("registration").get<std::string>()));
   model::SchemaInfo schema{model::SchemaId(request.at("schema_id").get<int32_t>()),

@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "model/properties.h"
 #include "model/table_info.h"
+#include "process/envelope.h"
 
 namespace strom::app {
 
@@ -22,8 +23,8 @@ void add_lake_options(CLI::App& command, LakeArguments& arguments);
 // The keys of the file, overridden by the settings.
 Result<model::Properties> load_lake_options(const LakeArguments& arguments);
 // The member "options" of a JSON document that the server wrote to this process's standard input.
-Result<model::Properties> parse_piped_options(const std::string& json);
+Result<model::Properties> parse_piped_options(const process::Message& document);
 // The table that such a document describes. Throws nlohmann::json::exception if a member is missing.
-Result<model::TableInfo> piped_table(const std::string& json);
+Result<model::TableInfo> piped_table(const process::Message& request);
 
 }  // namespace strom::app

@@ -1,6 +1,5 @@
 // strom tier: a tiering worker.
 #include <csignal>
-#include <iostream>
 #include <set>
 
 #include <poll.h>
@@ -36,9 +35,7 @@ struct TierArguments {
 
 Result<model::Properties> tier_options(const TierArguments& arguments) {
   if (!arguments.supervised) return load_lake_options(arguments.lake);
-  std::string line;
-  std::getline(std::cin, line);
-  return parse_piped_options(line);
+  return parse_piped_options(json::parse_or_null(process::receive_line()));
 }
 
 Result<tier::TieringLimits> tiering_limits(const model::Properties& given) {

@@ -1,1 +1,1 @@
-strom_module(process PCH libraries DEPS base async)
+strom_module(process PCH libraries DEPS base json async)

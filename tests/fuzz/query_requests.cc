@@ -1,5 +1,6 @@
 #include "tests/fuzz/query_requests.h"
 
+#include "process/envelope.h"
 #include "sql/flight/messages.h"
 #include "sql/query_errors.h"
 #include "sql/sandbox_protocol.h"
@@ -18,6 +19,7 @@ void query_requests(ByteView input) {
     const std::string encoded = sql::parse_flight_command(sql::encode_ticket(*handle))->handle;
     STROM_CHECK(*sql::StatementHandle::parse(encoded) == *handle, "a ticket has changed its handle");
   }
+  (void)process::read_response(text, process::response_status);
   (void)sql::parse_sandbox_error(text);
   const auto request = sql::SandboxRequest::parse_json(text);
   if (!request.ok()) return;
@@ -48,6 +50,7 @@ std::vector<Buffer> query_request_seeds() {
           seed({}, handle.encode()),
           seed({}, sql::encode_ticket(handle)),
           seed({}, request.to_json()),
+          seed({}, R"({"error_code":7,"message":"gone"})"),
           seed({}, sql::sandbox_error_json({sql::kQueryInvalid, "no such table"}))};
 }
 

@@ -3,7 +3,6 @@
 #include <memory>
 #include <utility>
 
-#include <nlohmann/json.hpp>
 #include <sys/eventfd.h>
 
 #include "process/executable.h"
@@ -21,30 +20,23 @@ constexpr size_t kMaxLakePageBytes = size_t{256} << 20;  // rows take twice thei
 constexpr Millis kLakePageTimeout = std::chrono::minutes(5);
 
 std::string bucket_rows_request(const coordinator::LakeBucketRead& read, const model::Properties& options) {
-  nlohmann::json request{{"bucket", read.bucket.value},
-                         {"bucket_count", read.bucket_count},
-                         {"snapshot", read.snapshot},
-                         {"offsets_file", read.offsets_file}};
+  process::Message request{{"bucket", read.bucket.value},
+                           {"bucket_count", read.bucket_count},
+                           {"snapshot", read.snapshot},
+                           {"offsets_file", read.offsets_file}};
   if (read.partition) request["partition"] = *read.partition;
   return lake_table_request(std::move(request), *read.table, options);
 }
 
-Result<LakePage> parse_lake_page(const std::string& line) {
-  try {
-    const auto response = nlohmann::json::parse(line);
-    if (response.contains("message"))
-      return Error{ErrorCode::kUnknownServerError, response.at("message").get<std::string>()};
-    LakePage page;
-    for (const auto& row : response.at("rows")) {
-      page.push_back({from_hex(row.at(0).get_ref<const std::string&>()),
-                      from_hex(row.at(1).get_ref<const std::string&>()),
-                      model::Timestamp(row.at(2).get<int64_t>())});
-    }
-    return page;
-  } catch (const nlohmann::json::exception& malformed) {
-    return make_error(ErrorCode::kUnknownServerError, "malformed response of strom-lake: {}",
-                      malformed.what());
+Result<LakePage> parse_lake_page(const process::Message& response) {
+  STROM_TRY(process::response_status(response));
+  LakePage page;
+  for (const auto& row : response.at("rows")) {
+    page.push_back({from_hex(row.at(0).get_ref<const std::string&>()),
+                    from_hex(row.at(1).get_ref<const std::string&>()),
+                    model::Timestamp(row.at(2).get<int64_t>())});
   }
+  return page;
 }
 
 // The conversation with one child. Its calls block.
@@ -58,7 +50,7 @@ struct BucketRowsChild {
            .max_output = kMaxLakePageBytes}));
     }
     const Result<std::string> line = child->ask(std::exchange(request, "\n"), kLakePageTimeout);
-    if (line.ok()) return parse_lake_page(*line);
+    if (line.ok()) return process::read_response(*line, parse_lake_page);
     if (line.code() == ErrorCode::kRequestTimeOut)
       return make_error(line.code(), "no rows arrived for {} ms", kLakePageTimeout.count());
     if (line.code() == ErrorCode::kRecordTooLarge)

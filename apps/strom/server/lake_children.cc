@@ -1,6 +1,5 @@
 #include "strom/server/lake_children.h"
 
-#include <nlohmann/json.hpp>
 #include <sys/eventfd.h>
 
 #include "base/logging.h"
@@ -14,23 +13,15 @@ using async::Task;
 
 namespace {
 
-using ChildJson = nlohmann::ordered_json;
-
-std::string child_request(ChildJson request, const model::Properties& options) {
-  request["options"] = ChildJson::object();
-  for (const auto& [key, value] : options) request["options"][key] = value;
-  return request.dump(-1, ' ', false, ChildJson::error_handler_t::replace) + "\n";
-}
-
-ChildJson catalog_request(const coordinator::LakeOperation& operation) {
+process::Message catalog_request(const coordinator::LakeOperation& operation) {
   constexpr std::string_view kKinds[] = {"create", "alter", "check", "evolve"};  // in the order of Kind
   const coordinator::LakeDdl& ddl = operation.ddl;
-  ChildJson request{{"op", kKinds[static_cast<size_t>(operation.kind)]},
-                    {"database", ddl.path.database},
-                    {"table", ddl.path.table},
-                    {"descriptor", ChildJson::parse(ddl.descriptor.to_json(), nullptr, false)},
-                    {"allow_data", ddl.allow_data}};
-  if (ddl.previous) request["previous"] = ChildJson::parse(ddl.previous->to_json(), nullptr, false);
+  process::Message request{{"op", kKinds[static_cast<size_t>(operation.kind)]},
+                           {"database", ddl.path.database},
+                           {"table", ddl.path.table},
+                           {"descriptor", json::parse_or_null(ddl.descriptor.to_json())},
+                           {"allow_data", ddl.allow_data}};
+  if (ddl.previous) request["previous"] = json::parse_or_null(ddl.previous->to_json());
   if (const auto& table = operation.table) {
     request["committed"] = {{"table_id", table->id.value},         {"created", table->created.value},
                             {"schema_id", table->schema_id.value}, {"tiered", table->tiered},
@@ -47,39 +38,30 @@ std::string describe_exit(std::string_view what, const process::ChildOutcome& ou
 
 Status catalog_response(std::string_view command, const model::TablePath& path,
                         const process::ChildOutcome& outcome) {
-  const ChildJson response =
-      ChildJson::parse(outcome.output.substr(0, outcome.output.find('\n')), nullptr, false);
-  const auto code = response.is_object() ? response.find("error_code") : response.end();
-  if (!response.is_object() || code == response.end() || !code->is_number_integer()) {
+  const auto response = json::parse_or_null(outcome.output.substr(0, outcome.output.find('\n')));
+  if (!response.contains("error_code") || !response.at("error_code").is_number_integer()) {
     return make_error(ErrorCode::kUnknownServerError, "no response from the lake catalog for table {}: {}",
                       path, describe_exit(command, outcome));
   }
-  if (code->get<int64_t>() == 0) return {};
-  const auto message = response.find("message");
-  Error error{ErrorCode(code->get<int32_t>()),
-              message != response.end() && message->is_string() ? message->get<std::string>() : ""};
+  const Status status = process::response_status(response);
+  if (status.ok()) return {};
+  Error error = status.error();
   // Clients would take a network error for one of their own connection, and retry until they time out.
   if (is_retriable(error.code)) error.code = ErrorCode::kUnknownServerError;
   return error;
 }
 
-Result<std::optional<model::LakeSighting>> sighting_response(const std::string& output) {
-  try {
-    const ChildJson response = ChildJson::parse(output.substr(0, output.find('\n')));
-    if (!response.contains("sighting")) return std::optional<model::LakeSighting>();
-    const ChildJson& json = response.at("sighting");
-    model::LakeSighting seen{.offsets_path = json.at("offsets_path"),
-                             .has_snapshots = json.at("has_snapshots"),
-                             .whole_history = json.at("whole_history"),
-                             .owner = json.at("owner"),
-                             .damage = json.at("damage")};
-    if (json.contains("snapshot")) seen.snapshot = json.at("snapshot").get<int64_t>();
-    if (json.contains("current")) seen.current = json.at("current").get<int64_t>();
-    return std::optional(std::move(seen));
-  } catch (const nlohmann::json::exception& malformed) {
-    return make_error(ErrorCode::kUnknownServerError, "malformed response of strom-lake: {}",
-                      malformed.what());
-  }
+Result<std::optional<model::LakeSighting>> sighting_response(const process::Message& response) {
+  if (!response.contains("sighting")) return std::optional<model::LakeSighting>();
+  const process::Message& json = response.at("sighting");
+  model::LakeSighting seen{.offsets_path = json.at("offsets_path"),
+                           .has_snapshots = json.at("has_snapshots"),
+                           .whole_history = json.at("whole_history"),
+                           .owner = json.at("owner"),
+                           .damage = json.at("damage")};
+  if (json.contains("snapshot")) seen.snapshot = json.at("snapshot").get<int64_t>();
+  if (json.contains("current")) seen.current = json.at("current").get<int64_t>();
+  return std::optional(std::move(seen));
 }
 
 // Lines of the form `time level message` keep their level.
@@ -145,15 +127,15 @@ Task<Result<std::optional<model::LakeSighting>>> LakeChildren::inspect(model::Ta
                                                                        model::Properties options,
                                                                        async::Deadline deadline) {
   std::string request = lake_table_request({{"files", files}}, table, options);
-  co_return sighting_response(
-      STROM_CO_TRY(co_await ask("inspect", std::move(request), table.path, deadline)));
+  const std::string output = STROM_CO_TRY(co_await ask("inspect", std::move(request), table.path, deadline));
+  co_return process::read_response(output, sighting_response);
 }
 
 Task<std::string> LakeChildren::run_worker(std::string server, model::Properties options,
                                            async::StopSource& stop) {
   rpc::put_login(login_, options);
   const auto outcome = co_await run({.command = {"tier", "--server", std::move(server), "--supervised"},
-                                     .input = child_request(ChildJson::object(), options),
+                                     .input = child_request(process::Message::object(), options),
                                      .keep_input_open = true,
                                      .background = true},
                                     &stop);

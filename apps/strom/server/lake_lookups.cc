@@ -1,6 +1,5 @@
 #include "strom/server/lake_lookups.h"
 
-#include <nlohmann/json.hpp>
 #include <sys/eventfd.h>
 
 #include "base/logging.h"
@@ -19,33 +18,27 @@ constexpr size_t kMaxLookupResponseBytes = size_t{128} << 20;  // rows take twic
 constexpr ErrorCode kRetryLookup = ErrorCode::kHistoricalPartitionThrottled;
 
 std::string lookup_request(const coordinator::LakeLookup& lookup, const model::Properties& options) {
-  nlohmann::json request{{"partition", lookup.partition},
-                         {"bucket", lookup.bucket.value},
-                         {"node", lookup.registered.value_or(model::LakeTableNode()).to_json()},
-                         {"keys", nlohmann::json::array()}};
+  process::Message request{{"partition", lookup.partition},
+                           {"bucket", lookup.bucket.value},
+                           {"node", lookup.registered.value_or(model::LakeTableNode()).to_json()},
+                           {"keys", process::Message::array()}};
   for (const Slice& key : lookup.keys) request["keys"].push_back(to_hex(key.view()));
   return lake_table_request(std::move(request), *lookup.table, options);
 }
 
-Result<LakeRows> lookup_response(const std::string& line, size_t keys) {
-  try {
-    const auto response = nlohmann::json::parse(line);
-    if (response.contains("message")) {
-      return Error{response.at("retry").get<bool>() ? kRetryLookup : ErrorCode::kUnknownServerError,
-                   response.at("message").get<std::string>()};
-    }
-    LakeRows rows;
-    for (const auto& value : response.at("values")) {
-      rows.emplace_back();
-      if (!value.is_null()) rows.back() = Slice::own(from_hex(value.get_ref<const std::string&>()));
-    }
-    if (rows.size() == keys) return rows;
-    return make_error(ErrorCode::kUnknownServerError, "strom-lake returned {} values for {} keys",
-                      rows.size(), keys);
-  } catch (const nlohmann::json::exception& malformed) {
-    return make_error(ErrorCode::kUnknownServerError, "malformed response of strom-lake: {}",
-                      malformed.what());
+Result<LakeRows> lookup_response(size_t keys, const process::Message& response) {
+  if (const Status status = process::response_status(response); !status.ok()) {
+    return Error{response.at("retry").get<bool>() ? kRetryLookup : ErrorCode::kUnknownServerError,
+                 status.error().message};
   }
+  LakeRows rows;
+  for (const auto& value : response.at("values")) {
+    rows.emplace_back();
+    if (!value.is_null()) rows.back() = Slice::own(from_hex(value.get_ref<const std::string&>()));
+  }
+  if (rows.size() == keys) return rows;
+  return make_error(ErrorCode::kUnknownServerError, "strom-lake returned {} values for {} keys", rows.size(),
+                    keys);
 }
 
 Error child_failure(const Error& error, Millis timeout) {
@@ -114,8 +107,8 @@ Task<Result<LakeRows>> LakeLookups::look_up(coordinator::LakeLookup lookup, mode
   Result<LakeRows> rows = slot.ok() ? Result(LakeRows()) : slot.error();
   if (slot.ok()) {
     auto work = [&, timeout = std::chrono::ceil<Millis>(deadline - loop.now())]() -> Result<LakeRows> {
-      return lookup_response(STROM_TRY(ask(**slot, lookup_request(lookup, options), timeout)),
-                             lookup.keys.size());
+      return process::read_response(STROM_TRY(ask(**slot, lookup_request(lookup, options), timeout)),
+                                    std::bind_front(lookup_response, lookup.keys.size()));
     };
     rows = co_await async::run_on(*(*slot)->thread, loop, std::move(work));
     (*slot)->busy = false;

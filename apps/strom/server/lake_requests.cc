@@ -1,10 +1,14 @@
 #include "strom/server/lake_requests.h"
 
-#include <nlohmann/json.hpp>
-
 namespace strom::app {
 
-std::string lake_table_request(nlohmann::json request, const model::TableInfo& table,
+std::string child_request(process::Message request, const model::Properties& options) {
+  request["options"] = process::Message::object();
+  for (const auto& [key, value] : options) request["options"][key] = value;
+  return json::print(request) + '\n';
+}
+
+std::string lake_table_request(process::Message request, const model::TableInfo& table,
                                const model::Properties& options) {
   const auto registration = model::TableRegistration::make(table.table_id, table.descriptor(),
                                                            table.remote_data_dir, table.created);
@@ -13,9 +17,7 @@ std::string lake_table_request(nlohmann::json request, const model::TableInfo& t
   request["registration"] = registration.value().to_json();
   request["schema_id"] = table.schema_id.value;
   request["schema"] = table.schema.to_json();
-  request["options"] = nlohmann::json::object();
-  for (const auto& [key, value] : options) request["options"][key] = value;
-  return request.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+  return child_request(std::move(request), options);
 }
 
 }  // namespace strom::app

@@ -4,14 +4,15 @@
 
 #include <string>
 
-#include <nlohmann/json_fwd.hpp>
-
 #include "model/table_info.h"
+#include "process/envelope.h"
 
 namespace strom::app {
 
-// One line: the members of `request`, the table, and the options.
-std::string lake_table_request(nlohmann::json request, const model::TableInfo& table,
+// Returns one line with the members of `request` and the options.
+std::string child_request(process::Message request, const model::Properties& options);
+// The line also describes the table.
+std::string lake_table_request(process::Message request, const model::TableInfo& table,
                                const model::Properties& options);
 
 }  // namespace strom::app
