@@ -4,7 +4,6 @@
 #include <arrow/compute/cast.h>
 #include <arrow/io/file.h>
 #include <arrow/ipc/reader.h>
-#include <nlohmann/json.hpp>
 #include <parquet/arrow/reader.h>
 #include <parquet/file_reader.h>
 
@@ -12,6 +11,7 @@
 #include "base/display_text.h"
 #include "columnar/arrow_status.h"
 #include "columnar/batch.h"
+#include "json/json.h"
 #include "load/common_type.h"
 #include "load/schema_guess.h"
 #include "sql/write/arrow_values.h"
@@ -78,8 +78,7 @@ Result<ColumnarInput> open_stored_columns(const load::InputFile& file) {
 // pandas stores an index of evenly spaced integers only as a description in the file's metadata.
 ColumnarInput with_range_index(ColumnarInput input) {
   const auto& metadata = input.schema->metadata();
-  const auto described =
-      nlohmann::json::parse(metadata != nullptr ? metadata->Get("pandas").ValueOr("") : "", nullptr, false);
+  const auto described = json::parse_or_null(metadata != nullptr ? metadata->Get("pandas").ValueOr("") : "");
   const nlohmann::json::json_pointer pointer("/index_columns/0");
   if (!described.contains(pointer) || !described[pointer].is_object()) return input;
   const nlohmann::json& index = described[pointer];

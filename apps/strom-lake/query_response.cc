@@ -2,9 +2,9 @@
 
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
-#include <nlohmann/json.hpp>
 
 #include "batch_sink.h"
+#include "json/json.h"
 #include "printed_values.h"
 #include "sql/flight/batches.h"
 #include "text/value_text.h"
@@ -160,7 +160,7 @@ Result<std::string> respond_to_query(const SandboxRequest& request, const std::s
   nlohmann::json response = STROM_TRY(json_response(result, request.row_limit));
   response["elapsed_ms"] =
       std::chrono::duration_cast<Millis>(std::chrono::steady_clock::now() - begin).count();
-  return response.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + '\n';
+  return json::print(response) + '\n';
 }
 
 }  // namespace strom::app

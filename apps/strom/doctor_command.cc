@@ -4,6 +4,7 @@
 #include "cli/output/row_sink.h"
 #include "cli/session.h"
 #include "doctor/examine.h"
+#include "json/json.h"
 #include "strom/commands.h"
 
 namespace strom::app {
@@ -48,8 +49,7 @@ Status print_findings(Output output, const doctor::Findings& findings) {
     text += fmt::format("{}{} [{}] {}\n    {}\n", text.empty() ? "" : "\n", to_string(finding.level),
                         finding.check, message, finding.remedy);
   }
-  if (output == Output::kJson)
-    text = Json{{"findings", list}}.dump(2, ' ', false, Json::error_handler_t::replace) + '\n';
+  if (output == Output::kJson) text = json::print(Json{{"findings", list}}, {.indent = 2}) + '\n';
   return write_out(stdout, text);
 }
 

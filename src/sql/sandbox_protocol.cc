@@ -3,13 +3,10 @@
 #include <algorithm>
 #include <array>
 
-#include <nlohmann/json.hpp>
-
+#include "json/json.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
-
-using nlohmann::json;
 
 namespace {
 
@@ -25,18 +22,17 @@ constexpr std::array<std::pair<ErrorCode, std::string_view>, 6> kErrorKinds{{
 // These are in the order of SandboxRequest::Action.
 constexpr std::array<std::string_view, 3> kSandboxActions{"query", "update", "describe"};
 
-std::string json_line(const json& document) {
-  return document.dump(-1, ' ', false, json::error_handler_t::replace) + '\n';
-}
+std::string json_line(const json::Sorted& document) { return json::print(document) + '\n'; }
 
-Result<std::string> string_member(const json& object, const char* name, std::optional<std::string> fallback) {
+Result<std::string> string_member(const json::Sorted& object, const char* name,
+                                  std::optional<std::string> fallback) {
   const auto found = object.find(name);
   if (found == object.end() && fallback) return *std::move(fallback);
   if (found != object.end() && found->is_string()) return found->get<std::string>();
   return make_error(kQueryInvalid, "invalid query request: expected a string in \"{}\"", name);
 }
 
-Result<int64_t> integer_member(const json& object, const char* name, int64_t fallback, int64_t min,
+Result<int64_t> integer_member(const json::Sorted& object, const char* name, int64_t fallback, int64_t min,
                                int64_t max) {
   const auto found = object.find(name);
   if (found == object.end()) return fallback;
@@ -50,7 +46,7 @@ Result<int64_t> integer_member(const json& object, const char* name, int64_t fal
 }  // namespace
 
 std::string SandboxRequest::to_json() const {
-  json keys = json::object();
+  auto keys = json::Sorted::object();
   for (const auto& [key, value] : options) keys[key] = value;
   return json_line({{"sql", sql},
                     {"server", server},
@@ -70,7 +66,7 @@ Result<SandboxRequest> SandboxRequest::parse_json(std::string_view text) {
   if (text.size() > kMaxSandboxRequestBytes) {
     return make_error(kQueryInvalid, "the query request exceeds {} bytes", kMaxSandboxRequestBytes);
   }
-  const json document = json::parse(text, nullptr, false);
+  const json::Sorted document = json::parse_or_null(text);
   if (!document.is_object())
     return make_error(kQueryInvalid, "invalid query request: expected a JSON object");
   SandboxRequest request;
@@ -120,7 +116,7 @@ std::string sandbox_error_json(const Error& error) {
 }
 
 std::optional<Error> parse_sandbox_error(std::string_view text) {
-  const json document = json::parse(text, nullptr, false);
+  const json::Sorted document = json::parse_or_null(text);
   const auto error = document.find("error");
   if (error == document.end()) return std::nullopt;
   const auto kind = string_member(*error, "kind", std::nullopt);

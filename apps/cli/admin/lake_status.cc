@@ -134,7 +134,7 @@ Status print_lake_status(Session& session, const std::optional<model::TablePath>
                     {"worker_last_seen", lake_time_json(status.worker_seen)},
                     {"worker_error", lake_text_json(missing)},
                     {"tables", std::move(tables)}};
-    return write_out(stdout, json.dump(2, ' ', false, Json::error_handler_t::replace) + '\n');
+    return print_json(json);
   }
   if (!missing.empty()) fmt::print(stderr, "warning: {}\n", missing);
   return write_out(stdout, path ? details : list.take({false, false, false, true, true, true, false, false}));

@@ -1,6 +1,7 @@
 #include "cli/output/listing.h"
 
 #include "cli/output/row_sink.h"
+#include "json/json.h"
 #include "text/time_text.h"
 
 namespace strom::app {
@@ -19,7 +20,7 @@ Status print_names(Output output, const std::vector<std::string>& names) {
   return write_out(stdout, text);
 }
 
-Status print_json(const Json& json) { return write_out(stdout, json.dump(2) + '\n'); }
+Status print_json(const Json& json) { return write_out(stdout, json::print(json, {.indent = 2}) + '\n'); }
 
 Json json_of(const model::Properties& properties) {
   Json json = Json::object();

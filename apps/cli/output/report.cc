@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "json/json.h"
+
 namespace strom::app {
 
 namespace {
@@ -12,24 +14,23 @@ namespace {
 constexpr size_t kEntriesForWidths = 1000;
 
 // Bytes that are no UTF-8 are replaced.
-std::string dump(const Json& value) { return value.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
 std::string cell_text(const Json& value) {
   if (value.is_null()) return "-";
-  return value.is_string() ? value.get<std::string>() : dump(value);
+  return value.is_string() ? value.get<std::string>() : json::print(value);
 }
 
 }  // namespace
 
 void Report::write_name(std::string_view name) {
-  fmt::print(out_, "{}{}:", first_member_ ? "{" : ",\n ", dump(name));
+  fmt::print(out_, "{}{}:", first_member_ ? "{" : ",\n ", json::print(Json(name)));
   first_member_ = false;
 }
 
 void Report::fact(std::string_view name, const Json& value) {
   if (output_ == Output::kJson) {
     write_name(name);
-    fmt::print(out_, "{}", dump(value));
+    fmt::print(out_, "{}", json::print(value));
   } else {
     fmt::print(out_, "{:<16} {}\n", name, cell_text(value));
   }
@@ -58,7 +59,7 @@ void Report::entry(std::vector<Json> cells, const std::vector<Json>& details) {
   }
   table_->add(std::move(texts));
   waiting_.emplace_back();
-  for (const Json& detail : details) waiting_.back().push_back(dump(detail));
+  for (const Json& detail : details) waiting_.back().push_back(json::print(detail));
   if (waiting_.size() >= kEntriesForWidths) write_table();
 }
 
@@ -66,7 +67,7 @@ void Report::write_entry_as_json(const std::vector<Json>& cells, const std::vect
   Json object = Json::object();
   for (size_t i = 0; i < cells.size(); ++i) object[columns_[i]] = cells[i];
   if (!details_.empty()) object[details_] = details;
-  fmt::print(out_, "{}{}", entries_ == 1 ? "\n  " : ",\n  ", dump(object));
+  fmt::print(out_, "{}{}", entries_ == 1 ? "\n  " : ",\n  ", json::print(object));
 }
 
 // The lines of the table, each with its details below.

@@ -12,6 +12,7 @@
 #include "cli/output/row_sink.h"
 #include "cli/stop_signals.h"
 #include "cli/upload/upload_job.h"
+#include "json/json.h"
 #include "process/child.h"
 #include "process/own_memory.h"
 
@@ -26,7 +27,7 @@ constexpr Millis kUploadWatchInterval{20};
 [[noreturn]] void end_upload(const UploadJson& body) {
   static std::mutex first;
   first.lock();
-  _exit(write_out(stdout, body.dump(-1, ' ', false, UploadJson::error_handler_t::replace)).ok() ? 0 : 1);
+  _exit(write_out(stdout, json::print(body)).ok() ? 0 : 1);
 }
 
 // A small compressed file can expand to any size.

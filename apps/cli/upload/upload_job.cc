@@ -2,6 +2,7 @@
 
 #include "base/display_text.h"
 #include "cli/data/load_options.h"
+#include "json/json.h"
 #include "load/load_file.h"
 #include "process/child.h"
 #include "rpc/login_properties.h"
@@ -32,7 +33,7 @@ void parse_upload_arguments(UploadJob& job) {
 
 Result<UploadJob> UploadJob::parse(const std::string& text) {
   try {
-    const UploadJson json = UploadJson::parse(text);
+    const UploadJson json = json::parse_or_null<UploadJson>(text);
     UploadJob job;
     json.at("action").get_to(job.action);
     json.at("table").get_to(job.table);

@@ -1,6 +1,7 @@
 // The metadata store of a server of one process: its nodes.
 #include <algorithm>
 
+#include "json/json.h"
 #include "metastore/embedded.h"
 #include "model/server_registration.h"
 #include "server/storage/archive.h"
@@ -13,8 +14,7 @@ namespace {
 // Most nodes are JSON, some are text or a counter: each can be told from the bytes.
 Json json_of_data(ByteView data) {
   if (data.empty()) return nullptr;
-  Json document = Json::parse(data.begin(), data.end(), nullptr, false);
-  if (!document.is_discarded()) return document;
+  if (auto document = json::parse<Json>(as_text(data)); document.ok()) return *std::move(document);
   if (std::ranges::all_of(data, [](uint8_t byte) { return byte >= 0x20 && byte < 0x7f; }))
     return as_text(data);
   const auto counter = model::decode_counter(data);

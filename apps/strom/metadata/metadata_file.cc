@@ -1,7 +1,6 @@
 #include "strom/metadata/metadata_file.h"
 
-#include <nlohmann/json.hpp>
-
+#include "json/json.h"
 #include "metastore/tree.h"
 #include "model/cluster_marker.h"
 
@@ -17,7 +16,7 @@ Json line_of(const std::string& path, const Buffer& data) {
   Json line = {{"path", path}};
   if (data.empty()) return line;
   // What is JSON is text, too. Counters are numbers in bytes.
-  const bool is_text = !Json::parse(data, nullptr, false).is_discarded();
+  const bool is_text = json::parse(as_text(data)).ok();
   line[is_text ? "text" : "hex"] = is_text ? to_string(data) : to_hex(data);
   return line;
 }
@@ -52,7 +51,7 @@ Result<MetadataNodes> read_metadata(std::istream& in) {
   MetadataNodes nodes;
   std::string text;
   for (int number = 1; std::getline(in, text); ++number) {
-    const Json line = Json::parse(text, nullptr, false);
+    const Json line = json::parse_or_null<Json>(text);
     if (number == 1) {
       if (line == kHead) continue;
       return make_error(ErrorCode::kInvalidConfig,

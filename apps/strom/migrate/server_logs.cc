@@ -1,6 +1,6 @@
 #include "strom/migrate/server_logs.h"
 
-#include <nlohmann/json.hpp>
+#include "json/json.h"
 
 namespace strom::app::migrate {
 
@@ -54,7 +54,7 @@ std::string ServerLogs::to_json() const {
 }
 
 Result<ServerLogs> ServerLogs::parse_json(std::string_view text) {
-  const auto json = nlohmann::json::parse(text, nullptr, false);
+  const auto json = json::parse_or_null(text);
   if (!json.contains("kind") || json["kind"] != kServerLogsKind || !json.contains("logs") ||
       !json["logs"].is_array())
     return make_error(ErrorCode::kInvalidConfig, "expected a file written by `strom migrate check --save`");

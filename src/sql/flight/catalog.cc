@@ -6,10 +6,10 @@
 #include <arrow/record_batch.h>
 #include <arrow/type.h>
 #include <arrow/util/key_value_metadata.h>
-#include <nlohmann/json.hpp>
 
 #include "client/own_rights.h"
 #include "columnar/arrow_status.h"
+#include "json/json.h"
 #include "sql/flight/batches.h"
 #include "sql/flight/sql_info.h"
 #include "sql/sql_engine.h"
@@ -121,7 +121,7 @@ Status list_in_cluster(const query::Source& source, const FlightCommand& command
 }
 
 Result<columnar::Batch> listing_batch(const FlightCommand& command, const ListedRows& found) {
-  const std::string rows = found.rows.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  const std::string rows = json::print(found.rows);
   const columnar::Batch batch = STROM_TRY(batch_from_json(catalog_schema({.type = command.type}), rows));
   if (!command.include_schema) return batch;
   arrow::BinaryBuilder schemas;
