@@ -88,6 +88,12 @@ void add_server_options(CLI::App& command, ServerArguments& arguments) {
   });
 }
 
+Result<int64_t> parse_size_option(std::string_view option, const std::string& text) {
+  auto bytes = parse_memory_size(text);
+  if (!bytes.ok()) return make_error(bytes.code(), "{}: {}", option, bytes.error().message);
+  return bytes;
+}
+
 Result<Millis> parse_timeout(const ServerArguments& arguments) {
   const auto timeout = parse_duration(arguments.timeout);
   if (!timeout.ok()) return make_error(timeout.code(), "--timeout: {}", timeout.error().message);

@@ -28,6 +28,7 @@ void add_server_options(CLI::App& command, ServerArguments& arguments);
 // --server alone.
 void add_server_option(CLI::App& command, ServerArguments& arguments);
 Result<std::vector<async::Address>> parse_servers(std::string_view text);
+Result<int64_t> parse_size_option(std::string_view option, const std::string& text);
 Result<Millis> parse_timeout(const ServerArguments& arguments);
 
 using admin::Session;

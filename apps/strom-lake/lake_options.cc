@@ -2,6 +2,7 @@
 
 #include "base/options.h"
 #include "base/options_known.h"
+#include "cli/commands.h"
 #include "cli/file_access.h"
 
 namespace strom::app {
@@ -9,8 +10,7 @@ namespace strom::app {
 void add_lake_options(CLI::App& command, LakeArguments& arguments) {
   command.add_option("--config", arguments.config,
                      "A server.yaml with the s3.* and datalake.* keys that give access to the warehouse.");
-  command.add_option("-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.")
-      ->allow_extra_args(false);
+  add_repeated(command, "-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.");
 }
 
 Result<model::Properties> load_lake_options(const LakeArguments& arguments) {

@@ -18,10 +18,4 @@ inline Result<query::Source> query_source(Session& session, const ServerArgument
                        .warn = [](const std::string& text) { fmt::print(stderr, "warning: {}\n", text); }};
 }
 
-inline Result<int64_t> parse_size_option(std::string_view option, const std::string& text) {
-  auto bytes = parse_memory_size(text);
-  if (!bytes.ok()) return make_error(bytes.code(), "{}: {}", option, bytes.error().message);
-  return bytes;
-}
-
 }  // namespace strom::app

@@ -101,8 +101,7 @@ async::Task<std::unique_ptr<lake::Worker>> start_worker(tier::TieringResources& 
 // The table, or one stand-in for each format that a dropped table of that name may have had.
 Result<std::vector<model::TableInfo>> tables_to_unpin(Session& session, const model::TablePath& path,
                                                       const model::Properties& options) {
-  auto existing = session.ask(
-      [&](client::Admin& admin, async::Deadline deadline) { return admin.table(path, deadline); });
+  auto existing = session.ask(&client::Admin::table, path);
   if (existing.ok() && existing->options.lake_format) return std::vector{*std::move(existing)};
   if (!existing.ok() && existing.code() != ErrorCode::kTableNotExist &&
       existing.code() != ErrorCode::kDatabaseNotExist)

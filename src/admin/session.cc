@@ -16,7 +16,7 @@ Session::~Session() {
 }
 
 Result<model::TableInfo> table_of(Session& session, const model::TablePath& path) {
-  return session.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+  return session.ask(&client::Admin::table, path);
 }
 
 }  // namespace strom::admin

@@ -2,6 +2,7 @@
 // client's tasks run on a loop of their own.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -30,10 +31,10 @@ class Session {
   auto run(F make) {
     return async::run_blocking(loop(), [&] { return make(deadline()); });
   }
-  // The same with an Admin in front of the deadline.
-  template <class F>
-  auto ask(F make) {
-    return run([&](async::Deadline deadline) { return make(*admin_, deadline); });
+  // Runs `make(admin, arguments..., deadline)` likewise. `make` may be a member function of Admin.
+  template <class F, class... Arguments>
+  auto ask(F make, const Arguments&... arguments) {
+    return run([&](async::Deadline deadline) { return std::invoke(make, *admin_, arguments..., deadline); });
   }
 
  private:

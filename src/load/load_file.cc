@@ -85,7 +85,7 @@ Status check_before_creating(const model::TablePath& path, const model::TableDes
 }  // namespace
 
 std::optional<size_t> server_partition_limit(admin::Session& session) {
-  const auto set = session.ask([](client::Admin& admin, Deadline until) { return admin.options(until); });
+  const auto set = session.ask(&client::Admin::options);
   if (!set.ok()) return std::nullopt;
   const auto found =
       std::ranges::find(*set, std::string_view("max.partition.num"), &client::ClusterOption::key);
@@ -181,9 +181,7 @@ Status create_and_load(const model::TablePath& path, const model::TableDescripto
   std::fflush(stdout);
   STROM_TRY(check_before_creating(path, descriptor, input, session));
   if (input.arguments().dry_run) return {};
-  STROM_TRY(session.ask([&](client::Admin& admin, Deadline until) {
-    return admin.create_table(path, descriptor, client::IfExists::kFail, until);
-  }));
+  STROM_TRY(session.ask(&client::Admin::create_table, path, descriptor, client::IfExists::kFail));
   const model::TableInfo table = STROM_TRY(table_of(session, path));
   const Status loaded = table.has_primary_key() ? upsert_file(input, table, {}, session)
                                                 : append_file(input, table, {}, session);

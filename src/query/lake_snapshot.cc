@@ -84,8 +84,7 @@ class SnapshotOpener {
   }
 
   bool is_current_schema() const {
-    const auto now = parts_.source().ask(
-        [this](client::Admin& admin, async::Deadline until) { return admin.table(table_.path, until); });
+    const auto now = parts_.source().ask(&client::Admin::table, table_.path);
     return !now.ok() || now->schema_id == table_.schema_id;
   }
 

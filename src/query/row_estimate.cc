@@ -49,9 +49,7 @@ Result<TieredRows> tiered_rows(const Source& source, const model::TableInfo& tab
 
 Result<PartitionSample> sample_partitions(const Source& source, const model::TableInfo& table) {
   if (!table.is_partitioned()) return PartitionSample{{""}};
-  const auto all = STROM_TRY(source.ask([&](client::Admin& admin, async::Deadline until) {
-    return admin.list_partitions(table.path, {}, until);
-  }));
+  const auto all = STROM_TRY(source.ask(&client::Admin::list_partitions, table.path, model::PartitionSpec()));
   PartitionSample sample{.partitions = all.size()};
   const size_t count = std::min(all.size(), kSampledPartitions);
   for (size_t i = 0; i < count; ++i)
@@ -66,8 +64,7 @@ Result<int64_t> stored_keys(const Source& source, const model::TableInfo& table,
   for (const std::string& name : sample.names) {
     const model::PhysicalTablePath path{table.path,
                                         table.is_partitioned() ? std::optional(name) : std::nullopt};
-    const auto counts = STROM_TRY(source.ask(
-        [&](client::Admin& admin, async::Deadline until) { return admin.row_counts(path, until); }));
+    const auto counts = STROM_TRY(source.ask(&client::Admin::row_counts, path));
     keys = std::accumulate(counts.begin(), counts.end(), keys);
   }
   return sample.scaled(keys);

@@ -258,8 +258,7 @@ class Planner {
     if (from.kind == Position::Kind::kTime && !partition.buckets.empty()) {
       const model::PhysicalTablePath path{table_.path,
                                           table_.is_partitioned() ? std::optional(name) : std::nullopt};
-      by_time = STROM_TRY(parts_.source().ask(
-          [&](client::Admin& admin, async::Deadline until) { return admin.offsets(path, from, until); }));
+      by_time = STROM_TRY(parts_.source().ask(&client::Admin::offsets, path, from));
     }
     std::map<int32_t, int64_t> firsts;
     for (const SourceBucket& bucket : partition.buckets) {

@@ -21,12 +21,14 @@ struct Source {
   std::function<void(const std::string&)> warn = {};
   bool delegated = false;  // the warehouse's credentials are not those of the connection's user
 
-  // Runs the task that `make(admin, deadline)` returns on the connection's loop.
-  template <class F>
-  auto ask(F make) const {
+  // Runs the task that `make(admin, arguments..., deadline)` returns on the connection's loop. `make` may be
+  // a member function of Admin.
+  template <class F, class... Arguments>
+  auto ask(F make, const Arguments&... arguments) const {
     client::Admin admin(connection);
     async::EventLoop& loop = connection.loop();
-    return async::run_blocking(loop, [&] { return make(admin, async::Deadline::after(loop, timeout)); });
+    return async::run_blocking(
+        loop, [&] { return std::invoke(make, admin, arguments..., async::Deadline::after(loop, timeout)); });
   }
 };
 

@@ -18,8 +18,7 @@ constexpr int kMaxPlans = 8;
 // The error, with its likely cause if the table no longer has the scan's schema.
 Error with_schema_change(const ScanParts& parts, const Error& error) {
   const model::TableInfo& table = parts.request().table;
-  const auto now = parts.source().ask(
-      [&](client::Admin& admin, async::Deadline until) { return admin.table(table.path, until); });
+  const auto now = parts.source().ask(&client::Admin::table, table.path);
   if (!now.ok() || now->table_id != table.table_id || now->schema_id == table.schema_id) return error;
   return make_error(error.code, "{}. Table {} was altered during the scan; run it again", error.message,
                     table.path);

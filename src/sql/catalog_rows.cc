@@ -183,8 +183,7 @@ Result<CatalogRows::Rows> CatalogRows::next_rows(const TypeNames& type_names) {
 Status CatalogRows::list_next_database() {
   const std::string database = std::move(databases_.front());
   databases_.pop_front();
-  const auto names = catalog_.source().ask(
-      [&](client::Admin& admin, async::Deadline until) { return admin.list_tables(database, until); });
+  const auto names = catalog_.source().ask(&client::Admin::list_tables, database);
   if (!names.ok())
     return name_.empty() && is_no_longer_visible(names.error()) ? Status() : Status(names.error());
   for (const std::string& table : *names) {

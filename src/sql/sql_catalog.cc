@@ -22,7 +22,7 @@ Result<std::vector<std::string>> database_names(const query::Source& source) {
 }
 
 Result<std::vector<std::string>> table_names(const query::Source& source, const std::string& database) {
-  return source.ask([&](Admin& admin, Deadline until) { return admin.list_tables(database, until); });
+  return source.ask(&Admin::list_tables, database);
 }
 
 }  // namespace
@@ -68,9 +68,7 @@ Result<TableReference> SqlCatalog::require(const std::string& name) {
 }
 
 Result<std::optional<TableInfo>> SqlCatalog::fetch(const TablePath& path) const {
-  const auto get = [&](const TablePath& exact) {
-    return source_.ask([&](Admin& admin, Deadline until) { return admin.table(exact, until); });
-  };
+  const auto get = [&](const TablePath& exact) { return source_.ask(&Admin::table, exact); };
   auto table = get(path);
   const bool denied = table.code() == ErrorCode::kAuthorization;  // as is a name in the wrong case
   if (!denied && table.code() != ErrorCode::kTableNotExist && table.code() != ErrorCode::kDatabaseNotExist) {

@@ -11,7 +11,6 @@
 
 namespace strom::app {
 
-using async::Deadline;
 using client::Admin;
 
 namespace {
@@ -81,8 +80,7 @@ Status list_acls(const AclArguments& arguments, Session& session) {
   const auto filters = STROM_TRY(acl_filters(arguments));
   std::set<auth::Acl> acls;
   for (const auth::AclFilter& filter : filters) {
-    const auto found =
-        STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.list_acls(filter, until); }));
+    const auto found = STROM_TRY(session.ask(&Admin::list_acls, filter));
     acls.insert(found.begin(), found.end());
   }
   return print_acls(arguments.output, {acls.begin(), acls.end()});
@@ -135,7 +133,7 @@ Status grant_acls(const AclArguments& arguments, Session& session) {
     acls.push_back(
         {{*filter.resource_type, *filter.resource_name}, *filter.principal, host, *filter.operation});
   }
-  return session.ask([&](Admin& admin, Deadline until) { return admin.create_acls(acls, until); });
+  return session.ask(&Admin::create_acls, acls);
 }
 
 Status revoke_acls(const AclArguments& arguments, Session& session) {
@@ -145,8 +143,7 @@ Status revoke_acls(const AclArguments& arguments, Session& session) {
                       "this would revoke rules of every principal on every resource; specify --principal, "
                       "--cluster, --database, --table, --group or --transactional-id");
   }
-  const auto dropped =
-      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.drop_acls(filters, until); }));
+  const auto dropped = STROM_TRY(session.ask(&Admin::drop_acls, filters));
   if (!dropped.empty() || arguments.if_exists) return print_acls(arguments.output, dropped);
   return make_error(
       ErrorCode::kInvalidConfig,

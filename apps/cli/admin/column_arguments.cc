@@ -1,6 +1,7 @@
 #include "cli/admin/column_arguments.h"
 
 #include "base/options_value.h"
+#include "cli/commands.h"
 #include "model/column_change_text.h"
 
 namespace strom::app {
@@ -43,7 +44,7 @@ std::vector<std::string> split_column_lists(const std::vector<std::string>& text
 
 void add_column_options(CLI::App& command, ColumnArguments& arguments) {
   const auto add = [&command](const char* name, std::vector<std::string>& values, const char* help) {
-    command.add_option(name, values, help)->allow_extra_args(false);
+    add_repeated(command, name, values, help);
   };
   add("--add-column", arguments.add,
       "Add a nullable column, as 'name TYPE [COMMENT 'text'] [FIRST | AFTER name]'; may be repeated. Default "

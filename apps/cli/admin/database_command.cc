@@ -9,7 +9,6 @@
 
 namespace strom::app {
 
-using async::Deadline;
 using client::Admin;
 
 namespace {
@@ -26,17 +25,14 @@ struct Arguments {
 };
 
 Status list(const Arguments& arguments, Session& session) {
-  auto names =
-      STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.list_databases(until); }));
+  auto names = STROM_TRY(session.ask(&Admin::list_databases));
   return print_names(arguments.output, names);
 }
 
 Status info(const Arguments& arguments, Session& session) {
   const std::string& name = arguments.name;
-  const auto database =
-      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.database(name, until); }));
-  const auto tables =
-      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.list_tables(name, until); }));
+  const auto database = STROM_TRY(session.ask(&Admin::database, name));
+  const auto tables = STROM_TRY(session.ask(&Admin::list_tables, name));
   const auto& descriptor = database.descriptor;
   if (arguments.output == Output::kJson) {
     return print_json({{"name", name},
@@ -63,9 +59,7 @@ Status create(const Arguments& arguments, Session& session) {
     descriptor.custom_properties.set(key, value);
   }
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
-  return session.ask([&](Admin& admin, Deadline until) {
-    return admin.create_database(arguments.name, descriptor, if_exists, until);
-  });
+  return session.ask(&Admin::create_database, arguments.name, descriptor, if_exists);
 }
 
 Status alter(const Arguments& arguments, bool has_comment, Session& session) {
@@ -75,17 +69,14 @@ Status alter(const Arguments& arguments, bool has_comment, Session& session) {
   if (changes.empty() && !comment) {
     return make_error(ErrorCode::kInvalidConfig, "nothing to change: specify --set, --unset or --comment");
   }
-  return session.ask([&](Admin& admin, Deadline until) {
-    return admin.alter_database(arguments.name, changes, comment, until);
-  });
+  return session.ask(&Admin::alter_database, arguments.name, changes, comment);
 }
 
 Status drop(const Arguments& arguments, Session& session) {
   const client::DropDatabase options{
       .if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail,
       .with_tables = arguments.cascade};
-  return session.ask(
-      [&](Admin& admin, Deadline until) { return admin.drop_database(arguments.name, options, until); });
+  return session.ask(&Admin::drop_database, arguments.name, options);
 }
 
 CLI::App* add(CLI::App& group, std::string name, std::string what, Arguments& arguments) {
@@ -108,15 +99,12 @@ Command add_database_command(CLI::App& app) {
   for (CLI::App* command : {list_app, info_app}) add_output_option(*command, arguments->output);
   CLI::App* create_app = add(*group, "create", "Create a database.", *arguments);
   create_app->add_option("--comment", arguments->comment, "Description of the database.");
-  create_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(*create_app, "--set", arguments->set, "Set a property (key=value); may be repeated.");
   create_app->add_flag("--if-not-exists", arguments->ignore, "Succeed if the database already exists.");
   CLI::App* alter_app = add(*group, "alter", "Change a database's comment and properties.", *arguments);
   alter_app->add_option("--comment", arguments->comment, "New description of the database; \"\" removes it.");
-  alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
-      ->allow_extra_args(false);
-  alter_app->add_option("--unset", arguments->unset, "Remove a property by key; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(*alter_app, "--set", arguments->set, "Set a property (key=value); may be repeated.");
+  add_repeated(*alter_app, "--unset", arguments->unset, "Remove a property by key; may be repeated.");
   CLI::App* drop_app = add(*group, "drop", "Drop a database.", *arguments);
   drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the database does not exist.");
   drop_app->add_flag("--cascade", arguments->cascade, "Also drop the database's tables and their data.");

@@ -124,19 +124,13 @@ void add_group_reset_options(CLI::App& command, GroupArguments& arguments) {
                   "its end), or a commit time such as 2024-02-29T13:45:07Z or -1h.")
       ->option_text("POSITION")
       ->required();
-  command
-      .add_option("--table", arguments.tables,
-                  "Table whose offsets are set; may be repeated. Default: all tables in which the group has "
-                  "offsets. The table of topic NAME is kafka.NAME.")
-      ->allow_extra_args(false);
-  command
-      .add_option("--partition", arguments.partition,
-                  "Reset only partitions that match key=value; may be repeated.")
-      ->allow_extra_args(false);
-  command
-      .add_option("--bucket", arguments.buckets,
-                  "ID of a bucket (a Kafka partition) to reset; may be repeated. Default: all buckets.")
-      ->allow_extra_args(false);
+  add_repeated(command, "--table", arguments.tables,
+               "Table whose offsets are set; may be repeated. Default: all tables in which the group has "
+               "offsets. The table of topic NAME is kafka.NAME.");
+  add_repeated(command, "--partition", arguments.partition,
+               "Reset only partitions that match key=value; may be repeated.");
+  add_repeated(command, "--bucket", arguments.buckets,
+               "ID of a bucket (a Kafka partition) to reset; may be repeated. Default: all buckets.");
   command.add_flag("--dry-run", arguments.dry_run, "Print the new offsets without committing them.");
 }
 
@@ -155,10 +149,8 @@ Command add_group_command(CLI::App& app) {
   add_group_reset_options(*reset_app, *arguments);
   CLI::App* delete_app = add_group_subcommand(
       *group, "delete", "Delete a group that has no members, with its offsets.", *arguments);
-  delete_app
-      ->add_option("--table", arguments->tables,
-                   "Delete only the group's offsets in this table; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(*delete_app, "--table", arguments->tables,
+               "Delete only the group's offsets in this table; may be repeated.");
   delete_app->add_flag("--if-exists", arguments->if_exists, "Succeed if the group does not exist.");
   return choose({with_session(list_app, arguments, list_consumer_groups),
                  with_session(info_app, arguments, show_consumer_group),

@@ -39,11 +39,8 @@ Result<std::vector<model::TablePath>> tables_to_reset(const GroupArguments& argu
 Status plan_partition_reset(const GroupArguments& arguments, model::TableId table,
                             const model::PhysicalTablePath& path, TableReset& reset, Session& session) {
   const Position to = STROM_TRY(parse_position("--to", arguments.to));
-  const auto offsets_at = [&](Position position) {
-    return session.ask([&](Admin& admin, Deadline until) { return admin.offsets(path, position, until); });
-  };
-  const auto placement = STROM_TRY(
-      session.ask([&](Admin& admin, Deadline until) { return admin.placement(path, table, until); }));
+  const auto offsets_at = [&](Position position) { return session.ask(&Admin::offsets, path, position); };
+  const auto placement = STROM_TRY(session.ask(&Admin::placement, path, table));
   const auto starts = STROM_TRY(offsets_at(Position::earliest()));
   auto targets = offsets_at(to);
   const auto ends = STROM_TRY(offsets_at(Position::latest()));
@@ -74,8 +71,7 @@ Result<TableReset> plan_table_reset(const GroupArguments& arguments, const model
   }));
   const model::PartitionSpec filter = STROM_TRY(parse_partition(arguments.partition));
   if (table.is_partitioned() || !filter.entries.empty()) {
-    const auto partitions = STROM_TRY(session.ask(
-        [&](Admin& admin, Deadline until) { return admin.list_partitions(path, filter, until); }));
+    const auto partitions = STROM_TRY(session.ask(&Admin::list_partitions, path, filter));
     for (const client::PartitionInfo& info : partitions)
       STROM_TRY(
           plan_partition_reset(arguments, table.table_id, {path, info.partition.name()}, reset, session));

@@ -29,12 +29,6 @@ std::string fluss_health_colour(client::ClusterStatus status) {
   return kColours[static_cast<size_t>(status)];
 }
 
-Json server_list_json(const std::vector<model::ServerId>& servers) {
-  Json json = Json::array();
-  for (const model::ServerId server : servers) json.push_back(server.value);
-  return json;
-}
-
 void report_missing_servers(const ClusterOverview& cluster, Output output, Report& report) {
   // As text, a list has no title but its header.
   report.begin_list("missing_servers",
@@ -93,7 +87,7 @@ void report_affected_buckets(const std::vector<BucketStatus>& buckets, Output ou
   for (const BucketStatus& bucket : std::span(buckets).first(shown)) {
     report.entry({bucket.path.path.to_string(), bucket.path.partition ? Json(*bucket.path.partition) : Json(),
                   bucket.bucket.value, bucket.state, bucket.leader ? Json(bucket.leader->value) : Json(),
-                  server_list_json(bucket.replicas), server_list_json(bucket.isr)});
+                  json_of(bucket.replicas), json_of(bucket.isr)});
   }
   report.end_list();
   if (shown < buckets.size()) fmt::print("and {} more; --output json lists all\n", buckets.size() - shown);
@@ -107,7 +101,7 @@ void report_bucket_counts(const std::optional<client::BucketCounts>& counts, Rep
 }
 
 Result<std::string> print_fluss_health(Output output, Session& session) {
-  const auto found = STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.health(until); }));
+  const auto found = STROM_TRY(session.ask(&Admin::health));
   Report report(output, stdout);
   report.fact("status", fluss_health_colour(found.status));
   report_bucket_counts(client::BucketCounts{found.buckets, found.led, found.replicas, found.in_sync}, report);
@@ -122,8 +116,7 @@ Result<ClusterOverview> cluster_overview(Session& session) {
 }
 
 Status print_cluster_status(Output output, Session& session) {
-  const auto servers =
-      STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.servers(until); }));
+  const auto servers = STROM_TRY(session.ask(&Admin::servers));
   const auto cluster = cluster_overview(session);
   Report report(output, stdout);
   report.fact("coordinator", servers.coordinator ? Json(servers.coordinator->to_string()) : Json());

@@ -7,7 +7,6 @@
 
 namespace strom::app {
 
-using async::Deadline;
 using client::Admin;
 
 namespace {
@@ -23,8 +22,7 @@ struct Arguments {
 Status list(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
   const auto filter = STROM_TRY(parse_partition(arguments.values));
-  const auto partitions = STROM_TRY(
-      session.ask([&](Admin& admin, Deadline until) { return admin.list_partitions(path, filter, until); }));
+  const auto partitions = STROM_TRY(session.ask(&Admin::list_partitions, path, filter));
   if (arguments.output == Output::kTable) {
     std::vector<std::string> names;
     for (const auto& info : partitions) names.push_back(info.partition.qualified_name());
@@ -44,23 +42,19 @@ Status create(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
   const auto spec = STROM_TRY(parse_partition(arguments.values));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
-  return session.ask(
-      [&](Admin& admin, Deadline until) { return admin.create_partition(path, spec, if_exists, until); });
+  return session.ask(&Admin::create_partition, path, spec, if_exists);
 }
 
 Status drop(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.table));
   const auto spec = STROM_TRY(parse_partition(arguments.values));
   const auto if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail;
-  return session.ask(
-      [&](Admin& admin, Deadline until) { return admin.drop_partition(path, spec, if_missing, until); });
+  return session.ask(&Admin::drop_partition, path, spec, if_missing);
 }
 
 CLI::App* add(CLI::App& group, std::string name, std::string what, std::string values, Arguments& arguments) {
   CLI::App* command = group.add_subcommand(name, std::move(what));
-  command
-      ->add_option("TABLE", arguments.table, "Table name as database.table; the default database is `fluss`.")
-      ->required();
+  add_table_argument(*command, arguments.table);
   command->add_option("PARTITION", arguments.values, std::move(values))
       ->type_name("KEY=VALUE")
       ->required(name != "list");

@@ -28,8 +28,7 @@ struct BucketLine {
 
 Result<std::vector<model::PhysicalTablePath>> parts_of(const model::TableInfo& table, Session& session) {
   if (!table.is_partitioned()) return std::vector<model::PhysicalTablePath>{{table.path, std::nullopt}};
-  const auto partitions = STROM_TRY(session.ask(
-      [&](Admin& admin, Deadline until) { return admin.list_all_partitions(table.path, until); }));
+  const auto partitions = STROM_TRY(session.ask(&Admin::list_all_partitions, table.path));
   std::vector<model::PhysicalTablePath> parts;
   parts.reserve(partitions.size());
   for (const auto& info : partitions) parts.push_back({table.path, info.partition.name()});
@@ -38,7 +37,7 @@ Result<std::vector<model::PhysicalTablePath>> parts_of(const model::TableInfo& t
 
 Status list_ranges(const model::PhysicalTablePath& part, Session& session, std::vector<OffsetRange>& ranges) {
   const auto offsets = [&](client::Position position) {
-    return session.ask([&](Admin& admin, Deadline until) { return admin.offsets(part, position, until); });
+    return session.ask(&Admin::offsets, part, position);
   };
   const auto begins = STROM_TRY(offsets(client::Position::earliest()));
   const auto ends = STROM_TRY(offsets(client::Position::latest()));
@@ -54,8 +53,7 @@ Result<std::vector<BucketLine>> bucket_lines(const model::TableInfo& table, Sess
   for (const model::PhysicalTablePath& part : STROM_TRY(parts_of(table, session))) {
     std::vector<OffsetRange> ranges;
     if (failure.ok()) failure = list_ranges(part, session, ranges);
-    const auto placement = STROM_TRY(session.ask(
-        [&](Admin& admin, Deadline until) { return admin.placement(part, table.table_id, until); }));
+    const auto placement = STROM_TRY(session.ask(&Admin::placement, part, table.table_id));
     for (size_t i = 0; i < placement->leaders.size(); ++i) {
       all.push_back({part.partition.value_or(""), i, placement->leaders[i], placement->replicas[i],
                      i < ranges.size() ? std::optional(ranges[i]) : std::nullopt});
@@ -83,12 +81,6 @@ Result<std::vector<BucketLine>> known_bucket_lines(const model::TableInfo& table
   return all;
 }
 
-Json server_ids_json(const std::vector<model::ServerId>& servers) {
-  Json json = Json::array();
-  for (const model::ServerId server : servers) json.push_back(server.value);
-  return json;
-}
-
 Status print_bucket_json(const std::vector<BucketLine>& lines, bool partitioned) {
   Json json = Json::array();
   for (const BucketLine& line : lines) {
@@ -97,8 +89,8 @@ Status print_bucket_json(const std::vector<BucketLine>& lines, bool partitioned)
                 {"end", line.offsets ? Json(line.offsets->end.value) : Json()}};
     if (partitioned) bucket["partition"] = line.partition;
     bucket["leader"] = line.leader ? Json(line.leader->value) : Json();
-    bucket["replicas"] = server_ids_json(line.replicas.assigned);
-    bucket["isr"] = server_ids_json(line.replicas.isr);
+    bucket["replicas"] = json_of(line.replicas.assigned);
+    bucket["isr"] = json_of(line.replicas.isr);
     json.push_back(std::move(bucket));
   }
   return print_json(json);
@@ -146,9 +138,7 @@ Status print_sizes(Output output, const model::TableInfo& table, Session& sessio
   Json json = Json::array();
   TextTable text({"partition", "bucket", "local bytes", "remote bytes"});
   for (const model::PhysicalTablePath& part : STROM_TRY(parts_of(table, session))) {
-    const auto bytes = [&](client::LogTier tier) {
-      return session.ask([&](Admin& admin, Deadline until) { return admin.log_bytes(part, tier, until); });
-    };
+    const auto bytes = [&](client::LogTier tier) { return session.ask(&Admin::log_bytes, part, tier); };
     const auto local = STROM_TRY(bytes(client::LogTier::kLocal));
     const auto remote = STROM_TRY(bytes(client::LogTier::kRemote));
     for (size_t i = 0; i < local.size() && i < remote.size(); ++i) {

@@ -65,8 +65,7 @@ Status list(const Arguments& arguments, Session& session) {
 
 Status info(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
-  const auto table =
-      STROM_TRY(session.ask([&](Admin& admin, Deadline until) { return admin.table(path, until); }));
+  const auto table = STROM_TRY(session.ask(&Admin::table, path));
   if (!arguments.show_buckets) warn_of_unhealthy_buckets(path, session);
   if (arguments.show_sizes) return print_sizes(arguments.output, table, session);
   return arguments.show_buckets ? print_buckets(arguments.output, table, session)
@@ -133,8 +132,7 @@ Status create_table(const Arguments& arguments, Session& session) {
   if (arguments.from.dry_run) return make_error(ErrorCode::kInvalidConfig, "--dry-run needs --from");
   const auto descriptor = STROM_TRY(descriptor_of(arguments, STROM_TRY(parse_columns(arguments.columns))));
   const auto if_exists = arguments.ignore ? client::IfExists::kIgnore : client::IfExists::kFail;
-  STROM_TRY(session.ask(
-      [&](Admin& admin, Deadline until) { return admin.create_table(path, descriptor, if_exists, until); }));
+  STROM_TRY(session.ask(&Admin::create_table, path, descriptor, if_exists));
   if (descriptor.properties.contains(model::kLakeEnabledKey)) print_lake_warnings(session, path);
   return {};
 }
@@ -170,7 +168,7 @@ Status alter(const Arguments& arguments, Session& session) {
 Status drop(const Arguments& arguments, Session& session) {
   const auto path = STROM_TRY(parse_table(arguments.name));
   const auto if_missing = arguments.ignore ? client::IfMissing::kIgnore : client::IfMissing::kFail;
-  return session.ask([&](Admin& admin, Deadline until) { return admin.drop_table(path, if_missing, until); });
+  return session.ask(&Admin::drop_table, path, if_missing);
 }
 
 CLI::App* add(CLI::App& group, const std::string& name, std::string what, Arguments& arguments) {
@@ -178,64 +176,44 @@ CLI::App* add(CLI::App& group, const std::string& name, std::string what, Argume
   if (name == "list") {
     command->add_option("DATABASE", arguments.name, "Database whose tables are listed. Default: `fluss`.");
   } else {
-    command
-        ->add_option("TABLE", arguments.name,
-                     "Table name as database.table; the default database is `fluss`.")
-        ->required();
+    add_table_argument(*command, arguments.name);
   }
   add_server_options(*command, arguments.server);
   return command;
 }
 
 void add_create_options(CLI::App& command, Arguments& arguments) {
-  command
-      .add_option("--column", arguments.columns,
-                  "Column definition, 'name TYPE [NOT NULL] [COMMENT 'text']'; may be repeated, or be a "
-                  "comma-separated list. "
-                  "Types: BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), "
-                  "CHAR(n), STRING, BINARY(n), BYTES, DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), "
-                  "ARRAY<t>, MAP<k, v>, ROW<name t, …>.")
-      ->allow_extra_args(false);
-  const CLI::Option* from = command
-                                .add_option("--from", arguments.paths,
-                                            "Infer the columns from these files, directories or quoted "
-                                            "globs, and load them. --column then overrides single columns.")
-                                ->allow_extra_args(false);
+  add_repeated(command, "--column", arguments.columns,
+               "Column definition, 'name TYPE [NOT NULL] [COMMENT 'text']'; may be repeated, or be a "
+               "comma-separated list. "
+               "Types: BOOLEAN, TINYINT, SMALLINT, INT, BIGINT, FLOAT, DOUBLE, DECIMAL(p, s), "
+               "CHAR(n), STRING, BINARY(n), BYTES, DATE, TIME(p), TIMESTAMP(p), TIMESTAMP_LTZ(p), "
+               "ARRAY<t>, MAP<k, v>, ROW<name t, …>.");
+  const CLI::Option* from = add_repeated(command, "--from", arguments.paths,
+                                         "Infer the columns from these files, directories or quoted "
+                                         "globs, and load them. --column then overrides single columns.");
   const CLI::Option* further = command.add_option("FILE", arguments.paths, "Further inputs, after --from.");
   command.callback([&arguments, &command, from, further] {
     arguments.paths = paths_of_option(command, from, further);
     if (arguments.columns.empty() && arguments.paths.empty()) throw CLI::RequiredError("--column or --from");
   });
   add_file_options(command, arguments.from, "named column1, column2 and so on");
-  command
-      .add_option("--primary-key", arguments.primary_key,
-                  "Comma-separated list of primary key columns. Enables upserts, deletes and lookups.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
-  command
-      .add_option("--partition-by", arguments.partition_keys,
-                  "Comma-separated list of partition key columns.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
-  command
-      .add_option("--bucket-by", arguments.bucket_keys,
-                  "Comma-separated list of columns that determine a row's bucket. Default: the primary key, "
-                  "if any. A prefix of the primary key enables prefix lookups.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
+  add_list(command, "--primary-key", arguments.primary_key,
+           "Comma-separated list of primary key columns. Enables upserts, deletes and lookups.");
+  add_list(command, "--partition-by", arguments.partition_keys,
+           "Comma-separated list of partition key columns.");
+  add_list(command, "--bucket-by", arguments.bucket_keys,
+           "Comma-separated list of columns that determine a row's bucket. Default: the primary key, "
+           "if any. A prefix of the primary key enables prefix lookups.");
   command.add_option("--buckets", arguments.buckets, "Number of buckets of the table, or of each partition.")
       ->check(CLI::Range(1, INT32_MAX));
   command.add_option("--comment", arguments.comment, "Description of the table.");
-  command
-      .add_option("--set", arguments.set,
-                  "Set a table property or custom property (key=value), such as table.log.ttl=7d or "
-                  "table.merge-engine=aggregation; may be repeated.")
-      ->allow_extra_args(false);
-  command
-      .add_option("--aggregate", arguments.aggregates,
-                  "Function for the aggregation merge engine (column=function): sum, max, min, last_value, "
-                  "listagg, …; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(command, "--set", arguments.set,
+               "Set a table property or custom property (key=value), such as table.log.ttl=7d or "
+               "table.merge-engine=aggregation; may be repeated.");
+  add_repeated(command, "--aggregate", arguments.aggregates,
+               "Function for the aggregation merge engine (column=function): sum, max, min, last_value, "
+               "listagg, …; may be repeated.");
   command.add_option("--auto-increment", arguments.auto_increment,
                      "Auto-increment column, to which the server assigns a unique integer for each new key.");
   command.add_flag("--if-not-exists", arguments.ignore, "Succeed if the table already exists.");
@@ -271,11 +249,9 @@ Command add_table_command(CLI::App& app) {
                    "1.0.0 and the Python and Rust clients cannot use a rescaled table. A Kafka topic gets "
                    "the added buckets at once.")
       ->check(CLI::Range(1, INT32_MAX));
-  alter_app->add_option("--set", arguments->set, "Set a property (key=value); may be repeated.")
-      ->allow_extra_args(false);
-  alter_app
-      ->add_option("--unset", arguments->unset, "Reset a property to its default, by key; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(*alter_app, "--set", arguments->set, "Set a property (key=value); may be repeated.");
+  add_repeated(*alter_app, "--unset", arguments->unset,
+               "Reset a property to its default, by key; may be repeated.");
   CLI::App* drop_app = add(*group, "drop", "Drop a table with all its data.", *arguments);
   drop_app->add_flag("--if-exists", arguments->ignore, "Succeed if the table does not exist.");
 

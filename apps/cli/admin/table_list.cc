@@ -23,7 +23,7 @@ Result<std::vector<std::string>> visible_database_names(Session& session) {
 }
 
 Result<std::vector<std::string>> table_names_in(const std::string& database, Session& session) {
-  return session.ask([&](Admin& admin, Deadline until) { return admin.list_tables(database, until); });
+  return session.ask(&Admin::list_tables, database);
 }
 
 Json listed_table_json(const model::TablePath& path) {

@@ -56,13 +56,11 @@ Status store_password(const UserArguments& arguments, Session& session, bool cre
 
 Status drop_user(const UserArguments& arguments, Session& session) {
   const auto if_missing = arguments.lenient ? client::IfMissing::kIgnore : client::IfMissing::kFail;
-  return session.ask(
-      [&](Admin& admin, Deadline until) { return admin.drop_user(arguments.name, if_missing, until); });
+  return session.ask(&Admin::drop_user, arguments.name, if_missing);
 }
 
 Status list_users(const UserArguments& arguments, Session& session) {
-  const auto users =
-      STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.list_users(until); }));
+  const auto users = STROM_TRY(session.ask(&Admin::list_users));
   Json list = Json::array();
   TextTable table({"user", "source", "super user", "created", "password changed"});
   for (const client::UserInfo& user : users) {

@@ -33,12 +33,9 @@ Command add_append_command(CLI::App& app) {
   CLI::App* command = app.add_subcommand("append", "Append the rows of files to a log table.");
   add_table_argument(*command, arguments->table);
   add_path_arguments(*command, arguments->paths);
-  command
-      ->add_option("--columns", arguments->columns,
-                   "Comma-separated list of the columns to read. The file's others are ignored, and the "
-                   "table's others become null.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
+  add_list(*command, "--columns", arguments->columns,
+           "Comma-separated list of the columns to read. The file's others are ignored, and the "
+           "table's others become null.");
   add_file_options(*command, arguments->file, "those of --columns, or else the table's columns");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, append).second;

@@ -71,8 +71,8 @@ Result<std::vector<std::string>> lake_only_partitions(const model::TableInfo& ta
   std::vector<std::string> names(missing.size());
   const bool asked_lake = table.options.lake_historical_partition && !prefix;
   if (missing.empty() || !table.options.lake_enabled || !table.is_partitioned() || asked_lake) return names;
-  const auto partitions = STROM_TRY(session.ask(
-      [&](client::Admin& admin, Deadline until) { return admin.list_partitions(table.path, {}, until); }));
+  const auto partitions =
+      STROM_TRY(session.ask(&client::Admin::list_partitions, table.path, model::PartitionSpec()));
   std::set<std::string> existing;
   for (const client::PartitionInfo& info : partitions) existing.insert(info.partition.name());
   const auto encoder =
@@ -133,9 +133,7 @@ Command add_lookup_command(CLI::App& app) {
                  "Insert a row for each missing key. The server assigns the auto-increment column; other "
                  "columns are null.")
       ->excludes(prefix);
-  command->add_option("--columns", arguments->columns, "Comma-separated list of columns to print, in order.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
+  add_list(*command, "--columns", arguments->columns, "Comma-separated list of columns to print, in order.");
   add_row_output_option(*command, arguments->output);
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, lookup).second;

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/quantity.h"
+#include "cli/commands.h"
 #include "text/condition.h"
 #include "text/time_text.h"
 
@@ -23,9 +24,7 @@ std::optional<int64_t> parse_point_in_time(std::string_view given, model::Timest
 }
 
 void add_choice_options(CLI::App& command, ScanArguments& arguments) {
-  command.add_option("--columns", arguments.columns, "Comma-separated list of columns to print, in order.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
+  add_list(command, "--columns", arguments.columns, "Comma-separated list of columns to print, in order.");
   command
       .add_option("--where", arguments.where,
                   "Row filter, such as \"city = 'Berlin' AND fare > 10\". Supports =, <>, <, <=, >, >=, IN, "
@@ -33,14 +32,10 @@ void add_choice_options(CLI::App& command, ScanArguments& arguments) {
       ->option_text("CONDITION");
   command.add_option("-n,--limit", arguments.print.limit, "Maximum number of rows to print.")
       ->check(CLI::PositiveNumber);
-  command
-      .add_option("--bucket", arguments.buckets,
-                  "ID of a bucket to scan; may be repeated. Default: all buckets.")
-      ->allow_extra_args(false);
-  command
-      .add_option("--partition", arguments.partition,
-                  "Scan only partitions that match key=value; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(command, "--bucket", arguments.buckets,
+               "ID of a bucket to scan; may be repeated. Default: all buckets.");
+  add_repeated(command, "--partition", arguments.partition,
+               "Scan only partitions that match key=value; may be repeated.");
 }
 
 void add_position_options(CLI::App& command, ScanArguments& arguments) {
@@ -89,8 +84,7 @@ void add_warehouse_options(CLI::App& command, ScanArguments& arguments) {
   command.add_flag("--no-lake", arguments.no_lake, "Read only the rows that the servers hold.");
   command.add_option("--config", arguments.config,
                      "A server.yaml with the s3.* and datalake.* keys that give access to the warehouse.");
-  command.add_option("-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.")
-      ->allow_extra_args(false);
+  add_repeated(command, "-D,--set", arguments.settings, "One such key, as key=value. Overrides --config.");
 }
 
 }  // namespace

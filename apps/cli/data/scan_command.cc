@@ -123,8 +123,8 @@ Status check_rescaled_buckets(const ScanArguments& arguments, const model::Table
   const int32_t wanted = std::ranges::max(arguments.buckets);
   int32_t count = table.bucket_count;
   if (wanted < count) return {};
-  const auto partitions = STROM_TRY(session.ask(
-      [&](client::Admin& admin, Deadline until) { return admin.list_partitions(table.path, {}, until); }));
+  const auto partitions =
+      STROM_TRY(session.ask(&client::Admin::list_partitions, table.path, model::PartitionSpec()));
   for (const client::PartitionInfo& partition : partitions)
     count = std::max(count, partition.bucket_count.value_or(0));
   if (wanted < count) return {};

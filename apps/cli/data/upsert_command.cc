@@ -97,12 +97,9 @@ Command add_upsert_command(CLI::App& app) {
       app.add_subcommand("upsert", "Insert or update the rows of files in a primary-key table.");
   add_table_argument(*command, arguments->table);
   add_path_arguments(*command, arguments->paths);
-  command
-      ->add_option("--columns", arguments->columns,
-                   "Comma-separated list of columns for a partial update, including the primary key. Other "
-                   "columns keep their values.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
+  add_list(*command, "--columns", arguments->columns,
+           "Comma-separated list of columns for a partial update, including the primary key. Other "
+           "columns keep their values.");
   add_file_options(*command, arguments->file, "those of --columns, or else the table's columns");
   add_server_options(*command, arguments->server);
   return with_session(command, arguments, upsert).second;
@@ -114,11 +111,9 @@ Command add_delete_command(CLI::App& app) {
   add_table_argument(*command, arguments->table);
   CLI::Option* keys = command->add_option("KEY", arguments->keys,
                                           "Primary key. The values of a composite key are comma-separated.");
-  const CLI::Option* file = command
-                                ->add_option("--file", arguments->paths,
-                                             "Files, directories or quoted globs with the keys to delete, or "
-                                             "- for standard input. Other columns are ignored.")
-                                ->allow_extra_args(false);
+  const CLI::Option* file = add_repeated(*command, "--file", arguments->paths,
+                                         "Files, directories or quoted globs with the keys to delete, or "
+                                         "- for standard input. Other columns are ignored.");
   command->callback([command, file, keys, arguments] {
     if (file->count() > 0) arguments->paths = paths_of_option(*command, file, keys);
   });

@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "base/options_value.h"
+#include "cli/commands.h"
 #include "model/pipeline_registry.h"
 
 namespace strom::app {
@@ -53,7 +54,7 @@ CLI::Option* add_setting_flag(CLI::App& command, const SettingFlag& flag, Pipeli
 // One value per flag also keeps CLI11 from reading a pattern such as `[ab]` as a list.
 CLI::Option* add_repeated_flag(CLI::App& command, const char* name, std::vector<std::string>& values,
                                const char* help) {
-  return command.add_option(name, values, help)->allow_extra_args(false);
+  return add_repeated(command, name, values, help);
 }
 
 // A comma separates table patterns, but may be part of a topic's regular expression.

@@ -28,6 +28,14 @@ Json json_of(const model::Properties& properties) {
   return json;
 }
 
+Json json_of(const std::vector<model::ServerId>& servers) {
+  Json json = Json::array();
+  for (const model::ServerId server : servers) json.push_back(server.value);
+  return json;
+}
+
+Json json_of(model::ServerId leader) { return leader == model::kNoServer ? Json() : Json(leader.value); }
+
 std::string time_text(model::Timestamp time) { return text::timestamp_text({time.value, 0}, "Z"); }
 
 Json json_of(model::Timestamp time) {

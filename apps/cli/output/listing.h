@@ -25,6 +25,9 @@ Status print_names(Output output, const std::vector<std::string>& names);
 Status print_json(const Json& json);
 
 Json json_of(const model::Properties& properties);
+Json json_of(const std::vector<model::ServerId>& servers);
+// Returns null for kNoServer.
+Json json_of(model::ServerId leader);
 // "2024-02-29 13:45:07.123Z"
 std::string time_text(model::Timestamp time);
 // The same as JSON; null for kNoTimestamp.

@@ -1,6 +1,7 @@
 #include "cli/upload/upload_job.h"
 
 #include "base/display_text.h"
+#include "cli/commands.h"
 #include "cli/data/load_options.h"
 #include "json/json.h"
 #include "load/load_file.h"
@@ -19,10 +20,10 @@ void parse_upload_arguments(UploadJob& job) {
   CLI::App options;
   add_file_options(options, job.file, "");
   options.add_flag("--json-as-text", job.file.read.json_as_text);
-  options.add_option("--columns", job.columns)->allow_extra_args(false)->delimiter(',');
-  options.add_option("--primary-key", job.primary_key)->allow_extra_args(false)->delimiter(',');
-  options.add_option("--partition-by", job.partition_keys)->allow_extra_args(false)->delimiter(',');
-  options.add_option("--column", job.column_types)->allow_extra_args(false);
+  add_list(options, "--columns", job.columns);
+  add_list(options, "--primary-key", job.primary_key);
+  add_list(options, "--partition-by", job.partition_keys);
+  add_repeated(options, "--column", job.column_types);
   options.add_flag("--check", job.check);
   options.add_option("--limit", job.limit)->check(CLI::Range(0, kMaxPreviewRows));
   options.add_flag("--partial", job.partial);

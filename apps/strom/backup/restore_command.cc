@@ -243,17 +243,12 @@ std::pair<CLI::App*, Command> add_restore_command(CLI::App& cluster) {
   auto arguments = std::make_shared<RestoreArguments>();
   CLI::App* command = cluster.add_subcommand(
       "restore", "Rebuild the metadata of a stopped cluster or standalone server from remote storage.");
-  command
-      ->add_option("--config", arguments->configs,
-                   "A server's configuration file; may be repeated. With strom.etcd.endpoints or "
-                   "zookeeper.address, a cluster is restored.")
-      ->allow_extra_args(false)
+  add_repeated(*command, "--config", arguments->configs,
+               "A server's configuration file; may be repeated. With strom.etcd.endpoints or "
+               "zookeeper.address, a cluster is restored.")
       ->check(CLI::ExistingFile);
-  command
-      ->add_option(
-          "-D", arguments->overrides,
-          "Set an option (key=value), taking precedence over the configuration file; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(*command, "-D", arguments->overrides,
+               "Set an option (key=value), taking precedence over the configuration file; may be repeated.");
   command
       ->add_option(
           "--servers", arguments->servers,

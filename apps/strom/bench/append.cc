@@ -43,8 +43,8 @@ struct Run {
 };
 
 Status encode_batches(const Append& arguments, const model::TableInfo& table, Run* run) {
-  const size_t bytes = STROM_TRY(parse_size("--bytes", arguments.bytes));
-  const size_t batch_bytes = STROM_TRY(parse_size("--batch", arguments.batch));
+  const size_t bytes = STROM_TRY(parse_size_option("--bytes", arguments.bytes));
+  const size_t batch_bytes = STROM_TRY(parse_size_option("--batch", arguments.batch));
   run->rows = std::max<uint64_t>(bytes / arguments.row_bytes / arguments.writer.writers, 1);
   const size_t columns = table.schema.columns().size();
   uint64_t number = 0;

@@ -15,12 +15,8 @@ using model::DataType;
 
 void add_options(CLI::App& command, Arguments& arguments) {
   add_output_option(command, arguments.output);
-  command
-      .add_option(
-          "--pid", arguments.processes,
-          "Comma-separated list of local server process IDs whose CPU time and memory usage are reported.")
-      ->allow_extra_args(false)
-      ->delimiter(',');
+  add_list(command, "--pid", arguments.processes,
+           "Comma-separated list of local server process IDs whose CPU time and memory usage are reported.");
   add_server_options(command, arguments.server);
 }
 
@@ -40,11 +36,9 @@ void add_table_options(CLI::App& command, TableArguments& arguments) {
       .add_option("--replication-factor", arguments.replicas,
                   "Replication factor if the table is created. Default: the cluster's default.")
       ->check(CLI::PositiveNumber);
-  command
-      .add_option("--set", arguments.settings,
-                  "Table property (key=value) if the table is created, such as "
-                  "table.log.arrow.compression.type=none.")
-      ->allow_extra_args(false);
+  add_repeated(command, "--set", arguments.settings,
+               "Table property (key=value) if the table is created, such as "
+               "table.log.arrow.compression.type=none.");
 }
 
 void add_writer_options(CLI::App& command, WriterArguments& arguments) {
@@ -107,9 +101,7 @@ Status create_table(Session& session, const model::TablePath& path, model::Table
   STROM_TRY(session.ask([&](Admin& admin, Deadline until) {
     return admin.create_database(path.database, {}, IfExists::kIgnore, until);
   }));
-  return session.ask([&](Admin& admin, Deadline until) {
-    return admin.create_table(path, table, IfExists::kIgnore, until);
-  });
+  return session.ask(&Admin::create_table, path, table, IfExists::kIgnore);
 }
 
 Status create_log_table(Session& session, const model::TablePath& path, const TableArguments& arguments) {
@@ -137,12 +129,6 @@ format::RowValue make_row(int64_t number, size_t bytes, size_t columns) {
     row.fields.emplace_back(std::move(text));
   }
   return row;
-}
-
-Result<size_t> parse_size(std::string_view option, const std::string& text) {
-  const auto size = parse_memory_size(text);
-  if (!size.ok()) return make_error(size.code(), "{}: {}", option, size.error().message);
-  return static_cast<size_t>(*size);
 }
 
 }  // namespace strom::app::bench

@@ -98,7 +98,4 @@ Status create_log_table(Session& session, const model::TablePath& path, const Ta
 // over half.
 format::RowValue make_row(int64_t number, size_t bytes, size_t columns = 2);
 
-// "--bytes" and the like.
-Result<size_t> parse_size(std::string_view option, const std::string& text);
-
 }  // namespace strom::app::bench

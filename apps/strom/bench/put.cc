@@ -54,7 +54,7 @@ Status put(const Put& arguments, Session& session) {
   STROM_TRY(create_keyed_table(session, path, arguments, arguments.sums));
   Run run{.arguments = &arguments, .chosen = Rows(arguments.keys, arguments.popularity)};
   client::UpsertOptions options{.writer = writer_options(arguments.writer)};
-  options.writer.batch_bytes = STROM_TRY(parse_size("--batch", arguments.batch));
+  options.writer.batch_bytes = STROM_TRY(parse_size_option("--batch", arguments.batch));
   options.writer.on_batch = [&run](const client::WrittenBatch& batch) { count_batch(&run, batch); };
   if (arguments.partial) options.columns = {"part", "number", "hits"};
   for (size_t i = 0; i < arguments.writer.writers; ++i) {

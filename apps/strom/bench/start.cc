@@ -32,8 +32,7 @@ auto repeat(std::chrono::steady_clock::time_point end, F attempt) {
 
 // There is a coordinator, and a tablet server.
 Status is_whole(Session& session) {
-  const auto servers =
-      STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.servers(until); }));
+  const auto servers = STROM_TRY(session.ask(&Admin::servers));
   if (servers.coordinator && !servers.tablet_servers.empty()) return {};
   return make_error(ErrorCode::kLeaderNotAvailable,
                     "the cluster has no active coordinator or no live tablet server");

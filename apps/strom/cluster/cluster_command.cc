@@ -12,7 +12,6 @@
 
 namespace strom::app {
 
-using async::Deadline;
 using client::Admin;
 
 namespace {
@@ -37,10 +36,8 @@ Status health(const Arguments& arguments, Session& session) {
 
 Status config(const Arguments& arguments, Session& session) {
   const auto changes = STROM_TRY(parse_changes(arguments.set, arguments.unset));
-  if (!changes.empty())
-    return session.ask([&](Admin& admin, Deadline until) { return admin.alter_options(changes, until); });
-  const auto options =
-      STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.options(until); }));
+  if (!changes.empty()) return session.ask(&Admin::alter_options, changes);
+  const auto options = STROM_TRY(session.ask(&Admin::options));
   Report report(arguments.output, stdout);
   report.begin_list("options", {"key", "value", "altered"});
   for (const client::ClusterOption& option : options)
@@ -97,15 +94,11 @@ Command add_cluster_command(CLI::App& app) {
   CLI::App* config_app =
       add(*group, "config",
           "Show configured options, or change the dynamic configuration with --set and --unset.", *arguments);
-  config_app
-      ->add_option("--set", arguments->set,
-                   "Set a dynamic option (key=value) on all servers; may be repeated.")
-      ->allow_extra_args(false);
-  config_app
-      ->add_option(
-          "--unset", arguments->unset,
-          "Remove a dynamic option by key, so that each server uses its own configuration; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(*config_app, "--set", arguments->set,
+               "Set a dynamic option (key=value) on all servers; may be repeated.");
+  add_repeated(
+      *config_app, "--unset", arguments->unset,
+      "Remove a dynamic option by key, so that each server uses its own configuration; may be repeated.");
 
   auto cluster = std::make_shared<LocalCluster>();
   CLI::App* start_app =
@@ -121,10 +114,8 @@ Command add_cluster_command(CLI::App& app) {
           "Coordinator port. The tablet servers and the metadata store use the following ports. Default: "
           "that of the previous start, or 9123.")
       ->check(CLI::Range(1, 65535));
-  start_app
-      ->add_option("-D", cluster->options,
-                   "Set an option (key=value) on all servers, for later starts too; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(*start_app, "-D", cluster->options,
+               "Set an option (key=value) on all servers, for later starts too; may be repeated.");
   start_app
       ->add_option("--config", cluster->config,
                    "File with options for all servers, one `key: value` per line. Use it for passwords.")

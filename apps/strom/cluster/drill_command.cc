@@ -98,9 +98,7 @@ class Drill {
         .schema = STROM_TRY(schema.build()),
         .distribution = model::Distribution{.bucket_count = 1},
         .properties = {{std::string(model::kReplicationFactorKey), std::to_string(replicas)}}};
-    STROM_TRY(session_.ask([&](Admin& admin, Deadline until) {
-      return admin.create_table(path_, table, client::IfExists::kFail, until);
-    }));
+    STROM_TRY(session_.ask(&Admin::create_table, path_, table, client::IfExists::kFail));
     client::WriterOptions options{.linger = async::Duration(0), .delivery_timeout = 2 * timeout_};
     options.on_batch = [this](const client::WrittenBatch& batch) {
       acknowledged_ += batch.rows;

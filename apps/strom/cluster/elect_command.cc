@@ -170,10 +170,8 @@ std::pair<CLI::App*, Command> add_elect_command(CLI::App& cluster) {
       "elect", "Elect a leader for a bucket whose in-sync replicas are offline or have lost rows.");
   add_table_argument(*command, arguments->table);
   command->add_option("BUCKET", arguments->bucket, "Bucket ID.")->required()->check(CLI::NonNegativeNumber);
-  command
-      ->add_option("--partition", arguments->partition,
-                   "Partition of the bucket: key=value for each partition key.")
-      ->allow_extra_args(false);
+  add_repeated(*command, "--partition", arguments->partition,
+               "Partition of the bucket: key=value for each partition key.");
   command
       ->add_option("--leader", arguments->leader,
                    "Server ID of the new leader. Default: the most up-to-date live replica.")

@@ -186,8 +186,7 @@ Result<bool> is_complete(const LocalCluster& cluster, int port, const rpc::Clien
         session.error().message);
   }
   if (!session.ok()) return false;
-  const auto servers =
-      (*session)->ask([](client::Admin& admin, async::Deadline until) { return admin.servers(until); });
+  const auto servers = (*session)->ask(&client::Admin::servers);
   return servers.ok() && servers->coordinator &&
          servers->tablet_servers.size() == static_cast<size_t>(cluster.tablet_servers);
 }

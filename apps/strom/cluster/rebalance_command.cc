@@ -41,14 +41,6 @@ size_t count(const RebalanceProgress& progress, RebalanceStatus status) {
   return static_cast<size_t>(std::ranges::count(statuses, status));
 }
 
-Json json_of(const std::vector<model::ServerId>& servers) {
-  Json json = Json::array();
-  for (const model::ServerId server : servers) json.push_back(server.value);
-  return json;
-}
-
-Json json_of(model::ServerId leader) { return leader == model::kNoServer ? Json() : Json(leader.value); }
-
 void print_moves(const RebalanceProgress& progress, Report& report) {
   report.begin_list("moves", {"table_id", "partition_id", "bucket", "status", "old_leader", "new_leader",
                               "old_replicas", "new_replicas"});
@@ -72,7 +64,7 @@ void print(const Arguments& arguments, const RebalanceProgress& progress) {
 }
 
 Result<RebalanceProgress> look(Session& session) {
-  auto found = STROM_TRY(session.ask([](Admin& admin, Deadline until) { return admin.rebalance(until); }));
+  auto found = STROM_TRY(session.ask(&Admin::rebalance));
   if (found) return *std::move(found);
   return make_error(ErrorCode::kNoRebalanceInProgress, "this cluster was never rebalanced");
 }

@@ -46,7 +46,7 @@ Status check_own(Table table, const model::TableInfo& found) {
 
 // Creating a database needs a right on the cluster, so this does not try it for one that exists.
 Status ensure_database(Session& session, const std::string& name) {
-  const auto found = session.ask([&](Admin& admin, Deadline until) { return admin.database(name, until); });
+  const auto found = session.ask(&Admin::database, name);
   if (found.code() != ErrorCode::kDatabaseNotExist) return found.ok() ? Status() : found.error();
   return session.ask([&](Admin& admin, Deadline until) {
     return admin.create_database(name, {.custom_properties = {{kCreatorKey, kCreator}}},
@@ -77,9 +77,7 @@ bool means_no_lake(const Error& error) {
 // Clears `with_lake` if the server turns out to have none.
 Status create_table(Session& session, Table table, const model::TablePath& path, bool& with_lake) {
   const auto create = [&](const model::TableDescriptor& descriptor) {
-    return session.ask([&](Admin& admin, Deadline until) {
-      return admin.create_table(path, descriptor, client::IfExists::kFail, until);
-    });
+    return session.ask(&Admin::create_table, path, descriptor, client::IfExists::kFail);
   };
   model::TableDescriptor descriptor = descriptor_of(table, with_lake);
   Status created = create(descriptor);

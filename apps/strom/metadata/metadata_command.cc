@@ -120,17 +120,11 @@ Result<Options> read_store_options(const StoreSettings& settings) {
 }
 
 void add_store_settings(CLI::App& command, StoreSettings& settings) {
-  command
-      .add_option(
-          "--config", settings.configs,
-          "A server's configuration file, with the store's settings and credentials; may be repeated.")
-      ->allow_extra_args(false)
+  add_repeated(command, "--config", settings.configs,
+               "A server's configuration file, with the store's settings and credentials; may be repeated.")
       ->check(CLI::ExistingFile);
-  command
-      .add_option(
-          "-D", settings.overrides,
-          "Set an option (key=value), taking precedence over the configuration file; may be repeated.")
-      ->allow_extra_args(false);
+  add_repeated(command, "-D", settings.overrides,
+               "Set an option (key=value), taking precedence over the configuration file; may be repeated.");
 }
 
 Command add_metadata_command(CLI::App& app) {

@@ -166,11 +166,9 @@ Command add_migrate_command(CLI::App& app) {
   group->require_subcommand(1);
   CLI::App* check = group->add_subcommand(
       "check", "Check, without changing anything, that Strom can take over a stopped Fluss cluster.");
-  check
-      ->add_option("--config", arguments->configs,
-                   "The server.yaml of a Fluss server. With tablet-server.id, its data directories are "
-                   "checked too. May be repeated.")
-      ->allow_extra_args(false)
+  add_repeated(*check, "--config", arguments->configs,
+               "The server.yaml of a Fluss server. With tablet-server.id, its data directories are "
+               "checked too. May be repeated.")
       ->check(CLI::ExistingFile);
   check->add_option(
       "-D", arguments->overrides,

@@ -253,12 +253,10 @@ int run_server(const Arguments& arguments) {
 Command add_process(CLI::App& app, std::string name, std::string what, server::Roles roles) {
   auto arguments = std::make_shared<Arguments>(Arguments{.command = name, .roles = roles});
   CLI::App* command = app.add_subcommand(std::move(name), std::move(what));
-  command
-      ->add_option(
-          "--config", arguments->configs,
-          "Configuration file with one `key: value` per line (Fluss's server.yaml). May be repeated, for "
-          "example to keep secrets apart; later files take precedence.")
-      ->allow_extra_args(false)
+  add_repeated(
+      *command, "--config", arguments->configs,
+      "Configuration file with one `key: value` per line (Fluss's server.yaml). May be repeated, for "
+      "example to keep secrets apart; later files take precedence.")
       ->check(CLI::ExistingFile);
   command->add_option(
       "-D", arguments->overrides,

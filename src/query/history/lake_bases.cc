@@ -134,9 +134,7 @@ Result<Inheritance> LakeBases::inheritance(const SourceBucket& bucket) {
 Result<bool> LakeBases::has_unnoticed_drop() const {
   const model::TableInfo& table = parts_.request().table;
   if (!table.is_partitioned()) return false;
-  const auto partitions = STROM_TRY(parts_.source().ask([&](client::Admin& admin, async::Deadline until) {
-    return admin.list_all_partitions(table.path, until);
-  }));
+  const auto partitions = STROM_TRY(parts_.source().ask(&client::Admin::list_all_partitions, table.path));
   std::set<std::optional<model::PartitionId>> existing;
   for (const client::PartitionInfo& partition : partitions) existing.insert(partition.id);
   return std::ranges::any_of(record_.offsets,

@@ -100,8 +100,7 @@ Result<Timeline::Cuts> Timeline::ask_cuts(const SourceBucket& bucket, int64_t ti
   STROM_TRY(parts_.check_running());
   const model::PhysicalTablePath path{parts_.request().table.path, bucket.partition};
   const auto position = client::Position::time(model::Timestamp(time_ms + 1));
-  auto offsets = parts_.source().ask(
-      [&](client::Admin& admin, async::Deadline until) { return admin.offsets(path, position, until); });
+  auto offsets = parts_.source().ask(&client::Admin::offsets, path, position);
   if (offsets.code() == ErrorCode::kInvalidTimestamp) return cuts_[key] = std::nullopt;
   if (!offsets.ok()) return offsets.error();
   if (std::ssize(*offsets) != bucket.bucket_count)

@@ -51,8 +51,7 @@ Result<std::vector<std::string>> matching_databases(const query::Source& source,
 Result<std::optional<model::TableInfo>> listed_table(const query::Source& source,
                                                      const model::TablePath& path) {
   if (!path.validate().ok()) return std::optional<model::TableInfo>();
-  auto table =
-      source.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+  auto table = source.ask(&client::Admin::table, path);
   if (is_unlisted(table.code())) return std::optional<model::TableInfo>();
   return std::optional(STROM_TRY(std::move(table)));
 }
@@ -81,8 +80,7 @@ Status list_catalog_tables(const query::Source& source, const FlightCommand& com
   if (!command.table_types.empty() && std::ranges::count(command.table_types, kFlightTableType) == 0)
     return {};
   for (const std::string& database : STROM_TRY(matching_databases(source, command.database))) {
-    auto names = source.ask(
-        [&](client::Admin& admin, async::Deadline until) { return admin.list_tables(database, until); });
+    auto names = source.ask(&client::Admin::list_tables, database);
     for (const std::string& name : STROM_TRY(sorted_matches(std::move(names), command.table))) {
       if (command.include_schema) {
         const auto table = STROM_TRY(listed_table(source, {database, name}));

@@ -73,8 +73,7 @@ Result<model::TablePath> ingest_spelling(const query::Source& source, model::Tab
 Result<bool> prepare_ingest_table(const query::Source& source, const model::TablePath& path,
                                   const FlightCommand& command, const arrow::Schema& schema,
                                   IngestTable table) {
-  const auto existing =
-      source.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+  const auto existing = source.ask(&client::Admin::table, path);
   if (existing.ok() && command.if_exists == IfTableExists::kAppend) return false;
   if (existing.ok() && command.if_exists == IfTableExists::kFail)
     return make_error(ErrorCode::kTableAlreadyExist, "table {} already exists", path);

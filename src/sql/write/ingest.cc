@@ -16,8 +16,7 @@ namespace {
 
 Result<WritePlan> ingest_plan(const query::Source& source, const model::TablePath& path,
                               const arrow::Schema& schema) {
-  auto table =
-      source.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+  auto table = source.ask(&client::Admin::table, path);
   if (table.code() == ErrorCode::kTableNotExist || table.code() == ErrorCode::kDatabaseNotExist)
     return Error{ErrorCode::kTableNotExist, table.error().message};
   if (!table.ok()) return write_failure(table.error());
@@ -42,8 +41,7 @@ Result<WritePlan> whole_rows_plan(const model::TableInfo& table) {
 Status check_replacement(const query::Source& source, const model::TablePath& path,
                          const model::TableDescriptor& descriptor, const IngestTable& table) {
   const WriteControl control{source, table.cancelled};
-  const auto old =
-      source.ask([&](client::Admin& admin, async::Deadline until) { return admin.table(path, until); });
+  const auto old = source.ask(&client::Admin::table, path);
   if (!old.ok()) return write_failure(old.error());
   const WritePlan plan = STROM_TRY(whole_rows_plan(STROM_TRY(provisional_table(path, descriptor))));
   if (old->options.lake_enabled || plan.table.options.lake_enabled) {
@@ -90,9 +88,7 @@ Status create_table_for(const query::Source& source, const model::TablePath& pat
   create.options = table.options;
   const model::TableDescriptor descriptor = STROM_TRY(table_descriptor(std::move(create)));
   const auto create_table = [&](client::IfExists if_exists) {
-    return source.ask([&](client::Admin& admin, async::Deadline until) {
-      return admin.create_table(path, descriptor, if_exists, until);
-    });
+    return source.ask(&client::Admin::create_table, path, descriptor, if_exists);
   };
   Status created = create_table(table.if_not_exists && !table.replace ? client::IfExists::kIgnore
                                                                       : client::IfExists::kFail);
@@ -100,9 +96,7 @@ Status create_table_for(const query::Source& source, const model::TablePath& pat
   if (table.replace && created.code() == ErrorCode::kTableAlreadyExist) {
     if (const Status checked = check_replacement(source, path, descriptor, table); !checked.ok())
       return before_any_row(checked.error());
-    const Status dropped = source.ask([&](client::Admin& admin, async::Deadline until) {
-      return admin.drop_table(path, client::IfMissing::kIgnore, until);
-    });
+    const Status dropped = source.ask(&client::Admin::drop_table, path, client::IfMissing::kIgnore);
     if (!dropped.ok()) return write_failure(dropped.error());
     created = create_table(client::IfExists::kFail);
     if (!created.ok()) {

@@ -98,8 +98,7 @@ class RowStatement {
   }
 
   Result<WriteOutcome> send_to_new_table(StagedWrite& write, const WritePlan& draft) {
-    const auto table = control_.source.ask(
-        [&](client::Admin& admin, async::Deadline until) { return admin.table(statement_.path, until); });
+    const auto table = control_.source.ask(&client::Admin::table, statement_.path);
     if (!table.ok()) return write_failure(table.error());
     if (table->schema != draft.table.schema)
       return make_error(kQueryFailed, "it was altered or recreated during the statement");

@@ -31,9 +31,9 @@ void print_layout_warnings(const query::Source& source, const model::Properties&
 }
 
 // A request that was sent is not cancelled, so that its outcome is known.
-Status request_change(const query::Source& source,
-                      const std::function<async::Task<Status>(Admin&, Deadline)>& request) {
-  const Status status = source.ask(request);
+template <class... Request>
+Status request_change(const query::Source& source, const Request&... request) {
+  const Status status = source.ask(request...);
   return status.ok() ? status : write_failure(status.error());
 }
 
@@ -99,9 +99,7 @@ class TableAlteration {
       STROM_TRY(check_unused(renamed.to, renamed.from));
     }
     for (model::ModifyColumn& modified : changes.modify) STROM_TRY(complete(modified));
-    return request_change(source_, [&](Admin& admin, Deadline until) {
-      return admin.alter_columns(table_.path, changes, until);
-    });
+    return request_change(source_, &Admin::alter_columns, table_.path, changes);
   }
 
   Status change_options() const {
@@ -119,9 +117,7 @@ class TableAlteration {
       }
       if (warning) print_warning(source_, *warning);
     }
-    STROM_TRY(request_change(source_, [&](Admin& admin, Deadline until) {
-      return admin.alter_table(table_.path, changes, until);
-    }));
+    STROM_TRY(request_change(source_, &Admin::alter_table, table_.path, changes));
     print_layout_warnings(source_, alter_.set, table_.has_primary_key());
     return {};
   }
@@ -130,9 +126,7 @@ class TableAlteration {
     if (alter_.set.size() > 1)
       return make_error(kQueryInvalid, "{} must be the only option of its statement", kBucketCountOption);
     const int32_t count = STROM_TRY(parse_bucket_count(*alter_.set.find(kBucketCountOption)));
-    STROM_TRY(request_change(source_, [&](Admin& admin, Deadline until) {
-      return admin.set_bucket_count(table_.path, count, until);
-    }));
+    STROM_TRY(request_change(source_, &Admin::set_bucket_count, table_.path, count));
     if (table_.is_topic() || count == table_.bucket_count) return {};
     print_warning(source_,
                   fmt::format("{} is rescaled, so the Python and Rust clients and Java clients before "
@@ -176,9 +170,7 @@ Result<bool> create_described_table(SqlCatalog& catalog, const ClusterStatement&
                                     const model::TableDescriptor& descriptor) {
   const query::Source& source = catalog.source();
   STROM_TRY((WriteControl{source, &catalog.cancelled()}).check_running());
-  const Status created = source.ask([&](Admin& admin, Deadline until) {
-    return admin.create_table(statement.path, descriptor, IfExists::kFail, until);
-  });
+  const Status created = source.ask(&Admin::create_table, statement.path, descriptor, IfExists::kFail);
   if (created.code() == ErrorCode::kTableAlreadyExist && statement.head.conditional) return false;
   if (!created.ok()) return write_failure(created.error());
   for (const std::string& warning : std::get<CreateTableStatement>(statement.body).warnings)
@@ -209,16 +201,13 @@ Status change_schema(SqlCatalog& catalog, const ClusterStatement& statement) {
   }
   if (statement.head.verb == StatementHead::Verb::kDropDatabase) {
     const client::DropDatabase drop{if_missing, std::get<DropStatement>(statement.body).cascade};
-    return request_change(source, [&](Admin& admin, Deadline until) {
-      return admin.drop_database(path.database, drop, until);
-    });
+    return request_change(source, &Admin::drop_database, path.database, drop);
   }
   if (!statement.table) return {};
   if (const auto* alter = std::get_if<AlterTableStatement>(&statement.body))
     return TableAlteration(source, *statement.table, *alter).run();
   STROM_CHECK(statement.head.verb == StatementHead::Verb::kDropTable, "the statement writes rows");
-  return request_change(
-      source, [&](Admin& admin, Deadline until) { return admin.drop_table(path, if_missing, until); });
+  return request_change(source, &Admin::drop_table, path, if_missing);
 }
 
 }  // namespace strom::sql

@@ -26,9 +26,8 @@ Status StagedWrite::stage(columnar::BatchStream batches, std::vector<size_t> tar
 // The writer would create them too, but a refusal would then come after some of the rows.
 Status StagedWrite::create_partitions(const model::TableInfo& table) {
   if (partitions_.empty()) return {};
-  const auto existing = control_.source.ask([&](client::Admin& admin, async::Deadline until) {
-    return admin.list_partitions(table.path, {}, until);
-  });
+  const auto existing =
+      control_.source.ask(&client::Admin::list_partitions, table.path, model::PartitionSpec());
   if (!existing.ok()) return write_failure(existing.error());
   for (const client::PartitionInfo& known : *existing) partitions_.erase(known.partition.name());
   client::Admin admin(control_.source.connection);
