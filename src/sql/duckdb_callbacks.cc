@@ -107,34 +107,6 @@ Result<SqlName> replaced_name(duckdb_v2_replacement_scan_info_handle info) {
   return name;
 }
 
-Result<DuckdbOwner<duckdb_v2_table_function_handle>> make_table_function(
-    duckdb_v2_connection_handle connection, std::string_view name,
-    std::initializer_list<FunctionParameter> parameters, void* data) {
-  duckdb_v2_opaque user_data{data, nullptr, nullptr};
-  const duckdb_v2_str function_name = duckdb_text(name);
-  duckdb_v2_factory_handle factory = nullptr;
-  duckdb_v2_function_signature_handle signature = nullptr;
-  auto function = STROM_DUCKDB_OWNER(table_function);
-  STROM_TRY(STROM_DUCKDB_CALL(connection_get_factory, connection, &factory));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_create, factory, function.out()));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_name, function.get(), &function_name));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_user_data, function.get(), &user_data));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_get_signature, function.get(), &signature));
-  for (const FunctionParameter& parameter : parameters) {
-    const duckdb_v2_str parameter_name = duckdb_text(parameter.name);
-    const duckdb_v2_str type_text = duckdb_text(parameter.type);
-    auto type = STROM_DUCKDB_OWNER(logical_type);
-    auto null = STROM_DUCKDB_OWNER(value);
-    STROM_TRY(STROM_DUCKDB_CALL(factory_create_type_from_text, factory, &type_text, type.out()));
-    if (parameter.optional) STROM_TRY(STROM_DUCKDB_CALL(value_create_null, factory, type.get(), null.out()));
-    STROM_TRY(STROM_DUCKDB_CALL(function_signature_add_parameter, signature, &parameter_name, type.get(),
-                                null.get(),
-                                parameter.optional ? DUCKDB_V2_FUNCTION_PARAMETER_KIND_NAMED_ONLY
-                                                   : DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY));
-  }
-  return function;
-}
-
 Result<std::string> string_argument(duckdb_v2_function_bind_info_handle info, idx_t index) {
   auto argument = STROM_DUCKDB_OWNER(value);
   bool is_null = false;

@@ -56,17 +56,6 @@ Status register_replacement(duckdb_v2_connection_handle connection, void* data,
                             duckdb_v2_replacement_scan_callback_fn callback);
 Result<SqlName> replaced_name(duckdb_v2_replacement_scan_info_handle info);
 
-// A parameter of a table function. An optional one is NULL by default.
-struct FunctionParameter {
-  std::string_view name;
-  std::string_view type;
-  bool optional = false;
-};
-
-// The caller sets the callbacks and registers the function. `data` outlives the connection.
-Result<DuckdbOwner<duckdb_v2_table_function_handle>> make_table_function(
-    duckdb_v2_connection_handle connection, std::string_view name,
-    std::initializer_list<FunctionParameter> parameters, void* data);
 // Returns an empty string for NULL.
 Result<std::string> string_argument(duckdb_v2_function_bind_info_handle info, idx_t index);
 

@@ -3,8 +3,8 @@
 #include <arrow/type.h>
 
 #include "sql/catalog_rows.h"
-#include "sql/duckdb_callbacks.h"
 #include "sql/duckdb_filter.h"
+#include "sql/duckdb_scan.h"
 
 namespace strom::sql {
 
@@ -56,42 +56,12 @@ Status continue_listing(duckdb_v2_table_function_exec_info_handle info, duckdb_v
   });
 }
 
-void on_listing_bind(duckdb_v2_function_bind_info_handle info,
-                     duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context,
-                     DuckdbErrorOut error) {
-  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(function_bind_get_user_data), info);
-  report(bind_listing(info, result, context), catalog, error);
-}
-
-void on_listing_filters(duckdb_v2_table_function_filter_pushdown_info_handle info, duckdb_v2_context_handle,
-                        DuckdbErrorOut error) {
-  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(table_function_filter_pushdown_get_user_data), info);
-  report(filter_listing(info), catalog, error);
-}
-
-void on_listing_start(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle context,
-                      DuckdbErrorOut error) {
-  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(table_function_init_global_get_user_data), info);
-  report(start_listing(info, context, catalog), catalog, error);
-}
-
-void on_listing_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle context,
-                      DuckdbErrorOut error) {
-  auto& catalog = state_of<SqlCatalog>(STROM_DUCKDB(table_function_exec_get_user_data), info);
-  report(continue_listing(info, context), catalog, error);
-}
-
 }  // namespace
 
 Status register_catalog(duckdb_v2_connection_handle connection, SqlCatalog& catalog) {
-  const auto owner = STROM_TRY(make_table_function(
-      connection, "strom_catalog", {{"kind", "VARCHAR"}, {"name", "VARCHAR", true}}, &catalog));
-  duckdb_v2_table_function_handle function = owner.get();
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_bind_callback, function, on_listing_bind));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_filter_pushdown_callback, function, on_listing_filters));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_global_callback, function, on_listing_start));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_exec_callback, function, on_listing_chunk));
-  return STROM_DUCKDB_CALL(connection_register_table_function, connection, function);
+  return register_table_function(connection, "strom_catalog",
+                                 {{"kind", "VARCHAR"}, {"name", "VARCHAR", true}},
+                                 {catalog, bind_listing, filter_listing, start_listing, continue_listing});
 }
 
 }  // namespace strom::sql

@@ -77,7 +77,76 @@ void on_scan_progress(duckdb_v2_table_function_progress_info_handle info, duckdb
   (void)STROM_DUCKDB_CALL(table_function_progress_set_progress, info, scan.progress());
 }
 
+void on_function_bind(duckdb_v2_function_bind_info_handle info,
+                      duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context,
+                      DuckdbErrorOut error) {
+  const auto& function = state_of<TableFunction>(STROM_DUCKDB(function_bind_get_user_data), info);
+  report(function.bind(info, result, context), function.catalog, error);
+}
+
+void on_function_filters(duckdb_v2_table_function_filter_pushdown_info_handle info, duckdb_v2_context_handle,
+                         DuckdbErrorOut error) {
+  const auto& function =
+      state_of<TableFunction>(STROM_DUCKDB(table_function_filter_pushdown_get_user_data), info);
+  report(function.filter(info), function.catalog, error);
+}
+
+void on_function_start(duckdb_v2_table_function_init_global_info_handle info,
+                       duckdb_v2_context_handle context, DuckdbErrorOut error) {
+  const auto& function =
+      state_of<TableFunction>(STROM_DUCKDB(table_function_init_global_get_user_data), info);
+  report(function.start(info, context, function.catalog), function.catalog, error);
+}
+
+void on_function_chunk(duckdb_v2_table_function_exec_info_handle info, duckdb_v2_context_handle context,
+                       DuckdbErrorOut error) {
+  const auto& function = state_of<TableFunction>(STROM_DUCKDB(table_function_exec_get_user_data), info);
+  report(function.produce(info, context), function.catalog, error);
+}
+
+Status set_callbacks(duckdb_v2_table_function_handle function, const TableFunction& callbacks) {
+  STROM_TRY(set_state(STROM_DUCKDB(table_function_set_user_data), function,
+                      std::make_unique<TableFunction>(callbacks)));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_bind_callback, function, on_function_bind));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_global_callback, function, on_function_start));
+  if (callbacks.filter)
+    STROM_TRY(STROM_DUCKDB_CALL(table_function_set_filter_pushdown_callback, function, on_function_filters));
+  if (callbacks.produce)
+    return STROM_DUCKDB_CALL(table_function_set_exec_callback, function, on_function_chunk);
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_projection_pushdown, function, true));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_local_callback, function, on_scan_thread));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_exec_callback, function, on_scan_chunk));
+  return STROM_DUCKDB_CALL(table_function_set_progress_callback, function, on_scan_progress);
+}
+
 }  // namespace
+
+Status register_table_function(duckdb_v2_connection_handle connection, std::string_view name,
+                               std::initializer_list<FunctionParameter> parameters,
+                               const TableFunction& callbacks) {
+  const duckdb_v2_str function_name = duckdb_text(name);
+  duckdb_v2_factory_handle factory = nullptr;
+  duckdb_v2_function_signature_handle signature = nullptr;
+  auto function = STROM_DUCKDB_OWNER(table_function);
+  STROM_TRY(STROM_DUCKDB_CALL(connection_get_factory, connection, &factory));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_create, factory, function.out()));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_name, function.get(), &function_name));
+  STROM_TRY(STROM_DUCKDB_CALL(table_function_get_signature, function.get(), &signature));
+  for (const FunctionParameter& parameter : parameters) {
+    const duckdb_v2_str parameter_name = duckdb_text(parameter.name);
+    const duckdb_v2_str type_text = duckdb_text(parameter.type);
+    auto type = STROM_DUCKDB_OWNER(logical_type);
+    auto null = STROM_DUCKDB_OWNER(value);
+    STROM_TRY(STROM_DUCKDB_CALL(factory_create_type_from_text, factory, &type_text, type.out()));
+    if (parameter.optional) STROM_TRY(STROM_DUCKDB_CALL(value_create_null, factory, type.get(), null.out()));
+    STROM_TRY(STROM_DUCKDB_CALL(function_signature_add_parameter, signature, &parameter_name, type.get(),
+                                null.get(),
+                                parameter.optional ? DUCKDB_V2_FUNCTION_PARAMETER_KIND_NAMED_ONLY
+                                                   : DUCKDB_V2_FUNCTION_PARAMETER_KIND_POSITIONAL_ONLY));
+  }
+  STROM_TRY(set_callbacks(function.get(), callbacks));
+  return STROM_DUCKDB_CALL(connection_register_table_function, connection, function.get());
+}
 
 Result<std::vector<size_t>> wanted_columns(duckdb_v2_table_function_init_global_info_handle info) {
   std::vector<size_t> columns;
@@ -96,13 +165,6 @@ Status start_scan(duckdb_v2_table_function_init_global_info_handle info, OpenSca
   auto running = std::make_shared<RunningScan>(RunningScan{std::move(scan), catalog});
   return set_state(STROM_DUCKDB(table_function_init_global_set_global_state), info,
                    std::make_unique<RunningScanPtr>(std::move(running)));
-}
-
-Status set_scan_callbacks(duckdb_v2_table_function_handle function) {
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_projection_pushdown, function, true));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_local_callback, function, on_scan_thread));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_exec_callback, function, on_scan_chunk));
-  return STROM_DUCKDB_CALL(table_function_set_progress_callback, function, on_scan_progress);
 }
 
 }  // namespace strom::sql

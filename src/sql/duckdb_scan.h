@@ -1,4 +1,5 @@
-// The execution side of a table function whose rows come as Arrow batches on several threads. Any thread.
+// Registers table functions, and executes those whose rows come as Arrow batches on several threads. Any
+// thread.
 #pragma once
 
 #include <functional>
@@ -18,9 +19,31 @@ struct OpenScan {
 
 // The positions of the columns that DuckDB wants, in the order that it wants them.
 Result<std::vector<size_t>> wanted_columns(duckdb_v2_table_function_init_global_info_handle info);
-// Call it from the function's init_global callback. Errors of the scan are reported to `catalog`.
+// Call it from the function's `start` callback. Errors of the scan are reported to `catalog`.
 Status start_scan(duckdb_v2_table_function_init_global_info_handle info, OpenScan scan, SqlCatalog& catalog);
-// Enables projection pushdown, and sets the callbacks that follow init_global.
-Status set_scan_callbacks(duckdb_v2_table_function_handle function);
+
+// A parameter of a table function. An optional one is NULL by default.
+struct FunctionParameter {
+  std::string_view name;
+  std::string_view type;
+  bool optional = false;
+};
+
+struct TableFunction {
+  SqlCatalog& catalog;  // It receives the callbacks' errors, and outlives the connection.
+  std::function<Status(duckdb_v2_function_bind_info_handle, duckdb_v2_table_function_bind_info_handle,
+                       duckdb_v2_context_handle)>
+      bind;
+  std::function<Status(duckdb_v2_table_function_filter_pushdown_info_handle)> filter;  // It may be empty.
+  std::function<Status(duckdb_v2_table_function_init_global_info_handle, duckdb_v2_context_handle,
+                       SqlCatalog&)>
+      start;
+  // If this is empty, `start` must call start_scan(), and projections are pushed down.
+  std::function<Status(duckdb_v2_table_function_exec_info_handle, duckdb_v2_context_handle)> produce;
+};
+
+Status register_table_function(duckdb_v2_connection_handle connection, std::string_view name,
+                               std::initializer_list<FunctionParameter> parameters,
+                               const TableFunction& callbacks);
 
 }  // namespace strom::sql

@@ -98,8 +98,8 @@ Result<columnar::SchemaPtr> declared_schema(const TableReference& reference, Tab
   return columnar::from_arrow(columnar::row_schema(columns)->WithNames(sql_column_names(columns)));
 }
 
-Status bind_table(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle result,
-                  duckdb_v2_context_handle context, TableAccess& access) {
+Status bind_table(TableAccess& access, duckdb_v2_function_bind_info_handle info,
+                  duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context) {
   BoundTable bound{STROM_TRY(reference_of_call(info, access.catalog)), std::make_shared<PushedFilters>()};
   bound.only_count = STROM_TRY(integer_argument(info, 4)) == 1 && bound.reference.is_plain();
   if (!bound.only_count) access.direct.note_scan(bound.reference, bound.filters);
@@ -157,7 +157,8 @@ class UntimedRowsWarning {
   std::atomic<bool> armed_;
 };
 
-Status open_scan(duckdb_v2_table_function_init_global_info_handle info, SqlCatalog& catalog) {
+Status open_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
+                 SqlCatalog& catalog) {
   const auto& bound = state_of<BoundTable>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
   const std::vector<size_t> columns =
       bound.only_count ? std::vector<size_t>() : STROM_TRY(wanted_columns(info));
@@ -185,44 +186,17 @@ void on_name(duckdb_v2_replacement_scan_info_handle info, duckdb_v2_context_hand
   report(replace_name(info, context, access), access.catalog, error);
 }
 
-void on_bind(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle result,
-             duckdb_v2_context_handle context, DuckdbErrorOut error) {
-  auto& access = state_of<TableAccess>(STROM_DUCKDB(function_bind_get_user_data), info);
-  report(bind_table(info, result, context, access), access.catalog, error);
-}
-
-void on_filters(duckdb_v2_table_function_filter_pushdown_info_handle info, duckdb_v2_context_handle,
-                DuckdbErrorOut error) {
-  auto& access = state_of<TableAccess>(STROM_DUCKDB(table_function_filter_pushdown_get_user_data), info);
-  report(note_filters(info), access.catalog, error);
-}
-
-void on_scan(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
-             DuckdbErrorOut error) {
-  auto& access = state_of<TableAccess>(STROM_DUCKDB(table_function_init_global_get_user_data), info);
-  report(open_scan(info, access.catalog), access.catalog, error);
-}
-
-Status register_function(duckdb_v2_connection_handle connection, TableAccess& access) {
-  const auto owner = STROM_TRY(make_table_function(connection, kScanFunction,
-                                                   {{"name", "VARCHAR"},
-                                                    {"metadata", "VARCHAR", true},
-                                                    {"at_unit", "VARCHAR", true},
-                                                    {"at_value", "BIGINT", true},
-                                                    {"only_count", "BIGINT", true}},
-                                                   &access));
-  duckdb_v2_table_function_handle function = owner.get();
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_bind_callback, function, on_bind));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_filter_pushdown_callback, function, on_filters));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_global_callback, function, on_scan));
-  STROM_TRY(set_scan_callbacks(function));
-  return STROM_DUCKDB_CALL(connection_register_table_function, connection, function);
-}
-
 }  // namespace
 
 Status register_tables(duckdb_v2_connection_handle connection, TableAccess& access) {
-  STROM_TRY(register_function(connection, access));
+  STROM_TRY(register_table_function(
+      connection, kScanFunction,
+      {{"name", "VARCHAR"},
+       {"metadata", "VARCHAR", true},
+       {"at_unit", "VARCHAR", true},
+       {"at_value", "BIGINT", true},
+       {"only_count", "BIGINT", true}},
+      {access.catalog, std::bind_front(bind_table, std::ref(access)), note_filters, open_scan}));
   return register_replacement(connection, &access, on_name);
 }
 

@@ -17,8 +17,8 @@ constexpr std::string_view kStreamFunction = "strom_stream";
 
 using StreamPtr = std::shared_ptr<const DirectStream>;
 
-Status bind_stream(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_function_bind_info_handle result,
-                   duckdb_v2_context_handle context, const DirectScans& scans) {
+Status bind_stream(const DirectScans& scans, duckdb_v2_function_bind_info_handle info,
+                   duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context) {
   StreamPtr stream = scans.stream(STROM_TRY(string_argument(info, 0)));
   if (stream == nullptr) return make_error(kQueryInvalid, "{} is for Strom's own use", kStreamFunction);
   STROM_TRY(declare_columns(result, context, *stream->schema));
@@ -30,23 +30,11 @@ Status bind_stream(duckdb_v2_function_bind_info_handle info, duckdb_v2_table_fun
                    std::make_unique<StreamPtr>(std::move(stream)));
 }
 
-Status open_stream(duckdb_v2_table_function_init_global_info_handle info, SqlCatalog& catalog) {
+Status open_stream(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
+                   SqlCatalog& catalog) {
   const auto& stream = state_of<StreamPtr>(STROM_DUCKDB(table_function_init_global_get_bind_data), info);
   const std::vector<size_t> columns = STROM_TRY(wanted_columns(info));
   return start_scan(info, STROM_TRY(stream->open(columns)), catalog);
-}
-
-void on_stream_bind(duckdb_v2_function_bind_info_handle info,
-                    duckdb_v2_table_function_bind_info_handle result, duckdb_v2_context_handle context,
-                    DuckdbErrorOut error) {
-  const auto& scans = state_of<DirectScans>(STROM_DUCKDB(function_bind_get_user_data), info);
-  report(bind_stream(info, result, context, scans), scans.catalog(), error);
-}
-
-void on_stream_open(duckdb_v2_table_function_init_global_info_handle info, duckdb_v2_context_handle,
-                    DuckdbErrorOut error) {
-  const auto& scans = state_of<DirectScans>(STROM_DUCKDB(table_function_init_global_get_user_data), info);
-  report(open_stream(info, scans.catalog()), scans.catalog(), error);
 }
 
 }  // namespace
@@ -120,12 +108,10 @@ StreamPtr DirectScans::stream(const std::string& number) const {
 }
 
 Status register_direct_streams(duckdb_v2_connection_handle connection, DirectScans& scans) {
-  const auto function =
-      STROM_TRY(make_table_function(connection, kStreamFunction, {{"number", "VARCHAR"}}, &scans));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_bind_callback, function.get(), on_stream_bind));
-  STROM_TRY(STROM_DUCKDB_CALL(table_function_set_init_global_callback, function.get(), on_stream_open));
-  STROM_TRY(set_scan_callbacks(function.get()));
-  return STROM_DUCKDB_CALL(connection_register_table_function, connection, function.get());
+  return register_table_function(connection, kStreamFunction, {{"number", "VARCHAR"}},
+                                 {.catalog = scans.catalog(),
+                                  .bind = std::bind_front(bind_stream, std::cref(scans)),
+                                  .start = open_stream});
 }
 
 }  // namespace strom::sql
