@@ -1,7 +1,5 @@
 #include "iceberg/options.h"
 
-#include <charconv>
-
 #include "base/strings.h"
 
 namespace strom::iceberg {
@@ -55,8 +53,8 @@ Status read_property(const std::string& key, const std::string& value, Options& 
   constexpr std::string_view kColumnMetrics = "write.metadata.metrics.column.";
   for (const IntegerOption& option : kIntegerOptions) {
     if (key != option.key) continue;
-    const auto number = parse_integer(value);
-    if (!number || *number < option.min || *number > option.max)
+    const auto number = parse_integer(value, option.min, option.max);
+    if (!number)
       return invalid_property(key, value, fmt::format("an integer from {} to {}", option.min, option.max));
     options.*option.member = *number;
   }
@@ -80,13 +78,6 @@ Result<Options> Options::parse(const StringMap& properties) {
   Options options;
   for (const auto& [key, value] : properties) STROM_TRY(read_property(key, value, options));
   return options;
-}
-
-std::optional<int64_t> parse_integer(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc{} || end != text.end()) return std::nullopt;
-  return number;
 }
 
 }  // namespace strom::iceberg

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/parse_integer.h"
 #include "iceberg/json.h"
 
 namespace strom::iceberg {
@@ -39,8 +40,5 @@ struct Options {
   // kInvalidConfig names the property.
   static Result<Options> parse(const StringMap& properties);
 };
-
-// Nullopt unless all of `text` is a decimal integer.
-std::optional<int64_t> parse_integer(std::string_view text);
 
 }  // namespace strom::iceberg

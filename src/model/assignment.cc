@@ -1,9 +1,8 @@
 #include "model/assignment.h"
 
-#include <charconv>
-
 #include <fmt/ranges.h>
 
+#include "base/parse_integer.h"
 #include "json/object.h"
 #include "model/json.h"
 
@@ -22,15 +21,6 @@ std::string print(const BucketAssignments& buckets) {
   return "{" + text + "}";
 }
 
-Result<BucketId> bucket_id(std::string_view name) {
-  int32_t id = 0;
-  auto [end, failure] = std::from_chars(name.data(), name.data() + name.size(), id);
-  if (failure != std::errc{} || end != name.data() + name.size() || id < 0) {
-    return make_error(kCode, "assignment node: invalid bucket ID '{}'", name);
-  }
-  return BucketId(id);
-}
-
 Result<PartitionAssignment> assignment_from(std::string_view text, bool has_table_id) {
   const json::Sorted document = json::parse_or_null(text);
   if (!document.is_object()) return make_error(kCode, "assignment node: not a JSON object");
@@ -39,7 +29,9 @@ Result<PartitionAssignment> assignment_from(std::string_view text, bool has_tabl
   const json::Object lists(in.get("buckets"), status);
   PartitionAssignment assignment{TableId(has_table_id ? in.int64("table_id") : 0), {}};
   for (const auto& [name, replicas] : in.entries("buckets")) {
-    std::vector<ServerId>& servers = assignment.buckets[STROM_TRY(bucket_id(name))];
+    const auto bucket = parse_integer<int32_t>(name, 0);
+    if (!bucket) return make_error(kCode, "assignment node: invalid bucket ID '{}'", name);
+    std::vector<ServerId>& servers = assignment.buckets[BucketId(*bucket)];
     if (!replicas.is_array())
       return make_error(kCode, "assignment node: bucket {} has no replica list", name);
     for (const int64_t id : lists.int64s(name)) servers.emplace_back(static_cast<int32_t>(id));

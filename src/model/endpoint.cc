@@ -1,10 +1,10 @@
 #include "model/endpoint.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/format.h>
 
+#include "base/parse_integer.h"
 #include "base/strings.h"
 
 namespace strom::model {
@@ -32,12 +32,8 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   size_t scheme = text.find("://");
   size_t colon = text.rfind(':');
   if (scheme == std::string_view::npos || scheme == 0 || colon < scheme + 3) return wrong();
-  std::string_view port_text = text.substr(colon + 1);
-  int32_t port = 0;
-  auto [end, failure] = std::from_chars(port_text.data(), port_text.data() + port_text.size(), port);
-  if (failure != std::errc{} || end != port_text.data() + port_text.size() || port < 0 || port > 65535) {
-    return wrong();
-  }
+  const int32_t port = parse_integer<int32_t>(text.substr(colon + 1)).value_or(-1);
+  if (port < 0 || port > 65535) return wrong();
   std::string host = STROM_TRY(parse_host(text.substr(scheme + 3, colon - scheme - 3)));
   return Endpoint{std::string(text.substr(0, scheme)), std::move(host), port};
 }

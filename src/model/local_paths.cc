@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/parse_integer.h"
 
 namespace strom::model::local_paths {
 namespace {
@@ -19,10 +19,7 @@ constexpr std::array<std::string_view, 4> kSuffixes = {kLogSuffix, kIndexSuffix,
 
 template <class Number>
 std::optional<Number> number(std::string_view text) {
-  if (text.empty() || text.find_first_not_of("0123456789") != std::string_view::npos) return std::nullopt;
-  Number value{};
-  auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return failure == std::errc{} ? std::optional(value) : std::nullopt;
+  return text.starts_with('-') ? std::nullopt : parse_integer<Number>(text);
 }
 
 std::string parent_dir(const PhysicalTablePath& path, const TableBucket& bucket) {

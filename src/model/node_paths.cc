@@ -1,19 +1,17 @@
 #include "model/node_paths.h"
 
-#include <charconv>
 #include <vector>
 
 #include <fmt/format.h>
+
+#include "base/parse_integer.h"
 
 namespace strom::model::node_paths {
 namespace {
 
 template <class Number>
 std::optional<Number> number(std::string_view text) {
-  Number value{};
-  auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (failure != std::errc{} || end != text.data() + text.size() || value < 0) return std::nullopt;
-  return value;
+  return parse_integer<Number>(text, 0);
 }
 
 // The parts of a path below `prefix`, or none when it is not below it.

@@ -1,10 +1,9 @@
 #include "model/remote_paths.h"
 
-#include <charconv>
-
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "base/parse_integer.h"
 #include "model/local_paths.h"
 
 namespace strom::model::remote_paths {
@@ -33,11 +32,7 @@ std::string snapshot_dir(int64_t snapshot_id) { return fmt::format("{}{}", kSnap
 
 std::optional<int64_t> parse_snapshot_dir(std::string_view name) {
   if (!name.starts_with(kSnapshotPrefix)) return std::nullopt;
-  name.remove_prefix(kSnapshotPrefix.size());
-  int64_t id = 0;
-  const auto [end, failure] = std::from_chars(name.data(), name.data() + name.size(), id);
-  if (failure != std::errc{} || end != name.data() + name.size() || id < 0) return std::nullopt;
-  return id;
+  return parse_integer(name.substr(kSnapshotPrefix.size()), 0);
 }
 
 std::string kv_lease_dir(std::string_view lease_id) { return fmt::format("lease/kv-snapshot/{}", lease_id); }

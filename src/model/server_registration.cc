@@ -1,10 +1,9 @@
 #include "model/server_registration.h"
 
-#include <charconv>
-
 #include <nlohmann/json.hpp>
 
 #include "base/endian.h"
+#include "base/parse_integer.h"
 #include "model/json.h"
 
 namespace strom::model {
@@ -29,9 +28,7 @@ Result<std::vector<Endpoint>> endpoints_from(const JsonObject& object,
 }
 
 Result<ServerId> server_id(std::string_view name, std::string_view what) {
-  int32_t server = 0;
-  auto [end, failure] = std::from_chars(name.data(), name.data() + name.size(), server);
-  if (failure == std::errc{} && end == name.data() + name.size()) return ServerId(server);
+  if (const auto server = parse_integer<int32_t>(name)) return ServerId(*server);
   return make_error(kCode, "{}: invalid server ID '{}'", what, name);
 }
 
@@ -168,12 +165,8 @@ Result<int64_t> decode_counter(ByteView bytes) {
 std::string encode_coordinator_epoch(CoordinatorEpoch epoch) { return fmt::to_string(epoch.value); }
 
 Result<CoordinatorEpoch> decode_coordinator_epoch(std::string_view text) {
-  int32_t epoch = 0;
-  auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), epoch);
-  if (failure != std::errc{} || end != text.data() + text.size()) {
-    return make_error(kCode, "coordinator epoch node: expected a decimal number, found '{}'", text);
-  }
-  return CoordinatorEpoch(epoch);
+  if (const auto epoch = parse_integer<int32_t>(text)) return CoordinatorEpoch(*epoch);
+  return make_error(kCode, "coordinator epoch node: expected a decimal number, found '{}'", text);
 }
 
 }  // namespace strom::model

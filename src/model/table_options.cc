@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <functional>
 #include <span>
 
 #include <fmt/ranges.h>
 
+#include "base/parse_integer.h"
 #include "base/quantity.h"
 #include "base/strings.h"
 #include "model/lake_layout.h"
@@ -60,14 +60,12 @@ Status read_enum(std::string_view key, const std::string& value, std::span<const
 
 template <class To>
 Status read_number(std::string_view key, const std::string& value, To& to) {
-  typename ValueOf<To>::type number = 0;
+  using Number = ValueOf<To>::type;
   std::string_view digits = value;
   if (digits.size() > 1 && digits[0] == '+' && digits[1] != '-') digits.remove_prefix(1);
-  auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  if (failure != std::errc{} || end != digits.data() + digits.size()) {
-    return wrong(key, value, fmt::format("a {}-bit integer", 8 * sizeof(number)));
-  }
-  to = number;
+  const auto number = parse_integer<Number>(digits);
+  if (!number) return wrong(key, value, fmt::format("a {}-bit integer", 8 * sizeof(Number)));
+  to = *number;
   return {};
 }
 

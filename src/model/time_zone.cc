@@ -1,7 +1,6 @@
 #include "model/time_zone.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdlib>
 #include <fstream>
 #include <iterator>
@@ -9,6 +8,7 @@
 #include <vector>
 
 #include "base/endian.h"
+#include "base/parse_integer.h"
 #include "model/posix_tz.h"
 
 namespace strom::model {
@@ -69,11 +69,7 @@ std::optional<int32_t> parse_offset(std::string_view text) {
     hours.remove_suffix(2);
   }
   auto number = [](std::string_view part) -> std::optional<int32_t> {
-    if (part.empty() || part.size() > 2 || part.find_first_not_of("0123456789") != std::string_view::npos)
-      return {};
-    int32_t value = 0;
-    std::from_chars(part.data(), part.data() + part.size(), value);
-    return value;
+    return part.size() > 2 || part.starts_with('-') ? std::nullopt : parse_integer<int32_t>(part);
   };
   auto hour = number(hours);
   auto minute = minutes.empty() && colon == std::string_view::npos ? std::optional(0) : number(minutes);

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
+#include "base/parse_integer.h"
 #include "base/text_cursor.h"
 #include "model/column_change_text.h"
 
@@ -137,11 +137,8 @@ class Parser {
   }
 
   Result<int32_t> number() {
-    const std::string_view digits = in_.word();
-    int32_t value = 0;
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    if (error != std::errc() || end != digits.data() + digits.size()) return expected("a preceding number");
-    return value;
+    if (const auto value = parse_integer<int32_t>(in_.word())) return *value;
+    return expected("a preceding number");
   }
 
   // "(n)" or "(n, m)", or nothing.

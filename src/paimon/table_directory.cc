@@ -1,9 +1,9 @@
 #include "paimon/table_directory.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
+#include "base/parse_integer.h"
 #include "paimon/partition_path.h"
 #include "paimon/table_options.h"
 
@@ -74,10 +74,7 @@ Result<std::map<int64_t, fs::FileEntry>> TableDirectory::list_numbered(const std
   std::map<int64_t, fs::FileEntry> by_id;
   for (const fs::FileEntry& file : files) {
     if (file.is_directory || !file.name.starts_with(prefix)) continue;
-    const char* end = file.name.data() + file.name.size();
-    int64_t id = 0;
-    const auto parsed = std::from_chars(file.name.data() + prefix.size(), end, id);
-    if (parsed.ec == std::errc() && parsed.ptr == end && id >= 0 && id < kMaxId) by_id[id] = file;
+    if (const auto id = parse_integer(file.name.substr(prefix.size()), 0, kMaxId - 1)) by_id[*id] = file;
   }
   return by_id;
 }

@@ -1,8 +1,8 @@
 #include "paimon/table_options.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_integer.h"
 #include "base/quantity.h"
 #include "base/strings.h"
 
@@ -61,14 +61,6 @@ Status check_restrictions(const TableSchema& schema, std::span<const Restriction
   return {};
 }
 
-std::optional<int64_t> parse_option_integer(std::string_view text, int64_t min) {
-  int32_t number = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (parsed.ec != std::errc() || parsed.ptr != text.data() + text.size() || number < min)
-    return std::nullopt;
-  return number;
-}
-
 Error invalid_option(const TableSchema& schema, const char* key, std::string_view expected) {
   return make_error(ErrorCode::kInvalidConfig, "invalid Paimon option {}={}; expected {}", key,
                     schema.option(key), expected);
@@ -76,7 +68,7 @@ Error invalid_option(const TableSchema& schema, const char* key, std::string_vie
 
 Status read_integer_option(const TableSchema& schema, const char* key, int64_t min, int64_t& value) {
   if (!schema.options.contains(key)) return {};
-  const std::optional<int64_t> number = parse_option_integer(schema.option(key), min);
+  const std::optional<int64_t> number = parse_integer(schema.option(key), min, INT32_MAX);
   if (!number) return invalid_option(schema, key, fmt::format("an integer of at least {}", min));
   value = *number;
   return {};
@@ -96,7 +88,7 @@ Result<int64_t> bound_characters_option(const TableSchema& schema) {
   if (mode == "full") return int64_t{std::numeric_limits<int32_t>::max()};
   if (mode.starts_with(kTruncate) && mode.ends_with(')')) {
     if (const auto length =
-            parse_option_integer(mode.substr(kTruncate.size(), mode.size() - kTruncate.size() - 1), 1))
+            parse_integer<int32_t>(mode.substr(kTruncate.size(), mode.size() - kTruncate.size() - 1), 1))
       return *length;
   }
   return invalid_option(schema, "metadata.stats-mode", "none, counts, truncate(N) or full");

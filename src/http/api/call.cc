@@ -1,10 +1,9 @@
 #include "http/api/call.h"
 
-#include <charconv>
-
 #include <fmt/ranges.h>
 
 #include "auth/access_control.h"
+#include "base/parse_integer.h"
 #include "base/strings.h"
 #include "json/json.h"
 #include "rpc/proto/partition.pb.h"
@@ -26,10 +25,7 @@ Result<std::optional<int32_t>> ApiCall::integer(std::string_view name, int32_t m
 Result<std::optional<int64_t>> ApiCall::integer64(std::string_view name, int64_t min, int64_t max) const {
   const auto given = text(name);
   if (!given) return std::optional<int64_t>();
-  int64_t value = 0;
-  const char* end = given->data() + given->size();
-  const auto [stopped, error] = std::from_chars(given->data(), end, value);
-  if (error == std::errc() && stopped == end && value >= min && value <= max) return std::optional(value);
+  if (const auto value = parse_integer(*given, min, max)) return value;
   return make_error(ErrorCode::kInvalidConfig, "invalid parameter {}='{}'; expected an integer from {} to {}",
                     name, *given, min, max);
 }

@@ -1,10 +1,10 @@
 #include "http/api/cursor.h"
 
 #include <array>
-#include <charconv>
 #include <iterator>
 
 #include "base/options_value.h"
+#include "base/parse_integer.h"
 
 namespace strom::http {
 
@@ -16,8 +16,9 @@ std::optional<std::array<int64_t, 3>> parse_triple(std::string_view text) {
   std::array<int64_t, 3> numbers{};
   if (parts.size() != numbers.size()) return std::nullopt;
   for (size_t i = 0; i < numbers.size(); ++i) {
-    const auto [stopped, error] = std::from_chars(parts[i].begin(), parts[i].end(), numbers[i]);
-    if (error != std::errc() || stopped != parts[i].end() || numbers[i] < -1) return std::nullopt;
+    const auto number = parse_integer(parts[i], -1);
+    if (!number) return std::nullopt;
+    numbers[i] = *number;
   }
   if (numbers[1] > INT32_MAX) return std::nullopt;
   return numbers;

@@ -3,20 +3,11 @@
 #include <nlohmann/json.hpp>
 
 #include "base/display_text.h"
+#include "base/parse_integer.h"
 
 namespace strom::http::schemas {
 
 using async::Task;
-
-namespace {
-
-std::optional<int32_t> parse_int32(std::string_view text) {
-  int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
-
-}  // namespace
 
 std::string Call::subject() const {
   const auto found = request.path_parameters.find("subject");
@@ -25,7 +16,7 @@ std::string Call::subject() const {
 
 Result<int32_t> Call::version() const {
   const std::string& text = request.path_parameters.at("version");
-  const int32_t number = text == "latest" ? model::kLatestVersion : parse_int32(text).value_or(0);
+  const int32_t number = text == "latest" ? model::kLatestVersion : parse_integer<int32_t>(text).value_or(0);
   if (number > 0 || number == model::kLatestVersion) return number;
   return registry_error(RegistryCode::kInvalidVersion,
                         "invalid version '{}'; expected a positive integer or 'latest'", excerpt(text));
@@ -33,7 +24,7 @@ Result<int32_t> Call::version() const {
 
 Result<int32_t> Call::id() const {
   const std::string& text = request.path_parameters.at("id");
-  if (const auto number = parse_int32(text)) return *number;
+  if (const auto number = parse_integer<int32_t>(text)) return *number;
   return registry_error(RegistryCode::kSchemaNotFound, "invalid schema ID '{}'; expected an integer",
                         excerpt(text));
 }
@@ -48,8 +39,8 @@ bool Call::shows(bool deleted) const {
 }
 
 Result<Json> Call::page(Json all) const {
-  const int32_t offset = parse_int32(request.parameter("offset").value_or("0")).value_or(-1);
-  const auto limit = parse_int32(request.parameter("limit").value_or("-1"));
+  const int32_t offset = parse_integer<int32_t>(request.parameter("offset").value_or("0")).value_or(-1);
+  const auto limit = parse_integer<int32_t>(request.parameter("limit").value_or("-1"));
   if (offset < 0 || !limit)
     return registry_error(RegistryCode::kBadRequest,
                           "expected integers for 'offset' and 'limit', and no negative offset");
