@@ -51,15 +51,17 @@ async::Task<Result<Captured>> capture(async::EventLoop& loop, Child& child, Capt
                      .errors = read_memory_file(child.errors(), 0, kCapturedErrorBytes)};
 }
 
-async::Task<Result<Captured>> capture(async::EventLoop& loop, std::vector<std::string> command,
-                                      std::string input, CaptureLimits limits) {
-  ChildOptions options = capture_options(std::move(command));
-  options.input_text = std::move(input);
-  const std::string program = options.executable;
+async::Task<Result<Captured>> capture(async::EventLoop& loop, Call call) {
+  ChildOptions options = capture_options(call.command);
+  if (call.executable) options.executable = *call.executable;
+  options.input_text = std::move(call.request);
+  options.passed_descriptor = call.passed_descriptor;
+  options.low_priority = call.low_priority;
   const auto started = Child::start(std::move(options));
   if (!started.ok())
-    co_return make_error(started.code(), "failed to start {}: {}", program, started.error().message);
-  co_return co_await capture(loop, **started, limits);
+    co_return make_error(started.code(), "failed to start {}: {}", call.command.front(),
+                         started.error().message);
+  co_return co_await capture(loop, **started, call.limits);
 }
 
 }  // namespace strom::process

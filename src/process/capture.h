@@ -33,8 +33,17 @@ ChildOptions capture_options(std::vector<std::string> command);
 // (kRecordTooLarge).
 async::Task<Result<Captured>> capture(async::EventLoop& loop, Child& child, CaptureLimits limits);
 
-// Starts the command first. kUnknownServerError means that it did not start.
-async::Task<Result<Captured>> capture(async::EventLoop& loop, std::vector<std::string> command,
-                                      std::string input, CaptureLimits limits);
+// One request to a new child, whose output is the response.
+struct Call {
+  std::vector<std::string> command;
+  std::string request;
+  CaptureLimits limits;
+  std::optional<std::string> executable;  // If set, this file is run instead of the command's first word.
+  int passed_descriptor = -1;
+  bool low_priority = true;
+};
+
+// Starts the child first. kUnknownServerError means that it did not start.
+async::Task<Result<Captured>> capture(async::EventLoop& loop, Call call);
 
 }  // namespace strom::process

@@ -65,8 +65,8 @@ class Process : public ::testing::Test {
   Result<Captured> captured(const std::string& script, const std::string& input = "",
                             async::Duration timeout = 60s) {
     return async::run_blocking(loop(), [&] {
-      return capture(loop(), shell(script), input,
-                     {size_t{1} << 20, async::Deadline::after(loop(), timeout)});
+      return capture(loop(),
+                     {shell(script), input, {size_t{1} << 20, async::Deadline::after(loop(), timeout)}});
     });
   }
 
@@ -224,7 +224,7 @@ TEST_F(Process, CaptureKillsAtTheDeadlineOrTheOutputLimit) {
   async::StopSource stop;
   stop.request_stop();
   const auto stopped = async::run_blocking(
-      loop(), [&] { return capture(loop(), shell(kHang), "", {1, async::Deadline::until_stopped(stop)}); });
+      loop(), [&] { return capture(loop(), {shell(kHang), "", {1, async::Deadline::until_stopped(stop)}}); });
   EXPECT_EQ(stopped.code(), ErrorCode::kRequestTimeOut);
 }
 

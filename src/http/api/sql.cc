@@ -89,7 +89,7 @@ async::Task<Result<process::Captured>> SqlRunner::run_process(std::string execut
     auto captured = co_await process::capture(loop_, *waiting, limits);
     if (!captured.ok() || !process::Standby::missed_request(*waiting)) co_return captured;
   }
-  co_return co_await process::capture(loop_, {executable, "query"}, std::move(input), limits);
+  co_return co_await process::capture(loop_, {{executable, "query"}, std::move(input), limits});
 }
 
 async::Task<Response> SqlRunner::run(const Request& request, async::StopSource& stop) {

@@ -180,16 +180,15 @@ class UploadRunner {
   }
 
   Task<Response> load(const UploadCall& call, const SpoolFile& file, async::StopSource& stop) {
-    process::ChildOptions options = process::capture_options({"strom", "http-upload"});
-    options.executable = "/proc/self/exe";  // This is the running version even after an upgrade.
-    options.input_text = loader_input(host_, call);
-    options.passed_descriptor = file.descriptor();
-    const auto child = process::Child::start(std::move(options));
-    if (!child.ok())
-      co_return error_response(503, "failed to start the loading process: " + child.error().message);
-    const auto captured = co_await process::capture(
-        loop_, **child,
-        {.max_bytes = kMaxLoaderOutputBytes, .deadline = Deadline::after(loop_, kLoadTimeout, &stop)});
+    process::Call loader{
+        .command = {"strom", "http-upload"},
+        .request = loader_input(host_, call),
+        .limits = {kMaxLoaderOutputBytes, Deadline::after(loop_, kLoadTimeout, &stop)},
+        .executable = "/proc/self/exe",  // This is the running version even after an upgrade.
+        .passed_descriptor = file.descriptor()};
+    const auto captured = co_await process::capture(loop_, std::move(loader));
+    if (captured.code() == ErrorCode::kUnknownServerError)
+      co_return error_response(503, captured.error().message);
     const Json body = loader_outcome(call, captured, stop.stop_requested());
     Response response = json_response(body);
     response.status = outcome_status(body);

@@ -33,14 +33,11 @@ Task<Result<std::string>> Checker::run(std::string input, async::Deadline deadli
 Task<Result<std::string>> Checker::run_child(std::string input, async::Deadline deadline) {
   const std::string executable =
       STROM_CO_TRY(process::find_strom_lake(host_.options.get(option::kLakeExecutable)));
-  process::ChildOptions options = process::capture_options({executable, "check-schema"});
-  options.input_text = std::move(input);
-  options.low_priority = false;  // A producer waits for it.
-  const auto child = process::Child::start(std::move(options));
-  if (!child.ok())
-    co_return make_error(child.code(), "failed to start {}: {}", executable, child.error().message);
-  auto done =
-      co_await process::capture(loop_, **child, {.max_bytes = kMaxCheckOutputBytes, .deadline = deadline});
+  process::Call call{.command = {executable, "check-schema"},
+                     .request = std::move(input),
+                     .limits = {kMaxCheckOutputBytes, deadline},
+                     .low_priority = false};  // A producer waits for it.
+  auto done = co_await process::capture(loop_, std::move(call));
   if (!done.ok()) co_return make_error(done.code(), "failed to check the schema: {}", done.error().message);
   if (done->exit.success()) co_return std::move(done->output);
   log_warn("registry", "schema check failed end=\"{}\" stderr={:?}", done->exit.to_string(), done->errors);
