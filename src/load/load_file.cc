@@ -1,11 +1,11 @@
 #include "load/load_file.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "base/options.h"
+#include "base/parse_integer.h"
 #include "client/append_writer.h"
 #include "client/row_mapping.h"
 #include "client/upsert_writer.h"
@@ -91,10 +91,7 @@ std::optional<size_t> server_partition_limit(admin::Session& session) {
       std::ranges::find(*set, std::string_view("max.partition.num"), &client::ClusterOption::key);
   if (found == set->end() || !found->value)
     return static_cast<size_t>(Options().get(option::kMaxPartitionNum));
-  size_t limit = 0;
-  const std::string& text = *found->value;
-  if (std::from_chars(text.data(), text.data() + text.size(), limit).ec != std::errc()) return std::nullopt;
-  return limit;
+  return parse_integer<size_t>(*found->value);
 }
 
 Status append_file(const InputSet& input, const model::TableInfo& table,

@@ -3,6 +3,8 @@
 #include <cstdio>
 #include <iostream>
 
+#include "json/object.h"
+
 namespace strom::process {
 
 Message respond(std::string_view request, const Responder& responder) {
@@ -34,13 +36,11 @@ int serve_call(const Responder& responder) {
 }
 
 Status response_status(const Message& response) {
-  const auto code = response.find("error_code");
-  const auto message = response.find("message");
+  const Message& code = json::member(response, "error_code");
   // Older children send no code for lookups and bucket rows.
-  const bool has_code = code != response.end() && code->is_number_integer();
-  if (has_code ? code->get<int32_t>() == 0 : message == response.end()) return {};
-  return Error{has_code ? ErrorCode(code->get<int32_t>()) : ErrorCode::kUnknownServerError,
-               message != response.end() && message->is_string() ? message->get<std::string>() : ""};
+  if (code.is_number_integer() ? code.get<int32_t>() == 0 : !response.contains("message")) return {};
+  return Error{code.is_number_integer() ? ErrorCode(code.get<int32_t>()) : ErrorCode::kUnknownServerError,
+               json::text_member(response, "message")};
 }
 
 }  // namespace strom::process

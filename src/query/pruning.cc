@@ -1,9 +1,9 @@
 #include "query/pruning.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 
+#include "base/parse_integer.h"
 #include "format/key/key_encoder.h"
 #include "model/partition.h"
 
@@ -97,9 +97,8 @@ bool has_exact_keys(const model::DataType& type) {
 
 template <class T>
 Value integer_in(std::string_view text) {
-  T number{};
-  const auto [stopped, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && stopped == text.end() ? Value(number) : Value();
+  const auto number = parse_integer<T>(text);
+  return number ? Value(*number) : Value();
 }
 
 Value date_in(std::string_view text) {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "json/json.h"
+#include "json/object.h"
 #include "sql/query_errors.h"
 
 namespace strom::sql {
@@ -23,25 +23,6 @@ constexpr std::array<std::pair<ErrorCode, std::string_view>, 6> kErrorKinds{{
 constexpr std::array<std::string_view, 3> kSandboxActions{"query", "update", "describe"};
 
 std::string json_line(const json::Sorted& document) { return json::print(document) + '\n'; }
-
-Result<std::string> string_member(const json::Sorted& object, const char* name,
-                                  std::optional<std::string> fallback) {
-  const auto found = object.find(name);
-  if (found == object.end() && fallback) return *std::move(fallback);
-  if (found != object.end() && found->is_string()) return found->get<std::string>();
-  return make_error(kQueryInvalid, "invalid query request: expected a string in \"{}\"", name);
-}
-
-Result<int64_t> integer_member(const json::Sorted& object, const char* name, int64_t fallback, int64_t min,
-                               int64_t max) {
-  const auto found = object.find(name);
-  if (found == object.end()) return fallback;
-  if (found->is_number_integer() && found->get<int64_t>() >= min && found->get<int64_t>() <= max) {
-    return found->get<int64_t>();
-  }
-  return make_error(kQueryInvalid, "invalid query request: expected an integer from {} to {} in \"{}\"", min,
-                    max, name);
-}
 
 }  // namespace
 
@@ -69,41 +50,31 @@ Result<SandboxRequest> SandboxRequest::parse_json(std::string_view text) {
   const json::Sorted document = json::parse_or_null(text);
   if (!document.is_object())
     return make_error(kQueryInvalid, "invalid query request: expected a JSON object");
-  SandboxRequest request;
-  request.sql = STROM_TRY(string_member(document, "sql", std::nullopt));
-  request.server = STROM_TRY(string_member(document, "server", std::nullopt));
-  request.database = STROM_TRY(string_member(document, "database", request.database));
-  request.arrow = STROM_TRY(string_member(document, "format", "json")) == "arrow";
-  request.row_limit = STROM_TRY(integer_member(document, "row_limit", request.row_limit, 0, INT32_MAX));
-  request.time_limit = Millis(STROM_TRY(
-      integer_member(document, "time_limit_ms", request.time_limit.count(), 1, kMaxSandboxTime.count())));
-  request.memory_limit_bytes = STROM_TRY(integer_member(
-      document, "memory_limit_bytes", request.memory_limit_bytes, kMinSandboxMemoryBytes, int64_t{1} << 50));
-  request.scan_memory_bytes = STROM_TRY(integer_member(
-      document, "scan_memory_bytes", request.scan_memory_bytes, kMinSandboxMemoryBytes, int64_t{1} << 50));
+  constexpr json::Range kMemory{kMinSandboxMemoryBytes, int64_t{1} << 50};
+  Status valid;
+  const json::Object given(document, valid);
+  SandboxRequest request{.sql = given.text("sql"), .server = given.text("server")};
+  request.database = given.optional_text("database").value_or(request.database);
+  request.arrow = given.optional_text("format") == "arrow";
+  request.row_limit = given.optional_int64("row_limit", {0, INT32_MAX}).value_or(request.row_limit);
+  if (const auto limit = given.optional_int64("time_limit_ms", {1, kMaxSandboxTime.count()}))
+    request.time_limit = Millis(*limit);
+  request.memory_limit_bytes =
+      given.optional_int64("memory_limit_bytes", kMemory).value_or(request.memory_limit_bytes);
+  request.scan_memory_bytes =
+      given.optional_int64("scan_memory_bytes", kMemory).value_or(request.scan_memory_bytes);
   request.parameter_bytes =
-      STROM_TRY(integer_member(document, "parameter_bytes", 0, 0, kMaxSandboxParameterBytes));
-  if (const auto write = document.find("write"); write != document.end()) {
-    if (!write->is_boolean())
-      return make_error(kQueryInvalid, "invalid query request: expected true or false in \"write\"");
-    request.write = write->get<bool>();
-  }
-  const auto* action =
-      std::ranges::find(kSandboxActions, STROM_TRY(string_member(document, "action", "query")));
+      given.optional_int64("parameter_bytes", {0, kMaxSandboxParameterBytes}).value_or(0);
+  request.write = given.optional_boolean("write").value_or(false);
+  for (const auto& [key, value] : given.strings("options")) request.options.set(key, value);
+  const auto* action = std::ranges::find(kSandboxActions, given.optional_text("action").value_or("query"));
+  if (!valid.ok()) return make_error(kQueryInvalid, "invalid query request: {}", valid.error().message);
   if (action == kSandboxActions.end() || (action != kSandboxActions.begin() && !request.arrow)) {
     return make_error(kQueryInvalid,
                       "invalid query request: expected query in \"action\", or update or describe with the "
                       "format arrow");
   }
   request.action = static_cast<Action>(action - kSandboxActions.begin());
-  const auto options = document.find("options");
-  if (options == document.end()) return request;
-  if (!options->is_object()) {
-    return make_error(kQueryInvalid, "invalid query request: expected an object in \"options\"");
-  }
-  for (const auto& item : options->items()) {
-    request.options.set(item.key(), STROM_TRY(string_member(*options, item.key().c_str(), std::nullopt)));
-  }
   return request;
 }
 
@@ -117,12 +88,10 @@ std::string sandbox_error_json(const Error& error) {
 
 std::optional<Error> parse_sandbox_error(std::string_view text) {
   const json::Sorted document = json::parse_or_null(text);
-  const auto error = document.find("error");
-  if (error == document.end()) return std::nullopt;
-  const auto kind = string_member(*error, "kind", std::nullopt);
-  const auto message = string_member(*error, "message", std::nullopt);
+  const json::Sorted& error = json::member(document, "error");
   for (const auto& [code, name] : kErrorKinds) {
-    if (kind.ok() && message.ok() && name == *kind) return Error{code, *message};
+    if (name == json::text_member(error, "kind") && json::member(error, "message").is_string())
+      return Error{code, json::text_member(error, "message")};
   }
   return std::nullopt;
 }

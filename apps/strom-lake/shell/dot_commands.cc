@@ -1,12 +1,12 @@
 // The dot commands of ScriptRunner.
 #include <algorithm>
-#include <charconv>
 #include <cstdio>
 
 #include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "base/display_text.h"
+#include "base/parse_integer.h"
 #include "base/strings.h"
 #include "catalog_names.h"
 #include "result_box.h"
@@ -52,12 +52,6 @@ std::vector<std::string> shell_mode_names() {
 Error invalid_argument(std::string_view command, const std::string& argument, const std::string& expected) {
   return make_error(sql::kQueryInvalid, "invalid argument '{}' of {}; expected {}", excerpt(argument),
                     command, expected);
-}
-
-std::optional<size_t> whole_number(std::string_view text) {
-  size_t number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
 }
 
 // The command's argument, without blanks, a final semicolon or single quotes around it.
@@ -219,7 +213,7 @@ Status ScriptRunner::mode(const std::string& argument) {
 
 Status ScriptRunner::max_rows(const std::string& argument) {
   if (argument.empty()) return write_out(stdout, fmt::format("{}\n", display_.box.max_rows));
-  const size_t rows = whole_number(argument).value_or(0);
+  const size_t rows = parse_integer<size_t>(argument).value_or(0);
   if (rows < 1 || rows > kMaxBoxRows) {
     return invalid_argument(".maxrows", argument,
                             fmt::format("1 to {}; `.mode table` prints every row", kMaxBoxRows));
@@ -230,7 +224,7 @@ Status ScriptRunner::max_rows(const std::string& argument) {
 
 Status ScriptRunner::max_width(const std::string& argument) {
   if (argument.empty()) return write_out(stdout, fmt::format("{}\n", display_.box.max_width));
-  const std::optional<size_t> width = whole_number(argument);
+  const std::optional<size_t> width = parse_integer<size_t>(argument);
   if (!width || (*width > 0 && *width < kMinBoxWidth) || *width > kMaxBoxWidth)
     return invalid_argument(".maxwidth", argument, fmt::format("0, or {} to {}", kMinBoxWidth, kMaxBoxWidth));
   display_.box.max_width = *width;

@@ -1,9 +1,9 @@
 #include "sql/write/sql_cursor.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/display_text.h"
+#include "base/parse_integer.h"
 #include "base/text_cursor.h"
 #include "sql/query_errors.h"
 
@@ -135,13 +135,11 @@ Result<std::string> SqlCursor::string() {
 }
 
 Result<int32_t> SqlCursor::integer() {
-  const std::string_view text = peek().text;
   if (peek().kind != Lexeme::Kind::kNumber) return unexpected("an integer");
-  int32_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return unexpected("an integer below 2^31");
+  const auto value = parse_integer<int32_t>(peek().text);
+  if (!value) return unexpected("an integer below 2^31");
   ++next_;
-  return value;
+  return *value;
 }
 
 Error SqlCursor::unexpected(std::string_view what) const {

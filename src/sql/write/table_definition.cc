@@ -1,9 +1,9 @@
 #include "sql/write/table_definition.h"
 
-#include <charconv>
 #include <set>
 
 #include "base/display_text.h"
+#include "base/parse_integer.h"
 #include "base/strings.h"
 #include "sql/query_errors.h"
 #include "sql/write/write_plan.h"
@@ -124,9 +124,7 @@ Result<model::TableInfo> provisional_table(const model::TablePath& path,
 }
 
 Result<int32_t> parse_bucket_count(std::string_view text) {
-  int32_t count = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
-  if (error == std::errc() && end == text.data() + text.size() && count > 0) return count;
+  if (const auto count = parse_integer<int32_t>(text, 1)) return *count;
   return make_error(kQueryInvalid, "expected a positive number of buckets, found '{}'", excerpt(text));
 }
 
