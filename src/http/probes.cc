@@ -1,7 +1,5 @@
 #include "http/probes.h"
 
-#include <nlohmann/json.hpp>
-
 #include "http/api/call.h"
 #include "http/gate.h"
 #include "http/session.h"

@@ -61,12 +61,6 @@ void add_initial_defaults(const std::vector<Field>& fields, bool top_level, colu
   }
 }
 
-lake::MappedName current_names(const Field& field) {
-  lake::MappedName entry{.id = field.id, .names = {field.name}};
-  for (const Field& child : field.children) entry.children.push_back(current_names(child));
-  return entry;
-}
-
 bool has_metrics(const ContentFile& file, const lake::MappedName& field) {
   return file.columns.contains(field.id) ||
          std::ranges::any_of(field.children, [&](const auto& child) { return has_metrics(file, child); });
@@ -101,7 +95,8 @@ ProjectionRules::ProjectionRules(const Layout& layout)
     if (!field.is_supported()) common_.uncopyable.insert(field.id);
     const lake::MappedName* entry =
         common_.mapping ? lake::find_mapped_name(*common_.mapping, field.name) : nullptr;
-    if (entry != nullptr && entry->id != field.id) reused_names_.emplace_back(current_names(field), *entry);
+    if (entry != nullptr && entry->id != field.id)
+      reused_names_.emplace_back(lake::mapped_name_of(field), *entry);
   }
   for (size_t i = 0; i < layout.spec.size(); ++i) {
     const Field* source = layout.schema.find(layout.spec[i].source_id);

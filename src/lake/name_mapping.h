@@ -20,6 +20,14 @@ struct MappedName {
 };
 using NameMapping = std::vector<MappedName>;
 
+// Maps a field and its descendants by their current names.
+template <class Field>
+MappedName mapped_name_of(const Field& field) {
+  MappedName entry{.id = field.id, .names = {field.name}};
+  for (const Field& child : field.children) entry.children.push_back(mapped_name_of(child));
+  return entry;
+}
+
 // Null if absent.
 inline const MappedName* find_mapped_name(const NameMapping& mapping, std::string_view name) {
   const auto found = std::ranges::find_if(

@@ -6,12 +6,6 @@
 namespace strom::paimon {
 namespace {
 
-lake::MappedName mapped_name_of(const lake::LakeField& field) {
-  lake::MappedName entry{.id = field.id, .names = {field.name}};
-  for (const lake::LakeField& child : field.children) entry.children.push_back(mapped_name_of(child));
-  return entry;
-}
-
 // Paimon casts between other types by rules that differ from Arrow's.
 bool is_same_or_wider(const lake::LakeField& from, const lake::LakeField& to, lake::Widens widens) {
   if (from.type != to.type) return widens(from.type, to.type);
@@ -32,7 +26,7 @@ columnar::ColumnRules column_rules(const TableSchema& written) {
   for (const Field& field : written.fields) {
     const bool is_flat = field.type && !field.type->is_nested();
     mapping.push_back(is_flat ? lake::MappedName{field.id, {field.name}}
-                              : mapped_name_of(to_lake_field(field)));
+                              : lake::mapped_name_of(to_lake_field(field)));
   }
   for (const std::string& key : written.primary_keys)
     mapping.push_back({kKeyIdBase + written.find(key)->id, {kKeyPrefix + key}});

@@ -1,8 +1,5 @@
 // GET /api/v1/users and /api/v1/acls.
-#include <nlohmann/json.hpp>
-
 #include "auth/access_control.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 
 namespace strom::http {

@@ -3,9 +3,6 @@
 #include <set>
 
 #include <fmt/ranges.h>
-#include <nlohmann/json.hpp>
-
-#include "http/api/json.h"
 
 namespace strom::http {
 

@@ -1,8 +1,5 @@
 // GET /api/v1/tables/{database}/{table}/buckets
-#include <nlohmann/json.hpp>
-
 #include "http/api/bucket_status.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 
 namespace strom::http {

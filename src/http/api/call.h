@@ -8,18 +8,15 @@
 #include <string>
 #include <vector>
 
-#include <nlohmann/json_fwd.hpp>
-
 #include "auth/acl.h"
 #include "base/options_dynamic.h"
 #include "client/admin.h"
 #include "format/row/value.h"
+#include "http/api/json.h"
 #include "http/message.h"
 #include "http/session.h"
 
 namespace strom::http {
-
-using Json = nlohmann::ordered_json;
 
 struct Page {
   size_t offset = 0;

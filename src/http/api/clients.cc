@@ -1,8 +1,5 @@
 // GET /api/v1/clients: the open client connections of the tablet servers and the active coordinator.
-#include <nlohmann/json.hpp>
-
 #include "async/join.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 #include "rpc/proto/status.pb.h"
 

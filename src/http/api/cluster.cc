@@ -1,11 +1,8 @@
 // GET /api/v1/session, /api/v1/cluster, /api/v1/traffic, /api/v1/costs and /api/v1/config
-#include <nlohmann/json.hpp>
-
 #include "auth/access_control.h"
 #include "auth/session.h"
 #include "base/options_dynamic.h"
 #include "http/api/bucket_status.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 #include "http/api/sql.h"
 #include "model/etcd_version.h"

@@ -1,6 +1,4 @@
 // GET /api/v1/tables/{database}/{table}/engines
-#include <nlohmann/json.hpp>
-
 #include "admin/lake_engines.h"
 #include "http/api/routes.h"
 #include "http/gate.h"

@@ -1,6 +1,4 @@
 // GET /api/v1/doctor: the findings of `strom doctor` with its default thresholds.
-#include <nlohmann/json.hpp>
-
 #include "doctor/examine.h"
 #include "http/api/routes.h"
 

@@ -1,17 +1,12 @@
 // GET /api/v1/groups and /api/v1/group
 #include "client/groups.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/options_value.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 
 namespace strom::http {
 
 namespace {
-
-Json int64_or_null(std::optional<int64_t> value) { return value ? Json(std::to_string(*value)) : Json(); }
 
 Json log_offset_or_null(std::optional<model::Offset> offset) {
   return offset ? int64_or_null(offset->value) : Json();

@@ -1,6 +1,4 @@
 // GET /api/v1/tables/{database}/{table}/scan and /lookup: the current rows of a primary-key table.
-#include <nlohmann/json.hpp>
-
 #include "client/kv_scanner.h"
 #include "client/lookuper.h"
 #include "http/api/bucket_status.h"

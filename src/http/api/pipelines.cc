@@ -1,28 +1,21 @@
 // GET /api/v1/pipelines
-#include <nlohmann/json.hpp>
-
 #include "client/ingest.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 
 namespace strom::http {
 
 namespace {
 
-Json pipeline_count_json(std::optional<int64_t> count) {
-  return count ? Json(std::to_string(*count)) : Json();
-}
-
 Json pipeline_table_json(const std::string& database, const model::IngestTableReport& table) {
   return {{"source", table.source},
           {"database", database},
           {"table", table.table},
           {"state", to_string(table.state)},
-          {"copied_rows", pipeline_count_json(table.copied_rows)},
-          {"estimated_rows", pipeline_count_json(table.estimated_rows)},
-          {"changes", pipeline_count_json(table.changes)},
-          {"dead_letters", pipeline_count_json(table.dead_letters)},
-          {"nulled_values", pipeline_count_json(table.nulled_values)},
+          {"copied_rows", int64_or_null(table.copied_rows)},
+          {"estimated_rows", int64_or_null(table.estimated_rows)},
+          {"changes", int64_or_null(table.changes)},
+          {"dead_letters", int64_or_null(table.dead_letters)},
+          {"nulled_values", int64_or_null(table.nulled_values)},
           {"error", json_if(!table.error.empty(), table.error)}};
 }
 
@@ -40,10 +33,10 @@ Json pipeline_json(const model::PipelineStatus& status) {
           {"from", json_if(!pipeline.from.empty(), pipeline.from)},
           {"database", pipeline.database},
           {"lag_ms", report.lag ? Json(report.lag->count()) : Json()},
-          {"lag_records", pipeline_count_json(report.lag_records)},
+          {"lag_records", int64_or_null(report.lag_records)},
           {"retained_bytes", or_null(report.retained_bytes)},
           {"position", json_if(!report.position.empty(), report.position)},
-          {"checkpoint", status.checkpointed ? Json(status.checkpointed->value) : Json()},
+          {"checkpoint", time_json(status.checkpointed)},
           {"issues", std::move(issues)},
           {"tables", std::move(tables)}};
 }

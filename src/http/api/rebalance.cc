@@ -4,10 +4,7 @@
 #include <array>
 #include <set>
 
-#include <nlohmann/json.hpp>
-
 #include "base/display_text.h"
-#include "http/api/json.h"
 #include "http/api/json_body.h"
 #include "http/api/routes.h"
 #include "rpc/proto/status.pb.h"

@@ -1,7 +1,5 @@
 #include "http/api/routes.h"
 
-#include <nlohmann/json.hpp>
-
 #include "admin/http_status.h"
 #include "auth/access_control.h"
 #include "base/display_text.h"

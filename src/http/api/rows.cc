@@ -1,10 +1,7 @@
 // GET /api/v1/tables/{database}/{table}/rows: one page of a log, forwards or backwards from a position.
-#include <nlohmann/json.hpp>
-
 #include "base/check.h"
 #include "client/log_rows.h"
 #include "format/log_batch.h"
-#include "http/api/json.h"
 #include "http/api/log_seek.h"
 #include "http/api/routes.h"
 #include "rpc/yield.h"

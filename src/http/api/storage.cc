@@ -1,9 +1,6 @@
 // GET /api/v1/tables/{database}/{table}/storage
-#include <nlohmann/json.hpp>
-
 #include "client/lake.h"
 #include "http/api/bucket_status.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 
 namespace strom::http {
@@ -78,8 +75,6 @@ Task<TableLakeLag> read_lake_lag(ApiCall& call, model::TablePath path, const Tie
   co_return totals.lake_lag_known ? TableLakeLag{totals.lake_lag, std::nullopt} : TableLakeLag();
 }
 
-Json time_json(const std::optional<model::Timestamp>& time) { return time ? Json(time->value) : Json(); }
-
 Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTotals& totals) {
   const TableLakeLag lag = co_await read_lake_lag(call, table.path, totals);
   const auto found = co_await read_lake_status(call, table.path);
@@ -94,12 +89,12 @@ Task<Json> lake_json(ApiCall& call, const model::TableInfo& table, const TierTot
                  {"location", json_if(!lake.location.empty(), lake.location)},
                  {"state", found.ok() ? model::to_string(lake.state) : "unknown"},
                  {"freshness_ms", table.options.lake_freshness.count()},
-                 {"snapshot_id", lake.snapshot_id ? Json(std::to_string(*lake.snapshot_id)) : Json()},
+                 {"snapshot_id", int64_or_null(lake.snapshot_id)},
                  {"commit_time", time_json(lake.commit_time)},
                  {"bytes", lake.size ? Json(lake.size->bytes) : Json()},
                  {"rows", lake.size ? Json(std::to_string(lake.size->rows)) : Json()},
                  {"records", json_if(found.ok(), std::to_string(records))},
-                 {"lag_records", lag.records ? Json(std::to_string(*lag.records)) : Json()},
+                 {"lag_records", int64_or_null(lag.records)},
                  {"lag_ms", or_null(lag.age_ms)},
                  {"worker", json_if(!lake.worker.empty(), lake.worker)},
                  {"failures", lake.failures},

@@ -1,6 +1,4 @@
 // The routes that change databases, tables and partitions, and that start a lake sync.
-#include <nlohmann/json.hpp>
-
 #include "admin/lake_worker.h"
 #include "admin/property_hints.h"
 #include "base/display_text.h"

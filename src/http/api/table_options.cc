@@ -1,7 +1,4 @@
 // GET /api/v1/tables/{database}/{table}/options: the options in effect, whether the table sets them or not.
-#include <nlohmann/json.hpp>
-
-#include "http/api/json.h"
 #include "http/api/routes.h"
 #include "model/option_reference.h"
 #include "model/topic_options.h"

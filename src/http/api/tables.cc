@@ -1,10 +1,7 @@
 // GET /api/v1/databases, /api/v1/tables, and a table's definition and schemas. They need only the
 // metadata store, unless the list includes usage.
-#include <nlohmann/json.hpp>
-
 #include "async/join.h"
 #include "client/table_keys.h"
-#include "http/api/json.h"
 #include "http/api/routes.h"
 #include "rpc/proto/database.pb.h"
 #include "rpc/proto/status.pb.h"

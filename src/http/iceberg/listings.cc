@@ -1,6 +1,4 @@
 // Namespaces, which are the databases, and the names of their tables. None of this reads the warehouse.
-#include <nlohmann/json.hpp>
-
 #include "admin/lake_engines.h"
 #include "async/join.h"
 #include "base/display_text.h"

@@ -1,7 +1,5 @@
 // The token endpoint: OAuth2's client credentials grant (RFC 6749) with a user's name and password, and the
 // exchange of a token for a fresh one (RFC 8693), with which Java's client stays logged in.
-#include <nlohmann/json.hpp>
-
 #include "catalog/bearer_token.h"
 #include "client/basic_credentials.h"
 #include "http/iceberg/handlers.h"

@@ -1,7 +1,5 @@
 #include "http/iceberg/routes.h"
 
-#include <nlohmann/json.hpp>
-
 #include "admin/http_status.h"
 #include "http/iceberg/handlers.h"
 #include "http/schemas/slots.h"

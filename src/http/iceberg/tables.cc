@@ -1,5 +1,4 @@
 // One table of the catalog: its metadata and the credentials for its files.
-
 #include "admin/lake_engines.h"
 #include "auth/access_control.h"
 #include "base/display_text.h"

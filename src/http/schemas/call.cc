@@ -1,7 +1,5 @@
 #include "http/schemas/call.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/display_text.h"
 #include "base/parse_integer.h"
 

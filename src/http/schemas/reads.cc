@@ -1,6 +1,4 @@
 // The routes that list and return subjects, versions and schemas.
-#include <nlohmann/json.hpp>
-
 #include "http/schemas/call.h"
 
 namespace strom::http::schemas {

@@ -1,7 +1,5 @@
 #include "http/schemas/routes.h"
 
-#include <nlohmann/json.hpp>
-
 #include "base/contains.h"
 #include "base/display_text.h"
 #include "http/schemas/call.h"

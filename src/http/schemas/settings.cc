@@ -1,6 +1,4 @@
 // The routes below /config and /mode.
-#include <nlohmann/json.hpp>
-
 #include "http/schemas/bodies.h"
 #include "http/schemas/call.h"
 

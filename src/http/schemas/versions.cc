@@ -1,6 +1,5 @@
 // The routes that register, look up, test and delete the versions of a subject.
 #include <fmt/ranges.h>
-#include <nlohmann/json.hpp>
 
 #include "base/display_text.h"
 #include "http/schemas/bodies.h"
