@@ -1,6 +1,6 @@
 """Runs the jobs of tests/suites.toml in parallel. Ends with `N passed, N failed`.
 
-./dev test [PART...]                  the default jobs, or these; a part may be a job's name or a pattern
+./dev test [PART...]                  the default jobs, or these; a part may be a job's name, a pattern or a path in tests/
 ./dev test changed [REV]              the default jobs that the changes since REV (HEAD) can affect
 ./dev test full PART...               long jobs
 ./dev test due [MINUTES [PART...]]    the long jobs that have waited longest, for so long (20)

@@ -98,7 +98,7 @@ class Manifest:
         self.jobs = [job for group, suite in suites for job in self._expand(group, suite)]
 
     def _files(self, suite: Suite) -> dict[str, str]:
-        files = {}
+        files: dict[str, str] = {}
         for value in suite.each:
             paths = sorted(self.root.glob(suite.files.replace("{}", value)))
             if value and not paths:

@@ -63,7 +63,8 @@ class Report:
         others = abs(sum(result.cost.cpu_seconds for result in self.results.values()) / 60 - minutes)
         print(f"{elapsed:.1f} minutes; CPU minutes: {minutes:.1f} for tests, {others:.1f} for installs, builds and lint")
         if budget_minutes and minutes > budget_minutes:
-            print(f"warning: the default tests exceed their budget of {budget_minutes:g} CPU minutes; see docs/internals/testing.md#budget")
+            page = "docs/internals/testing.md#budget"
+            print(f"warning: the default tests exceed their budget of {budget_minutes:g} CPU minutes; see {page}")
 
     def conclude(self, interrupted: bool) -> int:
         """Prints the closing lines and returns the exit status. An interruption counts as a failure."""
