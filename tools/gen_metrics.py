@@ -32,8 +32,8 @@ Prometheus reporter. [Monitoring](../operations/monitoring.md) suggests alerts.
 - The `kafka_*` metrics and the `request` values that start with `kafka` exist only with a Kafka listener.
 - The `ingest_*` metrics exist for each [pipeline](ingest.md#monitoring), on the active coordinator.
 - [Zones](../operations/deployment.md#see-the-cost) describes `strom_rack_bytes_total` and `strom_object_store_requests_total`.
-- The `tls_*` metrics exist only with a [certificate](../operations/tls.md). `certificate` is `server`, or `client` for the one that the
-  server presents to other servers.
+- The `tls_*` metrics exist only with a [certificate](../operations/tls.md). `certificate` is `server`, or `client` for the one
+  that the server presents to other servers.
 - A standalone server exports all of them. `strom coordinator` exports those of the coordinator and the process, and
   the `network_*`, `request_*` and `tls_*` metrics with the prefix `fluss_coordinator_`.
 """
