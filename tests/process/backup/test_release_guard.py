@@ -36,7 +36,8 @@ KINDS = {
     "checkpoint": "backup/1/*.checkpoint",
 }
 # Each background task logs its refusal after one of these.
-ATTEMPTS = [r"committing \S+/events-", r"snapshot failed .*orders", r"snapshot failed .*idle", "failed to delete unused write-ahead"]
+ATTEMPTS = [r"committing \S+/events-", r"snapshot failed .*orders", r"snapshot failed .*idle",
+            "failed to delete unused write-ahead"]
 GARBAGE_NODES = 4  # They are for a table, a partition, a producer and a lease.
 
 
@@ -65,7 +66,8 @@ class Scene:
         for table, flags in tables.items():
             strom(self.server, "table", "create", table, *COLUMNS, "--buckets", 1, *flags)
             write(self.server, "upsert" if flags == keyed else "append", table, [{"k": 0, "v": "a"}])
-        expiring = {"table.datalake.auto-expire-snapshot": "true", "paimon.snapshot.num-retained.min": 1, "paimon.snapshot.num-retained.max": 1}
+        expiring = {"table.datalake.auto-expire-snapshot": "true", "paimon.snapshot.num-retained.min": 1,
+                    "paimon.snapshot.num-retained.max": 1}
         create_lake_table(self.server, "tiered", ["k INT", "v STRING"], properties=expiring)
         write(self.server, "append", "tiered", rows(0, 1))
         sync(self.server, "tiered")
@@ -79,7 +81,7 @@ class Scene:
             orphan = find(self.directory / "remote", bucket)[0] / name
             orphan.parent.mkdir(exist_ok=True)
             orphan.write_text("Another cluster may have committed this.")
-        self.files = {kind: {path: path.read_bytes() for path in find(self.directory, pattern)} for kind, pattern in KINDS.items()}
+        self.files = {kind: {path: path.read_bytes() for path in find(self.directory, glob)} for kind, glob in KINDS.items()}
         assert [kind for kind, files in self.files.items() if not files] == []
 
     def released(self):
