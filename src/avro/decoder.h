@@ -1,7 +1,7 @@
 // AvroDecoder: reads Avro's binary encoding. Internal to the Avro files. Errors are kCorruptRecord.
 #pragma once
 
-#include "avro/schema.h"
+#include "avro/old_schema.h"
 
 namespace strom::avro {
 

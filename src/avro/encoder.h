@@ -1,7 +1,7 @@
 // Writes Avro's binary encoding. Internal to the Avro files. Pure; any thread.
 #pragma once
 
-#include "avro/schema.h"
+#include "avro/old_schema.h"
 
 namespace strom::avro {
 

@@ -1,4 +1,4 @@
-#include "avro/schema.h"
+#include "avro/old_schema.h"
 
 #include <algorithm>
 #include <array>
