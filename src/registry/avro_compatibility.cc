@@ -3,7 +3,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
-#include "registry/avro_names.h"
+#include "avro/names.h"
 #include "registry/compatibility.h"
 
 namespace strom::registry {

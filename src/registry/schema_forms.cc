@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/display_text.h"
-#include "registry/avro_names.h"
+#include "avro/names.h"
 #include "registry/json_schema.h"
 #include "registry/protobuf_file.h"
 #include "registry/protobuf_schema.h"

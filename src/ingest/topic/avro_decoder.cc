@@ -1,10 +1,10 @@
 // Reads Avro's binary encoding with the writer's schema.
 #include <algorithm>
 
-#include "ingest/topic/binary_input.h"
+#include "avro/binary_input.h"
 #include "ingest/topic/decoders.h"
 #include "ingest/topic/shape.h"
-#include "registry/avro_schema.h"
+#include "avro/schema.h"
 
 namespace strom::ingest::topic {
 

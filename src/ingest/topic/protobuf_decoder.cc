@@ -1,7 +1,7 @@
 // Reads the message indexes of Confluent's framing, and maps the message that they name to columns.
 #include <google/protobuf/descriptor.h>
 
-#include "ingest/topic/binary_input.h"
+#include "avro/binary_input.h"
 #include "ingest/topic/decoders.h"
 #include "ingest/topic/protobuf_message.h"
 #include "ingest/topic/shape.h"

@@ -4,7 +4,7 @@
 
 #include <google/protobuf/descriptor.h>
 
-#include "ingest/topic/binary_input.h"
+#include "avro/binary_input.h"
 
 namespace strom::ingest::topic {
 

@@ -1,4 +1,4 @@
-#include "registry/avro_schema.h"
+#include "avro/schema.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 
 #include "base/contains.h"
 #include "base/display_text.h"
-#include "registry/avro_names.h"
+#include "avro/names.h"
 
 namespace strom::registry {
 

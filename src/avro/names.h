@@ -1,7 +1,7 @@
 // Avro's rules for names and namespaces. Internal to this module. Pure; any thread.
 #pragma once
 
-#include "registry/avro_schema.h"
+#include "avro/schema.h"
 #include "registry/schema_json.h"
 
 namespace strom::registry {
