@@ -1,31 +1,17 @@
 #include "client/basic_credentials.h"
 
-#include <algorithm>
-#include <cstdint>
-
+#include "auth/crypto.h"
 #include "base/options_value.h"
 
 namespace strom::client {
 
 namespace {
 
+// Some clients omit the padding.
 std::optional<std::string> decode_basic_token(std::string_view text) {
-  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
   for (int i = 0; i < 2 && text.ends_with('='); ++i) text.remove_suffix(1);
-  if (text.size() % 4 == 1) return std::nullopt;
-  std::string decoded;
-  uint32_t bits = 0;
-  unsigned count = 0;
-  for (const char c : text) {
-    const size_t digit = kDigits.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    bits = (bits & 0xffU) << 6U | static_cast<uint32_t>(digit);
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    decoded += static_cast<char>(bits >> count & 0xffU);
-  }
-  return decoded;
+  if (text.ends_with('=')) return std::nullopt;
+  return auth::from_base64(std::string(text).append((4 - text.size() % 4) % 4, '='));
 }
 
 }  // namespace

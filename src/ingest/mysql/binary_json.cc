@@ -3,6 +3,7 @@
 #include <bit>
 #include <cmath>
 
+#include "auth/crypto.h"
 #include "ingest/mysql/field_type.h"
 #include "ingest/mysql/row_builder.h"
 
@@ -48,14 +49,9 @@ std::string json_double_text(double value) {
 }
 
 std::string base64_lines(ByteView bytes) {
-  constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
   std::string text;
-  for (size_t at = 0; at < bytes.size(); at += 3) {
-    if (at > 0 && at % kBytesPerBase64Line == 0) text += '\n';
-    const size_t count = std::min<size_t>(3, bytes.size() - at);
-    const uint64_t bits = ByteReader(bytes.subspan(at)).big_endian(count) << (8 * (3 - count));
-    for (size_t i = 0; i < 4; ++i) text += i <= count ? kAlphabet[bits >> (18 - 6 * i) & 63] : '=';
-  }
+  for (size_t at = 0; at < bytes.size(); at += kBytesPerBase64Line)
+    text += (at > 0 ? "\n" : "") + auth::to_base64(as_text(bytes).substr(at, kBytesPerBase64Line));
   return text;
 }
 
