@@ -1,7 +1,8 @@
 // Writes Avro's binary encoding. Internal to the Avro files. Pure; any thread.
 #pragma once
 
-#include "avro/old_schema.h"
+#include "avro/file.h"
+#include "avro/schema.h"
 
 namespace strom::avro {
 

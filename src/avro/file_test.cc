@@ -132,6 +132,19 @@ TEST(Avro, DecodesBlocksWithSizesAndNamedReferences) {
   EXPECT_EQ(file.records.at(0), json::parse(R"({"items":[-1,64,2],"next":{"items":[],"next":null}})"));
 }
 
+TEST(Avro, FilesMayHaveSchemasThatARegistryRefuses) {
+  for (const char* schema :
+       {R"({"type":{"type":"int"}})", R"(["null","null"])", R"({"type":"fixed","name":"int","size":1})",
+        R"({"type":"fixed","name":"F","size":1,"aliases":7})",
+        R"({"type":"enum","name":"E","symbols":["A","A"]})",
+        R"({"type":"enum","name":"E","symbols":["A"],"default":"B"})",
+        R"({"type":"record","name":"R","fields":[{"name":"","type":"int"}]})"}) {
+    EXPECT_FALSE(parse_schema(schema, {}).ok()) << schema;
+    EXPECT_EQ(read_avro(avro_with_block(schema, 1, {0})).value().records.size(), 1U) << schema;
+  }
+  EXPECT_FALSE(parse_file_schema(json::parse(R"([{"type":["int"]}])")).ok());
+}
+
 TEST(Avro, RejectsUnboundedData) {
   const int64_t many = std::numeric_limits<int64_t>::max();
   EXPECT_THAT(read_avro(avro_with_block(R"("null")", many, {}), 1 << 16).error().message, HasSubstr("limit"));

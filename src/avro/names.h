@@ -1,10 +1,10 @@
-// Avro's rules for names and namespaces. Internal to this module. Pure; any thread.
+// Avro's rules for names and namespaces. Pure; any thread.
 #pragma once
 
 #include "avro/schema.h"
-#include "registry/schema_json.h"
+#include "json/object.h"
 
-namespace strom::registry {
+namespace strom::avro {
 
 inline std::optional<AvroKind> avro_primitive(std::string_view name) {
   using enum AvroKind;
@@ -21,9 +21,10 @@ inline std::string avro_full_name(const std::string& name, const std::string& sp
 }
 
 // Returns the full name that the definition of a record, enum or fixed declares.
-inline std::string avro_declared_name(const Json& type, const std::string& space) {
-  return avro_full_name(text_member(type, "name"),
-                        member(type, "namespace").is_string() ? text_member(type, "namespace") : space);
+inline std::string avro_declared_name(const json::Sorted& type, const std::string& space) {
+  return avro_full_name(json::text_member(type, "name"), json::member(type, "namespace").is_string()
+                                                             ? json::text_member(type, "namespace")
+                                                             : space);
 }
 
 inline std::string avro_namespace(const std::string& full_name) {
@@ -34,4 +35,4 @@ inline std::string_view avro_simple_name(std::string_view full_name) {
   return full_name.substr(full_name.rfind('.') + 1);
 }
 
-}  // namespace strom::registry
+}  // namespace strom::avro

@@ -5,16 +5,28 @@
 #include <cmath>
 #include <set>
 
+#include "avro/names.h"
 #include "base/contains.h"
 #include "base/display_text.h"
-#include "avro/names.h"
 
-namespace strom::registry {
+namespace strom::avro {
 
 namespace {
 
+using Json = json::Sorted;
+using json::count_member;
+using json::member;
+using json::text_member;
+
+constexpr int kMaxSchemaDepth = 100;
+constexpr size_t kMaxFullNameBytes = 1024;
 constexpr size_t kMaxAvroTypes = 100'000;
 constexpr size_t kMaxAvroAliases = 100;
+
+template <class... Args>
+Error invalid_schema(fmt::format_string<Args...> format, Args&&... args) {
+  return make_error(ErrorCode::kCorruptRecord, format, std::forward<Args>(args)...);
+}
 
 struct LogicalRule {
   std::string_view name;
@@ -72,10 +84,11 @@ Result<std::vector<std::string>> read_names(const Json& json, std::string_view k
                         excerpt(text_member(json, "name")), limit);
 }
 
-Status read_symbols(const Json& json, AvroType& type) {
+Status read_symbols(const Json& json, bool strict, AvroType& type) {
   if (member(json, "symbols").is_null())
     return invalid_schema("enum {} has no 'symbols'", excerpt(type.name));
   type.symbols = STROM_TRY(read_names(json, "symbols", kMaxAvroTypes));
+  if (!strict) return {};
   if (std::set<std::string_view>(type.symbols.begin(), type.symbols.end()).size() < type.symbols.size())
     return invalid_schema("enum {} has a duplicate symbol", excerpt(type.name));
   if (!member(json, "default").is_string()) return {};
@@ -86,7 +99,7 @@ Status read_symbols(const Json& json, AvroType& type) {
 
 class AvroParser {
  public:
-  explicit AvroParser(std::vector<AvroType>& types) : types_(types) {}
+  AvroParser(std::vector<AvroType>& types, bool strict) : types_(types), strict_(strict) {}
 
   Result<AvroTypeIndex> add_text(std::string_view text) {
     first_of_text_ = types_.size();
@@ -94,13 +107,13 @@ class AvroParser {
     return add(json, "", 0);
   }
 
- private:
   Result<AvroTypeIndex> add(const Json& json, const std::string& space, int depth) {
     if (depth > kMaxSchemaDepth)
       return invalid_schema("types are nested more than {} levels deep", kMaxSchemaDepth);
     if (types_.size() >= kMaxAvroTypes)
       return invalid_schema("the schema has more than {} types", kMaxAvroTypes);
     if (json.is_array()) return add_union(json, space, depth);
+    if (!strict_ && member(json, "type").is_structured()) return add(member(json, "type"), space, depth + 1);
     const std::string name = json.is_string() ? json.get<std::string>() : text_member(json, "type");
     if (name.empty()) return invalid_schema("expected a type, found {}", excerpt(json::print(json)));
     if (const auto kind = avro_primitive(name)) return push({.kind = *kind}, json);
@@ -112,6 +125,11 @@ class AvroParser {
     const bool array = name == "array";
     const AvroTypeIndex child = STROM_TRY(add(member(json, array ? "items" : "values"), space, depth + 1));
     return push({.kind = array ? AvroKind::kArray : AvroKind::kMap, .children = {child}}, json);
+  }
+
+ private:
+  Result<std::vector<std::string>> read_aliases(const Json& json) const {
+    return strict_ ? read_names(json, "aliases", kMaxAvroAliases) : std::vector<std::string>();
   }
 
   AvroTypeIndex push(AvroType type, const Json& json) {
@@ -131,13 +149,15 @@ class AvroParser {
   }
 
   Result<AvroTypeIndex> add_union(const Json& json, const std::string& space, int depth) {
+    constexpr const char* kNested = "a union cannot directly contain a union";
     AvroType type{.kind = AvroKind::kUnion};
     std::set<std::pair<AvroKind, std::string>> seen;
     for (const Json& branch : json) {
-      if (branch.is_array()) return invalid_schema("a union cannot directly contain a union");
+      if (branch.is_array()) return invalid_schema(kNested);
       type.children.push_back(STROM_TRY(add(branch, space, depth + 1)));
       const AvroType& added = types_[type.children.back()];
-      if (seen.emplace(added.kind, added.name).second) continue;
+      if (added.kind == AvroKind::kUnion) return invalid_schema(kNested);  // It was wrapped.
+      if (!strict_ || seen.emplace(added.kind, added.name).second) continue;
       return invalid_schema("duplicate {} in a union",
                             excerpt(added.name.empty() ? avro_kind_name(added.kind) : added.name));
     }
@@ -147,16 +167,16 @@ class AvroParser {
   // A text may define a name again that a reference has defined, since several may embed the same type.
   Result<AvroTypeIndex> declare(AvroKind kind, const Json& json, const std::string& space) {
     AvroType type{.kind = kind, .name = avro_declared_name(json, space)};
-    if (avro_simple_name(type.name).empty() || type.name.size() > kMaxFullNameBytes ||
-        avro_primitive(type.name)) {
+    const bool reserved = avro_simple_name(type.name).empty() || avro_primitive(type.name);
+    if (!member(json, "name").is_string() || (strict_ && reserved) || type.name.size() > kMaxFullNameBytes) {
       return invalid_schema("invalid {} name '{}'; expected 1 to {} bytes that name no primitive type",
                             avro_kind_name(kind), excerpt(type.name), kMaxFullNameBytes);
     }
     if (const auto known = names_.find(type.name); known != names_.end() && known->second >= first_of_text_)
       return invalid_schema("duplicate definition of {}", excerpt(type.name));
-    for (const std::string& alias : STROM_TRY(read_names(json, "aliases", kMaxAvroAliases)))
+    for (const std::string& alias : STROM_TRY(read_aliases(json)))
       type.aliases.push_back(avro_full_name(alias, avro_namespace(type.name)));
-    if (kind == AvroKind::kEnum) STROM_TRY(read_symbols(json, type));
+    if (kind == AvroKind::kEnum) STROM_TRY(read_symbols(json, strict_, type));
     if (kind == AvroKind::kFixed) {
       const int32_t size = count_member(json, "size");
       if (size < 0) return invalid_schema("fixed {} has no valid 'size'", excerpt(type.name));
@@ -186,19 +206,20 @@ class AvroParser {
     std::set<std::string> seen;
     for (const Json& json : fields) {
       AvroField field{.name = text_member(json, "name")};
-      if (field.name.empty() || !json.contains("type"))
+      if (!member(json, "name").is_string() || (strict_ && field.name.empty()) || !json.contains("type"))
         return invalid_schema("a field of record {} lacks its 'name' or 'type'", excerpt(name));
       if (!seen.insert(field.name).second)
         return invalid_schema("duplicate field {} in record {}", excerpt(field.name), excerpt(name));
       field.type = STROM_TRY(add(member(json, "type"), avro_namespace(name), depth + 1));
-      field.aliases = STROM_TRY(read_names(json, "aliases", kMaxAvroAliases));
-      if (json.contains("default")) field.default_json = json::print(member(json, "default"));
+      field.aliases = STROM_TRY(read_aliases(json));
+      if (json.contains("default")) field.default_value.emplace(member(json, "default"));
       types_[record].fields.push_back(std::move(field));
     }
     return {};
   }
 
   std::vector<AvroType>& types_;
+  bool strict_;
   std::map<std::string, AvroTypeIndex> names_;
   AvroTypeIndex first_of_text_ = 0;
   std::vector<AvroTypeIndex> open_records_;  // Their cycles may still grow. They are in ascending order.
@@ -213,16 +234,24 @@ std::string_view avro_kind_name(AvroKind kind) {
   return kNames.at(static_cast<size_t>(kind));
 }
 
-Result<AvroSchema> parse_avro_schema(const SchemaText& schema) {
+Result<AvroSchema> parse_schema(std::string_view text, const std::vector<SchemaReference>& references) {
   AvroSchema parsed;
-  AvroParser parser(parsed.types);
-  for (const ReferencedText& reference : schema.references) {
+  AvroParser parser(parsed.types, /*strict=*/true);
+  for (const SchemaReference& reference : references) {
     const auto added = parser.add_text(reference.text);
     if (!added.ok())
       return invalid_schema("reference {}: {}", excerpt(reference.name), added.error().message);
   }
-  parsed.root_index = STROM_TRY(parser.add_text(schema.text));
+  parsed.root_index = STROM_TRY(parser.add_text(text));
   return parsed;
 }
 
-}  // namespace strom::registry
+Result<AvroSchema> parse_file_schema(const Json& schema) {
+  AvroSchema parsed;
+  const auto root = AvroParser(parsed.types, /*strict=*/false).add(schema, "", 0);
+  if (!root.ok()) return invalid_schema("invalid Avro schema: {}", root.error().message);
+  parsed.root_index = *root;
+  return parsed;
+}
+
+}  // namespace strom::avro

@@ -1,6 +1,5 @@
 // AvroSchema: a validated Avro schema with its names resolved, as section "Schema Declaration" of the Avro
-// 1.11 specification defines it. Unlike avro/schema.h it keeps names, logical types and properties.
-// Pure; any thread.
+// 1.11 specification defines it. Pure; any thread.
 #pragma once
 
 #include <map>
@@ -9,9 +8,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "registry/schema_text.h"
+#include "json/json.h"
 
-namespace strom::registry {
+namespace strom::avro {
 
 enum class AvroKind : uint8_t {
   kNull,
@@ -57,7 +56,7 @@ struct AvroField {
   std::string name;
   AvroTypeIndex type = 0;
   std::vector<std::string> aliases;
-  std::optional<std::string> default_json;  // JSON text, which is not checked against the type
+  std::optional<json::Sorted> default_value;  // It is not checked against the type.
 };
 
 struct AvroType {
@@ -81,7 +80,7 @@ struct AvroType {
 };
 
 // A named type has one entry however often it is used. So a walk that follows every field can be
-// exponentially long, and deeper than kMaxSchemaDepth: callers must bound theirs.
+// exponentially long, and deeper than the text: callers must bound theirs.
 struct AvroSchema {
   std::vector<AvroType> types;  // including those of the references
   AvroTypeIndex root_index = 0;
@@ -90,7 +89,17 @@ struct AvroSchema {
   const AvroType& operator[](AvroTypeIndex index) const { return types[index]; }
 };
 
-// Fails with kCorruptRecord.
-Result<AvroSchema> parse_avro_schema(const SchemaText& schema);
+struct SchemaReference {
+  std::string_view name;  // It is only used in errors.
+  std::string_view text;
+};
 
-}  // namespace strom::registry
+// Each text may use the types of the references before it. Fails with kCorruptRecord.
+Result<AvroSchema> parse_schema(std::string_view text, const std::vector<SchemaReference>& references);
+
+// Parses the schema in a container file's header. Since the file already exists, this tolerates violations
+// that do not affect decoding: empty or reserved names, repeated branches and symbols, and a type wrapped in
+// {"type": ...}. It ignores aliases and the defaults of enums. Fails with kCorruptRecord.
+Result<AvroSchema> parse_file_schema(const json::Sorted& schema);
+
+}  // namespace strom::avro

@@ -1,4 +1,4 @@
-pkg_check_modules(strom_pc_sources REQUIRED IMPORTED_TARGET libpq libmariadb libzstd zlib rdkafka)
-strom_module(ingest PCH client DEPS base async process model auth format text kafka client registry
+pkg_check_modules(strom_pc_sources REQUIRED IMPORTED_TARGET libpq libmariadb rdkafka)
+strom_module(ingest PCH client DEPS base codec avro async process model auth format text kafka client registry
              UNITS database postgres mysql topic
              LIBS PkgConfig::strom_pc_sources)

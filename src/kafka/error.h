@@ -48,7 +48,6 @@ enum class Code : int16_t {
   kInvalidConfig = 40,
   kNotController = 41,
   kInvalidRequest = 42,
-  kUnsupportedForMessageFormat = 43,
   kPolicyViolation = 44,
   kOutOfOrderSequenceNumber = 45,
   kInvalidProducerEpoch = 47,
@@ -57,17 +56,14 @@ enum class Code : int16_t {
   kStorageError = 56,
   kSaslAuthenticationFailed = 58,
   kUnknownProducerId = 59,
-  kReassignmentInProgress = 60,
   kNonEmptyGroup = 68,
   kGroupIdNotFound = 69,
   kFetchSessionIdNotFound = 70,
-  kUnsupportedCompressionType = 76,
   kMemberIdRequired = 79,
   kGroupMaxSizeReached = 81,
   kFencedInstanceId = 82,
   kGroupSubscribedToTopic = 86,
   kInvalidRecord = 87,
-  kUnknownTopicId = 100,
 };
 
 // The value of Error::code that stands for a Kafka code. It must not be sent to a Fluss client.

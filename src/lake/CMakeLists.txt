@@ -1,2 +1,1 @@
-find_package(ZLIB REQUIRED)
-strom_module(lake PCH client DEPS base async json webclient model format fs client LIBS ZLIB::ZLIB)
+strom_module(lake PCH client DEPS base codec async json webclient model format fs client)

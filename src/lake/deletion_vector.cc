@@ -4,8 +4,7 @@
 #include <bit>
 #include <deque>
 
-#include <zlib.h>
-
+#include "codec/compression.h"
 #include "format/bitmap_containers.h"
 
 namespace strom::lake {
@@ -22,10 +21,6 @@ constexpr size_t kEmptyBitmapBytes = 8;
 
 Error corrupt_vector(std::string_view reason) {
   return make_error(ErrorCode::kCorruptRecord, "corrupt deletion vector: {}", reason);
-}
-
-uint32_t vector_checksum(ByteView bytes) {
-  return static_cast<uint32_t>(crc32_z(0, bytes.data(), bytes.size()));
 }
 
 class VectorDecoder {
@@ -138,7 +133,7 @@ Result<DeletionVector> decode_deletion_vector(ByteView bytes, int64_t file_rows)
   if (length < 4 || vector.bytes > kMaxDeletionVectorBytes)
     return corrupt_vector(fmt::format("its length is {} bytes; expected 4 bytes to 64 MiB", length));
   const ByteView content = STROM_TRY(reader.bytes(length));
-  if (load_be<uint32_t>(STROM_TRY(reader.bytes(4)).data()) != vector_checksum(content))
+  if (load_be<uint32_t>(STROM_TRY(reader.bytes(4)).data()) != codec::crc32(content))
     return corrupt_vector("checksum mismatch");
   const auto magic = load_be<uint32_t>(content.data());
   if (magic != kVectorMagic32 && magic != kVectorMagic64)
@@ -170,7 +165,7 @@ Result<Buffer> encode_deletion_vector(const std::vector<bool>& deleted, VectorWi
   append(bytes, encode_positions(deleted));
   const ByteView content = ByteView(bytes).subspan(4);
   store_be(bytes.data(), static_cast<uint32_t>(content.size()));
-  format::put_fixed(bytes, std::byteswap(vector_checksum(content)));
+  format::put_fixed(bytes, std::byteswap(codec::crc32(content)));
   if (std::ssize(bytes) > kMaxDeletionVectorBytes) return too_large();
   return bytes;
 }

@@ -1,9 +1,9 @@
 // Follows section "Schema Resolution" of the Avro specification. Logical types are not compared.
 #include <set>
 
+#include "avro/names.h"
 #include "base/contains.h"
 #include "base/display_text.h"
-#include "avro/names.h"
 #include "registry/compatibility.h"
 
 namespace strom::registry {
@@ -21,7 +21,7 @@ int match_quality(const AvroType& reader, const AvroType& writer) {
   if (reader.kind != writer.kind) return is_promotion(writer.kind, reader.kind) ? 1 : 0;
   if (reader.name == writer.name) return 3;
   if (contains(reader.aliases, writer.name)) return 2;
-  return avro_simple_name(reader.name) == avro_simple_name(writer.name) ? 1 : 0;
+  return avro::avro_simple_name(reader.name) == avro::avro_simple_name(writer.name) ? 1 : 0;
 }
 
 std::string describe_avro_type(const AvroType& type) {
@@ -29,7 +29,7 @@ std::string describe_avro_type(const AvroType& type) {
 }
 
 // Checks the value's outermost level. Any branch of a union may match.
-bool fits_type(const Json& value, const AvroSchema& schema, AvroTypeIndex index) {
+bool fits_type(const json::Sorted& value, const AvroSchema& schema, AvroTypeIndex index) {
   using enum AvroKind;
   const AvroType& type = schema[index];
   const AvroKind kind = type.kind;
@@ -118,8 +118,7 @@ class AvroComparison {
       }
       if (found != written.end()) {
         pending_.push_back({field.type, found->second, field.name});
-      } else if (!field.default_json ||
-                 !fits_type(Json::parse(*field.default_json, nullptr, false), reader_, field.type)) {
+      } else if (!field.default_value || !fits_type(*field.default_value, reader_, field.type)) {
         return fmt::format("field {} of {} needs a default of its type, because the writer lacks it",
                            excerpt(field.name), describe_avro_type(reader));
       }

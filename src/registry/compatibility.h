@@ -2,7 +2,7 @@
 // docs/reference/kafka.md. Pure; any thread.
 #pragma once
 
-#include "avro/schema.h"
+#include "registry/avro_schema.h"
 #include "registry/protobuf_schema.h"
 
 namespace strom::registry {

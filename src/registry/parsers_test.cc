@@ -11,6 +11,7 @@
 namespace strom::registry {
 namespace {
 
+using avro::AvroLogical;
 using ::testing::HasSubstr;
 using enum SchemaType;
 
@@ -54,7 +55,7 @@ TEST(AvroSchema, KeepsNamesLogicalTypesAndProperties) {
   EXPECT_EQ(schema[fields[1].type].logical, AvroLogical::kNone);  // Three digits do not fit into a byte.
   EXPECT_EQ(schema[fields[2].type].logical, AvroLogical::kTimestampMicros);
   EXPECT_EQ(schema[fields[3].type].children[1], schema.root_index);
-  EXPECT_EQ(fields[3].default_json, "null");
+  EXPECT_EQ(json::print(fields[3].default_value.value()), "null");
   EXPECT_EQ(parse_avro_schema({kAvro, R"("shop.F")", {{"a", kOrderAvro}, {"b", kOrderAvro}}})->root().size,
             1U);
 }

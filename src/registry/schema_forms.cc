@@ -2,8 +2,9 @@
 
 #include <algorithm>
 
-#include "base/display_text.h"
 #include "avro/names.h"
+#include "base/display_text.h"
+#include "registry/avro_schema.h"
 #include "registry/json_schema.h"
 #include "registry/protobuf_file.h"
 #include "registry/protobuf_schema.h"
@@ -39,19 +40,20 @@ void normalize_avro(Json& type, const std::string& space) {
   if (type.is_object() && type.size() == 1) type = text_member(type, "type");
   const std::string kind = text_member(type, "type");
   if (type.is_string()) {
-    if (!avro_primitive(type.get<std::string>())) type = avro_full_name(type.get<std::string>(), space);
+    if (!avro::avro_primitive(type.get<std::string>()))
+      type = avro::avro_full_name(type.get<std::string>(), space);
   } else if (type.is_array()) {
     for (Json& branch : type) normalize_avro(branch, space);
   } else if (kind == "array" || kind == "map") {
     normalize_avro(type[kind == "array" ? "items" : "values"], space);
   } else if (kind == "record" || kind == "error" || kind == "enum" || kind == "fixed") {
-    const std::string name = avro_declared_name(type, space);
+    const std::string name = avro::avro_declared_name(type, space);
     type["name"] = name;
     type.erase("namespace");
     if (kind == "enum" || kind == "fixed") return;
     for (Json& field : type["fields"]) {
       if (member(field, "order") == "ascending") field.erase("order");
-      normalize_avro(field["type"], avro_namespace(name));
+      normalize_avro(field["type"], avro::avro_namespace(name));
     }
   }
 }
@@ -59,7 +61,7 @@ void normalize_avro(Json& type, const std::string& space) {
 Result<SchemaForms> avro_forms(const SchemaText& schema) {
   const AvroSchema parsed = STROM_TRY(parse_avro_schema(schema));
   for (const AvroType& type : parsed.types) {
-    if (!type.name.empty()) STROM_TRY(check_avro_name(avro_simple_name(type.name)));
+    if (!type.name.empty()) STROM_TRY(check_avro_name(avro::avro_simple_name(type.name)));
     for (const AvroField& field : type.fields) STROM_TRY(check_avro_name(field.name));
     for (const std::string& symbol : type.symbols) STROM_TRY(check_avro_name(symbol));
   }

@@ -31,9 +31,9 @@ struct SchemaText {
   std::vector<ReferencedText> references = {};
 };
 
-// The Avro and Protobuf parsers refuse a text that is nested more deeply.
+// The Protobuf parser refuses a text that is nested more deeply.
 inline constexpr int kMaxSchemaDepth = 100;
-// They also refuse a longer name, counting its namespace or package.
+// It also refuses a longer name, counting its package.
 inline constexpr size_t kMaxFullNameBytes = 1024;
 
 }  // namespace strom::registry

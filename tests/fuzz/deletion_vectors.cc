@@ -1,8 +1,7 @@
 #include "tests/fuzz/deletion_vectors.h"
 
-#include <zlib.h>
-
 #include "base/endian.h"
+#include "codec/compression.h"
 #include "lake/deletion_vector.h"
 
 namespace strom::fuzz {
@@ -14,7 +13,7 @@ void deletion_vectors(ByteView input) {
   Buffer framed(input.size() + 8);
   store_be(framed.data(), static_cast<uint32_t>(input.size()));
   std::ranges::copy(input, framed.begin() + 4);
-  store_be(&framed[input.size() + 4], static_cast<uint32_t>(crc32_z(0, input.data(), input.size())));
+  store_be(&framed[input.size() + 4], codec::crc32(input));
   const Result<lake::DeletionVector> read = lake::decode_deletion_vector(framed, kRows);
   if (!read) return;
   const Buffer written = lake::encode_deletion_vector(read->deleted, read->width).value();

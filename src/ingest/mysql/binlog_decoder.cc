@@ -3,6 +3,7 @@
 #include "base/contains.h"
 #include "base/endian.h"
 #include "base/strings.h"
+#include "ingest/mysql/compression.h"
 #include "ingest/mysql/row_builder.h"
 #include "ingest/mysql/row_image.h"
 
@@ -60,7 +61,7 @@ Status BinlogDecoder::decode(ByteView event) {
   } else if (*has_checksums_ && header.type != EventType::kStartEncryption) {
     const size_t checked = event.size() - kChecksumBytes;
     if (body.size() < kChecksumBytes ||
-        event_checksum(event.first(checked)) != load_le<uint32_t>(&event[checked])) {
+        codec::crc32(event.first(checked)) != load_le<uint32_t>(&event[checked])) {
       return corrupt("event (checksum mismatch)");
     }
     body = body.first(body.size() - kChecksumBytes);
@@ -85,7 +86,7 @@ Status BinlogDecoder::decode(ByteView event) {
 
 Status BinlogDecoder::decode_more() {
   Buffer event;
-  STROM_TRY(payload_->read(EventHeader::kBytes, event));
+  if (!payload_->read(EventHeader::kBytes, event)) return corrupt("compressed transaction");
   if (event.empty()) {
     payload_.reset();
     if (in_transaction()) return corrupt("compressed transaction");
@@ -93,8 +94,8 @@ Status BinlogDecoder::decode_more() {
     return {};
   }
   const EventHeader header = STROM_TRY(EventHeader::parse(event));
-  STROM_TRY(payload_->read(header.size - EventHeader::kBytes, event));
-  if (event.size() != header.size) return corrupt("compressed transaction");
+  if (!payload_->read(header.size - EventHeader::kBytes, event) || event.size() != header.size)
+    return corrupt("compressed transaction");
   return dispatch(header, ByteView(event).subspan(EventHeader::kBytes));
 }
 
@@ -221,11 +222,8 @@ Status BinlogDecoder::decode_rows(EventType type, ByteReader reader, const Table
   const ByteView present_before = reader.take(updates ? bitmap_bytes : 0);
   const ByteView present = reader.take(bitmap_bytes);
   if (reader.failed()) return corrupt("row event");
-  Buffer inflated;
-  if (type >= kCompressedWriteRows) {
-    inflated = STROM_TRY(inflate_block(reader.rest()));
-    reader = ByteReader(inflated);
-  }
+  RawBuffer inflated;
+  if (type >= kCompressedWriteRows) reader = ByteReader(STROM_TRY(inflate_block(reader.rest(), inflated)));
   // An event has at least one row, although a minimal image of only defaults has no bytes.
   do {
     SourceEvent event{.kind = deletes ? SourceEvent::Kind::kDelete : SourceEvent::Kind::kUpsert,

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "ingest/mysql/compression.h"
+#include "codec/compression.h"
 #include "ingest/mysql/event.h"
 #include "ingest/mysql/statement.h"
 #include "ingest/mysql/table_map.h"
@@ -69,7 +69,7 @@ class BinlogDecoder {
   bool has_savepoint_ = false;
   std::map<uint64_t, std::shared_ptr<const TableMap>> maps_;  // by table ID; null if its rows are skipped
   std::map<SourceName, bool> changed_;                        // true if changed after a savepoint
-  std::optional<ZstdReader> payload_;
+  std::optional<codec::ZstdReader> payload_;
 
   std::vector<SourceEvent> output_;
   size_t output_bytes_ = 0;

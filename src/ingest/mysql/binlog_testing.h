@@ -1,8 +1,6 @@
 // Binlog events and a catalog for unit tests and fuzz seeds. Process tests cover what real servers write.
 #pragma once
 
-#include <zstd.h>
-
 #include "base/endian.h"
 #include "ingest/mysql/binlog_decoder.h"
 
@@ -40,7 +38,7 @@ struct TestEvent {
     event[4] = static_cast<uint8_t>(type);
     store_le<uint32_t>(&event[9], event.size());
     store_le(&event[13], end_offset);
-    if (with_checksum) store_le(&event[checked], event_checksum(ByteView(event).first(checked)));
+    if (with_checksum) store_le(&event[checked], codec::crc32(ByteView(event).first(checked)));
     return event;
   }
 };
@@ -100,8 +98,8 @@ inline std::vector<TestEvent> transaction_events(const TestColumn& column, size_
 inline TestEvent payload_event(const std::vector<TestEvent>& events) {
   Buffer plain;
   for (const TestEvent& event : events) append(plain, event.framed(0, false));
-  Buffer body(1 + ZSTD_compressBound(plain.size()));
-  body.resize(1 + ZSTD_compress(&body[1], body.size() - 1, plain.data(), plain.size(), 1));
+  Buffer body(1);
+  codec::compress(codec::Format::kZstd, plain, body, 1);
   return {EventType::kTransactionPayload, body};
 }
 

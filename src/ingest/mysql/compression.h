@@ -1,33 +1,13 @@
-// The checksums and the compressed parts of binlogs. Memory follows the actual output, not a declared size.
-// Pure. Errors are kCorruptMessage.
+// MariaDB's compressed blocks. Memory follows the actual output, not a declared size. Pure; any thread.
 #pragma once
 
-#include <memory>
-
-#include "base/bytes.h"
+#include "base/raw_buffer.h"
 #include "base/result.h"
-
-struct ZSTD_DCtx_s;
 
 namespace strom::ingest::mysql {
 
-uint32_t event_checksum(ByteView bytes);
-
-// Decompresses the body of a MariaDB event, or a value of a COMPRESSED column.
-Result<Buffer> inflate_block(ByteView block);
-
-// Decompresses a MySQL transaction piece by piece.
-class ZstdReader {
- public:
-  // `input` must outlive the reader.
-  explicit ZstdReader(ByteView input);
-
-  // Appends `count` bytes to `to`, or fewer at the end of the input.
-  Status read(size_t count, Buffer& to);
-
- private:
-  ByteView input_;
-  std::unique_ptr<ZSTD_DCtx_s, size_t (*)(ZSTD_DCtx_s*)> context_;
-};
+// Decompresses the body of an event, or a value of a COMPRESSED column. Returns a view of `block` or of
+// `storage`, which must be empty. Fails with kCorruptMessage.
+Result<ByteView> inflate_block(ByteView block, RawBuffer& storage);
 
 }  // namespace strom::ingest::mysql

@@ -67,9 +67,10 @@ Result<QueryEvent> QueryEvent::parse(EventType type, ByteView body) {
   read_session_variables(ByteReader(reader.take(reader.little_endian(2))), query);
   query.database = as_text(reader.take(database_bytes));
   if (reader.byte() != 0 || reader.failed()) return corrupt("query event");
-  Buffer inflated;
-  if (type == EventType::kCompressedQuery) inflated = STROM_TRY(inflate_block(reader.rest()));
-  query.sql = as_text(type == EventType::kCompressedQuery ? ByteView(inflated) : reader.rest());
+  ByteView sql = reader.rest();
+  RawBuffer inflated;
+  if (type == EventType::kCompressedQuery) sql = STROM_TRY(inflate_block(sql, inflated));
+  query.sql = as_text(sql);
   return query;
 }
 

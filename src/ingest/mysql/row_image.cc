@@ -151,7 +151,8 @@ Result<SourceRow> read_row_image(ByteReader& reader, const TableMap& map, ByteVi
     if (!needed || !has_value) {
       row.add(nullptr);
     } else if (column.field == FieldType::kCompressedBlob || column.field == FieldType::kCompressedVarchar) {
-      const Buffer inflated = STROM_TRY(inflate_block(bytes));
+      RawBuffer storage;
+      const ByteView inflated = STROM_TRY(inflate_block(bytes, storage));
       STROM_TRY(add_logged(row, column, type, inflated));
     } else {
       STROM_TRY(add_logged(row, column, type, bytes));

@@ -2,7 +2,7 @@
 
 #include <fmt/ranges.h>
 
-#include "ingest/mysql/compression.h"
+#include "codec/compression.h"
 #include "ingest/mysql/row_builder.h"
 
 namespace strom::ingest::mysql {
@@ -59,7 +59,7 @@ std::string order_signature(const CatalogTable& table) {
     order +=
         fmt::format("{} {} {} {},", column.name, column.declared_type, column.collation, part.descending);
   }
-  return std::to_string(event_checksum(as_bytes(order)));
+  return std::to_string(codec::crc32(as_bytes(order)));
 }
 
 class PageReader {

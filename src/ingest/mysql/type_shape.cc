@@ -3,7 +3,7 @@
 #include <sstream>
 
 #include "base/strings.h"
-#include "ingest/mysql/compression.h"
+#include "codec/compression.h"
 #include "ingest/mysql/row_builder.h"
 
 namespace strom::ingest::mysql {
@@ -28,7 +28,7 @@ constexpr std::pair<std::string_view, TypeFamily> kTypeFamilies[] = {
     {"TIMESTAMP", TypeFamily::kTimestamp},
 };
 
-uint32_t text_hash(std::string_view text) { return event_checksum(as_bytes(text)); }
+uint32_t text_hash(std::string_view text) { return codec::crc32(as_bytes(text)); }
 
 TypeShape shape_with_arguments(TypeFamily family, SqlCursor arguments) {
   using enum TypeFamily;

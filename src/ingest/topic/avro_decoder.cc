@@ -1,18 +1,18 @@
-// Reads Avro's binary encoding with the writer's schema.
+// Maps Avro schemas to columns, and Avro values to rows.
 #include <algorithm>
 
-#include "avro/binary_input.h"
+#include "avro/value_reader.h"
 #include "ingest/topic/decoders.h"
 #include "ingest/topic/shape.h"
-#include "avro/schema.h"
+#include "registry/avro_schema.h"
 
 namespace strom::ingest::topic {
 
+using avro::AvroKind;
+using avro::AvroSchema;
+using avro::AvroType;
 using format::Value;
 using model::DataType;
-using registry::AvroKind;
-using registry::AvroSchema;
-using registry::AvroType;
 
 namespace {
 
@@ -38,7 +38,7 @@ DataType avro_primitive(const AvroType& type) {
 }
 
 Scalar avro_scalar(const AvroType& type) {
-  using enum registry::AvroLogical;
+  using enum avro::AvroLogical;
   const DataType primitive = avro_primitive(type);
   if (auto logical = connect_logical(type.connect_name, primitive, type.connect_parameters)) return *logical;
   switch (type.logical) {
@@ -91,7 +91,7 @@ Shape avro_shape(const AvroSchema& schema) {
       node.scalar = {.form = Scalar::Form::kVariableDecimal};
     } else if (type.kind == AvroKind::kRecord) {
       node.kind = kRecord;
-      for (const registry::AvroField& field : type.fields) node.members.push_back({field.name, field.type});
+      for (const avro::AvroField& field : type.fields) node.members.push_back({field.name, field.type});
     } else if (type.kind == AvroKind::kArray) {
       node = {.kind = kArray, .members = {{.node = type.children[0]}}};
     } else if (type.kind == AvroKind::kMap) {
@@ -105,87 +105,28 @@ Shape avro_shape(const AvroSchema& schema) {
   return shape;
 }
 
-struct AvroReader {
-  const AvroSchema& schema;
+// Makes the values that Layout::flatten() takes, for avro::ValueReader.
+struct AvroValueBuilder : DecodeBudget {
+  using Value = format::Value;
+  using Values = std::vector<Value>;
+
   const Shape& shape;
-  BinaryInput input;
-  DecodeBudget budget = {};
 
-  Result<Value> read(size_t index, size_t depth) {
-    STROM_TRY(budget.spend(sizeof(Value), depth));
-    const AvroType& type = schema[index];
-    if (type.kind == AvroKind::kUnion) return read_union(index, depth);
-    if (type.kind == AvroKind::kArray || type.kind == AvroKind::kMap) return read_blocks(type, depth);
-    if (type.kind != AvroKind::kRecord) return read_scalar(type);
-    format::RowValue row;
-    row.fields.reserve(type.fields.size());
-    for (const registry::AvroField& field : type.fields)
-      row.fields.push_back(STROM_TRY(read(field.type, depth + 1)));
-    return Value(std::move(row));
+  Status enter(const AvroType&, size_t depth) { return spend(sizeof(Value), depth); }
+  static Value integer(const AvroType&, int64_t number) { return Value(number); }
+  static Value string(ByteView text) { return Value(to_string(text)); }
+  static Value bytes(ByteView bytes) { return Value(Buffer(bytes.begin(), bytes.end())); }
+  static Value record(const AvroType&, Values&& fields) { return Value(format::RowValue{std::move(fields)}); }
+  static Value array(Values&& items) { return Value(format::ArrayValue{std::move(items)}); }
+  static Value map(Values&& keys, Values&& values) {
+    return Value(format::MapValue{std::move(keys), std::move(values)});
   }
 
-  Result<Value> read_scalar(const AvroType& type) {
-    switch (type.kind) {
-      case AvroKind::kBoolean: {
-        const uint8_t byte = STROM_TRY(input.little_endian<uint8_t>());
-        if (byte > 1) return make_error(kBadRecord, "expected a boolean, found the byte {}", byte);
-        return Value(byte == 1);
-      }
-      case AvroKind::kInt:
-      case AvroKind::kLong:
-        return Value(STROM_TRY(input.zigzag()));
-      case AvroKind::kFloat:
-        return Value(STROM_TRY(input.little_endian<float>()));
-      case AvroKind::kDouble:
-        return Value(STROM_TRY(input.little_endian<double>()));
-      case AvroKind::kString:
-        return Value(to_string(STROM_TRY(read_sized())));
-      case AvroKind::kBytes:
-      case AvroKind::kFixed: {
-        const ByteView bytes =
-            STROM_TRY(type.kind == AvroKind::kFixed ? input.take(type.size) : read_sized());
-        return Value(Buffer(bytes.begin(), bytes.end()));
-      }
-      case AvroKind::kEnum: {
-        const std::string& symbol = type.symbols[STROM_TRY(read_choice(type.symbols.size()))];
-        STROM_TRY(budget.spend(symbol.size()));
-        return Value(symbol);
-      }
-      default:
-        return Value();
-    }
-  }
-
-  Result<ByteView> read_sized() { return input.take(static_cast<uint64_t>(STROM_TRY(input.zigzag()))); }
-
-  Result<size_t> read_choice(size_t count) {
-    const int64_t choice = STROM_TRY(input.zigzag());
-    if (static_cast<size_t>(choice) < count) return static_cast<size_t>(choice);
-    return make_error(kBadRecord, "expected a union or enum index below {}, found {}", count, choice);
-  }
-
-  Result<Value> read_union(size_t index, size_t depth) {
-    const size_t branch = STROM_TRY(read_choice(schema[index].children.size()));
-    Value value = STROM_TRY(read(schema[index].children[branch], depth));
-    if (value.is_null() || shape.nodes[index].kind == ShapeNode::Kind::kOptional) return value;
+  Result<Value> branch(size_t index, size_t branch, Value&& value) const {
+    if (value.is_null() || shape.nodes[index].kind == ShapeNode::Kind::kOptional) return std::move(value);
     format::RowValue tagged{{Value(static_cast<int64_t>(branch))}};
     tagged.fields.push_back(std::move(value));
     return Value(std::move(tagged));
-  }
-
-  Result<Value> read_blocks(const AvroType& type, size_t depth) {
-    format::MapValue items;
-    while (true) {
-      int64_t count = STROM_TRY(input.zigzag());
-      if (count == 0) break;
-      if (count < 0) STROM_TRY(input.zigzag());  // The block's size follows a negated count.
-      for (; count != 0; count += count < 0 ? 1 : -1) {
-        if (type.kind == AvroKind::kMap) items.keys.emplace_back(to_string(STROM_TRY(read_sized())));
-        items.values.push_back(STROM_TRY(read(type.children[0], depth + 1)));
-      }
-    }
-    if (type.kind == AvroKind::kMap) return Value(std::move(items));
-    return Value(format::ArrayValue{std::move(items.values)});
   }
 };
 
@@ -195,12 +136,13 @@ class AvroDecoder final : public Decoder {
 
   Result<Record> decode(ByteView bytes, const Columns&) override {
     // Confluent's serializers write a value of the schema "bytes" without its length.
-    if (schema_.root().kind == AvroKind::kBytes && schema_.root().logical == registry::AvroLogical::kNone)
+    if (schema_.root().kind == AvroKind::kBytes && schema_.root().logical == avro::AvroLogical::kNone)
       return layout_.flatten(Buffer(bytes.begin(), bytes.end()));
-    AvroReader reader{schema_, layout_.shape(), BinaryInput(bytes)};
-    Value raw = STROM_TRY(reader.read(schema_.root_index, 0));
-    if (!reader.input.rest().empty())
-      return make_error(kBadRecord, "{} bytes follow the Avro value", reader.input.rest().size());
+    avro::BinaryInput input(bytes);
+    AvroValueBuilder builder{{}, layout_.shape()};
+    Value raw = STROM_TRY(avro::ValueReader(schema_, input, builder).read());
+    if (!input.rest().empty())
+      return make_error(kBadRecord, "{} bytes follow the Avro value", input.rest().size());
     return layout_.flatten(std::move(raw));
   }
 

@@ -106,7 +106,7 @@ class ProtobufShapeBuilder {
   std::vector<const Descriptor*> pending_;
 };
 
-Result<std::vector<int32_t>> read_message_indexes(BinaryInput& input) {
+Result<std::vector<int32_t>> read_message_indexes(avro::BinaryInput& input) {
   const auto below = [&](uint64_t limit) -> Result<int32_t> {
     const int64_t number = STROM_TRY(input.zigzag());
     if (static_cast<uint64_t>(number) < limit) return static_cast<int32_t>(number);
@@ -124,7 +124,7 @@ class ProtobufDecoder final : public Decoder {
 
   Result<Record> decode(ByteView bytes, const Columns&) override {
     constexpr size_t kMaxLayouts = 32;
-    BinaryInput input(bytes);
+    avro::BinaryInput input(bytes);
     const std::vector<int32_t> indexes = STROM_TRY(read_message_indexes(input));
     const Descriptor* message = STROM_TRY(schema_.message(indexes));
     if (!layouts_.contains(message)) {

@@ -8,6 +8,7 @@
 
 namespace strom::ingest::topic {
 
+using avro::BinaryInput;
 using format::Value;
 using google::protobuf::Descriptor;
 using google::protobuf::FieldDescriptor;
@@ -45,7 +46,7 @@ Value number_value(const FieldDescriptor& field, uint64_t bits) {
       return unsigned_value(bits);
     case TYPE_SINT32:
     case TYPE_SINT64:
-      return from_zigzag(bits);
+      return avro::from_zigzag(bits);
     case TYPE_INT32:
     case TYPE_SFIXED32:
       // A wider number is kept, so that its column refuses it.

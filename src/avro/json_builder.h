@@ -1,0 +1,70 @@
+// JsonBuilder: makes the records of file.h for a ValueReader. Internal to this module. Pure; any thread.
+#pragma once
+
+#include <utility>
+
+#include "avro/file.h"
+#include "avro/schema.h"
+
+namespace strom::avro {
+
+struct JsonBuilder {
+  using Value = json::Sorted;
+
+  // These approximate the memory of a value and of an object's member, without their strings.
+  static constexpr size_t kValueCost = 48;
+  static constexpr size_t kMemberCost = 64;
+
+  size_t budget = 0;  // Further values may take this many bytes of memory.
+
+  Status spend(size_t bytes) {
+    if (bytes > budget) return Error{ErrorCode::kCorruptRecord, "the data exceeds the limit on decoded size"};
+    budget -= bytes;
+    return {};
+  }
+
+  Status enter(const AvroType& type, size_t depth) {
+    if (depth <= kMaxAvroDepth) return spend(type.kind == AvroKind::kUnion ? 0 : kValueCost);
+    return make_error(ErrorCode::kCorruptRecord, "the data is nested more than {} levels deep",
+                      kMaxAvroDepth);
+  }
+
+  static Result<Value> integer(const AvroType& type, int64_t number) {
+    if (type.kind == AvroKind::kLong || std::in_range<int32_t>(number)) return Value(number);
+    return make_error(ErrorCode::kCorruptRecord, "int {} exceeds 32 bits", number);
+  }
+
+  Result<Value> string(ByteView text) {
+    STROM_TRY(spend(text.size()));
+    return Value(to_string(text));
+  }
+
+  Result<Value> bytes(ByteView bytes) {
+    STROM_TRY(spend(bytes.size()));
+    return Value::binary(Buffer(bytes.begin(), bytes.end()));
+  }
+
+  Result<Value> record(const AvroType& type, std::vector<Value> fields) {
+    return object(fields, [&](size_t i) { return type.fields[i].name; });
+  }
+
+  Result<Value> map(const std::vector<Value>& keys, std::vector<Value> values) {
+    return object(values, [&](size_t i) { return keys[i].get<std::string>(); });
+  }
+
+  static Value array(std::vector<Value> items) { return Value(std::move(items)); }
+  static Value branch(AvroTypeIndex, size_t, Value value) { return value; }
+
+ private:
+  Result<Value> object(std::vector<Value>& values, const auto& name_of) {
+    Value result = Value::object();
+    for (size_t i = 0; i < values.size(); ++i) {
+      std::string name = name_of(i);
+      STROM_TRY(spend(kMemberCost + name.size()));
+      result[std::move(name)] = std::move(values[i]);
+    }
+    return result;
+  }
+};
+
+}  // namespace strom::avro
