@@ -3,6 +3,7 @@
 #include "tests/fuzz/backups.h"
 #include "tests/fuzz/batches.h"
 #include "tests/fuzz/catalog_inputs.h"
+#include "tests/fuzz/compressed_data.h"
 #include "tests/fuzz/deletion_vectors.h"
 #include "tests/fuzz/documents.h"
 #include "tests/fuzz/etcd_responses.h"
@@ -69,6 +70,7 @@ std::span<const Target> targets() {
       {"json_texts", json_texts, json_text_seeds},
       {"s3_responses", s3_responses, s3_response_seeds},
       {"avro_files", avro_files, avro_file_seeds},
+      {"compressed_data", compressed_data, compressed_data_seeds},
       {"etcd_responses", etcd_responses, etcd_response_seeds},
       {"pipeline_documents", pipeline_documents, pipeline_document_seeds},
       {"backup_archives", backup_archives, backup_archive_seeds},
