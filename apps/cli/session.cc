@@ -90,13 +90,13 @@ void add_server_options(CLI::App& command, ServerArguments& arguments) {
 
 Result<int64_t> parse_size_option(std::string_view option, const std::string& text) {
   auto bytes = parse_memory_size(text);
-  if (!bytes.ok()) return make_error(bytes.code(), "{}: {}", option, bytes.error().message);
+  if (!bytes.ok()) return in_context(bytes.error(), "{}", option);
   return bytes;
 }
 
 Result<Millis> parse_timeout(const ServerArguments& arguments) {
   const auto timeout = parse_duration(arguments.timeout);
-  if (!timeout.ok()) return make_error(timeout.code(), "--timeout: {}", timeout.error().message);
+  if (!timeout.ok()) return in_context(timeout.error(), "--timeout");
   return *timeout;
 }
 
@@ -114,9 +114,8 @@ Result<std::unique_ptr<Session>> open_session(const ServerArguments& arguments) 
   if (!session.ok()) {
     const bool profile_may_help =
         session.code() == ErrorCode::kAuthenticate && (!arguments.login.resolved || security.user.empty());
-    return make_error(session.code(), "{}{}{}", session.error().message,
-                      remedy_for(session.error(), security),
-                      profile_may_help ? skipped_profile_note(resolved) : "");
+    return reword(session.error(), "{}{}{}", session.error().message, remedy_for(session.error(), security),
+                  profile_may_help ? skipped_profile_note(resolved) : "");
   }
   return session;
 }

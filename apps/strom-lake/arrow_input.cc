@@ -186,8 +186,7 @@ class ColumnarSource final : public load::RowSource {
       auto values = sql::arrow_values(
           slice.columns()[i], columns[*at].type, context_.options.cells, context_.notices.rounded_time,
           context_.options.json_as_text ? scalars_as_text : sql::ConversionOverride());
-      if (!values.ok())
-        return make_error(values.code(), "column {}: {}", columns[*at].name, values.error().message);
+      if (!values.ok()) return in_context(values.error(), "column {}", columns[*at].name);
       for (size_t row = 0; row < rows.size(); ++row) rows[row].fields[*at] = std::move((*values)[row]);
     }
     return rows;
@@ -249,8 +248,7 @@ Status inspect_columnar_input(const load::InputFile& file, load::SchemaGuess& sc
     if (index && STROM_TRY(guarding_input([&] { return index_counts_rows(file, position, schema); })))
       continue;
     auto type = sql::column_type_of(*field->type());
-    if (!type.ok())
-      return make_error(type.code(), "column {}: {}", excerpt(field->name()), type.error().message);
+    if (!type.ok()) return in_context(type.error(), "column {}", excerpt(field->name()));
     mark_unknown_types(*field->type(), *type);
     schema.add_typed_column({index ? load::index_column_name(names, i) : names[i], *std::move(type)});
   }

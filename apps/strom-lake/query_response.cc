@@ -71,8 +71,8 @@ Status execute_each(SandboxStatement& statement, const ResultReader& read) {
       ++number;
       if (done.ok()) continue;
       if (statement.parameters.rows == 1) return done;
-      return make_error(
-          done.code(), "parameter row {}: {}{}", number, done.error().message,
+      return reword(
+          done.error(), "parameter row {}: {}{}", number, done.error().message,
           before > 0 ? fmt::format(". For earlier parameter rows, {} rows were acknowledged", before) : "");
     }
   }

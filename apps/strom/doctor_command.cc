@@ -24,7 +24,7 @@ struct DoctorArguments {
 template <class T>
 Result<T> named_flag(std::string_view flag, Result<T> value) {
   if (value.ok()) return value;
-  return make_error(value.code(), "{}: {}", flag, value.error().message);
+  return in_context(value.error(), "{}", flag);
 }
 
 Result<doctor::Thresholds> doctor_thresholds(const DoctorArguments& arguments) {

@@ -125,8 +125,8 @@ Task<Status> alter_table(client::Connection& connection, model::TablePath path, 
   AlterSteps steps(connection, std::move(path), std::move(change), warnings, deadline);
   Status altered = co_await steps.run();
   if (altered.ok() || steps.applied().empty()) co_return altered;
-  co_return make_error(altered.code(), "{} (already changed: {})", altered.error().message,
-                       fmt::join(steps.applied(), ", "));
+  co_return reword(altered.error(), "{} (already changed: {})", altered.error().message,
+                   fmt::join(steps.applied(), ", "));
 }
 
 }  // namespace strom::admin

@@ -195,8 +195,8 @@ void BatchSender::fail(const Error& error) {
   // A server that has restarted since a drop knows only the IDs.
   const Error named = model::with_table_name(error, table_.table_id, table_.path,
                                              [](model::PartitionId) { return std::optional<std::string>(); });
-  failed_ = make_error(error.code, "{} {} of {} {} not acknowledged: {}", rows, rows == 1 ? "row" : "rows",
-                       table_.path, rows == 1 ? "was" : "were", named.message);
+  failed_ = reword(error, "{} {} of {} {} not acknowledged: {}", rows, rows == 1 ? "row" : "rows",
+                   table_.path, rows == 1 ? "was" : "were", named.message);
   settled_.notify_all();
   wake();
 }

@@ -50,8 +50,8 @@ Task<Result<std::unique_ptr<Connection>>> Connection::open(async::Runtime& runti
   const Status reached = co_await connection->metadata_.refresh(connection->attempt(deadline));
   if (reached.ok()) co_return std::move(connection);
   co_await connection->close();
-  co_return make_error(reached.code(), "failed to connect to any server at {}: {}",
-                       list(connection->options_.servers), reached.error().message);
+  co_return in_context(reached.error(), "failed to connect to any server at {}",
+                       list(connection->options_.servers));
 }
 
 Task<void> Connection::close() {
@@ -107,7 +107,7 @@ Task<Result<Slice>> Connection::ask(bool coordinator, rpc::ApiKey key, rpc::Payl
       failure = std::move(channel).error();
     }
     if (sent && repeat == Repeat::kUnlessSent) {
-      co_return make_error(failure.code, "{}; the request may or may not have been applied", failure.message);
+      co_return reword(failure, "{}; the request may or may not have been applied", failure.message);
     }
     if (!may_pass(failure.code)) co_return failure;
     if (sent || means_stale_metadata(failure.code)) metadata_.forget_coordinator();

@@ -102,8 +102,7 @@ Task<void> KvScanner::work() {
     if (status.ok()) {
       ++read_;
     } else if (!failed_) {
-      failed_ = make_error(status.code(), "failed to read bucket {} of {}: {}", bucket->id, bucket->path,
-                           status.error().message);
+      failed_ = in_context(status.error(), "failed to read bucket {} of {}", bucket->id, bucket->path);
     }
     arrived_.notify_all();
     if (failed_) taken_.notify_all();  // the others end, too

@@ -99,8 +99,7 @@ Task<Result<KvScanner::Page>> KvScanner::next_page(Page before) {
   auto records = response.ok() ? records_of(*response) : Result<Slice>(response.error());
   if (!records.ok()) {
     co_await give_up(std::move(before));
-    co_return make_error(records.code(), "the scan was interrupted and must be restarted: {}",
-                         records.error().message);
+    co_return in_context(records.error(), "the scan was interrupted and must be restarted");
   }
   before.records = *std::move(records);
   before.more = response->has_more_results();

@@ -52,8 +52,7 @@ struct LogScanner::Arrived {
 // For the caller of the scan.
 inline Error unreadable(const model::PhysicalTablePath& path, model::BucketId bucket, model::Offset at,
                         const Error& error) {
-  return make_error(error.code, "failed to read bucket {} of {} at offset {}: {}", bucket, path, at,
-                    error.message);
+  return in_context(error, "failed to read bucket {} of {} at offset {}", bucket, path, at);
 }
 
 }  // namespace strom::client

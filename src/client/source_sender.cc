@@ -58,8 +58,7 @@ SourceSender::SourceSender(Connection& connection, const model::TableInfo& table
       scope_(connection.loop()) {}
 
 Error SourceSender::fail(const Error& error) {
-  if (!failure_)
-    failure_ = make_error(error.code, "failed to write to table {}: {}", table_.path, error.message);
+  if (!failure_) failure_ = in_context(error, "failed to write to table {}", table_.path);
   scope_.request_stop();
   settled_.notify_all();
   options_.memory->freed().notify_all();
@@ -139,11 +138,11 @@ Task<Status> SourceSender::deliver(Lane& lane) {
     if (sent.code() == ErrorCode::kOutOfOrderSequence) {
       STROM_CO_TRY(co_await adopt_stored_position(lane, deadline));
     } else if (sent.code() == ErrorCode::kRecordTooLarge) {
-      co_return make_error(sent.code(),
-                           "the change of source {} at position {} is too large for bucket {} ({}); shorten "
-                           "its values in the source and resync the table",
-                           lane.queue.source(), lane.queue.sealed().front().end, lane.bucket,
-                           sent.error().message);
+      co_return reword(sent.error(),
+                       "the change of source {} at position {} is too large for bucket {} ({}); shorten "
+                       "its values in the source and resync the table",
+                       lane.queue.source(), lane.queue.sealed().front().end, lane.bucket,
+                       sent.error().message);
     } else if (!may_pass(sent.code())) {
       co_return sent;
     }

@@ -193,7 +193,7 @@ Task<Result<std::unique_ptr<SourceWriter>>> SourceWriter::open(Connection& conne
     stored = STROM_CO_TRY(
         co_await read_source_positions(connection, path, id, PositionDurability::kFsynced, deadline));
     if (const Status kept = stored.verify(*options.checkpoint); !kept.ok())
-      co_return make_error(kept.code(), "failed to resume table {}: {}", path, kept.error().message);
+      co_return in_context(kept.error(), "failed to resume table {}", path);
   }
   options.checkpoint.reset();
   if (options.memory == nullptr) options.memory = make_source_memory(connection.loop(), kDefaultSourceMemory);

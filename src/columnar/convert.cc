@@ -118,8 +118,7 @@ Result<Batch> conform(const Batch& batch, const SchemaPtr& schema) {
     const ArrayPtr found = batch->GetColumnByName(field->name());
     auto column = found != nullptr ? convert(found, field->type())
                                    : from_arrow(arrow::MakeArrayOfNull(field->type(), batch->num_rows()));
-    if (!column.ok())
-      return make_error(column.code(), "column {}: {}", field->name(), column.error().message);
+    if (!column.ok()) return in_context(column.error(), "column {}", field->name());
     if (!field->nullable() && (*column)->null_count() > 0) {
       return make_error(ErrorCode::kCorruptRecord, "column {} is NOT NULL but has a null", field->name());
     }

@@ -273,7 +273,7 @@ R reading(const std::string& path, F work) {
   try {
     R result = work();
     if (result.ok()) return result;
-    return make_error(result.code(), "cannot read {}: {}", path, result.error().message);
+    return in_context(result.error(), "cannot read {}", path);
   } catch (const std::exception& thrown) {
     return make_error(ErrorCode::kCorruptRecord, "cannot read {}: {}", path, thrown.what());
   }

@@ -33,7 +33,7 @@ Task<Result<BucketNumbers>> read_numbers(fs::FileSystem& files, async::EventLoop
   auto content = STROM_CO_TRY(co_await files.read(loop, path));
   if (!content) co_return make_error(ErrorCode::kUnknownServerError, "{} not found", path);
   auto numbers = model::parse_numbers(kind, as_text(*content));
-  if (!numbers.ok()) co_return make_error(numbers.code(), "{} is corrupt: {}", path, numbers.error().message);
+  if (!numbers.ok()) co_return in_context(numbers.error(), "{} is corrupt", path);
   co_return numbers;
 }
 

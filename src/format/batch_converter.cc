@@ -87,8 +87,8 @@ Status add_converted_batch(const LogBatchView& batch, const Conversion& conversi
     if (converted.ok()) return {};
     out.truncate(start);
     if (conversion.projected || converted.code() != ErrorCode::kCorruptRecord) {
-      return make_error(converted.code(), "failed to convert the batch at offset {} from schema {} to {}: {}",
-                        batch.base_offset(), batch.schema(), conversion.target, converted.error().message);
+      return in_context(converted.error(), "failed to convert the batch at offset {} from schema {} to {}",
+                        batch.base_offset(), batch.schema(), conversion.target);
     }
   }
   out.add_source(batch.bytes());

@@ -149,7 +149,7 @@ class VersionFiles {
 Result<MetadataPtr> versioned_metadata(Result<Json> document, int64_t version, ByteView content,
                                        const std::string& file) {
   auto metadata = document.ok() ? parse_metadata(std::move(*document)) : document.error();
-  if (!metadata.ok()) return make_error(metadata.code(), "{}: {}", file, metadata.error().message);
+  if (!metadata.ok()) return in_context(metadata.error(), "{}", file);
   metadata->version = version;
   metadata->content_hash = hash_of(content);
   return std::make_shared<const Metadata>(std::move(*metadata));

@@ -221,8 +221,8 @@ Result<RestResponse> RestClient::send_with_retries(const Call& call, const model
     std::string reason = error.message;
     if (error.cause == Cause::kTls) reason += "; check datalake.iceberg.ssl.cabundle";
     if (call.asks_for_token) return Error{error.code, reason};
-    return make_error(error.code, "request to the Iceberg REST catalog {} failed: {}",
-                      printable_url(setting_or(options, "uri")), reason);
+    return reword(error, "request to the Iceberg REST catalog {} failed: {}",
+                  printable_url(setting_or(options, "uri")), reason);
   };
   const auto quiet_ms = [this] {
     const std::scoped_lock lock(mutex_);

@@ -31,7 +31,7 @@ std::string table_resource(const model::TablePath& path) {
 template <class T>
 Result<T> naming_table(const model::TablePath& path, Result<T> result) {
   if (result.ok()) return result;
-  return make_error(result.code(), "table {} in the Iceberg REST catalog: {}", path, result.error().message);
+  return in_context(result.error(), "table {} in the Iceberg REST catalog", path);
 }
 
 // The parser's error may quote the text, which can hold credentials.

@@ -21,7 +21,7 @@ size_t estimated_bytes(const std::vector<FilePtr>& files) {
 template <class T>
 Result<T> naming_file(Result<T> result, const std::string& path) {
   if (result.ok()) return result;
-  return make_error(result.code(), "{}: {}", path, result.error().message);
+  return in_context(result.error(), "{}", path);
 }
 
 Status check_single_vector(const BucketFiles& bucket, const ContentFile& added) {

@@ -104,8 +104,8 @@ class TableConverter {
       const Status added = add_batch(iterator.batch());
       if (added.ok()) continue;
       if (!result_.batches.empty()) break;
-      return make_error(added.code(), "failed to convert the batch at offset {} of {}: {}",
-                        iterator.batch().base_offset(), table_.path, added.error().message);
+      return in_context(added.error(), "failed to convert the batch at offset {} of {}",
+                        iterator.batch().base_offset(), table_.path);
     }
     return std::move(result_);
   }

@@ -15,9 +15,7 @@ namespace {
 
 constexpr async::Duration kCoordinatorTimeout = std::chrono::seconds(30);
 
-Error in_step(std::string_view step, const Error& error) {
-  return make_error(error.code, "{}: {}", step, error.message);
-}
+Error in_step(std::string_view step, const Error& error) { return in_context(error, "{}", step); }
 
 class Round {
  public:
@@ -106,9 +104,9 @@ class Round {
     const Status registered =
         co_await client::register_interrupted_snapshot(connection_, table_, seen_, deadline());
     if (!registered.ok()) {
-      co_return make_error(
-          registered.code(), "cannot register the lake table's newest snapshot {}: {}; if this persists, {}",
-          *seen_.snapshot, registered.error().message, model::lake_repair_advice(table_.path));
+      co_return reword(registered.error(),
+                       "cannot register the lake table's newest snapshot {}: {}; if this persists, {}",
+                       *seen_.snapshot, registered.error().message, model::lake_repair_advice(table_.path));
     }
     log_info("lake", "registered an interrupted round's snapshot table={} snapshot={}", table_.path,
              *seen_.snapshot);

@@ -39,7 +39,7 @@ class CsvSource final : public RowSource {
       const model::Column& column = columns[*positions_[i]];
       if (is_null_cell(cell, column.type, rules)) continue;
       auto value = text::parse_cell(cell.text, column.type, rules, context_.notices.rounded_time);
-      if (!value.ok()) return make_error(value.code(), "column {}: {}", column.name, value.error().message);
+      if (!value.ok()) return in_context(value.error(), "column {}", column.name);
       row.fields[*positions_[i]] = *std::move(value);
     }
     return row;
@@ -85,7 +85,7 @@ class CsvSource final : public RowSource {
     if (!positions.ok()) {
       const char* advice =
           !recognized ? "; use --no-header if the file has no header row, or check --delimiter" : "";
-      return make_error(positions.code(), "{}{}", positions.error().message, advice);
+      return reword(positions.error(), "{}{}", positions.error().message, advice);
     }
     positions_ = *std::move(positions);
     repeated_header_ = RepeatedHeader(header.names, context_.options);

@@ -71,13 +71,12 @@ Status check_file(const InputSet& input, const ColumnMatcher& columns, const mod
                   LoadNotices& notices, std::optional<size_t> max_partitions) {
   const client::RowRouter router = STROM_TRY(client::RowRouter::make(table));
   const auto opened = input.read(columns, notices);
-  if (!opened.ok()) return make_error(opened.code(), "{}: {}", input.name(), opened.error().message);
+  if (!opened.ok()) return in_context(opened.error(), "{}", input.name());
   RowSource& source = **opened;
   RecordCheck check({columns, input.arguments().read, notices}, table.is_partitioned() ? &router : nullptr);
   const Status checked = check_records(source, input.arguments(), check, max_partitions);
   if (checked.ok()) return {};
-  return make_error(checked.code(), "{}: {}", input.place_text(source.file_index(), source.position()),
-                    checked.error().message);
+  return in_context(checked.error(), "{}", input.place_text(source.file_index(), source.position()));
 }
 
 }  // namespace strom::load

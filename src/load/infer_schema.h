@@ -12,9 +12,7 @@ struct CsvLayout {
   std::vector<std::string> titles;  // These are the skipped lines that the user did not ask to skip.
 };
 
-inline Error in_line(uint64_t line, const Error& error) {
-  return make_error(error.code, "line {}: {}", line, error.message);
-}
+inline Error in_line(uint64_t line, const Error& error) { return in_context(error, "line {}", line); }
 
 // Reads only the first lines.
 Result<CsvLayout> infer_csv_layout(text::ByteStream& text, const ReadOptions& options);

@@ -20,8 +20,8 @@ Result<InputSet> InputSet::open(const FileArguments& arguments, const std::vecto
     Result<InputFile> file = InputFile::open(std::move(own));
     if (!file.ok() && input.single_file_) return file.error();
     if (!file.ok()) {
-      return make_error(file.code(), "{}. Nothing was loaded; a glob such as 'data/**/*.csv' selects files",
-                        file.error().message);
+      return reword(file.error(), "{}. Nothing was loaded; a glob such as 'data/**/*.csv' selects files",
+                    file.error().message);
     }
     input.members_.push_back({*std::move(file), directory_values(path)});
   }
@@ -77,7 +77,7 @@ Result<std::vector<model::Column>> InputSet::infer_columns(LoadNotices& notices)
     guess.start_file({.name = name, .start = member.start, .share = member.share});
     LoadNotices own;
     if (const Status read = member.file.inspect(guess, single_file_ ? notices : own); !read.ok())
-      return make_error(read.code(), "{}: {}", printable(name), read.error().message);
+      return in_context(read.error(), "{}", printable(name));
     for (const std::string& warning : own.warnings) warnings.add(name, warning);
   }
   warnings.finish();

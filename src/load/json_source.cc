@@ -37,8 +37,7 @@ class JsonSource final : public RowSource {
       const std::optional<size_t> at = *position++;
       if (!at) continue;
       auto value = text::value_from(member, columns[*at].type, leaves_);
-      if (!value.ok())
-        return make_error(value.code(), "column {}: {}", columns[*at].name, value.error().message);
+      if (!value.ok()) return in_context(value.error(), "column {}", columns[*at].name);
       row.fields[*at] = *std::move(value);
     }
     return row;

@@ -74,7 +74,7 @@ Status check_before_creating(const model::TablePath& path, const model::TableDes
   LoadNotices notices;
   const auto limit = table.is_partitioned() ? server_partition_limit(session) : std::nullopt;
   if (const Status checked = check_file(input, matcher, table, notices, limit); !checked.ok())
-    return make_error(checked.code(), "{}. The table was not created", checked.error().message);
+    return reword(checked.error(), "{}. The table was not created", checked.error().message);
   // The load prints the same warnings.
   if (!input.arguments().dry_run) return {};
   if (notices.rounded_time) notices.warnings.emplace_back(kRoundedTimeWarning);
@@ -183,8 +183,8 @@ Status create_and_load(const model::TablePath& path, const model::TableDescripto
   const Status loaded = table.has_primary_key() ? upsert_file(input, table, {}, session)
                                                 : append_file(input, table, {}, session);
   if (loaded.ok()) return {};
-  return make_error(loaded.code(), "created {}, but loading stopped at {}. Load the rest with `strom {}`",
-                    path, loaded.error().message, table.has_primary_key() ? "upsert" : "append");
+  return reword(loaded.error(), "created {}, but loading stopped at {}. Load the rest with `strom {}`", path,
+                loaded.error().message, table.has_primary_key() ? "upsert" : "append");
 }
 
 }  // namespace strom::load

@@ -135,8 +135,8 @@ Error Loader::report_failure(const Status& read, const Status& flushed, uint64_t
             ? ""
             : fmt::format("; a row of {} bytes may exceed the server's netty.server.max-request-size",
                           largest_row_bytes_);
-    return make_error(
-        flushed.code(),
+    return reword(
+        flushed.error(),
         "{}{}. {} acknowledged as {}, and more may be stored. Only the first {} of {} {} certainly complete",
         flushed.error().message, hint,
         quantity_of(acknowledged, "row") + (acknowledged == 1 ? " was" : " were"), writer_.done,
@@ -170,7 +170,7 @@ Status Loader::run() {
     flushed = flush();
   }
   session_.run([&](Deadline) { return writer_.close(); });
-  if (source_ == nullptr) return make_error(read.code(), "{}: {}", input_.name(), read.error().message);
+  if (source_ == nullptr) return in_context(read.error(), "{}", input_.name());
   if (read.ok() && flushed.ok() && good_rows_ > 0) columns_.note_unsupplied(notices_);
   if (notices_.rounded_time) notices_.warnings.emplace_back(kRoundedTimeWarning);
   if (notices_.empty_rows_kept > 0) {

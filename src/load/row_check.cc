@@ -9,15 +9,15 @@ Result<size_t> RowCheck::check(const format::RowValue& row, LoadNotices& notices
   for (const size_t position : columns_.wanted()) {
     const model::Column& column = columns_.schema().columns()[position];
     const auto fits = text::check_storable(row.fields[position], column.type, notices.rounded_time);
-    if (!fits.ok()) return make_error(fits.code(), "column {}: {}", column.name, fits.error().message);
+    if (!fits.ok()) return in_context(fits.error(), "column {}", column.name);
     bytes += *fits;
   }
   if (router_ != nullptr) {
     if (const auto name = router_->partition(row); !name.ok()) {
-      return make_error(name.code(),
-                        "{}; a partition value is never null and has only ASCII letters, digits, _ and -, so "
-                        "change the value, partition by another column, or use --skip-bad-rows",
-                        excerpt(name.error().message, 300));
+      return reword(name.error(),
+                    "{}; a partition value is never null and has only ASCII letters, digits, _ and -, so "
+                    "change the value, partition by another column, or use --skip-bad-rows",
+                    excerpt(name.error().message, 300));
     }
   }
   return bytes;

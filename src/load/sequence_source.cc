@@ -60,8 +60,7 @@ class SequenceSource final : public RowSource {
       const std::vector<bool>& in_file = open_->notices.supplied;
       if (field.is_null() && (in_file.empty() || !in_file[directory.position])) {
         if (!directory.value.ok()) {
-          return make_error(directory.value.code(), "column {}, from the directory name: {}", name,
-                            directory.value.error().message);
+          return in_context(directory.value.error(), "column {}, from the directory name", name);
         }
         field = *directory.value;
       } else if (!directory.contradicted && !(directory.value.ok() && field == *directory.value)) {

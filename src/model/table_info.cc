@@ -14,7 +14,7 @@ TableDescriptor TableInfo::descriptor() const {
 Result<TableInfo> make_table_info(TablePath path, const TableRegistration& registration, SchemaInfo schema) {
   Result<TableOptions> options = TableOptions::parse(registration.properties);
   if (!options.ok()) {
-    return make_error(options.code(), "properties of table {}: {}", path, options.error().message);
+    return in_context(options.error(), "properties of table {}", path);
   }
   return TableInfo{.path = std::move(path),
                    .table_id = registration.table_id,

@@ -159,8 +159,7 @@ Result<BatchStream> read_files(const TableDirectory& directory, const TableSchem
     if (sequence.rules.contains(file->schema_id)) continue;
     const Result<TableSchemaPtr> written = directory.schema(file->schema_id);
     if (!written) {
-      return make_error(written.code(), "cannot resolve the columns of {}: {}", sequence.unread.back().path,
-                        written.error().message);
+      return in_context(written.error(), "cannot resolve the columns of {}", sequence.unread.back().path);
     }
     sequence.rules[file->schema_id] =
         purpose == ReadPurpose::kScan ? column_rules(**written) : rewrite_rules(**written, schema);

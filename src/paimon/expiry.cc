@@ -32,7 +32,7 @@ Result<int64_t> first_unconsumed(const TableDirectory& directory, const TableOpt
     const std::string path = directory.path("consumer/" + file.name);
     const std::optional<Buffer> bytes = STROM_TRY(directory.store().read(path));
     const Result<int64_t> next = bytes ? parse_consumer(*bytes) : kMaxId;
-    if (!next) return make_error(next.code(), "cannot read {}: {}", path, next.error().message);
+    if (!next) return in_context(next.error(), "cannot read {}", path);
     first = std::min(first, *next);
   }
   return first;

@@ -106,7 +106,7 @@ Status remove_orphan_files(TableDirectory& directory, int64_t older_than_ms) {
   STROM_TRY(find_candidates(directory.store(), directory.root(), older_than_ms, candidates));
   if (candidates.empty()) return {};
   if (const Status scanned = drop_referenced(directory, candidates); !scanned)
-    return make_error(scanned.code(), "orphan cleanup cancelled: {}", scanned.error().message);
+    return in_context(scanned.error(), "orphan cleanup cancelled");
   for (const auto& [name, path] : candidates) STROM_TRY(directory.store().remove(path));
   return {};
 }

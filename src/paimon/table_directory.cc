@@ -32,7 +32,7 @@ Result<std::optional<T>> read_if_present(lake::Store& store, const std::string& 
   const std::optional<Buffer> bytes = STROM_TRY(store.read(path));
   if (!bytes) return std::optional<T>();
   Result<T> parsed = parse(*bytes);
-  if (!parsed) return make_error(parsed.code(), "cannot read {}: {}", path, parsed.error().message);
+  if (!parsed) return in_context(parsed.error(), "cannot read {}", path);
   return std::optional<T>(*std::move(parsed));
 }
 

@@ -99,8 +99,8 @@ Result<std::vector<bool>> read_deleted_rows(lake::Store& store, const DataFile& 
   }
   Result<std::vector<bool>> deleted = read_stored_vector(store, *file.vector, file.rows);
   if (deleted) return deleted;
-  return make_error(deleted.code(), "cannot read the deletion vector of {} in {}: {}", file.name,
-                    file.vector->index_path, deleted.error().message);
+  return in_context(deleted.error(), "cannot read the deletion vector of {} in {}", file.name,
+                    file.vector->index_path);
 }
 
 int64_t deleted_row_count(const DataFile& file) {

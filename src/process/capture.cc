@@ -58,9 +58,7 @@ async::Task<Result<Captured>> capture(async::EventLoop& loop, Call call) {
   options.passed_descriptor = call.passed_descriptor;
   options.low_priority = call.low_priority;
   const auto started = Child::start(std::move(options));
-  if (!started.ok())
-    co_return make_error(started.code(), "failed to start {}: {}", call.command.front(),
-                         started.error().message);
+  if (!started.ok()) co_return in_context(started.error(), "failed to start {}", call.command.front());
   co_return co_await capture(loop, **started, call.limits);
 }
 

@@ -169,8 +169,8 @@ Result<std::string> ResidentChild::ask(std::string_view request, std::chrono::mi
   Result<std::string> response = process_->child.ask(request, timeout);
   if (response.ok()) return response;
   const ChildOutcome outcome = std::exchange(process_, nullptr)->child.kill();
-  return make_error(response.code(), "ended with {}{}{:.1000}", outcome.exit,
-                    outcome.last_error_line.empty() ? "" : ": ", outcome.last_error_line);
+  return reword(response.error(), "ended with {}{}{:.1000}", outcome.exit,
+                outcome.last_error_line.empty() ? "" : ": ", outcome.last_error_line);
 }
 
 Result<ChildOutcome> run_child(const ChildSpec& spec) {

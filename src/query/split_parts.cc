@@ -52,8 +52,7 @@ Result<Batch> as_table_columns(const Batch& batch, const columnar::SchemaPtr& sc
       columns.push_back(stored);
     } else {
       auto column = columnar::convert(stored, field.type());
-      if (!column.ok())
-        return make_error(column.code(), "column {}: {}", field.name(), column.error().message);
+      if (!column.ok()) return in_context(column.error(), "column {}", field.name());
       columns.push_back(*std::move(column));
     }
   }

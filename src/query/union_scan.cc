@@ -20,8 +20,7 @@ Error with_schema_change(const ScanParts& parts, const Error& error) {
   const model::TableInfo& table = parts.request().table;
   const auto now = parts.source().ask(&client::Admin::table, table.path);
   if (!now.ok() || now->table_id != table.table_id || now->schema_id == table.schema_id) return error;
-  return make_error(error.code, "{}. Table {} was altered during the scan; run it again", error.message,
-                    table.path);
+  return reword(error, "{}. Table {} was altered during the scan; run it again", error.message, table.path);
 }
 
 // Returns the error, with the offer to read the lake alone if a bucket is unavailable.
@@ -32,10 +31,10 @@ Error with_lake_offer(const ScanParts& parts, Error error) {
   const auto registered = usable_snapshot(parts);
   if (!registered.ok() || !*registered) return error;
   const model::TablePath& path = parts.request().table.path;
-  return make_error(error.code,
-                    "{}. The rows that are already in the lake need no leader: query {}.\"{}$lake\", or run "
-                    "`strom scan {} --lake-only`",
-                    error.message, path.database, path.table, path);
+  return reword(error,
+                "{}. The rows that are already in the lake need no leader: query {}.\"{}$lake\", or run "
+                "`strom scan {} --lake-only`",
+                error.message, path.database, path.table, path);
 }
 
 }  // namespace
@@ -109,8 +108,8 @@ Status UnionScan::recover(const Error& error) {
   }
   if (!replaced || !plan_->snapshot || error.code == ErrorCode::kInvalidColumnProjection)
     return with_lake_offer(*parts_, with_schema_change(*parts_, error));
-  return make_error(error.code, "{}. Lake snapshot {} of {} may have expired during the scan; run it again",
-                    error.message, *plan_->snapshot, parts_->request().table.path);
+  return reword(error, "{}. Lake snapshot {} of {} may have expired during the scan; run it again",
+                error.message, *plan_->snapshot, parts_->request().table.path);
 }
 
 Result<Batch> UnionScan::next(Cursor& cursor) {

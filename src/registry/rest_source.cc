@@ -31,8 +31,7 @@ class RestSource final : public SchemaSource {
   Result<std::optional<SchemaText>> find(int32_t id) override {
     auto found = fetch(id);
     if (found.ok()) return found;
-    return make_error(found.code(), "failed to get schema {} from the registry at {}: {}", id, options_.url,
-                      found.error().message);
+    return in_context(found.error(), "failed to get schema {} from the registry at {}", id, options_.url);
   }
 
  private:

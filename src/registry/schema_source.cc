@@ -35,8 +35,7 @@ class BuiltinSource final : public SchemaSource {
           connection_, request, async::Deadline::after(connection_.loop(), kSourceTimeout));
     });
     if (!response.ok()) {
-      return make_error(response.code(), "failed to get schema {} from the built-in registry: {}", id,
-                        response.error().message);
+      return in_context(response.error(), "failed to get schema {} from the built-in registry", id);
     }
     if (response->schemas().empty()) return std::optional<SchemaText>();
     const Json documents = documents_of(*response);

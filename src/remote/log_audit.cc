@@ -69,8 +69,8 @@ Task<Result<LogAudit::RemoteLogRef>> LogAudit::load(Depth depth) {
   const Status rebuilt = co_await rebuild(*lost_manifest_);
   if (rebuilt.ok()) co_return co_await log_.remote();
   if (remote.ok()) co_return rebuilt.error();
-  co_return make_error(remote.code(), "failed to rebuild the manifest: {}; {}", rebuilt.error().message,
-                       remote.error().message);
+  co_return reword(remote.error(), "failed to rebuild the manifest: {}; {}", rebuilt.error().message,
+                   remote.error().message);
 }
 
 Task<Status> LogAudit::rebuild(LostManifest lost) {

@@ -113,7 +113,7 @@ Task<Result<KvSnapshot>> read_description(fs::FileSystem& files, async::EventLoo
   const auto document = STROM_CO_TRY(co_await files.read(loop, path, deadline));
   if (!document) co_return make_error(ErrorCode::kCorruptRecord, "{} is missing", path);
   auto snapshot = KvSnapshot::parse_json(as_text(*document));
-  if (!snapshot.ok()) co_return make_error(snapshot.code(), "{}: {}", path, snapshot.error().message);
+  if (!snapshot.ok()) co_return in_context(snapshot.error(), "{}", path);
   if (snapshot->bucket != bucket) {
     co_return make_error(ErrorCode::kCorruptRecord, "{} belongs to bucket {}, expected {}", path,
                          snapshot->bucket, bucket);

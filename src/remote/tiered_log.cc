@@ -145,7 +145,7 @@ Task<Result<RemoteLogRef>> TieredLog::load_manifest(model::RemoteLogNode node,
     if (!text) continue;
     auto manifest = model::RemoteLogManifest::parse_json(as_text(*text));
     const Status valid = manifest.ok() ? check_against_node(*manifest, node) : Status(manifest.error());
-    if (!valid.ok()) co_return make_error(valid.code(), "{}: {}", path, valid.error().message);
+    if (!valid.ok()) co_return in_context(valid.error(), "{}", path);
     if (manifest->bucket != local_.bucket())
       co_return make_error(ErrorCode::kCorruptRecord, "{} belongs to bucket {}", path, manifest->bucket);
     co_return std::make_shared<const RemoteLog>(

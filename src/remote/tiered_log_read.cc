@@ -27,8 +27,8 @@ Error TieredLog::read_failed(const RemoteSegment& segment, Offset offset, Error 
   audit_->suspect(segment, offset);
   const auto damage = audit_->damage().find(segment.id);
   if (damage == audit_->damage().end() || !damage->second.overlaps({offset, offset + 1})) return error;
-  return make_error(error.code, "offsets {} of bucket {} are lost: {}; `strom doctor` shows the remedy",
-                    describe_ranges(damage->second.ranges), local_.bucket(), damage->second.reason);
+  return reword(error, "offsets {} of bucket {} are lost: {}; `strom doctor` shows the remedy",
+                describe_ranges(damage->second.ranges), local_.bucket(), damage->second.reason);
 }
 
 // `offset` is before the local start, or in the base.

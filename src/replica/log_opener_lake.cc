@@ -65,10 +65,10 @@ Task<Status> LogOpener::snapshot_at(LakeEnd lake, std::shared_ptr<kv::Table> tab
              order_.bucket, order_.path, mark.error().message);
     mark = co_await checkpoint_remaining_rows(table, checkpoint, stop);
   } else if (unreadable) {
-    mark = make_error(
-        mark.code(),
-        "{}. Fix the lake; or, to lose the rows that only the lake has, set {}=false and elect again",
-        mark.error().message, model::kLakeEnabledKey);
+    mark =
+        reword(mark.error(),
+               "{}. Fix the lake; or, to lose the rows that only the lake has, set {}=false and elect again",
+               mark.error().message, model::kLakeEnabledKey);
   }
   Status done = mark.ok() ? Status() : Status(mark.error());
   if (done.ok()) {

@@ -62,12 +62,11 @@ Task<Result<std::unique_ptr<TcpChannel>>> TcpChannel::connect(async::Network& ne
       }
     } else {
       const std::string& user = channel->options_.security.user;
-      status = make_error(status.code(), "login to {}{} failed: {}", address.to_string(),
-                          user.empty() ? "" : fmt::format(" as user '{}'", user), status.error().message);
+      status = in_context(status.error(), "login to {}{} failed", address.to_string(),
+                          user.empty() ? "" : fmt::format(" as user '{}'", user));
     }
   } else if (status.code() != ErrorCode::kAuthenticate) {
-    status = make_error(status.code(), "{} did not respond as a Fluss server: {}", address.to_string(),
-                        status.error().message);
+    status = in_context(status.error(), "{} did not respond as a Fluss server", address.to_string());
   }
   co_await channel->close();
   co_return status.error();

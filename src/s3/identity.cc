@@ -68,8 +68,8 @@ Task<Result<Credentials>> Identity::assume_web_identity(EventLoop& loop, WebIden
                      form_field("WebIdentityToken", text);
   auto assumed = co_await call_sts(loop, std::move(form), std::nullopt, deadline);
   if (assumed.ok()) co_return assumed;
-  co_return make_error(
-      assumed.code(),
+  co_return reword(
+      assumed.error(),
       "the web identity was not accepted: {}; check AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN",
       assumed.error().message);
 }
@@ -150,10 +150,10 @@ Task<Result<Credentials>> Identity::request_token(EventLoop& loop, TokenRequest 
   auto fetched = co_await server_credentials(loop, deadline);
   if (fetched.ok()) fetched = co_await call_sts(loop, request.form, *std::move(fetched), deadline);
   if (!fetched.ok()) {
-    fetched = make_error(fetched.code(),
-                         "failed to get an S3 token for clients: {}; check s3.assumed.role.arn and "
-                         "s3.assumed.role.sts.endpoint",
-                         fetched.error().message);
+    fetched = reword(fetched.error(),
+                     "failed to get an S3 token for clients: {}; check s3.assumed.role.arn and "
+                     "s3.assumed.role.sts.endpoint",
+                     fetched.error().message);
   }
   if (!deadline.stopped()) record_outcome(std::move(request), fetched.ok() ? Status() : fetched.error());
   co_return fetched;

@@ -14,7 +14,7 @@ constexpr const char* kWriterHeader = "x-amz-meta-strom-writer";
 constexpr async::Duration kAbortTime = std::chrono::seconds(2);
 
 Error failed(std::string_view verb, const Location& object, const Error& reason) {
-  return make_error(reason.code, "failed to {} {}: {}", verb, object.uri(), reason.message);
+  return in_context(reason, "failed to {} {}", verb, object.uri());
 }
 
 Error rejected(std::string_view verb, const Location& object, const Response& response) {

@@ -88,7 +88,7 @@ Task<Status> use_feature(std::shared_ptr<coordinator::Coordinator> coordinator, 
 Result<std::unique_ptr<TestPort>> TestPort::open(const Services& services, KvSnapshots* snapshots, int port) {
   auto listener = services.runtime().network().listen(services.loop(), {"127.0.0.1", port});
   if (!listener.ok()) {
-    return make_error(listener.code(), "strom.test.control-port: {}", listener.error().message);
+    return in_context(listener.error(), "strom.test.control-port");
   }
   return std::unique_ptr<TestPort>(new TestPort(services, snapshots, std::move(*listener)));
 }

@@ -42,9 +42,7 @@ Error expected(std::string_view what, const Json& json) {
                     excerpt(json_source_text(json)));
 }
 
-Error inside(const Error& error, std::string_view field) {
-  return make_error(error.code, "{}: {}", field, error.message);
-}
+Error inside(const Error& error, std::string_view field) { return in_context(error, "{}", field); }
 
 Result<Value> array_from(const Json& json, const DataType& element, const LeafParser& leaves) {
   if (!json.is_array()) return expected("a JSON array", json);

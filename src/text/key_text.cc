@@ -31,7 +31,7 @@ Result<format::RowValue> parse_key(const std::string& text, const std::vector<mo
   format::RowValue key;
   for (size_t i = 0; i < columns.size(); ++i) {
     auto value = parse_value(values[i], columns[i].type);
-    if (!value.ok()) return make_error(value.code(), "{}: {}", columns[i].name, value.error().message);
+    if (!value.ok()) return in_context(value.error(), "{}", columns[i].name);
     key.fields.push_back(std::move(*value));
   }
   return key;
@@ -42,7 +42,7 @@ Result<std::vector<format::RowValue>> parse_keys(const std::vector<std::string>&
   std::vector<format::RowValue> keys;
   for (const std::string& text : texts) {
     auto key = parse_key(text, columns);
-    if (!key.ok()) return make_error(key.code(), "key '{}': {}", text, key.error().message);
+    if (!key.ok()) return in_context(key.error(), "key '{}'", text);
     keys.push_back(*std::move(key));
   }
   return keys;

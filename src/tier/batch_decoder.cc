@@ -101,7 +101,7 @@ Result<arrow::ArrayVector> read_columns(ByteView bytes, const model::DataType& s
     if (column.ok()) column = columnar::convert(*column, field.type());
     if (column.ok() && (*column)->length() != rows)
       column = Error{ErrorCode::kCorruptRecord, "wrong number of rows"};
-    if (!column.ok()) return make_error(column.code(), "column {}: {}", field.name(), column.error().message);
+    if (!column.ok()) return in_context(column.error(), "column {}", field.name());
     columns.push_back(*std::move(column));
   }
   return columns;

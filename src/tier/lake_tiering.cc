@@ -206,8 +206,8 @@ Result<lake::Written> LakeTiering::copy(const model::LakeRecord& record,
     const std::optional<Result<Copied>>& result = results[i];
     if (result && !result->ok()) {
       const bool is_bad_row = result->code() == ErrorCode::kCorruptRecord;
-      return make_error(result->code(), "{}: {}{}", describe(source), result->error().message,
-                        is_bad_row ? "; " + model::lake_repair_advice(table_.path) : "");
+      return reword(result->error(), "{}: {}{}", describe(source), result->error().message,
+                    is_bad_row ? "; " + model::lake_repair_advice(table_.path) : "");
     }
     written.more = written.more || !result || (*result)->reached < source.end;
     if (!result) continue;

@@ -175,8 +175,7 @@ Result<columnar::BatchStream> TableReader::read_log(const SourceBucket& bucket, 
           STROM_TRY(undecodable(rows, batch.error()));
           return columnar::from_arrow(arrow::RecordBatch::MakeEmpty(schema));
         }
-        return make_error(batch.code(), "cannot decode the batch at offset {}: {}", rows.first_offset(),
-                          batch.error().message);
+        return in_context(batch.error(), "cannot decode the batch at offset {}", rows.first_offset());
       });
 }
 

@@ -11,7 +11,7 @@ namespace {
 template <class Change>
 Result<Change> of_option(std::string_view option, Result<Change> parsed) {
   if (parsed.ok()) return parsed;
-  return make_error(parsed.code(), "{}: {}", option, parsed.error().message);
+  return in_context(parsed.error(), "{}", option);
 }
 
 }  // namespace

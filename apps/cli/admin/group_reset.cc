@@ -120,9 +120,8 @@ Status reset_group(const GroupArguments& arguments, Session& session) {
       return client::commit_offsets(session.connection(), resets[i].commit, until);
     });
     if (committed.ok()) continue;
-    return make_error(committed.code(), "failed to reset the offsets in {}{}: {}", resets[i].path,
-                      i > 0 ? fmt::format(", after those in {} other tables were reset", i) : "",
-                      committed.error().message);
+    return in_context(committed.error(), "failed to reset the offsets in {}{}", resets[i].path,
+                      i > 0 ? fmt::format(", after those in {} other tables were reset", i) : "");
   }
   print_resets(arguments.output, resets);
   return {};

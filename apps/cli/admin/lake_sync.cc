@@ -112,8 +112,7 @@ Status LakeSync::check_logs(const LakeTableStatus& table) {
 Status LakeSync::verify(model::TableId table) {
   const Status verified = session_.run([&](Deadline until) { return lake_.verify(path_, table, until); });
   if (verified.ok() || verified.code() == ErrorCode::kUnsupportedVersion) return {};
-  return make_error(verified.code(), "the lake of table {} is not verified: {}", path_,
-                    verified.error().message);
+  return in_context(verified.error(), "the lake of table {} is not verified", path_);
 }
 
 // Even without new rows, a Strom worker's round registers what other engines have committed.

@@ -52,7 +52,7 @@ Result<std::vector<model::Column>> parse_columns(const std::vector<std::string>&
   std::vector<model::Column> columns;
   for (const std::string& text : split_column_lists(texts)) {
     auto column = model::parse_column(text);
-    if (!column.ok()) return make_error(column.code(), "--column: {}", column.error().message);
+    if (!column.ok()) return in_context(column.error(), "--column");
     columns.push_back(std::move(*column));
   }
   return columns;

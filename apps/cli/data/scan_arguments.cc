@@ -167,7 +167,7 @@ Result<std::optional<format::Predicate>> scan_filter(const ScanArguments& argume
                                                      const model::TableInfo& table) {
   if (!arguments.where) return std::optional<format::Predicate>();
   auto condition = text::parse_condition(*arguments.where, table.schema);
-  if (!condition.ok()) return make_error(condition.code(), "--where: {}", condition.error().message);
+  if (!condition.ok()) return in_context(condition.error(), "--where");
   return std::optional(*std::move(condition));
 }
 

@@ -54,8 +54,8 @@ Status scan_log_in_group(const ScanArguments& arguments, const model::TableInfo&
   if (scanned.ok()) scanned = print_rows(**scanner, arguments.print, session, &group);
   if (scanner.ok()) session.run([&](Deadline) { return (*scanner)->close(); });
   if (scanned.code() != ErrorCode::kLogOffsetOutOfRange) return scanned;
-  return make_error(scanned.code(), "{}; choose a new position with `strom group reset`",
-                    scanned.error().message);
+  return reword(scanned.error(), "{}; choose a new position with `strom group reset`",
+                scanned.error().message);
 }
 
 Status scan_state(const ScanArguments& arguments, const model::TableInfo& table, Session& session) {

@@ -39,8 +39,7 @@ Status ScanGroup::commit(const client::LogScanner& scanner) {
   const Status committed = session_.run(
       [&](async::Deadline until) { return client::commit_offsets(session_.connection(), commit, until); });
   if (!committed.ok()) {
-    return make_error(committed.code(), "failed to commit the offsets of group {}: {}", excerpt(group_),
-                      committed.error().message);
+    return in_context(committed.error(), "failed to commit the offsets of group {}", excerpt(group_));
   }
   for (const auto& [bucket, offset] : commit.offsets) stored_[bucket] = offset;
   return {};

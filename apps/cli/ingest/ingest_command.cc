@@ -92,7 +92,7 @@ Status wait_for_pipeline(const IngestArguments& arguments, Session& session) {
   SyncLimits limits{STROM_TRY(parse_timeout(arguments.server)), std::nullopt};
   if (!arguments.max_wait.empty()) {
     const auto total = parse_duration(arguments.max_wait);
-    if (!total.ok()) return make_error(total.code(), "--max-wait: {}", total.error().message);
+    if (!total.ok()) return in_context(total.error(), "--max-wait");
     limits.total = *total;
   }
   const model::PipelineStatus status = STROM_TRY(await_pipeline(session, arguments.name, limits));

@@ -46,7 +46,7 @@ Result<std::string> read_password_file(const std::string& path) {
   auto line = file.get() >= 0 ? read_password_line(file.get(), -1)
                               : make_error(ErrorCode::kInvalidConfig, "{}", std::strerror(errno));
   if (line.ok()) return line;
-  return make_error(line.code(), "failed to read the password file {}: {}", path, line.error().message);
+  return in_context(line.error(), "failed to read the password file {}", path);
 }
 
 // The controlling terminal, since standard input may carry rows.

@@ -109,8 +109,7 @@ Result<std::optional<Profile>> load_profile(const std::string& name) {
                       path.string(), fmt::join(names, ", "));
   }
   if (const Status translated = translate_fluss_keys(found->second); !translated.ok()) {
-    return make_error(translated.code(), "profile {} in {}: {}", found->first, path.string(),
-                      translated.error().message);
+    return in_context(translated.error(), "profile {} in {}", found->first, path.string());
   }
   resolve_profile_paths(found->second, std::filesystem::absolute(path, ignored).parent_path());
   return std::optional(std::move(found->second));

@@ -149,8 +149,7 @@ Result<UploadJson> make_preview(const UploadJob& job, const load::LoadHook& hook
   const auto source = STROM_TRY(file.read(matcher, notices));
   const auto rows = read_preview(*source, job, matcher, notices);
   if (!rows.ok()) {
-    return make_error(rows.code(), "{}: {}", load::InputSet(file).place_text(0, source->position()),
-                      rows.error().message);
+    return in_context(rows.error(), "{}", load::InputSet(file).place_text(0, source->position()));
   }
   if (notices.rounded_time) notices.warnings.emplace_back(load::kRoundedTimeWarning);
   const UploadJson parameters = inferred_parameters(file.arguments());

@@ -24,9 +24,8 @@ bool may_write_rows(std::string_view statement) {
 // An error's row count concerns its own statement, so the user must learn that earlier ones took effect.
 Status with_place_in_script(const Error& error, std::string_view statement, size_t finished) {
   statement.remove_prefix(std::min(statement.find_first_not_of(" \t\r\n"), statement.size()));
-  return make_error(error.code,
-                    "{}\nStatement {} failed: {}\nThe statements before it have run, and are not undone.",
-                    error.message, finished + 1, excerpt(statement.substr(0, statement.find('\n')), 100));
+  return reword(error, "{}\nStatement {} failed: {}\nThe statements before it have run, and are not undone.",
+                error.message, finished + 1, excerpt(statement.substr(0, statement.find('\n')), 100));
 }
 
 }  // namespace

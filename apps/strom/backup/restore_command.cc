@@ -169,7 +169,7 @@ Result<backup::RestorePlan> RestoreRun::restore_standalone() {
   std::unique_ptr<async::DirectoryLock> lock;
   if (disk.exists(lock_file) && !arguments_.dry_run) {
     auto taken = disk.lock(lock_file);
-    if (!taken.ok()) return make_error(taken.code(), "stop the server first: {}", taken.error().message);
+    if (!taken.ok()) return in_context(taken.error(), "stop the server first");
     lock = *std::move(taken);
   }
   const std::string directory = async::join_path(data_dir, model::local_paths::kMetadataStore);

@@ -146,8 +146,7 @@ Status elect(const Arguments& arguments, Session& session) {
   }
   // Servers of an earlier version do not check the remote log.
   if (!loss.ok() && loss.code() != ErrorCode::kUnsupportedVersion) {
-    return make_error(loss.code(), "server {} is elected, but its remote log is not repaired yet: {}", leader,
-                      loss.error().message);
+    return in_context(loss.error(), "server {} is elected, but its remote log is not repaired yet", leader);
   }
   Report report(arguments.output, stdout);
   report.fact("leader", leader.value);

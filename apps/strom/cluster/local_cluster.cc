@@ -180,10 +180,9 @@ Result<bool> is_complete(const LocalCluster& cluster, int port, const rpc::Clien
   auto session = open_session(
       {.servers = fmt::format("localhost:{}", port), .timeout = "5 s", .login = {.resolved = login}});
   if (session.code() == ErrorCode::kAuthenticate) {
-    return make_error(
-        session.code(),
-        "the servers cannot log in to each other with their client.security.* and security.ssl.* options: {}",
-        session.error().message);
+    return in_context(
+        session.error(),
+        "the servers cannot log in to each other with their client.security.* and security.ssl.* options");
   }
   if (!session.ok()) return false;
   const auto servers = (*session)->ask(&client::Admin::servers);

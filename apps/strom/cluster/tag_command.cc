@@ -29,10 +29,10 @@ Status set_tag(const Arguments& arguments, Session& session) {
   });
   switch (done.code()) {
     case ErrorCode::kServerNotExist:
-      return make_error(done.code(), "{}; `strom cluster status` lists the servers", done.error().message);
+      return reword(done.error(), "{}; `strom cluster status` lists the servers", done.error().message);
     case ErrorCode::kSeverTagAlreadyExist:
-      return make_error(done.code(), "{}. To remove it, run this command with the old tag and --remove",
-                        done.error().message);
+      return reword(done.error(), "{}. To remove it, run this command with the old tag and --remove",
+                    done.error().message);
     default:
       return done;
   }

@@ -40,7 +40,7 @@ struct DemoArguments {
 Result<Millis> parse_demo_duration(const std::optional<std::string>& text) {
   if (!text) return Millis::max();
   const auto duration = parse_duration(*text);
-  if (!duration.ok()) return make_error(duration.code(), "--duration: {}", duration.error().message);
+  if (!duration.ok()) return in_context(duration.error(), "--duration");
   if (*duration <= kMaxDuration) return *duration;
   return make_error(ErrorCode::kInvalidConfig, "--duration: expected at most {}, found '{}'",
                     format_duration(kMaxDuration), *text);

@@ -87,8 +87,8 @@ Status create_table(Session& session, Table table, const model::TablePath& path,
     descriptor.properties.set(model::kLakeTableNameKey, name);
     Status renamed = create(descriptor);
     if (renamed.code() == ErrorCode::kInvalidConfig) {  // only Paimon tables can have another name
-      return make_error(created.code(), "{}. To keep it, run the demo with another --database",
-                        created.error().message);
+      return reword(created.error(), "{}. To keep it, run the demo with another --database",
+                    created.error().message);
     }
     if (!renamed.ok()) return renamed;
     fmt::print(stderr, "note: the lake already has a table {}, so the new one is named {} there\n", path,
@@ -156,8 +156,8 @@ Result<Tables> prepare_tables(Session& session, const std::string& database) {
   for (const Table table : missing) {
     const Status created = create_table(session, table, tables[table].path, with_lake);
     if (created.code() == ErrorCode::kTableAlreadyExist) {
-      return make_error(
-          created.code(),
+      return reword(
+          created.error(),
           "another process has just created table {}; stop it, or choose another database with --database",
           tables[table].path);
     }

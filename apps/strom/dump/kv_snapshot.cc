@@ -27,8 +27,7 @@ std::string damage_of(async::Disk& disk, const model::KvSnapshotFile& file) {
 Result<bool> kv_snapshot(const Source& source, Report& report) {
   const Buffer json = STROM_TRY(source.disk.read_file(source.path));
   const auto snapshot = model::KvSnapshot::parse_json(as_text(json));
-  if (!snapshot.ok())
-    return make_error(snapshot.code(), "{} is corrupt: {}", source.path, snapshot.error().message);
+  if (!snapshot.ok()) return in_context(snapshot.error(), "{} is corrupt", source.path);
   const model::TableBucket& bucket = snapshot->bucket;
   report.fact("kind", "snapshot of a primary-key table");
   report.fact("table_id", bucket.table.value);

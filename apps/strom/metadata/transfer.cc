@@ -35,7 +35,7 @@ std::string embedded_store_in(const std::string& data_dir) {
 Result<std::unique_ptr<async::DirectoryLock>> lock_data_dir(async::Disk& disk, const std::string& data_dir) {
   auto lock = disk.lock(async::join_path(data_dir, model::local_paths::kLockFile));
   if (lock.ok()) return lock;
-  return make_error(lock.code(), "stop the server first: {}", lock.error().message);
+  return in_context(lock.error(), "stop the server first");
 }
 
 Result<MetadataNodes> export_embedded(async::Disk& disk, const std::string& data_dir) {

@@ -54,7 +54,7 @@ Result<migrate::Servers> read_saved_logs(async::Disk& disk, const std::vector<st
   for (const std::string& path : paths) {
     const Buffer text = STROM_TRY(disk.read_file(path));
     const auto saved = migrate::ServerLogs::parse_json(as_text(text));
-    if (!saved.ok()) return make_error(saved.code(), "--compare {}: {}", path, saved.error().message);
+    if (!saved.ok()) return in_context(saved.error(), "--compare {}", path);
     if (!servers.emplace(saved->server, *saved).second)
       return make_error(ErrorCode::kInvalidConfig, "--compare {}: duplicate tablet server {}", path,
                         saved->server);

@@ -52,10 +52,10 @@ struct BucketRowsChild {
     const Result<std::string> line = child->ask(std::exchange(request, "\n"), kLakePageTimeout);
     if (line.ok()) return process::read_response(*line, parse_lake_page);
     if (line.code() == ErrorCode::kRequestTimeOut)
-      return make_error(line.code(), "no rows arrived for {} ms", kLakePageTimeout.count());
+      return reword(line.error(), "no rows arrived for {} ms", kLakePageTimeout.count());
     if (line.code() == ErrorCode::kRecordTooLarge)
-      return make_error(line.code(), "a row exceeds {} bytes", kMaxLakePageBytes / 2);
-    return make_error(line.code(), "strom-lake {}", line.error().message);
+      return reword(line.error(), "a row exceeds {} bytes", kMaxLakePageBytes / 2);
+    return reword(line.error(), "strom-lake {}", line.error().message);
   }
 
   std::string executable;

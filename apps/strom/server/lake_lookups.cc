@@ -45,8 +45,7 @@ Error child_failure(const Error& error, Millis timeout) {
   if (error.code == ErrorCode::kRequestTimeOut)
     return make_error(kRetryLookup, "timed out after {} ms (strom.lake.lookup.timeout)", timeout.count());
   if (error.code == ErrorCode::kRecordTooLarge)
-    return make_error(error.code, "the rows exceed {} bytes; use smaller batches",
-                      kMaxLookupResponseBytes / 2);
+    return reword(error, "the rows exceed {} bytes; use smaller batches", kMaxLookupResponseBytes / 2);
   return make_error(kRetryLookup, "strom-lake {}", error.message);
 }
 
@@ -117,8 +116,8 @@ Task<Result<LakeRows>> LakeLookups::look_up(coordinator::LakeLookup lookup, mode
   if (rows.ok()) co_return rows;
   if (slot.ok() && !stopped_)
     log_warn("server", "lake lookup failed table={} reason={}", lookup.table->path, rows.error().message);
-  co_return make_error(rows.code(), "failed to look up keys of partition {:.200} of {} in the lake: {}",
-                       lookup.partition, lookup.table->path, rows.error().message);
+  co_return in_context(rows.error(), "failed to look up keys of partition {:.200} of {} in the lake",
+                       lookup.partition, lookup.table->path);
 }
 
 }  // namespace strom::app

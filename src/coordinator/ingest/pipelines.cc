@@ -49,7 +49,7 @@ Task<void> Pipelines::load() {
     }
     if (!loaded_)
       log_warn("coordinator", "failed to read the pipelines, retrying reason={}", stored.error().message);
-    loaded_ = make_error(stored.code(), "failed to read the pipelines: {}", stored.error().message);
+    loaded_ = in_context(stored.error(), "failed to read the pipelines");
     co_await async::sleep_for(context_.loop, kLoadRetryPause, &scope_.stop_source());
   }
 }

@@ -54,8 +54,7 @@ Status check_table_options(const Coordinator& coordinator, const Pipeline& pipel
   const Status planned = coordinator.check(
       CreateTable{{pipeline.database, "TABLE"}, STROM_TRY(model::normalize(std::move(table))), true});
   if (planned.ok() || planned.code() == ErrorCode::kDatabaseNotExist) return {};
-  return make_error(planned.code(), "pipeline {} could not create its tables: {}", pipeline.name,
-                    planned.error().message);
+  return in_context(planned.error(), "pipeline {} could not create its tables", pipeline.name);
 }
 
 }  // namespace

@@ -63,8 +63,7 @@ Task<Result<std::vector<StoredPipeline>>> PipelineStore::load() {
   const auto names = STROM_CO_TRY(co_await store.children(std::string(model::kPipelinesNode)));
   for (const std::string& name : names) {
     auto stored = co_await read_pipeline(store, name);
-    if (!stored.ok())
-      co_return make_error(stored.code(), "{}: {}", pipeline_node(name), stored.error().message);
+    if (!stored.ok()) co_return in_context(stored.error(), "{}", pipeline_node(name));
     all.push_back(*std::move(stored));
   }
   co_return all;

@@ -52,8 +52,7 @@ Task<Result<std::optional<LakeOffsets>>> LakeOffsetsFiles::read(std::string uri)
   if (!text && uri != in_own_root(uri)) text = STROM_CO_TRY(co_await files_.read(loop_, uri, deadline));
   if (!text) co_return std::optional<LakeOffsets>();
   auto file = model::LakeOffsetsFile::parse_json(as_text(*text));
-  if (!file.ok())
-    co_return make_error(file.code(), "corrupt lake offsets file {}: {}", uri, file.error().message);
+  if (!file.ok()) co_return in_context(file.error(), "corrupt lake offsets file {}", uri);
   if (file->table != table_) {
     co_return make_error(ErrorCode::kUnknownServerError, "lake offsets file {} has table ID {}; expected {}",
                          uri, file->table, table_);

@@ -27,9 +27,7 @@ struct ArrayLayout {
   size_t element_start(size_t i) const { return elements_start + i * element_size; }
 };
 
-Error in_element(size_t i, const Error& error) {
-  return make_error(error.code, "element {}: {}", i, error.message);
-}
+Error in_element(size_t i, const Error& error) { return in_context(error, "element {}", i); }
 
 }  // namespace
 

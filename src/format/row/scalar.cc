@@ -134,7 +134,7 @@ Result<Timestamp> expect_timestamp(const DataType& type, const Value& value) {
 }
 
 Error in_field(const model::DataField& field, const Error& error) {
-  return make_error(error.code, "field {}: {}", field.name, error.message);
+  return in_context(error, "field {}", field.name);
 }
 
 }  // namespace strom::format

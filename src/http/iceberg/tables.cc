@@ -54,9 +54,7 @@ Task<Result<OpenTable>> open_table(ApiCall& call, const Context& context, catalo
   catalog::TableSite site = STROM_CO_TRY(call.host.iceberg_site(options, table));
   auto loaded = co_await context.warehouse.load(
       site, snapshots, [&] { return read_record(call, table); }, call.deadline);
-  if (!loaded.ok())
-    co_return make_error(loaded.code(), "failed to load {} from the warehouse: {}", table.path,
-                         loaded.error().message);
+  if (!loaded.ok()) co_return in_context(loaded.error(), "failed to load {} from the warehouse", table.path);
   auto files = STROM_CO_TRY(co_await context.warehouse.files(site));
   co_return OpenTable{table.path, std::move(site), *std::move(loaded), std::move(files)};
 }

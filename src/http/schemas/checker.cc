@@ -38,7 +38,7 @@ Task<Result<std::string>> Checker::run_child(std::string input, async::Deadline 
                      .limits = {kMaxCheckOutputBytes, deadline},
                      .low_priority = false};  // A producer waits for it.
   auto done = co_await process::capture(loop_, std::move(call));
-  if (!done.ok()) co_return make_error(done.code(), "failed to check the schema: {}", done.error().message);
+  if (!done.ok()) co_return in_context(done.error(), "failed to check the schema");
   if (done->exit.success()) co_return std::move(done->output);
   log_warn("registry", "schema check failed end=\"{}\" stderr={:?}", done->exit.to_string(), done->errors);
   co_return make_error(

@@ -238,10 +238,9 @@ Status Mirror::convert(SourceRow& row, const SourceTable& table, const RowMapper
 Status Mirror::name_row(Status written, const format::RowValue& row) const {
   if (written.code() != ErrorCode::kCorruptRecord && written.code() != ErrorCode::kRecordTooLarge)
     return written;
-  return make_error(written.code(),
-                    "failed to write the row with {}: {}; correct it in the source and run {}",
-                    key_text(row, schema()), written.error().message,
-                    resync_command(worker_.pipeline(), writer_->table().path.table));
+  return reword(written.error(), "failed to write the row with {}: {}; correct it in the source and run {}",
+                key_text(row, schema()), written.error().message,
+                resync_command(worker_.pipeline(), writer_->table().path.table));
 }
 
 }  // namespace strom::ingest::database

@@ -181,8 +181,7 @@ Task<Status> Feed::take(Fetched fetched) {
     if (sink_->full()) STROM_CO_TRY(co_await sink_->drain());
     if (add_if_ready(rest[0])) continue;
     if (const Status added = co_await add_first(rest); !added.ok())
-      co_return make_error(added.code(), "partition {}, offset {}: {}", rest[0].partition, rest[0].offset,
-                           added.error().message);
+      co_return in_context(added.error(), "partition {}, offset {}", rest[0].partition, rest[0].offset);
   }
   STROM_CO_TRY(co_await sink_->drain());
   for (const auto& [partition, offset] : fetched.reached) {

@@ -57,9 +57,9 @@ Error KafkaClient::failure(int code) {
   rd_kafka_poll(handle(), 0);
   const char* text = rd_kafka_err2str(static_cast<rd_kafka_resp_err_t>(code));
   if (!connection_error_) return make_error(ErrorCode::kNetwork, "a request to Kafka failed: {}", text);
-  return make_error(connection_error_->code,
-                    "failed to reach Kafka: {}; check --from, the credentials and security.protocol",
-                    connection_error_->message);
+  return reword(*connection_error_,
+                "failed to reach Kafka: {}; check --from, the credentials and security.protocol",
+                connection_error_->message);
 }
 
 Result<std::map<std::string, size_t>> KafkaClient::topics(rd_kafka_topic_t* only) {

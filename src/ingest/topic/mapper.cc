@@ -169,7 +169,7 @@ Result<Change> Mapper::map(const Message& message, const Columns& columns, bool 
                       kMaxRecordBytes);
   Record value = STROM_TRY(values_.decode(message.value, columns));
   Result<Record> key = keys_.decode(message.key, columns);
-  if (!key.ok()) return make_error(key.code(), "key: {}", key.error().message);
+  if (!key.ok()) return in_context(key.error(), "key");
   if (options_.mode != Mode::kAppend) return map_keyed(*std::move(key), std::move(value), columns, has_row);
 
   RowAssembly row(columns, options_.nulls_bad_values);

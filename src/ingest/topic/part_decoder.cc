@@ -60,7 +60,7 @@ Result<Record> PartDecoder::decode(const std::optional<Buffer>& bytes, const Col
   Result<Record> record =
       decoder.ok() ? (*decoder)->decode(ByteView(*bytes).subspan(kFramingBytes), columns) : decoder.error();
   if (record.ok()) return record;
-  return make_error(record.code(), "schema {}: {}", *id, record.error().message);
+  return in_context(record.error(), "schema {}", *id);
 }
 
 Result<Record> PartDecoder::decode_primitive(const Buffer& bytes) const {

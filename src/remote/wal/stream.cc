@@ -104,7 +104,7 @@ Task<Result<std::optional<Seal>>> Stream::read_seal(uint64_t number) const {
   if (!bytes) co_return std::optional<Seal>();
   auto parsed = Seal::parse(*bytes);
   if (parsed.ok()) co_return std::optional(*std::move(parsed));
-  co_return make_error(parsed.code(), "{} is corrupt: {}", seal_path(number), parsed.error().message);
+  co_return in_context(parsed.error(), "{} is corrupt", seal_path(number));
 }
 
 Task<Status> Stream::seal(Seal seal) const {

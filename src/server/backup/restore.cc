@@ -124,7 +124,7 @@ Task<Result<Nodes>> Planner::read_checkpoint() {
   const CheckpointId id = listing.checkpoints.back();
   auto nodes = co_await directory.read(id);
   if (nodes.code() == ErrorCode::kCorruptRecord)
-    co_return make_error(nodes.code(), "{}; {}", nodes.error().message, kRemedy);
+    co_return reword(nodes.error(), "{}; {}", nodes.error().message, kRemedy);
   if (!nodes.ok()) co_return nodes;
   if (cluster_of(*nodes) != plan_.cluster)
     co_return foreign_source(directory.path_of(id), cluster_of(*nodes), request_, plan_.cluster);

@@ -103,8 +103,8 @@ Task<Status> GroupShard::ensure_table(async::Deadline deadline) {
   next_creation_ = loop.now() + kTableCreationInterval;
   last_creation_ = Status();
   if (created.ok()) co_return Status();
-  last_creation_ = make_error(created.code(), "failed to create the table {} for consumer groups: {}",
-                              model::group_table_path(), created.error().message);
+  last_creation_ = in_context(created.error(), "failed to create the table {} for consumer groups",
+                              model::group_table_path());
   if (creation_log_.open(loop.now().ns))
     log_warn("groups", "failed to create the table of consumer groups reason={}", created.error().message);
   co_return last_creation_;

@@ -100,8 +100,7 @@ class ProduceHandler {
     if (wants_response) co_return kafka::encode_response(call.header, std::move(produce.response));
     // Only a closed connection makes such a producer refresh its metadata.
     if (produce.first_error)
-      co_return make_error(produce.first_error->code, "a Kafka Produce request with acks=0 failed: {}",
-                           produce.first_error->message);
+      co_return in_context(*produce.first_error, "a Kafka Produce request with acks=0 failed");
     co_return rpc::Payload();
   }
 

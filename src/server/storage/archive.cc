@@ -73,7 +73,7 @@ async::Task<Result<std::optional<Nodes>>> read_archive(fs::FileSystem& files, as
   const auto bytes = STROM_CO_TRY(std::move(whole));
   if (!bytes) co_return std::optional<Nodes>();
   auto nodes = parse_archive(*bytes);
-  if (!nodes.ok()) co_return make_error(nodes.code(), "{} is corrupt: {}", path, nodes.error().message);
+  if (!nodes.ok()) co_return in_context(nodes.error(), "{} is corrupt", path);
   co_return std::optional(*std::move(nodes));
 }
 

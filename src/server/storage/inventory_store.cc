@@ -31,7 +31,7 @@ Task<Status> InventoryStore::load() {
     const auto node = STROM_CO_TRY(co_await store_.get(path));
     if (!node) continue;
     const auto page = replica::InventoryPage::parse_json(as_text(node->data));
-    if (!page.ok()) co_return make_error(page.code(), "{}: {}", path, page.error().message);
+    if (!page.ok()) co_return in_context(page.error(), "{}", path);
     inventory_->load(*page);
   }
   co_return Status();

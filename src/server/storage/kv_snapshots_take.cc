@@ -311,8 +311,7 @@ Task<Status> KvSnapshots::commit(const KvSnapshot& snapshot, model::LeaderEpoch 
   if (node.ok() && node->has_value()) co_return Status();
   bucket.not_before = scope_.loop().now() + kCommitForgotten;
   if (answer.ok()) co_return Services::stopping();
-  co_return make_error(answer.code(), "the outcome of committing snapshot {} is unknown: {}", snapshot.id,
-                       answer.error().message);
+  co_return in_context(answer.error(), "the outcome of committing snapshot {} is unknown", snapshot.id);
 }
 
 Task<Status> KvSnapshots::verify_local(TableBucket id, std::string path) {

@@ -96,8 +96,7 @@ Task<Status> WalKeeper::admit(coordinator::CreateTable event) {
   if (usable.ok()) usable = co_await store.check_guarantees(home_.runtime().random());
   if (scope_.stopping()) co_return no_coordinator();  // A cancelled probe says nothing about the store.
   if (!usable.ok()) {
-    co_return make_error(usable.code(), "cannot create {} with table.storage=object: {}", event.path,
-                         usable.error().message);
+    co_return in_context(usable.error(), "cannot create {} with table.storage=object", event.path);
   }
   co_return co_await coordinator::require_feature(coordinator_, model::feature::kDisklessTables);
 }

@@ -130,8 +130,7 @@ class InputConverter {
     if (!arrow::is_numeric(array->type_id()) || !arrow::is_numeric(target->id()))
       return through_text(array, type, rules_.for_typed());
     const auto cast = cast_input(array, target);
-    if (!cast.ok())
-      return make_error(cast.code(), "{} cannot hold the value exactly: {}", type, cast.error().message);
+    if (!cast.ok()) return in_context(cast.error(), "{} cannot hold the value exactly", type);
     InputValues values = values_as_they_are(**cast);
     for (size_t row = 0;
          row < values.size() && array->type_id() == arrow::Type::DOUBLE && type.root == kFloat; ++row) {
@@ -180,7 +179,7 @@ class InputConverter {
                           excerpt(name), type);
       }
       auto converted = convert(children[child], field->type);
-      if (!converted.ok()) return make_error(converted.code(), "{}: {}", name, converted.error().message);
+      if (!converted.ok()) return in_context(converted.error(), "{}", name);
       const auto position = static_cast<size_t>(field - type.fields.begin());
       for (size_t row = 0; row < values.size(); ++row) {
         if (!values[row].is_null())

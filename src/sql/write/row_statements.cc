@@ -91,8 +91,8 @@ class RowStatement {
     Result<WriteOutcome> sent = send_to_new_table(write, draft);
     WriteOutcome outcome = sent.ok() ? *std::move(sent) : WriteOutcome{0, before_any_row(sent.error())};
     if (!outcome.status.ok()) {
-      outcome.status = make_error(outcome.status.code(), "table {} was created, but not filled: {}",
-                                  statement_.path, outcome.status.error().message);
+      outcome.status =
+          in_context(outcome.status.error(), "table {} was created, but not filled", statement_.path);
     }
     return outcome;
   }

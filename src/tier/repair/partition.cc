@@ -45,8 +45,8 @@ Status PartitionSources::read(const std::vector<columnar::Split>& splits, std::o
     if (outcome.ok()) continue;
     if (!consumed.ok() || outcome.code() == ErrorCode::kRequestTimeOut) return outcome;
     if (!how.lacks_files)
-      return make_error(outcome.code(), "{}; if the file is corrupt, --rebuild does without it",
-                        outcome.error().message);
+      return reword(outcome.error(), "{}; if the file is corrupt, --rebuild does without it",
+                    outcome.error().message);
     const auto has_whole_log = [](const SourceBucket& source) { return source.start == Offset(0); };
     const bool is_on_servers = !live.empty() &&
                                !model::has_lake_only_rows(how.record.node, how.table.is_partitioned()) &&

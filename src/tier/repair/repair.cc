@@ -134,8 +134,8 @@ Result<RepairPlan> LakeRepair::plan() {
   const bool can_probe = sighted_.lake != nullptr && sighted_.lake->begin().ok();
   auto differences = compare(nullptr, can_probe && (is_failing || rebuild_));
   if (!differences.ok() && sighted_.lacks_files) {
-    return make_error(
-        differences.code(),
+    return reword(
+        differences.error(),
         "{}. Restore the files, or roll the lake table back to a readable snapshot with another engine. "
         "Moving it away gives up the rows that only it has. Then repair again",
         differences.error().message);
