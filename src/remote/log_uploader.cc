@@ -240,7 +240,7 @@ Task<Result<fs::ReleasePermit>> LogUploader::commit(RemoteLogManifest manifest,
                            result.reason);
     }
     if (result.outcome == CommitResult::Outcome::kRejected)
-      done = make_error(result.code, "the coordinator rejected the manifest: {}", result.reason);
+      done = in_context({result.code, result.reason}, "the coordinator rejected the manifest");
   }
   if (!done.ok()) {
     (void)co_await discard({.segments = std::move(added), .manifests = {name}});  // or the next cleanup

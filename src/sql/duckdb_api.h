@@ -32,6 +32,11 @@ Status load_duckdb();
 void* duckdb_symbol(const char* name);
 // Destroys `info`. The codes are those of query_errors.h.
 Error duckdb_error(DUCKDB_V2_ERROR code, duckdb_v2_error_info_handle info);
+// DuckDB says these only in its messages.
+inline bool is_ambiguous_name(const Error& error) { return error.message.contains("mbiguous"); }
+inline bool is_catalog_error_about(const Error& error, std::string_view name) {
+  return error.message.starts_with("Catalog Error") && error.message.contains(name);
+}
 
 template <class... Parameters, class... Arguments>
 Status duckdb_call(DUCKDB_V2_ERROR (*function)(Parameters...), Arguments... arguments) {

@@ -4,6 +4,7 @@
 
 #include "client/own_rights.h"
 #include "query/row_estimate.h"
+#include "sql/duckdb_api.h"
 #include "sql/query_errors.h"
 #include "sql/sql_engine.h"
 
@@ -142,7 +143,7 @@ Error SqlCatalog::explain(Error error) {
   const std::lock_guard lock(mutex_);
   if (cancelled_) return {kQueryInterrupted, "the query was cancelled"};
   if (failure_) return *failure_;
-  if (missing_ && error.message.starts_with("Catalog Error") && error.message.contains(missing_->table)) {
+  if (missing_ && is_catalog_error_about(error, missing_->table)) {
     return make_error(kQueryInvalid, "table {} does not exist; SHOW ALL TABLES lists the tables", *missing_);
   }
   return error;

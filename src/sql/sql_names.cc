@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 
+#include "sql/duckdb_api.h"
 #include "sql/rewrite/token_reader.h"
 
 namespace strom::sql {
@@ -42,7 +43,7 @@ Result<std::string> SqlNameScope::rewrite(const std::string& text, const SqlToke
   // A file or a subquery with a column of that name takes precedence. Only DuckDB knows their columns.
   const auto bound = session_.bind(STROM_TRY(session_.parse(rewritten->text)));
   catalog_.forget_failure();
-  if (bound.ok() || !bound.error().message.contains("mbiguous")) return std::move(rewritten->text);
+  if (bound.ok() || !is_ambiguous_name(bound.error())) return std::move(rewritten->text);
   std::string other = STROM_TRY(rewrite_statement(text, tokens, *this, MetadataOwner::kOtherSources)).text;
   const bool other_binds = session_.bind(STROM_TRY(session_.parse(other))).ok();
   catalog_.forget_failure();

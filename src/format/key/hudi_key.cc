@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/endian.h"
+#include "base/strings.h"
 #include "format/key/key_formats.h"
 #include "format/row/scalar.h"
 #include "model/partition.h"
@@ -92,7 +93,7 @@ uint32_t next_code_point(std::string_view text, size_t& position) {
   if (more == 0 || first >= 0xf5) return 0xfffd;
   uint32_t code_point = first & (0x3f >> more);
   for (int i = 0; i < more; ++i, ++position) {
-    if (position >= text.size() || (byte(position) & 0xc0) != 0x80) return 0xfffd;
+    if (position >= text.size() || !is_continuation_byte(text[position])) return 0xfffd;
     code_point = code_point << 6 | (byte(position) & 0x3f);
   }
   return code_point;

@@ -1,4 +1,5 @@
-// What a real etcd adds to the contract. tests/process/cluster/test_etcd_faults.py has the faults of three members.
+// What a real etcd adds to the contract. tests/process/cluster/test_etcd_faults.py has the faults of three
+// members.
 #include "metastore/etcd/etcd.h"
 
 #include <gmock/gmock.h>
