@@ -1,4 +1,4 @@
-"""The contents of fixtures/format-3.tar.xz: Kafka topics and consumer groups, as format3_writer.py wrote them.
+"""The contents of fixtures/format-3.tar.xz and format-3-topics.tar.xz: Kafka topics and consumer groups.
 
 It describes stored bytes, so its values must not change.
 """
@@ -52,6 +52,11 @@ READERS, MEMBERS = "shop/readers", "members"
 COMMITTED = {READERS: {0: 7, 1: 1}, MEMBERS: {0: 20}}
 
 
+def released(name):
+    """Returns the path of an archive that format3_release_writer.py wrote."""
+    return FIXTURES / f"format-3-{name}.tar.xz"
+
+
 def click(number):
     """Returns the keyword arguments of Producer.produce()."""
     headers = [("number", b"%d" % number)]
@@ -60,6 +65,13 @@ def click(number):
 
 def consume(clients, topic, partition=0):
     return clients.consume(topic, partition, settings={"group.id": READERS})
+
+
+def clicks(clients, partition, topic=CLICKS):
+    return [
+        {"key": message.key(), "value": message.value(), "timestamp": message.timestamp()[1], "headers": message.headers()}
+        for message in consume(clients, topic, partition)
+    ]
 
 
 def survivors(clients):

@@ -6,6 +6,7 @@
 import contextlib
 import os
 import tempfile
+import unittest.mock
 
 import search_path  # noqa: F401
 
@@ -60,10 +61,9 @@ def write_groups(clients):
         consumer.commit(offsets=[ck.TopicPartition(CLICKS, *entry) for entry in COMMITTED[MEMBERS].items()], asynchronous=False)
 
 
-def main():
-    refuse_to_overwrite(format3.FIXTURE)
-    os.environ.update(format3.ADMIN)
-    with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory), Server(directory) as server:
+def write_topics(directory):
+    """Returns the names of the directories to archive."""
+    with unittest.mock.patch.dict(os.environ, format3.ADMIN), Server(directory) as server:
         secured.start(with_kafka_listener(server.with_options(format3.OPTIONS)))
         strom(server, "acl", "grant", "--principal", "*", "--operation", "all", "--database", "kafka")
         for group in COMMITTED:
@@ -72,7 +72,13 @@ def main():
         for write in (write_clicks, write_latest, write_once, write_groups):
             write(clients)
         server.stop()
-        pack(directory, format3.FIXTURE)
+    return ["data", "remote"]
+
+
+def main():
+    refuse_to_overwrite(format3.FIXTURE)
+    with tempfile.TemporaryDirectory() as directory, contextlib.chdir(directory):
+        pack(directory, format3.FIXTURE, names=write_topics(directory))
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Every build opens the topics and consumer groups of the first release that had them, and keeps writing to them."""
+"""Every build opens the topics and consumer groups of format version 3, and keeps writing to them."""
 
 import pytest
 
@@ -6,7 +6,20 @@ import format3
 import kafka_wire as kw
 import secured
 from cli import scan
-from format3 import CLICKS, CLICKS_END, CLICKS_START, COMMITTED, LATEST, ONCE, READERS, SURVIVORS, click, consume, survivors
+from format3 import (
+    CLICKS,
+    CLICKS_END,
+    CLICKS_START,
+    COMMITTED,
+    LATEST,
+    ONCE,
+    READERS,
+    SURVIVORS,
+    click,
+    clicks,
+    consume,
+    survivors,
+)
 from group_clients import commit, committed
 from harness import poll
 from kafka_clients import LIMIT_S, Clients
@@ -21,22 +34,15 @@ def start(server):
     return clients
 
 
-@pytest.fixture
-def old(make_server, monkeypatch):
+@pytest.fixture(params=[format3.FIXTURE, format3.released("topics")], ids=["first", "released"])
+def old(request, make_server, monkeypatch):
     """The Kafka clients of a running server with the fixture's files. Commands run as the super user."""
     server = with_kafka_listener(make_server(format3.OPTIONS))
-    unpack(format3.FIXTURE, server.directory)
+    unpack(request.param, server.directory)
     monkeypatch.chdir(server.directory)
     for name, value in format3.ADMIN.items():
         monkeypatch.setenv(name, value)
     return start(server)
-
-
-def clicks(clients, partition):
-    return [
-        {"key": message.key(), "value": message.value(), "timestamp": message.timestamp()[1], "headers": message.headers()}
-        for message in consume(clients, CLICKS, partition)
-    ]
 
 
 def test_topics_are_read_whole_and_keep_their_settings(old):

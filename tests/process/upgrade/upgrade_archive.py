@@ -1,4 +1,4 @@
-"""Upgrade fixtures: archives of the directories `data` and `remote` of a stopped server."""
+"""Upgrade fixtures: archives of the directories of a stopped server or cluster."""
 
 import pathlib
 import sys
@@ -15,7 +15,7 @@ def refuse_to_overwrite(fixture):
         sys.exit(f"{fixture} exists. It holds what a release wrote, so add a fixture for a new format instead of replacing it.")
 
 
-def pack(directory, fixture, modified_s=0):
+def pack(directory, fixture, modified_s=0, names=("data", "remote")):
     """Leaves out RocksDB's diagnostic logs and the owner's name. The fixture's suffix selects the compression."""
 
     def portable(member):
@@ -23,7 +23,7 @@ def pack(directory, fixture, modified_s=0):
         return None if "/LOG" in member.name else member
 
     with tarfile.open(fixture, f"x:{fixture.suffix.removeprefix('.')}") as archive:
-        for name in ("data", "remote"):
+        for name in names:
             archive.add(f"{directory}/{name}", name, filter=portable)
 
 

@@ -1,0 +1,130 @@
+"""Every build continues the PostgreSQL and MariaDB pipelines of format version 3."""
+
+import json
+import re
+import shutil
+
+import pytest
+
+import mysql_servers
+from cli import scan
+from format3 import released
+from format3_databases import (
+    ADVANCED,
+    BINLOG,
+    COPIED,
+    MARIADB,
+    MIRRORED,
+    POSTGRES_FACTS,
+    STREAMED,
+    STREAMING,
+    UNPUBLISHED,
+    UNREAD,
+)
+from format3_sites import Standalone
+from harness import poll
+from ingest_fixtures import LIMIT_S, Pipeline
+from postgres import Postgres
+from upgrade_archive import unpack
+
+
+@pytest.fixture
+def site(tmp_path, monkeypatch):
+    unpack(released("databases"), tmp_path)
+    monkeypatch.chdir(tmp_path)
+    with Standalone(tmp_path) as made:
+        yield made.start()
+
+
+@pytest.fixture
+def facts(site, tmp_path):
+    return json.loads((tmp_path / POSTGRES_FACTS).read_text())
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    """This is not the server that the pipelines read: its files would be too large, and fit only one major version."""
+    with Postgres() as server:
+        yield server.start()
+
+
+def test_pipelines_keep_their_definitions_and_rows(site, facts):
+    for name in (STREAMING, ADVANCED, UNPUBLISHED, MARIADB):
+        pipeline = Pipeline(site, name)
+        status = pipeline.status()
+        assert re.fullmatch(rf"{'mysql' if name == MARIADB else 'postgres'}://strom@127.0.0.1:\d+/{name}", status["from"])
+        expected = {
+            "state": "paused",
+            "database": name,
+            "exclude": ["*.private"],
+            "settings": {"password-file": "/proc/self/cwd/password"},
+            "table_options": {"table.log.ttl": "36500d"},
+            "buckets": 1,
+            "slot": facts["slots"].get(name),
+        }
+        assert {member: status[member] for member in expected} == expected
+        assert pipeline.rows("t") == MIRRORED
+
+
+def test_a_mariadb_pipeline_resumes_at_its_binlog_position(site, tmp_path):
+    """A server with the same ID, tables and binlog is the same source. The changelog would show a replay or a new copy."""
+    with mysql_servers.SourceServer(tmp_path, "mariadb") as source:
+        pipeline = mysql_servers.Site(site, source.start(), MARIADB)
+        pipeline.execute(*COPIED, *STREAMED, *UNREAD, "SHUTDOWN")
+        source.process.wait(LIMIT_S)
+        shutil.copy(tmp_path / BINLOG, source.data)
+        source.restart()
+        pipeline.run("alter", *source.arguments(MARIADB))
+        pipeline.run("resume")
+        pipeline.sync()
+        site.restart()
+        pipeline.execute("INSERT INTO t VALUES (6, 'new')")
+        pipeline.sync()
+        pipeline.assert_mirrors("t")
+    assert [(row["_change_type"], row["id"]) for row in scan(site, f"{MARIADB}.t", "--changelog")] == [
+        *[("insert", 1), ("insert", 2), ("insert", 3)],
+        *[("update_before", 2), ("update_after", 2), ("delete", 3), ("insert", 4)],
+        *[("delete", 1), ("insert", 5), ("insert", 6)],
+    ]
+
+
+def test_a_postgres_pipeline_refuses_another_server_until_a_resync(site, facts, postgres):
+    pipeline, source = Pipeline(site, STREAMING), postgres.database(STREAMING)
+    source.execute(*COPIED)
+    assert f"expected {facts['system']}" in pipeline.failure("alter", *source.arguments)
+    pipeline.run("resync")
+    pipeline.run("alter", *source.arguments)
+    pipeline.run("resume")
+    pipeline.sync()
+    site.restart()
+    source.execute(*UNREAD)
+    assert [table["table"] for table in pipeline.sync()["tables"]] == ["t"]
+    assert pipeline.rows("t") == [{"id": 2, "v": "two"}, {"id": 3, "v": "three"}, {"id": 5, "v": "unread"}]
+    assert has_slot(postgres, facts["slots"][STREAMING])
+
+
+def has_slot(postgres, slot):
+    return bool(postgres.administer(f"SELECT 1 FROM pg_replication_slots WHERE slot_name = '{slot}'"))
+
+
+def test_a_stopped_pipeline_releases_its_slot_unless_another_reader_advanced_it(site, facts, postgres):
+    """In these checkpoints, only the error message tells the two cases apart."""
+
+    def resume(pipeline, reason):
+        pipeline.run("resume")
+        pipeline.failure("sync")
+        assert reason in pipeline.tables()["t"]["error"]
+
+    advanced, unpublished = Pipeline(site, ADVANCED), Pipeline(site, UNPUBLISHED)
+    for pipeline in (advanced, unpublished):
+        source = postgres.database(pipeline.name)
+        source.execute(*COPIED, f"SELECT pg_create_logical_replication_slot('{facts['slots'][pipeline.name]}', 'pgoutput')")
+        pipeline.run("alter", *source.arguments)
+    resume(advanced, f"was advanced to {facts['advanced_to']}")
+    advanced.run("pause")  # The next worker reads a checkpoint that this build has written.
+    resume(advanced, f"was advanced to {facts['advanced_to']}")
+    resume(unpublished, "publication was dropped")
+    poll(lambda: not has_slot(postgres, facts["slots"][UNPUBLISHED]), "the abandoned slot is kept", LIMIT_S, 0.5)
+    advanced.failure("sync")  # Its slot has been idle for longer, and a sync checks whether to release it.
+    assert has_slot(postgres, facts["slots"][ADVANCED])
+    assert advanced.rows("t") == unpublished.rows("t") == MIRRORED
