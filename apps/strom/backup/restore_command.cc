@@ -137,9 +137,12 @@ Result<backup::RestorePlan> RestoreRun::make_standalone_plan() {
 }
 
 Result<backup::RestorePlan> RestoreRun::take_over(backup::RestorePlan plan) {
-  return wait_for([&] {
+  auto taken = wait_for([&] {
     return backup::take_over_backup(*files_, runtime_.loop(0), request_, existing_, std::move(plan));
   });
+  if (taken.ok()) return taken;
+  return reword(taken.error(), "{}\nThe old cluster may already be fenced, so repeat the restore",
+                taken.error().message);
 }
 
 Status RestoreRun::import_and_close(metastore::Metastore& store, const backup::Nodes& existing,

@@ -158,6 +158,8 @@ Task<Status> Checkpoints::attempt() {
   STROM_CO_TRY(co_await directory.claim(cluster));
   const Directory::Listing listing = STROM_CO_TRY(co_await directory.list());
   STROM_CO_TRY(check_listing(listing));
+  // A confirmed checkpoint releases the older ones, and the deletions that wait for it.
+  const auto permit = STROM_CO_TRY(co_await coordinator_.permit_release(scope_.until_stopped()));
   if (!has_progress_) STROM_CO_TRY(co_await confirm(confirmed_));
 
   Progress next{.generation = confirmed_.generation, .number = confirmed_.number + 1};
@@ -173,10 +175,9 @@ Task<Status> Checkpoints::attempt() {
               confirmed_.number);
   confirmed_ = next;
   log_debug("backup", "confirmed checkpoint number={} bytes={}", next.number, last_bytes_);
-  const auto permit = co_await coordinator_.permit_release(scope_.until_stopped());
+
   for (const CheckpointId& older : listing.checkpoints) {
-    if (permit.ok() && older < *written_)
-      (void)co_await directory.remove(*permit, older);  // or after the next checkpoint
+    if (older < *written_) (void)co_await directory.remove(permit, older);  // or after the next checkpoint
   }
   co_return Status();
 }

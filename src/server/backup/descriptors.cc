@@ -176,6 +176,8 @@ Task<Status> Descriptors::check_compared() {
     wake_.notify_all();
   }
   co_await until_written();
+  // With thousands of partitions, the first comparison takes longer than that.
+  if (!compared_ && last_attempt_.ok()) (void)co_await persist({});
   if (compared_ || is_private_) co_return Status();
   if (!last_attempt_.ok()) co_return last_attempt_;
   co_return make_error(ErrorCode::kStorage, "the coordinator is still reading {}; retry",

@@ -33,7 +33,7 @@ class Descriptors {
   async::Task<Status> persist(std::vector<model::TableBucket> buckets);
   // Returns kOutdated, or why writes have failed for a minute.
   Status health() const;
-  // Waits like until_written(), and fails unless the files are known to be no newer than the metadata.
+  // Waits for a running comparison, and fails unless the files are known to be no newer than the metadata.
   async::Task<Status> check_compared();
 
  private:

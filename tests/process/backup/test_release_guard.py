@@ -37,7 +37,7 @@ KINDS = {
 }
 # Each background task logs its refusal after one of these.
 ATTEMPTS = [r"committing \S+/events-", r"snapshot failed .*orders", r"snapshot failed .*idle",
-            "failed to delete unused write-ahead"]
+            "failed to delete unused write-ahead", "checkpoint failed"]
 GARBAGE_NODES = 4  # They are for a table, a partition, a producer and a lease.
 
 
@@ -166,9 +166,6 @@ def test_no_kind_is_released(scene, make_server, disown):
     scene.release_in_background()
     responses = scene.release_on_request()
     scene.await_refusals(reason)
-    # Anything that was queued would be deleted after two more checkpoints.
-    checkpoints = len(find(scene.directory, KINDS["checkpoint"]))
-    poll(lambda: scene.released() or len(find(scene.directory, KINDS["checkpoint"])) > checkpoints + 10, "no checkpoints")
     scene.server.stop()
     assert scene.released() == set()
     assert all(reason in response for response in responses), responses
@@ -196,6 +193,17 @@ def test_a_restore_without_diskless_tables_fences_only_the_running_original(make
     assert segments(tmp_path)
     strom(new.start(), "table", "drop", "t")
     poll(lambda: not segments(tmp_path), "the restored server deletes nothing")
+
+
+def test_a_running_original_takes_no_checkpoint_that_could_release_queued_deletions(make_server, tmp_path):
+    old = make_server(storage(tmp_path) | BUSY | ON_DEMAND).start()
+    strom(old, "table", "create", "t", *COLUMNS, "--buckets", 1)
+    write(old, "append", "t", rows(0, 100))
+    strom(old, "backup", "now")
+    restore(make_server(storage(tmp_path, backup=False)))
+    checkpoints = find(tmp_path, KINDS["checkpoint"])
+    assert "a newer copy of this cluster" in run(old, "backup", "now").stderr
+    assert find(tmp_path, KINDS["checkpoint"]) == checkpoints
 
 
 def test_a_restored_copy_does_not_fence_its_original(make_server, tmp_path):
