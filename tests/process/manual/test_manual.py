@@ -59,23 +59,38 @@ def create_orders(target, table, *flags):
     write(target, "upsert", table, ORDERS)
 
 
-@follows("getting-started", "tables", "changing-tables", "loading-files", "sql", "sql-performance", "sql-writes", "lakehouse",
-         "time-travel", "lakehouse-layout", "lakehouse-engines")
-def test_the_shell_examples_leave_a_lake_that_other_engines_read(reader, standalone):
+def create_trips(reader):
+    [trips] = [example for example in examples("docs/reference/command-line.md") if "create trips" in example.code]
+    reader.shell(trips.code)
+
+
+@follows("getting-started", "guides/tables", "guides/serve-lookups")
+def test_tables_and_lookups(reader, standalone):
     standalone.start()
-    reader.run(until="INSTALL iceberg")
-    use_python(reader, "support/lake/iceberg_tools")
-    with SqlEngine("duckdb") as duckdb:
-        reader.runners["sql"] = lambda code: as_text(row.values() for row in duckdb.rows(code))
-        reader.run(until="pypaimon")
-    standalone.stop()
-    use_python(reader, "support/lake/paimon_tools")
+    use_python(reader, "compat/python")
     reader.run()
 
 
-@follows("getting-started", "sql-shell", "flight-sql", "clients", "http-writes")
+@follows("guides/build-a-lakehouse", "guides/loading-files", "reference/lakehouse")
+def test_the_shell_examples_leave_a_lake_that_other_engines_read(reader, standalone):
+    standalone.start()
+    use_python(reader, "process/iceberg_tools")
+    with SqlEngine("duckdb") as duckdb:
+        reader.runners["sql"] = lambda code: as_text(row.values() for row in duckdb.rows(code))
+        reader.run(until="pypaimon")
+        # Other engines also read the table after its upgrade to format version 3.
+        strom(standalone, "lake", "sync", "shipments")
+        assert reader.runners["sql"]("SELECT id, status FROM strom.fluss.shipments ORDER BY id") == "1  delivered\n2  packed\n3  packed\n"
+    [pyiceberg] = [example for example in examples("docs/guides/build-a-lakehouse.md") if example.language == "python"]
+    assert reader.runners["python"](reader.adapt(pyiceberg.code)) == pyiceberg.shown.replace("]", ", {'id': 3, 'status': 'packed'}]")
+    standalone.stop()
+    use_python(reader, "process/paimon_tools")
+    reader.run()
+
+
+@follows("getting-started", "reference/sql", "guides/use-sql", "guides/clients")
 def test_clients_use_the_first_table(reader, standalone):
-    standalone.with_options({"strom.http.writes": "true"}).start()
+    standalone.start()
     reader.run(until="$ strom sql")
     session = reader.pending.pop(0).code.removeprefix("$ strom sql\n")
     with Terminal(standalone, reader.directory) as terminal:
@@ -87,8 +102,13 @@ def test_clients_use_the_first_table(reader, standalone):
     use_python(reader, "support/sql/sql_clients")
     with flight(standalone, "--write") as endpoint:
         reader.replacements["grpc://127.0.0.1:32010"] = endpoint.uri
+        # The page's connection must take a data frame above the driver's default limit.
+        wide = "pandas.DataFrame({'s': ['x' * 1000] * 20000}).to_sql('wide', connection, index=False)"
+        reader.replacements["print(large.rows())"] = f"print(large.rows()); assert {wide} == 20000"
         reader.run(until="import fluss")
-    assert [[row["id"] for row in rows_by_id(standalone, table)] for table in ("orders_copy", "large_orders")] == [[1, 2], [2]]
+    assert [row["id"] for row in scan(standalone, "large_orders")] == [2]
+    assert {row["status"]: row["total"] for row in scan(standalone, "revenue")} == {"paid": "9.50", "placed": "20.00"}
+    assert "<td>9.50</td>" in (reader.directory / "revenue.html").read_text()
 
     def run_java(code):
         (reader.directory / "Append.java").write_text(code)
@@ -102,26 +122,20 @@ def test_clients_use_the_first_table(reader, standalone):
     assert scan(standalone, "temperatures") == [{"sensor": "roof", "celsius": 21.5}, {"sensor": "attic", "celsius": 25}]
 
 
-@follows("command-line", "http-api", "table-options", "operations/storage", "operations/troubleshooting")
+@follows("reference/command-line", "reference/http-api", "reference/table-options")
 def test_the_command_line_and_http(reader, standalone):
     standalone.with_options({"strom.http.writes": "true"}).start()
     reader.run()
 
 
-@follows("getting-started", "kafka", "ingest-topics")
-def test_topics(reader, standalone):
-    standalone.with_options({**OPEN_ACLS, "strom.registry.listen": reader.adapt("localhost:8081")}).start()
+@follows("guides/replace-kafka", "getting-started", "reference/kafka")
+def test_topics_and_the_schema_registry(reader, standalone, make_server):
     install_kafka_tools(reader)
-    reader.run()
-
-
-@follows("schema-registry")
-def test_the_schema_registry(reader, standalone, make_server):
     old = f"localhost:{free_port()}"
     make_server({"strom.registry.listen": old}).start()
     reader.execute("curl", "--fail", f"{old}/subjects/orders-value/versions", "--json", json.dumps({"schema": '"long"'}))
     reader.variables["OLD"] = reader.replacements["https://registry.example.com"] = f"http://{old}"
-    standalone.with_options({"strom.registry.listen": reader.adapt("localhost:8081")}).start()
+    standalone.with_options({**OPEN_ACLS, "strom.registry.listen": reader.adapt("localhost:8081")}).start()
     reader.run(until="IMPORT")
     # An import needs an empty registry.
     standalone.stop()
@@ -133,56 +147,54 @@ def test_the_schema_registry(reader, standalone, make_server):
 def use_source(reader, port):
     (reader.directory / "shop.password").touch(0o600)
     (reader.directory / "shop.password").write_text(PASSWORD)
-    reader.replacements |= dict.fromkeys(["@localhost/", "@db.example.com/"], f"@127.0.0.1:{port}/")
+    reader.replacements["@db.example.com/"] = f"@127.0.0.1:{port}/"
     reader.replacements |= dict.fromkeys(["'…'", "'...'"], f"'{PASSWORD}'")
 
 
-@follows("ingest-postgres", "ingest")
+@follows("guides/mirror-a-database")
 def test_ingest_from_postgres(reader, standalone):
     standalone.start()
     with Postgres() as postgres:
         del postgres.settings["wal_level"]
-        postgres.start().administer("DROP ROLE strom", "CREATE ROLE shop_owner", "CREATE DATABASE shop")
+        postgres.start().administer("DROP ROLE strom", "CREATE DATABASE shop")
         shop = Database(postgres, "shop")
-        shop.administer(*SOURCE_TABLES, *(f"ALTER TABLE {name} OWNER TO shop_owner" for name in ("customers", "orders")))
         use_source(reader, postgres.port)
         reader.runners["sql"] = lambda code: as_text(shop.administer(*code.splitlines()))
         reader.run(until="strom ingest create")
         postgres.stop()
         postgres.start()
-        reader.run(until="table.datalake.enabled")
+        reader.run(until="ADD COLUMN")
         assert rows_by_id(standalone, "shop.orders") == ORDERS
-        # Both pages create the same pipeline.
-        reader.shell("strom ingest drop shop; strom database drop shop --cascade")
         reader.run()
+        assert not shop.administer("SELECT slot_name FROM pg_replication_slots")
 
 
-@follows("ingest-mysql")
-def test_ingest_from_mariadb(reader, standalone):
-    standalone.start()
+@follows("reference/ingest")
+def test_ingest_from_mariadb_and_topics(reader, standalone):
+    standalone.with_options({"strom.registry.listen": reader.adapt("localhost:8081")}).start()
     with SourceServer(reader.directory, "mariadb") as source:
         shop = Site(standalone, source.start(), "shop")
         shop.execute("DROP USER strom", *SOURCE_TABLES)
         use_source(reader, source.port)
         reader.runners["sql"] = lambda code: as_text(shop.execute(*code.splitlines()))
-        reader.pending.reverse()  # The page starts with the command, and then prepares its source.
         reader.run()
         shop.sync()
         assert rows_by_id(standalone, "shop.orders") == ORDERS
 
 
-@follows("remote-storage", "diskless")
+@follows("operations/remote-storage", "operations/storage")
 def test_tables_on_s3(reader, minio, standalone):
     reader.variables |= minio.environment()
     standalone.with_options(minio.options()).start()
+    create_trips(reader)
     reader.runners["python"] = lambda code: reader.execute(sys.executable, "-c", code)
     reader.run()
     for table in ("events", "kafka.clicks"):
         assert re.search(r"table\.storage\W+object", strom(standalone, "table", "info", table))
 
 
-@follows("operations/lake-repair")
-def test_the_plan_for_a_lake_that_was_rolled_back(reader, standalone):
+@follows("operations/troubleshooting")
+def test_a_dump_and_the_plan_for_a_lake_that_was_rolled_back(reader, standalone):
     warehouse, copy = reader.directory / "strom-data/remote.data/warehouse", reader.directory / "copy"
     create_orders(standalone.start(), "orders", "--set", "table.datalake.enabled=true")
     strom(standalone, "lake", "sync", "orders")
@@ -194,10 +206,11 @@ def test_the_plan_for_a_lake_that_was_rolled_back(reader, standalone):
     shutil.rmtree(warehouse)
     copy.rename(warehouse)
     standalone.start()
+    create_trips(reader)
     reader.run()
 
 
-@follows("tls", "operations/metadata-store")
+@follows("operations/tls")
 def test_certificates(reader):
     reader.shell("keytool -genkeypair -keyalg EC -dname CN=strom -storetype JKS -keystore server.jks -storepass secret "
                  "-keypass secret")
@@ -206,7 +219,7 @@ def test_certificates(reader):
     reader.replacements["-nodes"] = "-nodes -passin pass:secret"
     reader.run()
     reader.shell("openssl verify -CAfile secrets/ca.crt -verify_hostname strom-1.example.com secrets/tls.crt")
-    reader.shell("openssl verify -CAfile etcd/ca.crt -verify_hostname c.example.com etcd/tls.crt")
+    reader.shell("openssl verify -CAfile secrets/ca.crt -verify_hostname strom-2.example.com secrets/tls.crt")
     assert reader.shell("openssl x509 -in server.pem -noout -pubkey") == reader.shell("openssl pkey -in server.pem -pubout")
 
 
@@ -222,19 +235,11 @@ def local_cluster(reader):
         yield cluster
 
 
-@follows("operations/deployment", "consumer-groups")
-def test_a_local_cluster_and_its_consumer_groups(reader, standalone, local_cluster):
+@follows("reference/consumer-groups")
+def test_consumer_groups(reader, local_cluster):
     connect(reader, local_cluster)
-    reader.run(until="strom cluster config")
     local_cluster.start()
-    strom(local_cluster, "database", "create", "sales")
-    create_orders(local_cluster, "sales.orders", "--set", "table.replication.factor=1")
-    reader.run(until="--group report")
-    assert rows_by_id(local_cluster, "sales.orders") == ORDERS
-    [trips] = [example for example in examples("docs/reference/command-line.md") if "create trips" in example.code]
-    reader.shell(trips.code)
-    reader.run(until="strom acl")
-    connect(reader, standalone.with_options(OPEN_ACLS).start())
+    create_trips(reader)
     reader.run()
 
 
@@ -250,11 +255,10 @@ def test_monitoring(reader, standalone, local_cluster):
 @follows("operations/backup")
 def test_backup_and_restore(reader, standalone, local_cluster):
     home = reader.directory
-    reader.replacements["s3://acme-strom"] = home
     standalone.with_options({"remote.data.dir": home / "remote", "strom.backup.dir": home / "backup"})
     (home / "server.yaml").write_text("".join(f"{key}: {value}\n" for key, value in standalone.options.items() if value))
     create_orders(standalone.start(), "trips")
-    reader.run(until="strom cluster restore")
+    strom(standalone, "backup", "now")
     standalone.stop()
     shutil.rmtree(home / "strom-data")
     reader.run(until="--metadata-only")
@@ -271,10 +275,16 @@ def test_backup_and_restore(reader, standalone, local_cluster):
     assert rows_by_id(standalone, "exported") == ORDERS
 
 
-@follows("operations/scaling", "zones")
-def test_scaling_and_zones(reader, tmp_path):
+@follows("operations/deployment")
+def test_a_local_cluster_scaling_and_zones(reader, local_cluster, tmp_path):
+    connect(reader, local_cluster)
+    reader.run(until="strom cluster config")
+    local_cluster.start()
+    reader.run(until="strom cluster rebalance")
+    local_cluster.stop()
+
     (tmp_path / "store").mkdir()
-    with Store(tmp_path / "store") as store, RoleCluster(tmp_path / "cluster", store) as cluster:
+    with Store(tmp_path / "store") as store, RoleCluster(tmp_path / "zones", store) as cluster:
         racks = [{"tablet-server.rack": f"eu-west-1{zone}"} for zone in "abcab"]
         first, *added = [cluster.tablet(server_id).with_options(rack) for server_id, rack in enumerate(racks)]
         cluster.start(cluster.coordinator)

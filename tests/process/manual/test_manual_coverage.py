@@ -8,11 +8,11 @@ import subprocess
 import pytest
 
 import test_manual  # noqa: F401 (registers its pages)
-import test_security_guide  # noqa: F401 (registers its page)
+import test_security_guide  # noqa: F401 (registers its pages)
 from manual import NOT_RUN, ROOT, blocks, examples, matches, parse
 from manual_site import FOLLOWED
 
-INTERNALS = ("architecture.md", "benchmarking.md", "client-tests.md", "code-paths.md", "testing.md", "decisions", "formats")
+INTERNALS = ("internals", "decisions", "formats")
 PAGES = [
     str(page.relative_to(ROOT))
     for page in sorted((ROOT / "docs").rglob("*.md"))
