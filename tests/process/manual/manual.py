@@ -1,6 +1,7 @@
 """Finds the examples of a Markdown page, runs them as a reader would, and compares their output with the page's.
 
-docs/internals/testing.md describes how to write one. This module needs only the standard library, since it also runs on a bare system.
+docs/internals/testing.md describes how to write one.
+This module needs only the standard library, since it also runs on a bare system.
 """
 
 import contextlib
@@ -116,9 +117,10 @@ class Reader:
             self.variables = dict(entry.split("=", 1) for entry in saved.read().split("\0")[:-1])
         return printed
 
-    def adapt(self, text):
-        keys = "|".join(map(re.escape, sorted(self.replacements, key=len, reverse=True)))
-        return re.sub(keys, lambda found: str(self.replacements[found[0]]), text) if keys else text
+    def adapt(self, text, further=None):
+        replacements = self.replacements | (further or {})
+        keys = "|".join(map(re.escape, sorted(replacements, key=len, reverse=True)))
+        return re.sub(keys, lambda found: str(replacements[found[0]]), text) if keys else text
 
     def run(self, until=None):
         """Runs the examples before the next one that contains `until`, or all that are left."""

@@ -39,7 +39,9 @@ PASSWORD = "password-of-the-source"
 
 def use_python(reader, tools):
     environment = tool_output(ROOT / "tools/python_env", ROOT / "tests" / tools / "requirements.txt")
-    reader.runners["python"] = lambda code: reader.execute(f"{environment}/bin/python", "-c", code)
+    # The threads of pyfluss can abort an interpreter that is shutting down.
+    ending = "import os; os._exit(0)" if tools == "compat/python" else ""
+    reader.runners["python"] = lambda code: reader.execute(f"{environment}/bin/python", "-uc", code + ending)
 
 
 def as_text(rows):
@@ -74,17 +76,18 @@ def test_tables_and_lookups(reader, standalone):
 @follows("guides/build-a-lakehouse", "guides/loading-files", "reference/lakehouse")
 def test_the_shell_examples_leave_a_lake_that_other_engines_read(reader, standalone):
     standalone.start()
-    use_python(reader, "process/iceberg_tools")
+    use_python(reader, "support/lake/iceberg_tools")
     with SqlEngine("duckdb") as duckdb:
         reader.runners["sql"] = lambda code: as_text(row.values() for row in duckdb.rows(code))
         reader.run(until="pypaimon")
         # Other engines also read the table after its upgrade to format version 3.
         strom(standalone, "lake", "sync", "shipments")
-        assert reader.runners["sql"]("SELECT id, status FROM strom.fluss.shipments ORDER BY id") == "1  delivered\n2  packed\n3  packed\n"
-    [pyiceberg] = [example for example in examples("docs/guides/build-a-lakehouse.md") if example.language == "python"]
-    assert reader.runners["python"](reader.adapt(pyiceberg.code)) == pyiceberg.shown.replace("]", ", {'id': 3, 'status': 'packed'}]")
+        again = {example.language: reader.adapt(example.code) for example in examples("docs/guides/build-a-lakehouse.md")}
+        for language in ("sql", "python"):
+            rows = re.findall(r"(\d).*?(delivered|packed)", reader.runners[language](again[language]))
+            assert rows == [("1", "delivered"), ("2", "packed"), ("3", "packed")]
     standalone.stop()
-    use_python(reader, "process/paimon_tools")
+    use_python(reader, "support/lake/paimon_tools")
     reader.run()
 
 
@@ -135,7 +138,12 @@ def test_topics_and_the_schema_registry(reader, standalone, make_server):
     make_server({"strom.registry.listen": old}).start()
     reader.execute("curl", "--fail", f"{old}/subjects/orders-value/versions", "--json", json.dumps({"schema": '"long"'}))
     reader.variables["OLD"] = reader.replacements["https://registry.example.com"] = f"http://{old}"
-    standalone.with_options({**OPEN_ACLS, "strom.registry.listen": reader.adapt("localhost:8081")}).start()
+    standalone.with_options({"strom.registry.listen": reader.adapt("localhost:8081")}).start()
+    reader.run(until="strom acl")
+    # With ACLs, the registry would require a login.
+    connect(reader, make_server(OPEN_ACLS).start())
+    reader.run(until="compatibility")
+    connect(reader, standalone)
     reader.run(until="IMPORT")
     # An import needs an empty registry.
     standalone.stop()
