@@ -16,6 +16,7 @@ from harness import poll
 from http_api import ANY_PORT
 from json_tool import tool_output
 from kafka_broker import SMALL_JVM
+from kafka_fixtures import with_kafka_listener
 from manual import examples, matches
 from manual_site import connect, follows, install_kafka_tools
 from mysql_servers import Site, SourceServer
@@ -141,7 +142,7 @@ def test_topics_and_the_schema_registry(reader, standalone, make_server):
     standalone.with_options({"strom.registry.listen": reader.adapt("localhost:8081")}).start()
     reader.run(until="strom acl")
     # With ACLs, the registry would require a login.
-    connect(reader, make_server(OPEN_ACLS).start())
+    connect(reader, with_kafka_listener(make_server(OPEN_ACLS)).start())
     reader.run(until="compatibility")
     connect(reader, standalone)
     reader.run(until="IMPORT")
