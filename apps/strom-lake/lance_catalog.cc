@@ -7,6 +7,7 @@
 
 #include "columnar/arrow_status.h"
 #include "columnar/batch.h"
+#include "json/json.h"
 #include "model/store_settings.h"
 #include "process/child.h"
 
@@ -99,7 +100,7 @@ Status create_lance_table(const model::TablePath& path, const model::TableDescri
   if (warehouse->starts_with("s3")) add_lance_store(options, request["storage"]);
   const char* named = std::getenv("STROM_LANCE_PYTHON");
   const std::string python = named != nullptr ? named : "python3";
-  switch (run_lance_program(python, request.dump())) {
+  switch (run_lance_program(python, json::print(request))) {
     case 0:
       return {};
     case kLanceExists:

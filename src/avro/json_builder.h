@@ -39,32 +39,33 @@ struct JsonBuilder {
     return Value(to_string(text));
   }
 
+  Result<Value> key(ByteView text) {
+    STROM_TRY(spend(kMemberCost));
+    return string(text);
+  }
+
   Result<Value> bytes(ByteView bytes) {
     STROM_TRY(spend(bytes.size()));
     return Value::binary(Buffer(bytes.begin(), bytes.end()));
   }
 
   Result<Value> record(const AvroType& type, std::vector<Value> fields) {
-    return object(fields, [&](size_t i) { return type.fields[i].name; });
+    Value result = Value::object();
+    for (size_t i = 0; i < fields.size(); ++i) {
+      STROM_TRY(spend(kMemberCost + type.fields[i].name.size()));
+      result[type.fields[i].name] = std::move(fields[i]);
+    }
+    return result;
   }
 
-  Result<Value> map(const std::vector<Value>& keys, std::vector<Value> values) {
-    return object(values, [&](size_t i) { return keys[i].get<std::string>(); });
+  static Value map(const std::vector<Value>& keys, std::vector<Value> values) {
+    Value result = Value::object();
+    for (size_t i = 0; i < keys.size(); ++i) result[keys[i].get<std::string>()] = std::move(values[i]);
+    return result;
   }
 
   static Value array(std::vector<Value> items) { return Value(std::move(items)); }
   static Value branch(AvroTypeIndex, size_t, Value value) { return value; }
-
- private:
-  Result<Value> object(std::vector<Value>& values, const auto& name_of) {
-    Value result = Value::object();
-    for (size_t i = 0; i < values.size(); ++i) {
-      std::string name = name_of(i);
-      STROM_TRY(spend(kMemberCost + name.size()));
-      result[std::move(name)] = std::move(values[i]);
-    }
-    return result;
-  }
 };
 
 }  // namespace strom::avro

@@ -80,7 +80,8 @@ class ValueReader {
       const uint64_t count = STROM_TRY(input_.block_count());
       if (count == 0) break;
       for (uint64_t i = 0; i < count; ++i) {
-        if (type.kind == AvroKind::kMap) keys.emplace_back(to_string(STROM_TRY(input_.sized_bytes())));
+        if (type.kind == AvroKind::kMap)
+          keys.push_back(STROM_TRY(builder_.key(STROM_TRY(input_.sized_bytes()))));
         values.push_back(STROM_TRY(read(type.children[0], depth + 1)));
       }
     }

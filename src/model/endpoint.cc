@@ -44,10 +44,10 @@ std::string Endpoint::to_string() const { return fmt::format("{}://{}:{}", liste
 
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
   std::vector<Endpoint> endpoints;
-  if (trim(text).empty()) return endpoints;
+  if (trim(text, " \t").empty()) return endpoints;
   for (size_t from = 0; from <= text.size();) {
     size_t comma = std::min(text.find(',', from), text.size());
-    Endpoint endpoint = STROM_TRY(parse_endpoint(trim(text.substr(from, comma - from))));
+    Endpoint endpoint = STROM_TRY(parse_endpoint(trim(text.substr(from, comma - from), " \t")));
     if (find_endpoint(endpoints, endpoint.listener) != nullptr) {
       return make_error(ErrorCode::kInvalidConfig, "duplicate listener '{}' in '{}'", endpoint.listener,
                         text);

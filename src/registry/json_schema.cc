@@ -42,6 +42,9 @@ bool is_valid_keyword(std::string_view key, const Json& value) {
 }
 
 const Json* follow_pointer(const Json& root, std::string_view fragment) {
+  // Stored schemas may end a reference with an incomplete escape, but have no other malformed one.
+  const size_t tail = fragment.find('%', fragment.size() - std::min<size_t>(fragment.size(), 2));
+  if (!percent_decode_strictly(fragment.substr(0, tail))) return nullptr;
   try {
     return &root.at(Json::json_pointer(percent_decode(fragment)));
   } catch (const Json::exception&) {

@@ -36,7 +36,6 @@ Json object_of(const format::RowValue& row, const std::vector<DataField>& fields
   return json;
 }
 
-// A file's text that is not UTF-8 is shown, not refused.
 Error expected(std::string_view what, const Json& json) {
   return make_error(ErrorCode::kCorruptRecord, "expected {}, found {}", what,
                     excerpt(json_source_text(json)));

@@ -13,8 +13,6 @@ namespace {
 
 constexpr size_t kEntriesForWidths = 1000;
 
-// Bytes that are no UTF-8 are replaced.
-
 std::string cell_text(const Json& value) {
   if (value.is_null()) return "-";
   return value.is_string() ? value.get<std::string>() : json::print(value);

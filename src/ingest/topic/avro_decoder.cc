@@ -115,6 +115,7 @@ struct AvroValueBuilder : DecodeBudget {
   Status enter(const AvroType&, size_t depth) { return spend(sizeof(Value), depth); }
   static Value integer(const AvroType&, int64_t number) { return Value(number); }
   static Value string(ByteView text) { return Value(to_string(text)); }
+  static Result<Value> key(ByteView text) { return Value(to_string(text)); }
   static Value bytes(ByteView bytes) { return Value(Buffer(bytes.begin(), bytes.end())); }
   static Value record(const AvroType&, Values&& fields) { return Value(format::RowValue{std::move(fields)}); }
   static Value array(Values&& items) { return Value(format::ArrayValue{std::move(items)}); }
