@@ -13,7 +13,7 @@ Error remote_error(ErrorCode code, std::string message) {
   static constexpr Phrase kPhrases[] = {
       {ErrorCode::kInvalidCoordinator, "the control request is for incarnation", Cause::kWrongProcess},
       {ErrorCode::kAuthenticate, "this listener requires TLS", Cause::kTls},
-      {ErrorCode::kRetriableAuthenticate, "too many failed logins", Cause::kThrottled},
+      {{}, "authentication failed: too many failed logins", Cause::kThrottled},
       {ErrorCode::kInvalidTable, "table.datalake.enabled", Cause::kUnsupported},
       {ErrorCode::kNetwork, "the metadata store ", Cause::kMetastore},
       {ErrorCode::kNetwork, "ZooKeeper ", Cause::kMetastore},
