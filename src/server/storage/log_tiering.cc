@@ -7,6 +7,7 @@
 #include "async/join.h"
 #include "base/logging.h"
 #include "rpc/proto/remote_log.pb.h"
+#include "rpc/proto/wal.pb.h"
 #include "rpc/typed.h"
 #include "server/storage/shared_roots.h"
 #include "server/storage/stored_logs.h"
@@ -277,6 +278,10 @@ Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucke
   if (std::exchange(replica->tiers().activity().may_have_orphans, false) || !audited.ok())
     bucket.clean_in.reset();
   if (!replica->is_leader() || (!audited.ok() && fs::is_transient(audited.error()))) co_return audited;
+  // Each refused commit leaves a manifest behind, so the next one waits for a permit.
+  if (refused_ && replica->tiers().activity().failing)
+    STROM_CO_TRY(co_await home_.on(
+        replica->loop(), 0, [](LogTiering& home) { return home.check_permitted(); }, Services::stopping));
   const model::LeaderEpoch epoch = replica->leader_epoch();
   // What looks like an orphan may be needed for a repair.
   const bool may_clean = audited.ok() && !replica->tiers().audit().has_damage();
@@ -285,6 +290,15 @@ Task<Status> LogTiering::upload(std::shared_ptr<replica::Replica> replica, Bucke
   bucket.clean_in = done.ok() && may_clean ? std::optional(epoch) : std::nullopt;
   bucket.has_more = done.ok() && uploader.changed();
   co_return audited.ok() ? done : audited;
+}
+
+// Without buckets, STROM_UPDATE_WAL_TAILS only asks for a release permit.
+Task<Status> LogTiering::check_permitted() {
+  const auto response = co_await rpc::call<rpc::ApiKey::kUpdateWalTails>(
+      coordinator_, proto::UpdateWalTailsRequest(), scope_.deadline_after(kManifestCommitTimeout));
+  if (response.code() == ErrorCode::kStorage) co_return response.error();
+  refused_ = false;
+  co_return Status();
 }
 
 Task<CommitResult> LogTiering::commit(ManifestCommit manifest, Leader leader) {
@@ -297,6 +311,7 @@ Task<CommitResult> LogTiering::commit(ManifestCommit manifest, Leader leader) {
   request.set_bucket_leader_epoch(leader.epoch.value);
   const auto response = co_await rpc::call<rpc::ApiKey::kCommitRemoteLogManifest>(
       coordinator_, std::move(request), scope_.deadline_after(kManifestCommitTimeout));
+  if (response.code() == ErrorCode::kStorage) refused_ = true;
   if (!response.ok()) co_return CommitResult{CommitResult::Outcome::kUnknown, response.error().message};
   if (!response->commitsuccess()) {
     const bool unshared = response->rejection_code() == static_cast<int32_t>(ErrorCode::kInvalidConfig);

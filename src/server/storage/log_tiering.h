@@ -126,6 +126,7 @@ class LogTiering {
   async::Task<bool> run_round();
   async::Task<Roots> check_roots();
   async::Task<remote::CommitResult> commit(remote::ManifestCommit manifest, Leader leader);
+  async::Task<Status> check_permitted();
   async::Task<void> notify(model::ServerId follower, remote::ManifestCommit manifest);
   // These run on the bucket's shard, and use only constant and atomic members.
   async::Task<Bucket> tier(TabletShard& shard, Bucket bucket, std::shared_ptr<const Roots> roots);
@@ -165,6 +166,7 @@ class LogTiering {
   std::map<std::string, std::string> root_errors_;  // the last one logged
   RootHealth root_health_;
   std::atomic<bool> stopping_ = false;
+  std::atomic<bool> refused_ = false;  // The release guard has refused a commit.
   bool wanted_ = false;
   bool consolidates_ = false;
   bool watching_ = false;

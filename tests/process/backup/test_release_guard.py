@@ -15,6 +15,7 @@ from harness import find, poll
 from lake import create_lake_table, lake_options, sync
 from registry_api import REGISTRY, Registry, record
 from restoring import BUSY, COLUMNS, ON_DEMAND, restore, rows, storage
+from status_api import metric
 
 DELETE_PRODUCER_OFFSETS, DROP_LEASE = 1055, 1058
 KINDS = {
@@ -204,6 +205,15 @@ def test_a_running_original_takes_no_checkpoint_that_could_release_queued_deleti
     checkpoints = find(tmp_path, KINDS["checkpoint"])
     assert "a newer copy of this cluster" in run(old, "backup", "now").stderr
     assert find(tmp_path, KINDS["checkpoint"]) == checkpoints
+
+
+def test_refused_commits_do_not_fill_the_store_with_manifests(make_server, tmp_path):
+    old = start_with_uploads(make_server(), tmp_path)
+    restore(make_server(storage(tmp_path, backup=False)))
+    for first in (200, 300):
+        write(old, "append", "t", rows(first, first + 100))
+    poll(lambda: metric(old.http, "remoteLogErrorCount") > 10, "no upload fails")
+    assert len(find(tmp_path, "remote/log/fluss/t-*/0/metadata/*")) == 2  # the committed one and the refused one
 
 
 def test_a_restored_copy_does_not_fence_its_original(make_server, tmp_path):
