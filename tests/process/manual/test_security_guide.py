@@ -96,7 +96,12 @@ def test_a_production_cluster(minio, reader):
     machines = [Machine(reader, name, server_id) for server_id, name in enumerate(HOSTS)]
     for machine in machines:
         machine.run(configure + start)
+    reader.run(until="--principal prometheus")
+    # The coordinator samples its gauges periodically, and the test can get here before the first sample.
+    scrape = reader.adapt(reader.pending[0].code).rstrip()
+    poll(lambda: reader.shell(f"{scrape} || true"), "the metrics do not count three servers", pause_s=0.5)
     reader.run(until="systemctl stop")
+    assert re.search(r"^ *1 +paid$", reader.shell("strom scan invoices"), re.M)
     check_kafka_and_the_lake(reader)
     machines[-1].run(reader.pending.pop(0).code)
     reader.run()
