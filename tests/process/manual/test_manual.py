@@ -267,7 +267,7 @@ def test_backup_and_restore(reader, standalone, local_cluster):
     standalone.with_options({"remote.data.dir": home / "remote", "strom.backup.dir": home / "backup"})
     (home / "server.yaml").write_text("".join(f"{key}: {value}\n" for key, value in standalone.options.items() if value))
     create_orders(standalone.start(), "trips")
-    strom(standalone, "backup", "now")
+    reader.run(until="strom cluster restore")
     standalone.stop()
     shutil.rmtree(home / "strom-data")
     reader.run(until="--metadata-only")
