@@ -1,10 +1,8 @@
 #include "cli/crash_report.h"
 
-#include <algorithm>
 #include <array>
 #include <atomic>
 #include <csignal>
-#include <cstring>
 #include <ctime>
 
 #include <cxxabi.h>

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/options_value.h"
 #include "model/lake_layout.h"
 #include "model/lake_path.h"
 #include "model/lake_vectors.h"

@@ -2,8 +2,6 @@
 
 #include <filesystem>
 
-#include "base/options_value.h"
-
 namespace strom {
 
 namespace {

@@ -4,7 +4,6 @@
 #include "iceberg/evolution.h"
 #include "iceberg/expiry.h"
 #include "iceberg/lineage.h"
-#include "iceberg/options.h"
 #include "iceberg/scan.h"
 #include "iceberg/transaction.h"
 #include "model/lake_path.h"

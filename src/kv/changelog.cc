@@ -1,7 +1,5 @@
 #include "kv/changelog.h"
 
-#include <algorithm>
-
 #include "format/arrow/writer.h"
 #include "format/batch_limits.h"
 #include "format/log_batch_builder.h"

@@ -1,5 +1,4 @@
 // The writing half of KvTablet: puts, and lookups that insert what is not there.
-#include <algorithm>
 
 #include "kv/kv_tablet_call.h"
 #include "kv/put_merge.h"

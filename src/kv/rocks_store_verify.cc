@@ -1,5 +1,4 @@
 // How a RocksStore checks its files while it is open: in the scrub, and for a checkpoint.
-#include <algorithm>
 
 #include "kv/rocks_store.h"
 #include "kv/rocks_verify.h"

@@ -1,6 +1,5 @@
 #include "kv/row_ring.h"
 
-#include <algorithm>
 #include <bit>
 #include <new>
 #include <utility>

@@ -1,6 +1,5 @@
 #include "kv/store.h"
 
-#include <algorithm>
 #include <cstring>
 
 namespace strom::kv {

@@ -1,6 +1,5 @@
 #include "load/file_list.h"
 
-#include <algorithm>
 #include <cstring>
 #include <filesystem>
 #include <map>
@@ -10,7 +9,6 @@
 #include <fnmatch.h>
 
 #include "base/contains.h"
-#include "base/options_value.h"
 #include "base/strings.h"
 #include "load/directory_values.h"
 #include "load/file_warnings.h"

@@ -1,7 +1,6 @@
 #include "load/row_source.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include <fmt/ranges.h>
 

@@ -1,7 +1,5 @@
 #include "log/log_salvage.h"
 
-#include <algorithm>
-
 #include "base/logging.h"
 #include "log/segment_scan.h"
 #include "model/local_paths.h"

@@ -1,7 +1,6 @@
 #include "model/partition.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include <fmt/ranges.h>
 

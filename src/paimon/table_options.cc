@@ -1,7 +1,5 @@
 #include "paimon/table_options.h"
 
-#include <algorithm>
-
 #include "base/parse_integer.h"
 #include "base/quantity.h"
 #include "base/strings.h"

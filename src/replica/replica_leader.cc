@@ -1,6 +1,5 @@
 // What a Replica does for its followers while it leads: hands out its log, and moves the watermark by what
 // they have.
-#include <algorithm>
 
 #include "base/contains.h"
 #include "base/logging.h"

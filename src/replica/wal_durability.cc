@@ -1,7 +1,5 @@
 #include "replica/wal_durability.h"
 
-#include <algorithm>
-
 #include "base/crc32c.h"
 #include "base/logging.h"
 #include "replica/wal_recovery.h"

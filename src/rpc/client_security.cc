@@ -1,7 +1,5 @@
 #include "rpc/client_security.h"
 
-#include <algorithm>
-
 #include <fmt/ranges.h>
 
 #include "auth/jaas.h"

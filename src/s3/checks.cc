@@ -1,5 +1,4 @@
 // The startup checks of S3FileSystem, and their repetition while they fail.
-#include <algorithm>
 
 #include "base/crc32c.h"
 #include "base/logging.h"

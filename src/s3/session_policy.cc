@@ -1,6 +1,5 @@
 #include "s3/session_policy.h"
 
-#include <algorithm>
 #include <map>
 
 #include "json/json.h"

@@ -14,7 +14,6 @@
 #include "server/backup/backup.h"
 #include "server/backup/deferred_deletions.h"
 #include "server/cluster/peers.h"
-#include "server/cluster/server_tls.h"
 #include "server/coordinator/control_client.h"
 #include "server/storage/sealed_logs.h"
 #include "server/wal/keeper.h"

@@ -12,7 +12,6 @@
 #include "query/union_scan.h"
 #include "sql/duckdb_filter.h"
 #include "sql/duckdb_scan.h"
-#include "sql/query_errors.h"
 #include "sql/rewrite/column_spelling.h"
 
 namespace strom::sql {

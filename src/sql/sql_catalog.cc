@@ -1,7 +1,5 @@
 #include "sql/sql_catalog.h"
 
-#include <algorithm>
-
 #include "client/own_rights.h"
 #include "query/row_estimate.h"
 #include "sql/duckdb_api.h"

@@ -1,6 +1,5 @@
 #include "text/condition.h"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 

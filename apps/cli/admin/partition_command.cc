@@ -1,5 +1,4 @@
 // strom partition: list, create, drop.
-#include <fmt/format.h>
 
 #include "cli/commands.h"
 #include "cli/output/listing.h"

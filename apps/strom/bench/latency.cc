@@ -1,7 +1,6 @@
 // strom bench latency: rows at a steady rate, each sent at once, and how long they take to readers that wait
 // for them. Time counts from when a row is due, also when the writer is late: a server that stops for a while
 // makes all rows late that would have come meanwhile.
-#include "async/wait_list.h"
 #include "client/append_writer.h"
 #include "client/log_scanner.h"
 #include "strom/bench/load.h"

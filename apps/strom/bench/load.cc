@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "async/join.h"
-#include "base/quantity.h"
 #include "model/table_options.h"
 
 namespace strom::app::bench {

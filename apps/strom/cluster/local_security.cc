@@ -1,7 +1,6 @@
 #include "strom/cluster/local_security.h"
 
 #include <cstring>
-#include <fstream>
 
 #include <fcntl.h>
 #include <sys/random.h>

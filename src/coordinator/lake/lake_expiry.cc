@@ -5,7 +5,6 @@
 #include "coordinator/auto_partition.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/lake/replicas.h"
-#include "coordinator/lake/rules.h"
 
 namespace strom::coordinator {
 

@@ -1,5 +1,4 @@
 // What the operator says of tablet servers.
-#include <algorithm>
 
 #include "base/contains.h"
 #include "coordinator/plan.h"

@@ -1,7 +1,5 @@
 #include "coordinator/rebalance/moves.h"
 
-#include <algorithm>
-
 #include "base/contains.h"
 #include "coordinator/election.h"
 #include "coordinator/wal/rules.h"

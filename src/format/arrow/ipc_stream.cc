@@ -1,7 +1,5 @@
 #include "format/arrow/ipc_stream.h"
 
-#include <algorithm>
-
 #include "base/endian.h"
 #include "format/arrow/message.h"
 

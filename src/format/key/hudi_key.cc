@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <chrono>
-#include <optional>
 
 #include "base/endian.h"
 #include "base/strings.h"

@@ -1,4 +1,3 @@
-#include "base/endian.h"
 #include "format/row/row_formats.h"
 #include "format/row/scalar.h"
 #include "format/row/slots.h"

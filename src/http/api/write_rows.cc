@@ -10,7 +10,6 @@
 #include "http/api/upload_options.h"
 #include "http/api/write_guard.h"
 #include "http/upload.h"
-#include "json/object.h"
 #include "model/writer_ranges.h"
 #include "process/capture.h"
 #include "process/memory_shares.h"

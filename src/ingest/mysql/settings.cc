@@ -6,7 +6,6 @@
 
 #include "base/display_text.h"
 #include "base/strings.h"
-#include "ingest/mysql/sql_tokens.h"
 
 namespace strom::ingest::mysql {
 namespace {

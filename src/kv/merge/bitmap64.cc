@@ -1,6 +1,5 @@
 #include "kv/merge/bitmap64.h"
 
-#include <algorithm>
 #include <array>
 #include <unordered_map>
 

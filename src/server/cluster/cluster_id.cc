@@ -1,7 +1,5 @@
 #include "server/cluster/cluster_id.h"
 
-#include <algorithm>
-
 #include "base/crc32c.h"
 #include "base/logging.h"
 #include "base/uuid.h"

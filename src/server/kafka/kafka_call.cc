@@ -1,7 +1,5 @@
 #include "server/kafka/kafka_call.h"
 
-#include <algorithm>
-
 #include "server/kafka/kafka_shard.h"
 
 namespace strom::server {

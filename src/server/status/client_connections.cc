@@ -1,7 +1,5 @@
 #include "server/status/client_connections.h"
 
-#include <algorithm>
-
 #include "base/display_text.h"
 #include "rpc/connection_host.h"
 #include "rpc/identity.h"

@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include "base/contains.h"
-#include "base/options_value.h"
 #include "coordinator/leader_rack.h"
 #include "coordinator/wal/rules.h"
 #include "server/convert/names.h"

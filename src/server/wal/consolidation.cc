@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "async/backoff.h"
-
 namespace strom::server {
 
 using async::Task;

@@ -4,7 +4,6 @@
 
 #include "async/thread_worker.h"
 #include "base/display_text.h"
-#include "base/options_value.h"
 #include "base/quantity.h"
 #include "sql/flight/batches.h"
 #include "sql/sql_engine.h"

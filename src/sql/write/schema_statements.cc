@@ -1,7 +1,5 @@
 #include "sql/write/schema_statements.h"
 
-#include <algorithm>
-
 #include "base/display_text.h"
 #include "model/lake_layout.h"
 #include "sql/query_errors.h"
