@@ -3,6 +3,7 @@
 #include "client/admin.h"
 #include "client/call.h"
 #include "client/election.h"
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/cluster.pb.h"
 #include "rpc/proto/metadata.pb.h"
 
@@ -21,8 +22,7 @@ std::vector<model::ServerId> servers_of(const Numbers& numbers) {
 
 void add_move(model::TableId table, const proto::PbRebalanceProgressForBucket& from, RebalanceProgress& to) {
   const auto& plan = from.rebalance_plan();
-  model::TableBucket bucket{table, std::nullopt, model::BucketId(plan.bucket_id())};
-  if (plan.has_partition_id()) bucket.partition = model::PartitionId(plan.partition_id());
+  const model::TableBucket bucket = rpc::table_bucket(table, plan);
   to.moves[bucket] = static_cast<model::RebalanceStatus>(from.rebalance_status());
   model::BucketMove& move = to.rebalance.moves[bucket];
   if (plan.has_original_leader()) move.old_leader = model::ServerId(plan.original_leader());

@@ -1,6 +1,7 @@
 #include "client/election.h"
 
 #include "client/call.h"
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/log.pb.h"
 #include "rpc/proto/replication.pb.h"
 
@@ -9,10 +10,7 @@ namespace strom::client {
 async::Task<Result<Election>> elect(Connection& connection, model::TableBucket bucket, ElectLeader options,
                                     async::Deadline deadline) {
   proto::ElectLeaderRequest request;
-  auto& name = *request.mutable_table_bucket();
-  name.set_table_id(bucket.table.value);
-  if (bucket.partition) name.set_partition_id(bucket.partition->value);
-  name.set_bucket_id(bucket.bucket.value);
+  rpc::set_table_bucket(*request.mutable_table_bucket(), bucket);
   if (options.leader) request.set_leader(options.leader->value);
   request.set_accept_loss(options.accept_loss);
   const auto response = STROM_CO_TRY(co_await ask_coordinator<rpc::ApiKey::kElectLeader>(

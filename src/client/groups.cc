@@ -2,6 +2,7 @@
 
 #include "client/call.h"
 #include "client/table_leaders.h"
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/groups.pb.h"
 
 namespace strom::client {
@@ -111,8 +112,7 @@ Task<Status> commit_offsets(Connection& connection, OffsetCommit commit, Deadlin
   request.set_table_id(table.value);
   for (const auto& [bucket, offset] : commit.offsets) {
     proto::PbOffsetCommit& entry = *request.add_offsets();
-    if (bucket.partition) entry.set_partition_id(bucket.partition->value);
-    entry.set_bucket_id(bucket.bucket.value);
+    rpc::set_bucket(entry, bucket);
     entry.set_offset(offset.value);
     if (commit.expected)
       entry.set_expected_offset(commit.expected->contains(bucket) ? commit.expected->at(bucket).value : -1);

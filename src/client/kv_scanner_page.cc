@@ -1,5 +1,6 @@
 #include "client/kv_scanner_page.h"
 
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/scan.pb.h"
 #include "rpc/typed.h"
 
@@ -26,9 +27,7 @@ Task<Result<Slice>> limit_scan(Channel channel, const Placement* placement, mode
                                Deadline deadline) {
   const model::TableBucket bucket = placement->bucket(id);
   proto::LimitScanRequest request;
-  request.set_table_id(bucket.table.value);
-  if (bucket.partition) request.set_partition_id(bucket.partition->value);
-  request.set_bucket_id(bucket.bucket.value);
+  rpc::set_table_bucket(request, bucket);
   request.set_limit(limit);
   request.set_routing_bucket_count(placement->bucket_count());
   auto response =
@@ -72,9 +71,7 @@ Task<Result<KvScanner::Page>> KvScanner::ask_first(const Bucket* bucket, Deadlin
   }
   proto::ScanKvRequest request;
   auto* asked = request.mutable_bucket_scan_req();
-  asked->set_table_id(key.table.value);
-  if (key.partition) asked->set_partition_id(key.partition->value);
-  asked->set_bucket_id(key.bucket.value);
+  rpc::set_table_bucket(*asked, key);
   asked->set_routing_bucket_count(placement->bucket_count());
   request.set_call_seq_id(0);
   request.set_batch_size_bytes(options_.page_bytes);

@@ -3,6 +3,7 @@
 #include "client/call.h"
 #include "client/lake_recovery.h"
 #include "model/lake_vectors.h"
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/lake.pb.h"
 
 namespace strom::client {
@@ -14,16 +15,8 @@ using rpc::ApiKey;
 namespace {
 
 template <class Message>
-model::TableBucket lake_bucket_of(model::TableId table, const Message& from) {
-  std::optional<model::PartitionId> partition;
-  if (from.has_partition_id()) partition = model::PartitionId(from.partition_id());
-  return {table, partition, model::BucketId(from.bucket_id())};
-}
-
-template <class Message>
 void set_lake_offset(Message* to, const model::TableBucket& bucket, model::Offset offset) {
-  if (bucket.partition) to->set_partition_id(bucket.partition->value);
-  to->set_bucket_id(bucket.bucket.value);
+  rpc::set_bucket(*to, bucket);
   to->set_log_end_offset(offset.value);
 }
 
@@ -73,7 +66,7 @@ Task<Result<std::optional<model::LakeSnapshot>>> get_lake_snapshot(Connection& c
   model::LakeSnapshot snapshot{model::TableId(response->table_id()), response->snapshotid(), {}};
   for (const auto& bucket : response->bucket_snapshots()) {
     if (bucket.has_log_offset() && bucket.log_offset() >= 0)
-      snapshot.offsets[lake_bucket_of(snapshot.table, bucket)] = model::Offset(bucket.log_offset());
+      snapshot.offsets[rpc::table_bucket(snapshot.table, bucket)] = model::Offset(bucket.log_offset());
   }
   co_return std::optional(std::move(snapshot));
 }
@@ -90,7 +83,7 @@ LakeTableStatus lake_table_status(const proto::PbLakeTableStatus& from) {
   if (from.has_commit_time()) to.commit_time = model::Timestamp(from.commit_time());
   if (from.has_round_time()) to.round_time = model::Timestamp(from.round_time());
   for (const auto& bucket : from.tiered_offsets())
-    to.offsets[lake_bucket_of(to.table, bucket)] = model::Offset(bucket.log_end_offset());
+    to.offsets[rpc::table_bucket(to.table, bucket)] = model::Offset(bucket.log_end_offset());
   to.worker = from.worker();
   to.error = from.error();
   if (from.has_error_time()) to.error_time = model::Timestamp(from.error_time());

@@ -3,6 +3,7 @@
 
 #include "client/call.h"
 #include "client/lake.h"
+#include "rpc/bucket_messages.h"
 
 namespace strom::client {
 
@@ -40,9 +41,7 @@ Result<LakeRecord> lake_record_of(const model::TableInfo& table, const proto::La
   if (from.has_losses()) record.losses = from.losses();
   record.offsets_error = from.offsets_error();
   for (const auto& entry : from.offsets()) {
-    model::TableBucket bucket{table.table_id, std::nullopt, model::BucketId(entry.bucket_id())};
-    if (entry.has_partition_id()) bucket.partition = model::PartitionId(entry.partition_id());
-    record.offsets[bucket] = model::Offset(entry.log_end_offset());
+    record.offsets[rpc::table_bucket(table.table_id, entry)] = model::Offset(entry.log_end_offset());
   }
   return record;
 }

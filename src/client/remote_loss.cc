@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/call.h"
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/remote_loss.pb.h"
 
 namespace strom::client {
@@ -10,10 +11,7 @@ namespace strom::client {
 async::Task<Result<AcceptedRemoteLoss>> accept_remote_loss(Connection& connection, model::TableBucket bucket,
                                                            model::ServerId leader, async::Deadline deadline) {
   proto::AcceptRemoteLossRequest request;
-  proto::PbTableBucket& name = *request.mutable_table_bucket();
-  name.set_table_id(bucket.table.value);
-  if (bucket.partition) name.set_partition_id(bucket.partition->value);
-  name.set_bucket_id(bucket.bucket.value);
+  rpc::set_table_bucket(*request.mutable_table_bucket(), bucket);
   request.set_leader(leader.value);
   request.set_request_id(static_cast<int64_t>(connection.random()));
   const auto response = STROM_CO_TRY(

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/connection.h"
+#include "rpc/bucket_messages.h"
 
 namespace strom::client {
 
@@ -44,9 +45,7 @@ async::Task<std::vector<LocatedPartition>> ask_table_leaders(Connection& connect
 // The bucket that a message with partition_id and bucket_id names.
 template <class Message>
 model::TableBucket bucket_named_by(model::TableId table, const Message& message) {
-  model::TableBucket bucket{table, std::nullopt, model::BucketId(message.bucket_id())};
-  if (message.has_partition_id()) bucket.partition = model::PartitionId(message.partition_id());
-  return bucket;
+  return rpc::table_bucket(table, message);
 }
 
 }  // namespace strom::client

@@ -5,6 +5,7 @@
 #include "async/join.h"
 #include "client/call.h"
 #include "client/table_leaders.h"
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/table_offsets.pb.h"
 
 namespace strom::client {
@@ -24,8 +25,7 @@ Task<Status> ask_table_offsets(Channel channel, model::TableId table, std::vecto
   request.set_table_id(table.value);
   for (const LedBucket& bucket : buckets) {
     proto::PbRoutedBucket& asked = *request.add_buckets();
-    if (bucket.id.partition) asked.set_partition_id(bucket.id.partition->value);
-    asked.set_bucket_id(bucket.id.bucket.value);
+    rpc::set_bucket(asked, bucket.id);
     asked.set_routing_bucket_count(bucket.bucket_count);
   }
   const auto response = STROM_CO_TRY(

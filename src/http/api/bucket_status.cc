@@ -4,6 +4,8 @@
 
 #include <fmt/ranges.h>
 
+#include "rpc/bucket_messages.h"
+
 namespace strom::http {
 
 async::Task<Result<std::vector<BucketStatus>>> read_buckets(ApiCall& call, model::TablePath table,
@@ -56,12 +58,7 @@ Json placement_json(const BucketStatus& bucket) {
           {"isr", number_array(bucket.isr())}};
 }
 
-model::TableBucket bucket_key(const BucketStatus& bucket) {
-  const proto::PbTableBucket& id = bucket.bucket();
-  model::TableBucket key{model::TableId(id.table_id()), std::nullopt, model::BucketId(id.bucket_id())};
-  if (id.has_partition_id()) key.partition = model::PartitionId(id.partition_id());
-  return key;
-}
+model::TableBucket bucket_key(const BucketStatus& bucket) { return rpc::table_bucket(bucket.bucket()); }
 
 int64_t first_offset(const proto::PbReplicaStatus& replica) {
   return replica.has_log_start_offset() ? replica.log_start_offset() : replica.local_start_offset();

@@ -6,29 +6,8 @@ namespace strom::server {
 
 using model::IsrAnswer;
 using model::IsrChange;
-using model::TableBucket;
 
 namespace {
-
-// Buckets stand under their table, one after the other: neighbours of one table share its entry.
-template <class Tables>
-auto& entry_of(Tables& tables, model::TableId table) {
-  if (tables.empty() || tables.rbegin()->table_id() != table.value) tables.Add()->set_table_id(table.value);
-  return *tables.rbegin();
-}
-
-template <class Bucket>
-void write_bucket(const TableBucket& bucket, Bucket& message) {
-  if (bucket.partition) message.set_partition_id(bucket.partition->value);
-  message.set_bucket_id(bucket.bucket.value);
-}
-
-template <class Bucket>
-TableBucket read_bucket(int64_t table, const Bucket& message) {
-  TableBucket bucket{model::TableId(table), std::nullopt, model::BucketId(message.bucket_id())};
-  if (message.has_partition_id()) bucket.partition = model::PartitionId(message.partition_id());
-  return bucket;
-}
 
 void write_state(const model::LeaderAndIsr& state, proto::PbAdjustIsrRespForBucket& message) {
   message.set_leader_id(state.leader.value);
@@ -55,7 +34,7 @@ model::LeaderAndIsr read_state(const proto::PbAdjustIsrRespForBucket& message) {
 }
 
 IsrChange read_change(int64_t table, const proto::PbAdjustIsrReqForBucket& message) {
-  IsrChange change{.bucket = read_bucket(table, message),
+  IsrChange change{.bucket = table_bucket(model::TableId(table), message),
                    .leader_epoch = model::LeaderEpoch(message.leader_epoch()),
                    .bucket_epoch = model::BucketEpoch(message.bucket_epoch()),
                    .coordinator_epoch = model::CoordinatorEpoch(message.coordinator_epoch()),
@@ -75,8 +54,8 @@ proto::AdjustIsrRequest adjust_isr_request(model::ServerId leader, const std::ve
   proto::AdjustIsrRequest request;
   request.set_serverid(leader.value);
   for (const IsrChange& change : changes) {
-    auto& message = *entry_of(*request.mutable_tables_req(), change.bucket.table).add_buckets_req();
-    write_bucket(change.bucket, message);
+    auto& message = *rpc::table_entry(*request.mutable_tables_req(), change.bucket.table).add_buckets_req();
+    rpc::set_bucket(message, change.bucket);
     message.set_leader_epoch(change.leader_epoch.value);
     message.set_bucket_epoch(change.bucket_epoch.value);
     message.set_coordinator_epoch(change.coordinator_epoch.value);
@@ -100,8 +79,9 @@ std::vector<IsrChange> isr_changes(const proto::AdjustIsrRequest& request) {
 proto::AdjustIsrResponse adjust_isr_response(const std::vector<IsrAnswer>& answers) {
   proto::AdjustIsrResponse response;
   for (const IsrAnswer& answer : answers) {
-    auto& message = *entry_of(*response.mutable_tables_resp(), answer.bucket.table).add_buckets_resp();
-    write_bucket(answer.bucket, message);
+    auto& message =
+        *rpc::table_entry(*response.mutable_tables_resp(), answer.bucket.table).add_buckets_resp();
+    rpc::set_bucket(message, answer.bucket);
     if (answer.error) {
       message.set_error_code(static_cast<int32_t>(answer.error->code));
       message.set_error_message(answer.error->message);
@@ -115,7 +95,7 @@ std::vector<IsrAnswer> isr_answers(const proto::AdjustIsrResponse& response) {
   std::vector<IsrAnswer> answers;
   for (const auto& table : response.tables_resp()) {
     for (const auto& bucket : table.buckets_resp()) {
-      IsrAnswer answer{.bucket = read_bucket(table.table_id(), bucket)};
+      IsrAnswer answer{.bucket = table_bucket(model::TableId(table.table_id()), bucket)};
       if (bucket.has_error_code())
         answer.error = Error{static_cast<ErrorCode>(bucket.error_code()), bucket.error_message()};
       if (bucket.has_leader_id()) answer.state = read_state(bucket);

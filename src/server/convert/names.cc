@@ -30,9 +30,7 @@ void write(const PhysicalTablePath& path, proto::PbPhysicalTablePath& message) {
 }
 
 void write(const TableBucket& bucket, proto::PbTableBucket& message) {
-  message.set_table_id(bucket.table.value);
-  if (bucket.partition) message.set_partition_id(bucket.partition->value);
-  message.set_bucket_id(bucket.bucket.value);
+  rpc::set_table_bucket(message, bucket);
 }
 
 model::PartitionSpec partition_spec(const proto::PbPartitionSpec& message) {

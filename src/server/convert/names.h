@@ -2,12 +2,12 @@
 // thread. Upstream counterpart: utils/ServerRpcMessageUtils (toTablePath, toTableBucket, ...).
 #pragma once
 
-#include <optional>
 #include <vector>
 
 #include "model/partition.h"
 #include "model/table_bucket.h"
 #include "model/table_path.h"
+#include "rpc/bucket_messages.h"
 #include "rpc/proto/common.pb.h"
 #include "rpc/proto/partition.pb.h"
 
@@ -20,20 +20,8 @@ void write(const model::TablePath& path, proto::PbTablePath& message);
 model::PhysicalTablePath physical_path(const proto::PbPhysicalTablePath& message);
 void write(const model::PhysicalTablePath& path, proto::PbPhysicalTablePath& message);
 
-// Of any message that names a bucket, or a partition.
-template <class Message>
-std::optional<model::PartitionId> partition_id(const Message& message) {
-  if (!message.has_partition_id()) return std::nullopt;
-  return model::PartitionId(message.partition_id());
-}
-template <class Message>
-model::TableBucket table_bucket(model::TableId table, const Message& message) {
-  return {table, partition_id(message), model::BucketId(message.bucket_id())};
-}
-template <class Message>
-model::TableBucket table_bucket(const Message& message) {
-  return table_bucket(model::TableId(message.table_id()), message);
-}
+using rpc::partition_id;
+using rpc::table_bucket;
 void write(const model::TableBucket& bucket, proto::PbTableBucket& message);
 
 // A key that comes twice has its last value, as in a map.

@@ -120,9 +120,7 @@ Task<Status> RpcControlClient::notify_snapshot(coordinator::Receiver to, model::
                                                async::Deadline deadline) {
   rpc::Channel* server = STROM_CO_TRY(channel(to.server));
   proto::NotifyKvSnapshotOffsetRequest request;
-  request.set_table_id(bucket.table.value);
-  if (bucket.partition) request.set_partition_id(bucket.partition->value);
-  request.set_bucket_id(bucket.bucket.value);
+  rpc::set_table_bucket(request, bucket);
   request.set_coordinator_epoch(epoch.value);
   request.set_min_retain_offset(min_retained.value);
   STROM_CO_TRY(

@@ -23,15 +23,10 @@ BucketNumbers snapshots_of(const proto::AcquireKvSnapshotLeaseRequest& request) 
 }
 
 void write_missing(const BucketNumbers& missing, proto::AcquireKvSnapshotLeaseResponse& response) {
-  proto::PbKvSnapshotLeaseForTable* table = nullptr;
   for (const auto& [bucket, snapshot] : missing) {
-    if (table == nullptr || table->table_id() != bucket.table.value) {
-      table = response.add_unavailable_snapshots();
-      table->set_table_id(bucket.table.value);
-    }
-    proto::PbKvSnapshotLeaseForBucket& entry = *table->add_bucket_snapshots();
-    if (bucket.partition) entry.set_partition_id(bucket.partition->value);
-    entry.set_bucket_id(bucket.bucket.value);
+    auto& table = rpc::table_entry(*response.mutable_unavailable_snapshots(), bucket.table);
+    proto::PbKvSnapshotLeaseForBucket& entry = *table.add_bucket_snapshots();
+    rpc::set_bucket(entry, bucket);
     entry.set_snapshot_id(snapshot);
   }
 }

@@ -45,15 +45,10 @@ Task<Result<proto::GetProducerOffsetsResponse>> get(Services& services, std::str
   if (!found) co_return response;
   response.set_producer_id(id);
   response.set_expiration_time(found->expires.value);
-  proto::PbProducerTableOffsets* table = nullptr;
   for (const auto& [bucket, offset] : found->offsets) {
-    if (table == nullptr || table->table_id() != bucket.table.value) {
-      table = response.add_table_offsets();
-      table->set_table_id(bucket.table.value);
-    }
-    proto::PbBucketOffset& entry = *table->add_bucket_offsets();
-    if (bucket.partition) entry.set_partition_id(bucket.partition->value);
-    entry.set_bucket_id(bucket.bucket.value);
+    auto& table = rpc::table_entry(*response.mutable_table_offsets(), bucket.table);
+    proto::PbBucketOffset& entry = *table.add_bucket_offsets();
+    rpc::set_bucket(entry, bucket);
     entry.set_log_end_offset(offset);
   }
   co_return response;

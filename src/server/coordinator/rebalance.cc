@@ -24,8 +24,7 @@ Task<Result<proto::RebalanceResponse>> rebalance(Services& services, proto::Reba
 
 void write_move(const model::TableBucket& bucket, const model::BucketMove& move,
                 proto::PbRebalancePlanForBucket& message) {
-  if (bucket.partition) message.set_partition_id(bucket.partition->value);
-  message.set_bucket_id(bucket.bucket.value);
+  rpc::set_bucket(message, bucket);
   message.set_original_leader(move.old_leader.value);
   message.set_new_leader(move.new_leader.value);
   write(move.old_replicas, *message.mutable_original_replicas());
@@ -41,13 +40,9 @@ Result<proto::ListRebalanceProgressResponse> progress_of(const coordinator::Stat
   if (!rebalance) return response;
   response.set_rebalance_id(rebalance->task.id);
   response.set_rebalance_status(static_cast<int32_t>(rebalance->task.status));
-  proto::PbRebalanceProgressForTable* table = nullptr;
   for (const auto& [bucket, move] : rebalance->task.moves) {
-    if (table == nullptr || table->table_id() != bucket.table.value) {
-      table = response.add_table_progress();
-      table->set_table_id(bucket.table.value);
-    }
-    proto::PbRebalanceProgressForBucket& entry = *table->add_buckets_progress();
+    auto& table = rpc::table_entry(*response.mutable_table_progress(), bucket.table);
+    proto::PbRebalanceProgressForBucket& entry = *table.add_buckets_progress();
     write_move(bucket, move, *entry.mutable_rebalance_plan());
     entry.set_rebalance_status(static_cast<int32_t>(rebalance->progress.at(bucket).status));
   }

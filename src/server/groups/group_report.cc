@@ -62,8 +62,7 @@ LogRangeRequests log_range_requests(const MetadataCache& metadata, const Committ
       requests.emplace_back().set_table_id(bucket.table.value);
     }
     proto::PbRoutedBucket& asked = *requests.back().add_buckets();
-    if (bucket.partition) asked.set_partition_id(bucket.partition->value);
-    asked.set_bucket_id(bucket.bucket.value);
+    rpc::set_bucket(asked, bucket);
     asked.set_routing_bucket_count(partition != nullptr && partition->bucket_count > 0
                                        ? partition->bucket_count
                                        : table.info->bucket_count);
@@ -123,15 +122,10 @@ proto::PbGroup report_offsets(const std::string& id, const kafka::GroupSet::Entr
   group.set_coordinator_id(coordinator.value);
   group.set_member_count(static_cast<int32_t>(entry.group.size()));
   if (entry.last_commit != model::kNoTimestamp) group.set_last_commit_ms(entry.last_commit.value);
-  proto::PbGroupTable* table = nullptr;
   for (const auto& [bucket, committed] : entry.offsets) {
-    if (table == nullptr || table->table_id() != bucket.table.value) {
-      table = group.add_tables();
-      table->set_table_id(bucket.table.value);
-    }
-    proto::PbGroupOffset& offset = *table->add_offsets();
-    if (bucket.partition) offset.set_partition_id(bucket.partition->value);
-    offset.set_bucket_id(bucket.bucket.value);
+    auto& table = rpc::table_entry(*group.mutable_tables(), bucket.table);
+    proto::PbGroupOffset& offset = *table.add_offsets();
+    rpc::set_bucket(offset, bucket);
     offset.set_offset(committed.offset.value);
     offset.set_commit_time_ms(committed.committed.value);
   }

@@ -28,8 +28,7 @@ Task<Result<proto::GetLakeSnapshotResponse>> read_lake_snapshot(Home& home, fs::
   response.set_snapshotid(read.snapshot.id);
   for (const auto& [bucket, offset] : read.snapshot.offsets) {
     auto* entry = response.add_bucket_snapshots();
-    if (bucket.partition) entry->set_partition_id(bucket.partition->value);
-    entry->set_bucket_id(bucket.bucket.value);
+    rpc::set_bucket(*entry, bucket);
     entry->set_log_offset(offset.value);
   }
   co_return response;

@@ -36,8 +36,7 @@ Task<Result<proto::LakeRecordResponse>> read_lake_record(Home& home, fs::FileSys
   }
   for (const auto& [bucket, offset] : *read.offsets) {
     auto* entry = response.add_offsets();
-    if (bucket.partition) entry->set_partition_id(bucket.partition->value);
-    entry->set_bucket_id(bucket.bucket.value);
+    rpc::set_bucket(*entry, bucket);
     entry->set_log_end_offset(offset.value);
   }
   co_return response;

@@ -29,8 +29,7 @@ void write_lake_table(const LakeOverview::Table& table, proto::PbLakeTableStatus
   if (tiering.round_time) message.set_round_time(tiering.round_time->value);
   for (const auto& [bucket, offset] : table.offsets) {
     auto* entry = message.add_tiered_offsets();
-    if (bucket.partition) entry->set_partition_id(bucket.partition->value);
-    entry->set_bucket_id(bucket.bucket.value);
+    rpc::set_bucket(*entry, bucket);
     entry->set_log_end_offset(offset.value);
   }
   message.set_worker(tiering.worker.name);

@@ -151,9 +151,7 @@ Task<Result<std::vector<TableBucket>>> RpcControlClient::notify_lake(coordinator
          ++next) {
       const auto& [bucket, offset] = *next;
       auto* entry = request.add_notify_buckets_req();
-      entry->set_table_id(bucket.table.value);
-      if (bucket.partition) entry->set_partition_id(bucket.partition->value);
-      entry->set_bucket_id(bucket.bucket.value);
+      rpc::set_table_bucket(*entry, bucket);
       entry->set_snapshot_id(notice.snapshot_id);
       if (!notice.flush && !notice.seal && !notice.reload) entry->set_log_end_offset(offset.value);
     }
