@@ -1,6 +1,7 @@
 // strom-lake catalog: creates, alters or evolves one lake table for the coordinator.
 // docs/formats/lake-children.md has the protocol.
 #include "async/system_runtime.h"
+#include "json/object.h"
 #include "lake_options.h"
 #include "lance_catalog.h"
 #include "model/lake_path.h"
@@ -13,7 +14,7 @@ namespace strom::app {
 namespace {
 
 Result<model::TableDescriptor> descriptor_of(const process::Message& member) {
-  return model::TableDescriptor::parse_json(member.is_string() ? member.get<std::string>() : member.dump());
+  return model::TableDescriptor::parse_json(json::unquoted(member));
 }
 
 lake::Evolution evolution_of(const process::Message& committed, lake::Evolution::Mode mode,

@@ -11,6 +11,7 @@
 #include "cli/session.h"
 #include "cli/stop_signals.h"
 #include "ingest/jobs.h"
+#include "model/store_settings.h"
 #include "process/envelope.h"
 #include "rpc/login_properties.h"
 #include "subcommands.h"
@@ -38,8 +39,7 @@ Result<IngestChild> open_ingest_child() {
   Options options = STROM_TRY(Options::from_settings(settings));
   IngestChild child;
   child.session = STROM_TRY(open_session(server));
-  const std::string* level = job.options.find("strom.logging.level");
-  set_log_level(level != nullptr ? *level : "");
+  set_log_level(model::setting_or(job.options, "strom.logging.level"));
   child.worker =
       std::make_unique<ingest::Worker>(child.session->connection(), std::move(job), std::move(options));
   return child;

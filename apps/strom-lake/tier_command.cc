@@ -14,6 +14,7 @@
 #include "client/lake.h"
 #include "lake/worker.h"
 #include "lake_options.h"
+#include "model/store_settings.h"
 #include "rpc/login_properties.h"
 #include "subcommands.h"
 #include "tier/lake_tiering.h"
@@ -156,8 +157,7 @@ Status run_tier(const TierArguments& arguments) {
   ServerArguments server = arguments.server;
   if (arguments.supervised) server.login.resolved = rpc::take_login(options);
   const auto session = STROM_TRY(open_session(server));
-  const std::string* level = options.find("strom.logging.level");
-  set_log_level(level != nullptr ? *level : "");
+  set_log_level(model::setting_or(options, "strom.logging.level"));
   async::SystemRuntime runtime(
       {.shards = 1, .pool_threads = 1, .remote_threads = limits.threads + limits.concurrent_tables});
   tier::TieringResources resources(runtime, session->connection(), std::move(options), limits);

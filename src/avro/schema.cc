@@ -8,6 +8,7 @@
 #include "avro/names.h"
 #include "base/contains.h"
 #include "base/display_text.h"
+#include "json/object.h"
 
 namespace strom::avro {
 
@@ -71,8 +72,7 @@ void read_properties(const Json& json, AvroType& type) {
   type.connect_type = text_member(json, "connect.type");
   const Json& parameters = member(json, "connect.parameters");
   if (!parameters.is_object()) return;
-  for (const auto& [key, value] : parameters.items())
-    type.connect_parameters[key] = value.is_string() ? value.get<std::string>() : json::print(value);
+  for (const auto& [key, value] : parameters.items()) type.connect_parameters[key] = json::unquoted(value);
 }
 
 Result<std::vector<std::string>> read_names(const Json& json, std::string_view key, size_t limit) {

@@ -1,7 +1,5 @@
 #include "base/text_cursor.h"
 
-#include <algorithm>
-
 #include "base/strings.h"
 
 namespace strom {
@@ -16,9 +14,7 @@ bool is_word(char c) {
 
 }  // namespace
 
-bool same_word(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, {}, ascii_upper, ascii_upper);
-}
+bool same_word(std::string_view a, std::string_view b) { return equal_ignoring_case(a, b); }
 
 void TextCursor::skip_spaces() {
   while (!at_end() && kSpaces.contains(text_[at_])) ++at_;

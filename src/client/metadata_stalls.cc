@@ -1,6 +1,6 @@
 // The part of Metadata that ends requests to servers that hang.
-#include <algorithm>
 
+#include "base/contains.h"
 #include "client/metadata.h"
 
 namespace strom::client {
@@ -11,10 +11,6 @@ using async::Task;
 namespace {
 
 constexpr async::Duration kStallCheckInterval = std::chrono::seconds(2);
-
-bool is_among(const std::vector<Address>& addresses, const Address& address) {
-  return std::ranges::find(addresses, address) != addresses.end();
-}
 
 }  // namespace
 
@@ -46,8 +42,8 @@ Task<void> Metadata::fail_stalled_requests() {
 
 Task<void> Metadata::check_membership(std::vector<Address> silent) {
   std::vector<Address> others = servers();
-  std::erase_if(others, [&](const Address& address) { return is_among(silent, address); });
-  if (coordinator_ && !is_among(silent, *coordinator_)) others.push_back(*coordinator_);
+  std::erase_if(others, [&](const Address& address) { return contains(silent, address); });
+  if (coordinator_ && !contains(silent, *coordinator_)) others.push_back(*coordinator_);
   if (others.empty()) co_return;
   const async::Deadline deadline = scope_.deadline_after(kStallCheckInterval);
   auto channel = co_await first_of(std::move(others), deadline);
@@ -55,7 +51,7 @@ Task<void> Metadata::check_membership(std::vector<Address> silent) {
   const std::vector<Address> members = servers();
   for (const Address& address : silent) {
     const Channel stalled = channels_.find(address);
-    if (members.empty() || is_among(members, address) || stalled == nullptr) continue;
+    if (members.empty() || contains(members, address) || stalled == nullptr) continue;
     stalled->fail(
         make_error(ErrorCode::kNetwork, "{} does not respond and has left the cluster", address.to_string()));
   }

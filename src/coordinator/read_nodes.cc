@@ -1,6 +1,6 @@
 #include "coordinator/read_nodes.h"
 
-#include <charconv>
+#include "base/parse_integer.h"
 
 namespace strom::coordinator {
 
@@ -26,9 +26,7 @@ Task<Result<std::vector<int64_t>>> numbered_children(Metastore& store, std::stri
   auto names = STROM_CO_TRY(co_await store.children(std::move(path)));
   std::vector<int64_t> numbers;
   for (const std::string& name : names) {
-    int64_t number = 0;
-    auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), number);
-    if (error == std::errc() && end == name.data() + name.size()) numbers.push_back(number);
+    if (const auto number = parse_integer(name)) numbers.push_back(*number);
   }
   co_return numbers;
 }

@@ -200,10 +200,6 @@ class ColumnEditor {
   std::set<std::string> claimed_;
 };
 
-bool only_appends_columns(const model::Schema& before, const model::Schema& after) {
-  return std::ranges::mismatch(before.columns(), after.columns()).in1 == before.columns().end();
-}
-
 // Clients open leased snapshots themselves, and fail on values of the narrower type.
 Status check_no_snapshot_lease(const State& state, const TableState& table) {
   const TableId id = table.registration.table_id;
@@ -240,6 +236,10 @@ Result<model::Schema> change_columns(const model::TableInfo& table, const model:
   model::Schema next = STROM_TRY(editor.schema());
   STROM_TRY(check_column_names(next));
   return next;
+}
+
+bool only_appends_columns(const model::Schema& before, const model::Schema& after) {
+  return std::ranges::mismatch(before.columns(), after.columns()).in1 == before.columns().end();
 }
 
 Status admit_schema(const State& state, const Settings& settings, const TableState& table,

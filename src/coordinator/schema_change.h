@@ -12,6 +12,8 @@ namespace strom::coordinator {
 // kInvalidAlterTable gives the reason for a refusal; added columns can also fail as in add_columns().
 Result<model::Schema> change_columns(const model::TableInfo& table, const model::ColumnChanges& changes);
 
+bool only_appends_columns(const model::Schema& before, const model::Schema& after);
+
 // Whether the table may take the schema `next` now: considers the opt-in for layout changes, external lake
 // tiering and snapshot leases. kInvalidAlterTable.
 Status admit_schema(const State& state, const Settings& settings, const TableState& table,

@@ -12,6 +12,7 @@
 #include "model/lake_layout.h"
 #include "model/names.h"
 #include "model/schema_mapping.h"
+#include "model/store_settings.h"
 
 namespace strom::coordinator {
 
@@ -24,12 +25,6 @@ using model::TableOptions;
 namespace {
 
 constexpr int32_t kNewestKvFormatVersion = 2;
-
-// Exactly "true", as upstream looks at it before the options are read.
-bool is_true(const Properties& properties, std::string_view key) {
-  const std::string* value = properties.find(key);
-  return value != nullptr && *value == "true";
-}
 
 Status apply_primary_key_defaults(TableDescriptor& table) {
   TableOptions options = STROM_TRY(TableOptions::parse(table.properties));
@@ -82,7 +77,9 @@ Result<TableDescriptor> apply_system_defaults(TableDescriptor table, const Clust
                          fmt::to_string(is_diskless(table.properties) ? 1 : defaults.replication_factor));
   }
   // Partitions of several keys can't be foreseen, so none are created in advance.
-  if (table.partition_keys.size() > 1 && is_true(table.properties, model::kAutoPartitionEnabledKey) &&
+  // Only exactly "true" counts, as upstream looks at it before the options are read.
+  if (table.partition_keys.size() > 1 &&
+      model::setting_or(table.properties, model::kAutoPartitionEnabledKey) == "true" &&
       !table.properties.contains(model::kAutoPartitionNumPrecreateKey)) {
     table.properties.set(model::kAutoPartitionNumPrecreateKey, "0");
   }

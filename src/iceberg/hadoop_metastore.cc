@@ -5,6 +5,7 @@
 #include "base/strings.h"
 #include "iceberg/files.h"
 #include "iceberg/metastore.h"
+#include "model/store_settings.h"
 
 namespace strom::iceberg {
 namespace {
@@ -267,8 +268,7 @@ class HadoopMetastore final : public Metastore {
 
 Result<std::unique_ptr<Metastore>> open_hadoop_metastore(const model::Properties& options,
                                                          lake::Store& store) {
-  const std::string* option = options.find("warehouse");
-  const std::string warehouse = option == nullptr ? "" : without_final_slashes(*option);
+  const std::string warehouse = without_final_slashes(setting_or(options, "warehouse"));
   if (!warehouse.starts_with('/') && !warehouse.contains(":/")) {
     return make_error(ErrorCode::kInvalidConfig,
                       "datalake.iceberg.warehouse is '{}'; expected an absolute path or an s3:// URI",

@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/display_text.h"
+#include "base/parse_integer.h"
 
 namespace strom::load {
 
@@ -85,9 +86,7 @@ bool TypeGuess::add_number(std::string_view text, const text::CellRules& rules) 
     has_decimal_point_ = !point_may_group(text);
     if (grouping_point_.empty()) grouping_point_ = text;
   }
-  int64_t integer = 0;
-  const auto as_integer = std::from_chars(number->data(), end, integer);
-  kinds_ |= as_integer.ptr == end && as_integer.ec == std::errc() ? kInteger : kNumber;
+  kinds_ |= parse_integer(*number) ? kInteger : kNumber;
   const std::optional<std::string> digits = text::plain_digits(*number);
   finite_ = finite_ && digits.has_value();
   if (!digits) return !std::isfinite(value);

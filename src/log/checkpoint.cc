@@ -1,11 +1,11 @@
 #include "log/checkpoint.h"
 
-#include <charconv>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "base/parse_integer.h"
 
 namespace strom::log {
 namespace {
@@ -22,10 +22,9 @@ std::optional<std::vector<int64_t>> numbers(std::string_view line) {
   std::vector<int64_t> values;
   while (!line.empty()) {
     size_t space = std::min(line.find(' '), line.size());
-    int64_t value = 0;
-    auto [end, failure] = std::from_chars(line.data(), line.data() + space, value);
-    if (failure != std::errc{} || end != line.data() + space) return std::nullopt;
-    values.push_back(value);
+    const auto value = parse_integer(line.substr(0, space));
+    if (!value) return std::nullopt;
+    values.push_back(*value);
     line.remove_prefix(std::min(space + 1, line.size()));
   }
   return values;

@@ -1,10 +1,10 @@
 #include "log/disk_properties.h"
 
-#include <charconv>
 #include <map>
 
 #include <fmt/format.h>
 
+#include "base/parse_integer.h"
 #include "base/strings.h"
 
 namespace strom::log {
@@ -35,10 +35,9 @@ Result<DiskProperties> parse_disk_properties(std::string_view text) {
   DiskProperties parsed{.disk_id = properties["disk.id"]};
   if (parsed.disk_id.empty()) return make_error(ErrorCode::kLogStorage, "disk.id is missing");
   const std::string& server = properties["server.id"];
-  auto [end, failure] = std::from_chars(server.data(), server.data() + server.size(), parsed.server.value);
-  if (failure != std::errc{} || end != server.data() + server.size()) {
-    return make_error(ErrorCode::kLogStorage, "expected a number for server.id, found '{}'", server);
-  }
+  const auto id = parse_integer<int32_t>(server);
+  if (!id) return make_error(ErrorCode::kLogStorage, "expected a number for server.id, found '{}'", server);
+  parsed.server = model::ServerId(*id);
   return parsed;
 }
 

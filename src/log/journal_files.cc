@@ -1,9 +1,9 @@
 #include "log/journal_files.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/logging.h"
+#include "base/parse_integer.h"
 #include "log/journal_record.h"
 #include "model/local_paths.h"
 
@@ -98,10 +98,8 @@ Result<size_t> count_journals(async::Disk& disk, const std::string& directory) {
   size_t count = 0;
   for (const async::DirectoryEntry& entry : STROM_TRY(disk.list(directory))) {
     if (!entry.name.starts_with(kJournalPrefix)) continue;
-    const char* const end = entry.name.data() + entry.name.size();
-    size_t number = kMaxJournals;
-    const bool whole = std::from_chars(entry.name.data() + kJournalPrefix.size(), end, number).ptr == end;
-    if (whole && number < kMaxJournals) count = std::max(count, number + 1);
+    const auto number = parse_integer<size_t>(entry.name.substr(kJournalPrefix.size()));
+    if (number && *number < kMaxJournals) count = std::max(count, *number + 1);
   }
   return count;
 }

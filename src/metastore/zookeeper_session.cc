@@ -5,6 +5,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "base/logging.h"
+#include "base/strings.h"
 
 namespace strom::metastore {
 
@@ -17,8 +18,7 @@ constexpr async::Duration kFirstConnectAttempt = std::chrono::seconds(2);
 
 // "/a/b" for "a/b/"; "" for "/".
 std::string root_path(std::string_view text) {
-  while (text.ends_with('/')) text.remove_suffix(1);
-  while (text.starts_with('/')) text.remove_prefix(1);
+  text = trim(text, "/");
   return text.empty() ? "" : fmt::format("/{}", text);
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/strings.h"
+#include "model/number_types.h"
 
 namespace strom::model {
 namespace {
@@ -12,20 +13,6 @@ constexpr ErrorCode kCode = ErrorCode::kInvalidConfig;
 constexpr std::string_view kDelimiter = "delimiter";
 
 bool is_any(TypeRoot /*root*/) { return true; }
-bool is_number(TypeRoot root) {
-  switch (root) {
-    case TypeRoot::kTinyInt:
-    case TypeRoot::kSmallInt:
-    case TypeRoot::kInteger:
-    case TypeRoot::kBigInt:
-    case TypeRoot::kFloat:
-    case TypeRoot::kDouble:
-    case TypeRoot::kDecimal:
-      return true;
-    default:
-      return false;
-  }
-}
 bool is_ordered(TypeRoot root) {
   switch (root) {
     case TypeRoot::kChar:

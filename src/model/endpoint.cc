@@ -45,15 +45,13 @@ std::string Endpoint::to_string() const { return fmt::format("{}://{}:{}", liste
 Result<std::vector<Endpoint>> parse_endpoints(std::string_view text) {
   std::vector<Endpoint> endpoints;
   if (trim(text, " \t").empty()) return endpoints;
-  for (size_t from = 0; from <= text.size();) {
-    size_t comma = std::min(text.find(',', from), text.size());
-    Endpoint endpoint = STROM_TRY(parse_endpoint(trim(text.substr(from, comma - from), " \t")));
+  for (const std::string_view part : split(text, ',', " \t")) {
+    Endpoint endpoint = STROM_TRY(parse_endpoint(part));
     if (find_endpoint(endpoints, endpoint.listener) != nullptr) {
       return make_error(ErrorCode::kInvalidConfig, "duplicate listener '{}' in '{}'", endpoint.listener,
                         text);
     }
     endpoints.push_back(std::move(endpoint));
-    from = comma + 1;
   }
   return endpoints;
 }

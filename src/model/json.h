@@ -1,5 +1,5 @@
-// Reading and writing the JSON documents of this module. Internal to src/model: other modules call
-// to_json/parse_json of the types. It adapts src/json to results with the caller's error code.
+// Reading and writing the JSON documents of this module. Other modules use only json_of() and the types'
+// to_json/parse_json. It adapts src/json to results with the caller's error code.
 #pragma once
 
 #include <cstdint>

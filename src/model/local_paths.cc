@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <vector>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
 #include "base/parse_integer.h"
+#include "base/strings.h"
 
 namespace strom::model::local_paths {
 namespace {
@@ -35,7 +35,7 @@ struct NameAndId {
 
 // "name-12" with separator "-", "name-p12" with separator "-p". Names may hold the separator, so the last one
 // counts.
-std::optional<NameAndId> split(std::string_view text, std::string_view separator) {
+std::optional<NameAndId> split_id(std::string_view text, std::string_view separator) {
   size_t at = text.rfind(separator);
   if (at == std::string_view::npos || at == 0) return std::nullopt;
   auto id = number<int64_t>(text.substr(at + separator.size()));
@@ -48,16 +48,6 @@ std::string renamed(std::string_view path, std::string_view from, std::string_vi
   const size_t name = path.rfind('/') + 1;  // 0 without a slash
   STROM_CHECK(path.substr(name).starts_with(from), "{}", path);
   return fmt::format("{}{}{}", path.substr(0, name), to, path.substr(name + from.size()));
-}
-
-std::vector<std::string_view> split_path(std::string_view path) {
-  std::vector<std::string_view> parts;
-  for (size_t from = 0; from <= path.size();) {
-    size_t slash = std::min(path.find('/', from), path.size());
-    parts.push_back(path.substr(from, slash - from));
-    from = slash + 1;
-  }
-  return parts;
 }
 
 }  // namespace
@@ -82,20 +72,20 @@ std::string kv_dir_beside(std::string_view log_dir) { return renamed(log_dir, "l
 std::string log_dir_beside(std::string_view kv_dir) { return renamed(kv_dir, "kv-", "log-"); }
 
 std::optional<BucketDir> parse_bucket_dir(std::string_view relative_path) {
-  auto parts = split_path(relative_path);
+  auto parts = split(relative_path, '/', /*blanks=*/"");
   if (parts.size() != 3 && parts.size() != 4) return std::nullopt;
   std::string_view last = parts.back();
   bool is_kv = last.starts_with("kv-");
   if (!is_kv && !last.starts_with("log-")) return std::nullopt;
   auto bucket = number<int32_t>(last.substr(is_kv ? 3 : 4));
-  auto table = split(parts[1], "-");
+  auto table = split_id(parts[1], "-");
   if (!bucket || !table || parts[0].empty()) return std::nullopt;
 
   BucketDir dir{.path = {.path = {std::string(parts[0]), table->name}, .partition = std::nullopt},
                 .bucket = {TableId(table->id), std::nullopt, BucketId(*bucket)},
                 .is_kv = is_kv};
   if (parts.size() == 4) {
-    auto partition = split(parts[2], "-p");
+    auto partition = split_id(parts[2], "-p");
     if (!partition) return std::nullopt;
     dir.path.partition = partition->name;
     dir.bucket.partition = PartitionId(partition->id);

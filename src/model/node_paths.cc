@@ -5,28 +5,17 @@
 #include <fmt/format.h>
 
 #include "base/parse_integer.h"
+#include "base/strings.h"
 
 namespace strom::model::node_paths {
 namespace {
 
-template <class Number>
-std::optional<Number> number(std::string_view text) {
-  return parse_integer<Number>(text, 0);
-}
-
 // The parts of a path below `prefix`, or none when it is not below it.
 std::vector<std::string_view> parts_below(std::string_view path, std::string_view prefix) {
-  std::vector<std::string_view> parts;
-  if (!path.starts_with(prefix)) return parts;
+  if (!path.starts_with(prefix)) return {};
   path.remove_prefix(prefix.size());
-  while (path.starts_with('/')) {
-    path.remove_prefix(1);
-    size_t end = std::min(path.find('/'), path.size());
-    parts.push_back(path.substr(0, end));
-    path.remove_prefix(end);
-  }
-  if (!path.empty()) parts.clear();
-  return parts;
+  if (!path.starts_with('/')) return {};
+  return split(path.substr(1), '/', /*blanks=*/"");
 }
 
 bool is_name(std::string_view name) { return !invalid_name_reason(name); }
@@ -99,7 +88,7 @@ std::optional<SchemaNode> parse_schema(std::string_view path) {
   auto parts = parts_below(path, kDatabases);
   if (parts.size() != 5 || parts[3] != "schemas") return std::nullopt;
   auto table = table_of(parts);
-  auto id = number<int32_t>(parts[4]);
+  auto id = parse_integer<int32_t>(parts[4], 0);
   if (!table || !id) return std::nullopt;
   return SchemaNode{*std::move(table), SchemaId(*id)};
 }
@@ -115,7 +104,7 @@ std::optional<PhysicalTablePath> parse_partition(std::string_view path) {
 std::optional<ServerId> parse_tablet_server(std::string_view path) {
   auto parts = parts_below(path, kTabletServerIds);
   if (parts.size() != 1) return std::nullopt;
-  auto id = number<int32_t>(parts[0]);
+  auto id = parse_integer<int32_t>(parts[0], 0);
   return id ? std::optional(ServerId(*id)) : std::nullopt;
 }
 

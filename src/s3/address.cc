@@ -1,10 +1,9 @@
 #include "s3/address.h"
 
 #include <algorithm>
-#include <charconv>
 
-#include "base/bytes.h"
 #include "base/options_value.h"
+#include "base/parse_integer.h"
 
 namespace strom::s3 {
 namespace {
@@ -74,9 +73,8 @@ Result<Endpoint> parse_endpoint(std::string_view text) {
   if (!endpoint.tls || rest.starts_with("https://")) rest.remove_prefix(rest.find("//") + 2);
   if (rest.ends_with('/')) rest.remove_suffix(1);
   if (const size_t colon = rest.rfind(':'); colon != std::string_view::npos && !rest.ends_with(']')) {
-    const char* end = rest.data() + rest.size();
-    const auto parsed = std::from_chars(rest.data() + colon + 1, end, endpoint.port);
-    if (parsed.ec != std::errc() || parsed.ptr != end || endpoint.port == 0) return invalid;
+    endpoint.port = parse_integer<uint16_t>(rest.substr(colon + 1)).value_or(0);
+    if (endpoint.port == 0) return invalid;
     rest = rest.substr(0, colon);
   }
   const bool ipv6 = rest.starts_with('[') && rest.ends_with(']');

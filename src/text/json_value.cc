@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/display_text.h"
+#include "model/number_types.h"
 #include "text/value_text.h"
 
 namespace strom::text {
@@ -84,15 +85,9 @@ Result<Value> row_from(const Json& json, const std::vector<DataField>& fields, c
   return expected("no duplicate fields", json);
 }
 
-bool is_number(TypeRoot root) {
-  return root == TypeRoot::kTinyInt || root == TypeRoot::kSmallInt || root == TypeRoot::kInteger ||
-         root == TypeRoot::kBigInt || root == TypeRoot::kFloat || root == TypeRoot::kDouble ||
-         root == TypeRoot::kDecimal;
-}
-
 Result<Value> parse_strict_leaf(std::string_view text, const DataType& type, bool is_string) {
   const bool is_boolean = text == "true" || text == "false";
-  if (is_string || (is_boolean ? type.root == TypeRoot::kBoolean : is_number(type.root)))
+  if (is_string || (is_boolean ? type.root == TypeRoot::kBoolean : model::is_number(type.root)))
     return parse_value(text, type);
   return make_error(ErrorCode::kCorruptRecord, "expected {}, found {}", type, excerpt(text));
 }

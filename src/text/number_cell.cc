@@ -1,8 +1,8 @@
 // The numbers of cell_text.h.
 #include <algorithm>
-#include <charconv>
 
 #include "base/display_text.h"
+#include "base/parse_integer.h"
 #include "text/cell_text.h"
 #include "text/value_text.h"
 
@@ -71,10 +71,9 @@ std::optional<std::string> plain_digits(std::string_view number) {
   int exponent = 0;
   if (const size_t mark = number.find_first_of("eE"); mark != std::string_view::npos) {
     const std::string_view power = number.substr(mark + (number.substr(mark + 1).starts_with('+') ? 2 : 1));
-    const auto [end, error] = std::from_chars(power.begin(), power.end(), exponent);
-    if (error != std::errc() || end != power.end() || exponent > kLargestExponent ||
-        exponent < -kLargestExponent)
-      return std::nullopt;
+    const auto parsed = parse_integer<int>(power, -kLargestExponent, kLargestExponent);
+    if (!parsed) return std::nullopt;
+    exponent = *parsed;
     number = number.substr(0, mark);
   }
   const size_t point = std::min(number.find('.'), number.size());

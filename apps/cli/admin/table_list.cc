@@ -9,6 +9,7 @@
 #include "cli/output/row_sink.h"
 #include "cli/output/text_table.h"
 #include "client/own_rights.h"
+#include "json/object.h"
 #include "text/abridged_list.h"
 
 namespace strom::app {
@@ -53,8 +54,7 @@ Result<std::vector<Json>> listed_tables(Session& session) {
 }
 
 std::string listed_table_cell(const Json& entry, const char* key) {
-  if (!entry.contains(key)) return "-";
-  return entry[key].is_string() ? entry[key].get<std::string>() : entry[key].dump();
+  return entry.contains(key) ? json::unquoted(entry[key]) : "-";
 }
 
 std::string listed_table_name(const Json& entry) {

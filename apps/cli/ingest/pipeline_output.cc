@@ -4,6 +4,7 @@
 
 #include "base/display_text.h"
 #include "cli/output/report.h"
+#include "json/object.h"
 
 namespace strom::app {
 
@@ -75,7 +76,7 @@ Json pipeline_document(const PipelineStatus& status) {
 
 // Lists and maps read like the flags that set them.
 std::string fact_text(const Json& value) {
-  if (!value.is_structured()) return value.is_string() ? value.get<std::string>() : value.dump();
+  if (!value.is_structured()) return json::unquoted(value);
   std::vector<std::string> parts;
   for (const auto& [key, part] : value.items())
     parts.push_back((value.is_object() ? key + "=" : "") + part.get<std::string>());

@@ -22,18 +22,6 @@ Status print_names(Output output, const std::vector<std::string>& names) {
 
 Status print_json(const Json& json) { return write_out(stdout, json::print(json, {.indent = 2}) + '\n'); }
 
-Json json_of(const model::Properties& properties) {
-  Json json = Json::object();
-  for (const auto& [key, value] : properties) json[key] = value;
-  return json;
-}
-
-Json json_of(const std::vector<model::ServerId>& servers) {
-  Json json = Json::array();
-  for (const model::ServerId server : servers) json.push_back(server.value);
-  return json;
-}
-
 Json json_of(model::ServerId leader) { return leader == model::kNoServer ? Json() : Json(leader.value); }
 
 std::string time_text(model::Timestamp time) { return text::timestamp_text({time.value, 0}, "Z"); }

@@ -8,7 +8,7 @@
 #include <CLI/CLI.hpp>
 
 #include "model/ids.h"
-#include "model/properties.h"
+#include "model/json.h"
 #include "text/json_value.h"
 
 namespace strom::app {
@@ -24,8 +24,7 @@ void add_output_option(CLI::App& command, Output& output);
 Status print_names(Output output, const std::vector<std::string>& names);
 Status print_json(const Json& json);
 
-Json json_of(const model::Properties& properties);
-Json json_of(const std::vector<model::ServerId>& servers);
+using model::json_of;
 // Returns null for kNoServer.
 Json json_of(model::ServerId leader);
 // "2024-02-29 13:45:07.123Z"

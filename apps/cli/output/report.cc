@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "json/json.h"
+#include "json/object.h"
 
 namespace strom::app {
 
@@ -13,10 +14,7 @@ namespace {
 
 constexpr size_t kEntriesForWidths = 1000;
 
-std::string cell_text(const Json& value) {
-  if (value.is_null()) return "-";
-  return value.is_string() ? value.get<std::string>() : json::print(value);
-}
+std::string cell_text(const Json& value) { return value.is_null() ? "-" : json::unquoted(value); }
 
 }  // namespace
 

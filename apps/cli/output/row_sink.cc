@@ -5,6 +5,7 @@
 
 #include "cli/output/text_table.h"
 #include "format/arrow/writer.h"
+#include "model/number_types.h"
 #include "text/csv.h"
 #include "text/json_value.h"
 #include "text/value_text.h"
@@ -18,17 +19,11 @@ using model::TypeRoot;
 
 namespace {
 
-bool is_number(TypeRoot root) {
-  return root == TypeRoot::kTinyInt || root == TypeRoot::kSmallInt || root == TypeRoot::kInteger ||
-         root == TypeRoot::kBigInt || root == TypeRoot::kFloat || root == TypeRoot::kDouble ||
-         root == TypeRoot::kDecimal;
-}
-
 class TableSink final : public RowSink {
  public:
   TableSink(std::FILE* out, const std::vector<Column>& columns)
       : out_(out), columns_(columns), table_(names(columns)) {
-    for (const Column& column : columns) numbers_.push_back(is_number(column.type.root));
+    for (const Column& column : columns) numbers_.push_back(model::is_number(column.type.root));
   }
 
   Status write(std::vector<RowValue> rows) override {

@@ -5,6 +5,7 @@
 #include "base/contains.h"
 #include "client/kv_scanner.h"
 #include "model/lake_path.h"
+#include "model/store_settings.h"
 
 namespace strom::app::demo {
 
@@ -19,10 +20,7 @@ constexpr size_t kMaxRestoredRows = 1'000'000;
 // A running demo writes at least once in this time, at any rate.
 constexpr auto kWriterProbe = std::chrono::milliseconds(1200);
 
-bool is_marked(const model::Properties& custom) {
-  const std::string* creator = custom.find(kCreatorKey);
-  return creator != nullptr && *creator == kCreator;
-}
+bool is_marked(const model::Properties& custom) { return model::setting_or(custom, kCreatorKey) == kCreator; }
 
 Status check_own(Table table, const model::TableInfo& found) {
   if (!is_marked(found.custom_properties)) {

@@ -19,7 +19,7 @@ namespace {
 
 // The file's name before what is wrong with it.
 Error in_file(const Source& source, const Error& error) {
-  return {error.code, fmt::format("{} is corrupt: {}", source.path, error.message)};
+  return in_context(error, "{} is corrupt", source.path);
 }
 
 }  // namespace

@@ -1,11 +1,11 @@
 // What the lake catalog is told about a table's schema history, and how lake tables follow committed schemas
 // (LAKE-10).
-#include <algorithm>
 
 #include "base/logging.h"
 #include "coordinator/lake/lake.h"
 #include "coordinator/lake/rules.h"
 #include "coordinator/read_nodes.h"
+#include "coordinator/schema_change.h"
 #include "model/node_paths.h"
 
 namespace strom::coordinator {
@@ -26,10 +26,6 @@ Task<Result<FirstNames>> read_first_names(metastore::Metastore& store, TablePath
     for (const model::Column& column : schema.columns()) names.try_emplace(column.id, column.name);
   }
   co_return names;
-}
-
-bool keeps_existing_columns(const model::Schema& before, const model::Schema& after) {
-  return std::ranges::mismatch(before.columns(), after.columns()).in1 == before.columns().end();
 }
 
 LakeOperation::Table committed_table(const TableState& table) {
@@ -62,7 +58,7 @@ Task<Result<std::optional<LakeOperation>>> Lake::operation_for(LakeDdl ddl) {
   } else if (ddl.previous->schema != ddl.descriptor.schema) {
     // The Flink job does not change the lake table, and needs an added column before it sees the new schema.
     const bool lake_first = !lake_config(coordinator_.state(), coordinator_.settings()).builtin() &&
-                            keeps_existing_columns(ddl.previous->schema, ddl.descriptor.schema);
+                            only_appends_columns(ddl.previous->schema, ddl.descriptor.schema);
     if (!lake_first) operation.kind = kCheck;
   }
   co_return std::optional(std::move(operation));

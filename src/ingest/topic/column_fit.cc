@@ -7,6 +7,7 @@
 #include "base/display_text.h"
 #include "base/strings.h"
 #include "ingest/topic/scalar.h"
+#include "model/number_types.h"
 #include "model/schema_mapping.h"
 #include "text/json_value.h"
 #include "text/value_text.h"
@@ -53,7 +54,7 @@ Fit fit_of(const DataType& field, const DataType& column) {
   }
   const bool to_wide_number = column.root == TypeRoot::kDecimal || column.root == TypeRoot::kDouble;
   const bool converts = model::is_widening(field, column) || (holds_text(column) && !holds_bytes(field)) ||
-                        (is_number(field) && field.root != TypeRoot::kDecimal && to_wide_number);
+                        (model::is_number(field.root) && field.root != TypeRoot::kDecimal && to_wide_number);
   return converts ? Fit::kConverts : Fit::kNone;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/display_text.h"
 #include "ingest/topic/column_fit.h"
+#include "model/number_types.h"
 
 namespace strom::ingest::topic {
 
@@ -26,7 +27,8 @@ Result<Value> json_as(const Json& json, const DataType& type) {
       json, type, [](std::string_view text, const DataType& leaf, bool is_string) -> Result<Value> {
         if (!is_string && (leaf.root == TypeRoot::kBytes || leaf.root == TypeRoot::kBinary))
           return make_error(kBadRecord, "expected a base64 string, found {}", excerpt(text));
-        if (is_string && is_integer(leaf)) return convert_to(std::string(text), DataType::string(), leaf);
+        if (is_string && model::is_integer(leaf.root))
+          return convert_to(std::string(text), DataType::string(), leaf);
         return parse_exact(text, leaf);
       });
 }
@@ -63,12 +65,13 @@ Result<Value> read_json_scalar(const Scalar& scalar, const Json& json) {
     if (!json.is_string()) return wrong_json("a string", json);
     return Value(json.get<std::string>());
   }
-  if (scalar.form == kTicks || is_integer(type) || type.root == TypeRoot::kDate) {
+  if (scalar.form == kTicks || model::is_integer(type.root) || type.root == TypeRoot::kDate) {
     if (!is_json_number(json)) return wrong_json("an integer", json);
     return json_as(json, DataType::big_int());
   }
   if (type.root == TypeRoot::kBoolean && !json.is_boolean()) return wrong_json("a boolean", json);
-  if (is_number(type) && !is_json_number(json) && json != "NaN" && json != "Infinity" && json != "-Infinity")
+  if (model::is_number(type.root) && !is_json_number(json) && json != "NaN" && json != "Infinity" &&
+      json != "-Infinity")
     return wrong_json("a number", json);
   return json_as(json, type);
 }

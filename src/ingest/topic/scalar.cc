@@ -1,13 +1,13 @@
 #include "ingest/topic/scalar.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <utility>
 
 #include "auth/crypto.h"
 #include "base/display_text.h"
+#include "model/number_types.h"
 #include "text/cell_text.h"
 #include "text/time_text.h"
 #include "text/value_text.h"
@@ -141,7 +141,7 @@ std::optional<Value> exact_value(std::string_view text, const DataType& type) {
   }
   if (type.is_nested()) return std::nullopt;
   Result<Value> value = text::parse_value(text, type);
-  if (!value.ok() && (is_integer(type) || type.root == TypeRoot::kDecimal))
+  if (!value.ok() && (model::is_integer(type.root) || type.root == TypeRoot::kDecimal))
     value = text::parse_value(text::plain_digits(text).value_or(""), type);
   if (!value.ok()) return std::nullopt;
   if (value->is<double>() && !prints_as(value->get<double>(), text)) return std::nullopt;
@@ -225,7 +225,7 @@ std::optional<Scalar> connect_logical(std::string_view name, const DataType& pri
   }
   if (name == "ZonedTimestamp" && primitive.root == TypeRoot::kString)
     return Scalar{DataType::timestamp_ltz(6), Scalar::Form::kText};
-  if (!is_integer(primitive)) return std::nullopt;
+  if (!model::is_integer(primitive.root)) return std::nullopt;
   if (name == "Date") return Scalar{DataType::date()};
   if (name == "Time") return Scalar::time(3);
   if (name == "MicroTime") return Scalar::time(6);
@@ -234,16 +234,6 @@ std::optional<Scalar> connect_logical(std::string_view name, const DataType& pri
   if (name == "MicroTimestamp") return Scalar::timestamp(6);
   if (name == "NanoTimestamp") return Scalar::timestamp(9);
   return std::nullopt;
-}
-
-bool is_integer(const DataType& type) {
-  using enum TypeRoot;
-  return type.root == kTinyInt || type.root == kSmallInt || type.root == kInteger || type.root == kBigInt;
-}
-
-bool is_number(const DataType& type) {
-  using enum TypeRoot;
-  return is_integer(type) || type.root == kFloat || type.root == kDouble || type.root == kDecimal;
 }
 
 Result<Value> parse_exact(std::string_view text, const DataType& type) {

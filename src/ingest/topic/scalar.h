@@ -46,8 +46,6 @@ std::optional<Scalar> connect_logical(std::string_view name, const model::DataTy
                                       const ConnectParameters& parameters);
 std::optional<int32_t> integer_parameter(const ConnectParameters& parameters, const std::string& name);
 
-bool is_integer(const model::DataType& type);
-bool is_number(const model::DataType& type);
 // Reads a scalar from text, with bytes in base64. Fails with kBadRecord if that would lose a digit.
 Result<format::Value> parse_exact(std::string_view text, const model::DataType& type);
 

@@ -1,12 +1,12 @@
 #include "kafka/config/topic_config.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/ranges.h>
 
 #include "base/display_text.h"
 #include "base/options_value.h"
+#include "base/parse_integer.h"
 #include "kafka/record_batch.h"
 #include "model/table_options.h"
 
@@ -28,11 +28,9 @@ Result<std::string> canonical_setting(const Setting& setting, std::string_view t
     return word;
   }
   if (setting.type != ConfigType::kInt && setting.type != ConfigType::kLong) return std::string(text);
-  int64_t number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc{} || end != text.data() + text.size())
-    return invalid_setting(setting, text, "an integer");
-  return fmt::to_string(number);
+  const auto number = parse_integer(text);
+  if (!number) return invalid_setting(setting, text, "an integer");
+  return fmt::to_string(*number);
 }
 
 // Kafka's unlimited retention is -1, and Fluss's is 0. A local retention of -1 or -2 is as long as the total.

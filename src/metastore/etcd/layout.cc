@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/strings.h"
 #include "metastore/tree.h"
 
 namespace strom::metastore::etcd {
@@ -26,9 +27,7 @@ Result<Layout> Layout::of_root(std::string_view root) {
                       "invalid strom.etcd.root '{}'; expected a path of at most {} bytes without ':'", root,
                       kMaxRootBytes);
   }
-  while (root.ends_with('/')) root.remove_suffix(1);
-  while (root.starts_with('/')) root.remove_prefix(1);
-  return Layout(fmt::format("/{}", root));
+  return Layout(fmt::format("/{}", trim(root, "/")));
 }
 
 std::string Layout::level(size_t depth) const { return fmt::format("{}:{:02}", root_, depth); }

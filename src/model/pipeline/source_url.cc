@@ -1,10 +1,10 @@
 // Parses the value of --from. No error quotes any part of it, since a malformed URL may hold a password.
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "base/display_text.h"
 #include "base/options_value.h"
+#include "base/parse_integer.h"
 #include "model/pipeline.h"
 
 namespace strom::model {
@@ -37,12 +37,6 @@ Error url_has_password() {
                     "password in a file on the server, and name it with --password-file");
 }
 
-template <class T>
-bool parse_url_number(std::string_view text, T& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
 Result<std::string> unescape_url(std::string_view text) {
   const std::optional<std::string> plain = percent_decode_strictly(text);
   if (!plain) return invalid_url("two hexadecimal digits after each %");
@@ -63,8 +57,8 @@ std::string_view cut_url_at(char separator, std::string_view& text) {
 
 Result<SourceUrl::Host> parse_url_host(std::string_view text, uint16_t port) {
   if (const size_t colon = text.rfind(':'); colon != std::string_view::npos && !text.ends_with(']')) {
-    if (!parse_url_number(text.substr(colon + 1), port) || port == 0)
-      return invalid_url("a port between 1 and 65535");
+    port = parse_integer<uint16_t>(text.substr(colon + 1)).value_or(0);
+    if (port == 0) return invalid_url("a port between 1 and 65535");
     text = text.substr(0, colon);
   }
   const bool bracketed = text.starts_with('[') && text.ends_with(']');

@@ -28,10 +28,7 @@ async::Task<Result<proto::AlterClusterConfigsResponse>> alter(Services& services
 }  // namespace
 
 void serve_alter_cluster_configs(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kAlterClusterConfigs>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::AlterClusterConfigsRequest request) {
-        return alter(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kAlterClusterConfigs>(dispatcher, services, alter);
 }
 
 }  // namespace strom::server

@@ -24,10 +24,7 @@ async::Task<Result<proto::AlterDatabaseResponse>> alter(Services& services, std:
 }  // namespace
 
 void serve_alter_database(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kAlterDatabase>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::AlterDatabaseRequest request) {
-        return alter(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kAlterDatabase>(dispatcher, services, alter);
 }
 
 }  // namespace strom::server

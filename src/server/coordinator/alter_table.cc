@@ -55,10 +55,7 @@ Task<Result<proto::AlterTableResponse>> alter(Services& services, std::string cl
 }  // namespace
 
 void serve_alter_table(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kAlterTable>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::AlterTableRequest request) {
-        return alter(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kAlterTable>(dispatcher, services, alter);
 }
 
 }  // namespace strom::server

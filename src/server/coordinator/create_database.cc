@@ -23,10 +23,7 @@ async::Task<Result<proto::CreateDatabaseResponse>> create(Services& services, st
 }  // namespace
 
 void serve_create_database(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kCreateDatabase>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::CreateDatabaseRequest request) {
-        return create(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kCreateDatabase>(dispatcher, services, create);
 }
 
 }  // namespace strom::server

@@ -23,10 +23,7 @@ async::Task<Result<proto::CreatePartitionResponse>> create(Services& services, s
 }  // namespace
 
 void serve_create_partition(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kCreatePartition>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::CreatePartitionRequest request) {
-        return create(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kCreatePartition>(dispatcher, services, create);
 }
 
 }  // namespace strom::server

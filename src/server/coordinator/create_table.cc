@@ -24,10 +24,7 @@ async::Task<Result<proto::CreateTableResponse>> create(Services& services, std::
 }  // namespace
 
 void serve_create_table(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kCreateTable>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::CreateTableRequest request) {
-        return create(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kCreateTable>(dispatcher, services, create);
 }
 
 }  // namespace strom::server

@@ -20,10 +20,7 @@ async::Task<Result<proto::DropDatabaseResponse>> drop(Services& services, std::s
 }  // namespace
 
 void serve_drop_database(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kDropDatabase>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::DropDatabaseRequest request) {
-        return drop(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kDropDatabase>(dispatcher, services, drop);
 }
 
 }  // namespace strom::server

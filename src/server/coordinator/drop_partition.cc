@@ -22,10 +22,7 @@ async::Task<Result<proto::DropPartitionResponse>> drop(Services& services, std::
 }  // namespace
 
 void serve_drop_partition(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kDropPartition>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::DropPartitionRequest request) {
-        return drop(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kDropPartition>(dispatcher, services, drop);
 }
 
 }  // namespace strom::server

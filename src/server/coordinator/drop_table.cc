@@ -20,10 +20,7 @@ async::Task<Result<proto::DropTableResponse>> drop(Services& services, std::stri
 }  // namespace
 
 void serve_drop_table(rpc::Dispatcher& dispatcher, Services& services) {
-  rpc::serve<rpc::ApiKey::kDropTable>(
-      dispatcher, [&services](const rpc::RequestContext& context, proto::DropTableRequest request) {
-        return drop(services, context.connection->peer, std::move(request));
-      });
+  serve_with_client<rpc::ApiKey::kDropTable>(dispatcher, services, drop);
 }
 
 }  // namespace strom::server

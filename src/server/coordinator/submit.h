@@ -5,11 +5,21 @@
 
 #include "rpc/proto/common.pb.h"
 #include "server/core/context.h"
+#include "server/core/handlers.h"
 
 namespace strom::server {
 
 // kNotCoordinatorLeader when this process has no coordinator. `client` is the address that the log names.
 async::Task<Status> submit(Services& services, coordinator::Event event, std::string client = {});
+
+// Like serve_with(), for a function that takes the client's address.
+template <rpc::ApiKey kKey>
+void serve_with_client(rpc::Dispatcher& dispatcher, Services& services,
+                       ApiFunction<kKey, Services&, std::string> function) {
+  rpc::serve<kKey>(dispatcher, [&services, function](const rpc::RequestContext& context, auto request) {
+    return function(services, context.connection->peer, std::move(request));
+  });
+}
 
 template <class Asked>
 async::Task<Result<typename Asked::Answer>> ask_at_home(Home& home, Asked event) {

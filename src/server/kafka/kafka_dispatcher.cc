@@ -26,8 +26,8 @@ void KafkaDispatcher::on_frame(kafka::ApiKey key, FrameHandler handler) {
 }
 
 Error KafkaDispatcher::invalid(const kafka::RequestHeader& header, const Error& reason) {
-  return {reason.code, fmt::format("invalid Kafka {} request of version {}: {}",
-                                   kafka::api_of(header.key).name, header.version, reason.message)};
+  return in_context(reason, "invalid Kafka {} request of version {}", kafka::api_of(header.key).name,
+                    header.version);
 }
 
 // A client that asks with an unknown version reads the response as version 0, and asks again.

@@ -1,10 +1,10 @@
 #include "server/storage/archive.h"
 
-#include <algorithm>
 #include <array>
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "base/parse_integer.h"
 #include "metastore/tree.h"
 #include "model/server_registration.h"
 
@@ -106,13 +106,7 @@ void set_counter(Nodes& nodes, std::string_view path, int64_t value) {
 
 std::optional<int64_t> parse_decimal(std::string_view text) {
   constexpr size_t kMaxDigits = 18;
-  if (text.empty() || text.size() > kMaxDigits) return std::nullopt;
-  int64_t value = 0;
-  for (const char digit : text) {
-    if (digit < '0' || digit > '9') return std::nullopt;
-    value = value * 10 + (digit - '0');
-  }
-  return value;
+  return text.size() > kMaxDigits || text.starts_with('-') ? std::nullopt : parse_integer(text);
 }
 
 }  // namespace strom::server::backup

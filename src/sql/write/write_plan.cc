@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/contains.h"
 #include "base/display_text.h"
 #include "model/aggregate_function.h"
 #include "model/names.h"
@@ -15,10 +16,6 @@ namespace {
 using model::MergeEngine;
 using model::TableInfo;
 
-bool has_position(const std::vector<size_t>& positions, size_t position) {
-  return std::ranges::find(positions, position) != positions.end();
-}
-
 bool is_auto_increment(const TableInfo& table, size_t position) {
   return model::contains(table.schema.auto_increment_columns(), table.schema.columns()[position].name);
 }
@@ -26,9 +23,9 @@ bool is_auto_increment(const TableInfo& table, size_t position) {
 Status check_insert(const WritePlan& plan) {
   const auto& columns = plan.table.schema.columns();
   for (size_t i = 0; i < columns.size(); ++i) {
-    if (columns[i].type.nullable || has_position(plan.given, i) || is_auto_increment(plan.table, i)) continue;
+    if (columns[i].type.nullable || contains(plan.given, i) || is_auto_increment(plan.table, i)) continue;
     return make_error(kQueryInvalid, "column {} of {} needs a value, since it is {}", columns[i].name,
-                      plan.table.path, has_position(plan.key, i) ? "in the primary key" : "NOT NULL");
+                      plan.table.path, contains(plan.key, i) ? "in the primary key" : "NOT NULL");
   }
   return {};
 }
@@ -43,7 +40,7 @@ Status check_update(const WritePlan& plan) {
     const std::string& name = table.schema.columns()[position].name;
     if (is_auto_increment(table, position))
       return make_error(kQueryInvalid, "auto-increment column {} cannot be updated", name);
-    if (!has_position(plan.key, position)) continue;
+    if (!contains(plan.key, position)) continue;
     return make_error(
         kQueryInvalid,
         "primary key column {} cannot be updated; insert the rows with their new keys, and then "
@@ -83,8 +80,8 @@ void keep_other_columns(WritePlan& plan) {
   bool omits = false;
   for (size_t i = 0; i < columns.size(); ++i) {
     if (is_auto_increment(table, i)) continue;
-    takes_partial = takes_partial && (columns[i].type.nullable || has_position(plan.key, i));
-    if (has_position(plan.given, i)) {
+    takes_partial = takes_partial && (columns[i].type.nullable || contains(plan.key, i));
+    if (contains(plan.given, i)) {
       plan.partial.push_back(columns[i].name);
       continue;
     }
@@ -135,7 +132,7 @@ Result<std::vector<size_t>> find_sql_columns(const std::vector<model::Column>& c
   for (const std::string& name : names) {
     auto position = static_cast<size_t>(std::ranges::find(sql_names, name) - sql_names.begin());
     if (position == columns.size()) position = STROM_TRY(find_sql_column(columns, name));
-    if (has_position(positions, position))
+    if (contains(positions, position))
       return make_error(kQueryInvalid, "duplicate column '{}'", excerpt(name));
     positions.push_back(position);
   }

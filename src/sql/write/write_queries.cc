@@ -5,6 +5,7 @@
 
 #include <fmt/ranges.h>
 
+#include "model/number_types.h"
 #include "sql/sql_tokens.h"
 
 namespace strom::sql {
@@ -39,16 +40,10 @@ std::string duckdb_type_name(const model::DataType& type) {
   }
 }
 
-bool holds_numbers(const model::DataType& type) {
-  using enum TypeRoot;
-  return type.root == kTinyInt || type.root == kSmallInt || type.root == kInteger || type.root == kBigInt ||
-         type.root == kFloat || type.root == kDouble || type.root == kDecimal;
-}
-
 // Whether the value travels as text, which the column's own parser reads.
 bool is_literal(const SqlExpression& value, const model::DataType& type) {
   return value.kind == ExpressionKind::kString ||
-         (value.kind == ExpressionKind::kNumber && holds_numbers(type));
+         (value.kind == ExpressionKind::kNumber && model::is_number(type.root));
 }
 
 bool has_own_type(const SqlExpression& value, const model::DataType& type) {
@@ -60,7 +55,7 @@ std::string expression_text(const SqlExpression& value, const model::DataType& t
     return fmt::format("CAST({} AS {})", value.text, duckdb_type_name(type));
   if (value.kind == ExpressionKind::kOther) return fmt::format("({})", value.text);
   std::string text(value.text);
-  if (value.kind != ExpressionKind::kNumber || !holds_numbers(type)) return text;
+  if (value.kind != ExpressionKind::kNumber || !model::is_number(type.root)) return text;
   std::erase(text, '_');
   return string_literal(text);
 }
