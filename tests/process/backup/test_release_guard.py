@@ -13,6 +13,7 @@ import wire
 from cli import run, strom, write
 from harness import find, poll
 from lake import create_lake_table, lake_options, sync
+from ports import free_port
 from registry_api import REGISTRY, Registry, record
 from restoring import BUSY, COLUMNS, ON_DEMAND, restore, rows, storage
 from status_api import metric
@@ -208,11 +209,12 @@ def test_a_running_original_takes_no_checkpoint_that_could_release_queued_deleti
 
 
 def test_refused_commits_do_not_fill_the_store_with_manifests(make_server, tmp_path):
-    old = start_with_uploads(make_server(), tmp_path)
+    http = free_port()
+    old = start_with_uploads(make_server({"strom.http.listen": f"localhost:{http}"}), tmp_path)
     restore(make_server(storage(tmp_path, backup=False)))
     for first in (200, 300):
         write(old, "append", "t", rows(first, first + 100))
-    poll(lambda: metric(old.http, "remoteLogErrorCount") > 10, "no upload fails")
+    poll(lambda: metric(http, "remoteLogErrorCount") > 10, "no upload fails")
     assert len(find(tmp_path, "remote/log/fluss/t-*/0/metadata/*")) == 2  # the committed one and the refused one
 
 
