@@ -230,6 +230,7 @@ def test_any_broker_of_a_cluster_administers_topics(kafka_cluster, topic):
 
     old_leader = kafka_cluster.partitions(topic)[2].leader
     kafka_cluster.server.tablets[old_leader].stop()
+    kafka_cluster.reconnect()
     poll(lambda: kafka_cluster.partitions(topic)[2].leader not in (-1, old_leader), "no new leader", LIMIT_S)
     [outcome] = kafka_cluster.send(topic, [{"value": b"c", "partition": 2}], {"retries": 0})
     assert outcome.name() == "NOT_ENOUGH_REPLICAS"

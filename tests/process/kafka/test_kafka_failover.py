@@ -33,6 +33,7 @@ def test_a_new_leader_recognizes_the_last_five_batches(kafka_cluster, topic):
         sent = [kw.batch([b"a", b"b", b"c"], producer=(producer, 0, 3 * n)) for n in range(6)]
         assert [client.produce(topic, data) for data in sent[:5]] == [(0, 3 * n) for n in range(5)]
     tablets[old].kill()
+    kafka_cluster.reconnect()
     with kw.Connection(tablets[leader_of(kafka_cluster, topic, other_than=old)].kafka_address) as client:
         poll(lambda: client.produce(topic, sent[0]) == (0, 0), "the retry is not acknowledged", LIMIT_S)
         assert [client.produce(topic, data) for data in sent[1:]] == [(0, 3 * n) for n in range(1, 6)]

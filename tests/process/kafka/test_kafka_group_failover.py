@@ -58,6 +58,7 @@ def test_killed_coordinators_lose_no_offset_and_cause_no_rebalance(kafka_cluster
             victim = cluster.tablets[group_info(cluster, GROUP)["coordinator"]]
             before = acknowledged(consumers)
             victim.kill()
+            clients.reconnect()
             # An admin client keeps asking the coordinator that it has once found.
             poll(lambda: len(clients.admin.list_topics(timeout=60).brokers) == 2, "the broker is still listed", 60)
             after = committed(Clients(clients.address), GROUP)

@@ -49,6 +49,13 @@ class Clients:
         self.settings = {"bootstrap.servers": address, "broker.address.family": "v4", "log_level": 3, **(settings or {})}
         self.admin = AdminClient(self.settings)
 
+    def reconnect(self):
+        """Replaces the admin client, after one of several brokers has ended.
+
+        librdkafka may give a metadata request to a broker that it still takes for connected, and never moves it to another.
+        """
+        self.admin = AdminClient(self.settings)
+
     def producer(self, settings=None):
         return ck.Producer(self.settings | {"message.timeout.ms": 1000 * LIMIT_S} | (settings or {}))
 
