@@ -91,8 +91,16 @@ class Driver {
   // Returns nothing if the table has stopped or changed.
   async::Task<Result<std::optional<CopyPage>>> read_page(Table& table);
 
+  // driver_columns.cc
+  // Takes every description from the catalog. Copies and comparisons read the columns of `table.described`.
+  void set_described(Table& table, SourceTable described);
+  // Alters an open target to suit `table.described`.
+  async::Task<Status> follow_columns(Table& table);
+  async::Task<Status> adopt(Table& table, std::shared_ptr<const SourceTable> definition);
+
   // driver_compare.cc
-  static void require_comparison(Table& table, std::string reason);
+  // Has the table compared and repaired, as far as the pipeline allows. The table may leave the stream.
+  void raise_doubt(Table& table, const Doubt& doubt);
   Table* next_to_compare();
   async::Task<Status> compare_some(Table& table);
   async::Task<Status> compare_page(Table& table);
@@ -103,7 +111,6 @@ class Driver {
   async::Task<Status> start_stream();
   async::Task<Status> stream_some(Millis wait);
   Table* table_of(const SourceEvent& event);
-  async::Task<Status> adopt(Table& table, std::shared_ptr<const SourceTable> definition);
   async::Task<Status> check_partition(Table& table, uint32_t partition);
   Status apply(Table& table, SourceEvent& event);
   void pass_boundary(const SourceEvent& event);

@@ -7,8 +7,8 @@
 
 namespace strom::ingest::database {
 
-void Driver::require_comparison(Table& table, std::string reason) {
-  table.state.unverified = std::move(reason);
+void Driver::raise_doubt(Table& table, const Doubt& doubt) {
+  table.state.unverified = doubt.reason;
   if (table.state.phase == Phase::kCopied) table.state.last_key.clear();
   table.comparison.reset();
   table.mirror.forget_differences();

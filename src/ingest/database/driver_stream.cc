@@ -9,9 +9,6 @@ constexpr size_t kBatchBytes = 1 << 20;
 // After a small batch the driver lets events accumulate, which saves system calls and thread switches.
 constexpr size_t kSmallBatchEvents = 500;
 constexpr Millis kAccumulationPause{10};
-// The log can show a schema change shortly before the catalog does.
-constexpr int kCatalogAttempts = 10;
-constexpr Millis kCatalogPause{200};
 
 }  // namespace
 
@@ -83,21 +80,6 @@ Driver::Table* Driver::table_of(const SourceEvent& event) {
   if (found == followers_.end()) return nullptr;
   Table* table = found->second;
   return table->following && event.position >= table->state.position ? table : nullptr;
-}
-
-// Afterwards the mirror has adopted the definition, or the table is stopped.
-async::Task<Status> Driver::adopt(Table& table, std::shared_ptr<const SourceTable> definition) {
-  for (int attempt = 0; table.following; ++attempt) {
-    const Status adopted = table.mirror.adopt(definition);
-    if (adopted.ok()) break;
-    if (attempt == kCatalogAttempts) {
-      stop_until_resync(table, adopted.error().message);
-      break;
-    }
-    if (attempt > 0) co_await async::sleep_for(worker_.loop(), kCatalogPause);
-    STROM_CO_TRY(co_await read_catalog());
-  }
-  co_return Status();
 }
 
 // A partition's rows are written only once the table's marker lists it, so that its removal is noticed.

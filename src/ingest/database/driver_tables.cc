@@ -21,7 +21,7 @@ async::Task<Status> Driver::read_catalog() {
   for (SourceTable& now : described) {
     const auto known = missing.extract(now.name);
     if (known && (known.mapped()->listed || known.mapped()->stopped())) {
-      known.mapped()->described = std::move(now);
+      set_described(*known.mapped(), std::move(now));
       STROM_CO_TRY(co_await follow_catalog(*known.mapped()));
     } else if (++listed > model::kMaxPipelineTables) {
       ++surplus;
@@ -71,7 +71,7 @@ Status Driver::add_table(SourceTable described) {
       ambiguous ? target_name(described.name.to_string(), taken) : target_name(described.name, url, taken);
   const TableState state{
       .name = described.name, .target = target, .resync = pipeline.resync_revision(target)};
-  tables_.emplace_back(worker_, state).described = std::move(described);
+  set_described(tables_.emplace_back(worker_, state), std::move(described));
   next_start_ = next_checkpoint_ = {};
   return {};
 }
@@ -90,19 +90,17 @@ async::Task<Status> Driver::follow_catalog(Table& table) {
     stop_until_resume(table, now.problem);
     co_return Status();
   }
-  Result<model::ColumnChanges> changes = changes_to_follow(table.mirror.schema(), now);
-  if (changes.ok() && now.marker != table.state.marker) {
-    const Result<std::string> verified = co_await ask(&Source::verify, now, table.state.marker);
-    if (!verified.ok()) changes = verified.error();
-    if (verified.ok() && !verified->empty()) require_comparison(table, *verified);
+  if (now.marker != table.state.marker) {
+    const Result<std::vector<Doubt>> doubts = co_await ask(&Source::verify, now, table.state.marker);
+    if (!doubts.ok()) {
+      if (doubts.code() != kTableBroken) co_return doubts.error();
+      stop_until_resync(table, doubts.error().message);
+      co_return Status();
+    }
+    for (const Doubt& doubt : *doubts) raise_doubt(table, doubt);
+    table.state.marker = now.marker;
   }
-  if (!changes.ok()) {
-    if (changes.code() != kTableBroken) co_return changes.error();
-    stop_until_resync(table, changes.error().message);
-    co_return Status();
-  }
-  table.state.marker = now.marker;
-  co_return absorb(table, co_await table.mirror.alter(*std::move(changes)));
+  co_return co_await follow_columns(table);
 }
 
 async::Task<Status> Driver::start_tables() {
@@ -136,7 +134,7 @@ async::Task<Status> Driver::start_table(Table& table) {
     co_return Status();
   }
   if (!start->has_value()) co_return Status();
-  table.described = std::move((*start)->table);
+  set_described(table, std::move((*start)->table));
   const Result<model::SourcePosition> era = co_await table.mirror.create(table.state, table.described);
   if (!era.ok()) co_return absorb(table, era.error());
   TableState& state = table.state;

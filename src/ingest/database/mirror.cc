@@ -1,6 +1,5 @@
 #include "ingest/database/mirror.h"
 
-#include "base/display_text.h"
 #include "client/admin.h"
 #include "client/lookuper.h"
 
@@ -50,26 +49,6 @@ async::Task<Result<model::SourcePosition>> Mirror::create(TableState state, Sour
   co_return model::era_start(era);
 }
 
-// Drops the columns that the source table cannot fill. Without `replace`, the target must have nothing to
-// lose.
-async::Task<Result<model::TableInfo>> Mirror::clear_columns(model::TableInfo target, const SourceTable& table,
-                                                            bool replace) {
-  model::ColumnChanges changes{.drop = obsolete_columns(target.schema, table)};
-  if (!replace) {
-    client::Admin admin(worker_.connection());
-    const auto counts =
-        STROM_CO_TRY(co_await admin.row_counts({target.path, std::nullopt}, worker_.deadline()));
-    const bool has_rows = std::ranges::any_of(counts, [](int64_t rows) { return rows > 0; });
-    if (has_rows || !changes.empty()) {
-      co_return make_error(ErrorCode::kTableAlreadyExist,
-                           "table {} already exists and has {}; to replace its content, run {}", target.path,
-                           has_rows ? "rows" : "other columns",
-                           resync_command(worker_.pipeline(), target.path.table));
-    }
-  }
-  co_return co_await alter_target(worker_, std::move(target), std::move(changes));
-}
-
 async::Task<Status> Mirror::open(TableState state) {
   STROM_CHECK(!is_open(), "a mirror is opened once");
   client::SourceWriterOptions options{.checkpoint = state.buckets, .memory = worker_.memory()};
@@ -87,15 +66,6 @@ async::Task<void> Mirror::close() {
   if (writer_) co_await writer_->close();
 }
 
-async::Task<Status> Mirror::alter(model::ColumnChanges changes) {
-  if (changes.empty()) co_return Status();
-  STROM_CO_TRY(co_await writer_->flush(worker_.deadline()));
-  const model::TableInfo altered =
-      STROM_CO_TRY(co_await alter_target(worker_, writer_->table(), std::move(changes)));
-  mapper_.reset();
-  co_return co_await writer_->refresh_schema(altered.schema_id, worker_.deadline());
-}
-
 async::Task<Result<bool>> Mirror::empty_some(model::SourcePosition count) {
   if (!std::exchange(fenced_, true))
     STROM_CO_TRY(co_await writer_->advance(point(count), worker_.deadline()));
@@ -106,7 +76,7 @@ async::Task<Result<bool>> Mirror::empty_some(model::SourcePosition count) {
 
 async::Task<Status> Mirror::copy(model::SourcePosition count, const SourceTable& table,
                                  std::vector<SourceRow> rows) {
-  const RowMapper mapper = STROM_CO_TRY(RowMapper::make(table, schema()));
+  const RowMapper mapper = STROM_CO_TRY(page_mapper(table));
   for (SourceRow& row : rows) {
     if (writer_->full()) STROM_CO_TRY(co_await writer_->wait_for_room(worker_.deadline()));
     STROM_CO_TRY(convert(row, table, mapper, Needed::kAllColumns));
@@ -118,7 +88,7 @@ async::Task<Status> Mirror::copy(model::SourcePosition count, const SourceTable&
 async::Task<Status> Mirror::compare(const SourceTable& table, std::vector<SourceRow> rows) {
   if (key_scanner_) co_await key_scanner_->close();
   key_scanner_.reset();
-  const RowMapper mapper = STROM_CO_TRY(RowMapper::make(table, schema()));
+  const RowMapper mapper = STROM_CO_TRY(page_mapper(table));
   std::vector<format::RowValue> keys;
   keys.reserve(rows.size());
   const int64_t nulled = nulled_values_;
@@ -173,13 +143,6 @@ async::Task<Result<std::vector<std::optional<format::RowValue>>>> Mirror::look_u
   co_return found;
 }
 
-Status Mirror::adopt(std::shared_ptr<const SourceTable> definition) {
-  if (definition_) STROM_TRY(check_succession(*definition_, *definition));
-  mapper_ = STROM_TRY(RowMapper::make(*definition, schema()));
-  definition_ = std::move(definition);
-  return {};
-}
-
 Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
   if (count <= applied_) return false;
   STROM_CHECK(mapper_ && definition_, "a definition is adopted before its changes");
@@ -208,31 +171,6 @@ Result<bool> Mirror::apply(model::SourcePosition count, SourceEvent& event) {
   }
   applied_ = count;
   return true;
-}
-
-Status Mirror::convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed) {
-  // It concerns an earlier row, and must not be reported with this one's key.
-  if (writer_->failure()) return *writer_->failure();
-  mapper.convert(row.values);
-  for (const InvalidValue& invalid : row.invalid) {
-    const model::Pipeline& pipeline = worker_.pipeline();
-    const bool in_key = mapper.is_key(invalid.column);
-    if (!in_key && needed == Needed::kKey) continue;
-    if (!in_key && pipeline.setting(model::pipeline_setting::kOnBadValue) == "null") {
-      ++nulled_values_;
-      continue;
-    }
-    const SourceColumn& column = table.columns[invalid.column];
-    return make_error(
-        ErrorCode::kCorruptRecord,
-        "column '{}' of the row with {} is '{}', which {} cannot hold; correct it in the source and run {}{}",
-        column.name, key_text(row.values, schema()), excerpt(invalid.text), column.type,
-        resync_command(pipeline, writer_->table().path.table),
-        in_key
-            ? ""
-            : fmt::format(", or store null with `strom ingest alter {} --on-bad-value null`", pipeline.name));
-  }
-  return {};
 }
 
 Status Mirror::name_row(Status written, const format::RowValue& row) const {

@@ -60,6 +60,7 @@ class Mirror {
   async::Task<Result<model::TableInfo>> clear_columns(model::TableInfo target, const SourceTable& table,
                                                       bool replace);
   async::Task<Result<std::vector<std::optional<format::RowValue>>>> look_up(KeyValues keys);
+  Result<RowMapper> page_mapper(const SourceTable& table) const;
   Status convert(SourceRow& row, const SourceTable& table, const RowMapper& mapper, Needed needed);
   Status name_row(Status written, const format::RowValue& row) const;
 

@@ -17,6 +17,7 @@ struct TableState {
   bool replace = false;  // a user has agreed that the target loses its rows and columns
   Phase phase = Phase::kNew;
   std::string broken = {};    // why only a resync can continue the table
+  std::string columns = {};   // what driver_columns.cc remembers, as UTF-8 text; it outlives a resync
   bool other_reader = false;  // It is broken because another reader has consumed the source's log.
 
   // The rest is set when the table leaves kNew.
@@ -37,7 +38,12 @@ struct TableState {
   bool is_consistent() const { return phase == Phase::kCopied && position >= consistent_at; }
   // Returns the state from which the target is emptied and copied again.
   TableState restarted() const {
-    return {.name = name, .target = target, .resync = resync, .replace = true, .count = count};
+    return {.name = name,
+            .target = target,
+            .resync = resync,
+            .replace = true,
+            .columns = columns,
+            .count = count};
   }
   friend bool operator==(const TableState&, const TableState&) = default;
 };

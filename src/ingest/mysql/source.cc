@@ -40,11 +40,11 @@ class MySqlSource final : public Source {
     return tables;
   }
 
-  Result<std::string> verify(const SourceTable& table, const std::string& earlier_marker) override {
+  Result<std::vector<Doubt>> verify(const SourceTable& table, const std::string& earlier_marker) override {
     STROM_TRY(expect_logged(table.name));
     const auto columns = STROM_TRY(catalog_.columns(table.name));
     STROM_TRY(verify_shapes(columns, earlier_marker));
-    return std::string();
+    return std::vector<Doubt>();
   }
 
   Status check_resumable(const std::string& state) override {

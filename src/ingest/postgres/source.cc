@@ -32,8 +32,9 @@ class PostgresSource final : public Source {
   Result<SourceFindings> check() override;
   Status unblock_writes() override { return slot_.unpublish_blocked(); }
   Result<std::vector<SourceTable>> describe() override;
-  Result<std::string> verify(const SourceTable& table, const std::string& earlier_marker) override {
-    return catalog_.verify(table.id, earlier_marker);
+  Result<std::vector<Doubt>> verify(const SourceTable& table, const std::string& earlier_marker) override {
+    const std::string reason = STROM_TRY(catalog_.verify(table.id, earlier_marker));
+    return reason.empty() ? std::vector<Doubt>() : std::vector<Doubt>{{.reason = reason}};
   }
   bool has_partition(const SourceTable& table, uint32_t partition) const override {
     const Result<const Relation*> relation = catalog_.find(table.id);
