@@ -19,6 +19,8 @@ constexpr Millis kLagResolution{250};
 Worker::Worker(client::Connection& connection, model::IngestJob job, Options options)
     : connection_(connection),
       job_(std::move(job)),
+      rules_(model::PipelineRules::of(job_.pipeline)),
+      verify_(job_.pipeline.verify),
       options_(std::move(options)),
       memory_(
           client::make_source_memory(loop(), static_cast<size_t>(options_.get(option::kIngestMemory).bytes))),
@@ -117,7 +119,8 @@ async::Task<Result<model::IngestOrders>> Worker::heartbeat(
   model::IngestHeartbeat request{.pipeline = pipeline().name,
                                  .worker = job_.worker,
                                  .checkpoint = std::move(checkpoint),
-                                 .sync_reached = sync_reached_};
+                                 .sync_reached = sync_reached_,
+                                 .verify_seen = verify_.last};
   if (sent_report_ != report_) request.report = sent_report_ = report_;
   Result<model::IngestOrders> orders = co_await client::ingest_heartbeat(
       connection_, std::move(request), scope_.deadline_after(kRequestTimeout));
@@ -131,6 +134,7 @@ async::Task<Result<model::IngestOrders>> Worker::heartbeat(
                          job_.worker);
   }
   sync_requested_ = orders->sync_requested;
+  if (orders->verify) verify_ = *orders->verify;
   co_return orders;
 }
 

@@ -11,7 +11,7 @@
 #include "base/options.h"
 #include "client/connection.h"
 #include "client/source_writer.h"
-#include "model/pipeline.h"
+#include "model/pipeline_rules.h"
 
 namespace strom::ingest {
 
@@ -32,6 +32,7 @@ class Worker {
   bool stopping() const { return stop_.stop_requested(); }
 
   const model::Pipeline& pipeline() const { return job_.pipeline; }
+  const model::PipelineRules& rules() const { return rules_; }
   const Options& options() const { return options_; }  // strom.ingest.* and strom.registry.*
   client::Connection& connection() const { return connection_; }
   async::EventLoop& loop() const { return connection_.loop(); }
@@ -72,12 +73,18 @@ class Worker {
   // Update report() first.
   void reach_sync(int64_t number);
 
+  // Returns the last `strom ingest verify` of a target table, which any heartbeat may change. It is open
+  // until a pass that began after it is reported in IngestTableReport::last_verify.
+  model::VerifyRequest verify_request(const std::string& table) const { return verify_.of(table); }
+
  private:
   async::Task<void> send_heartbeats();
   async::Task<Result<model::IngestOrders>> heartbeat(std::optional<model::PipelineCheckpoint> checkpoint);
 
   client::Connection& connection_;
   model::IngestJob job_;
+  const model::PipelineRules rules_;
+  model::VerifyRequests verify_;
   const Options options_;
   const std::shared_ptr<client::SourceMemory> memory_;
   const std::unique_ptr<async::Worker> thread_;

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "model/ids.h"
+#include "model/pipeline_repair.h"
 #include "model/properties.h"
 
 namespace strom::model {
@@ -29,6 +30,7 @@ inline constexpr std::string_view kPipelineCheckpointsNode = "/strom/ingest/chec
 
 // Keys of Pipeline::settings. Each is also the flag of `strom ingest create` and `strom ingest alter` that
 // sets it. Pipeline::validate() has checked the values. The first value listed applies if a key is absent.
+// More keys are in pipeline_registry.h and pipeline_rules.h.
 namespace pipeline_setting {
 inline constexpr std::string_view kPasswordFile = "password-file";  // an absolute path on the server
 inline constexpr std::string_view kCaFile = "source-ca-file";       // likewise
@@ -92,6 +94,8 @@ struct Pipeline {
   bool restored = false;
   int64_t resync_all = 0;                             // the revision of the last resync of everything, or 0
   std::map<std::string, int64_t> resync_tables = {};  // later resyncs, by target table
+  // A request does not change the revision, so a running worker gets it in its IngestOrders.
+  VerifyRequests verify = {};
 
   // Requires a valid `from`.
   PipelineSource source() const;
@@ -154,6 +158,15 @@ struct IngestTableReport {
   int64_t dead_letters = 0;
   int64_t nulled_values = 0;
   std::string error = {};  // why it is stopped, with the remedy
+
+  // The rest is only for databases, and quotes no row. A table stays kStreaming during a pass.
+  std::string unverified = {};                   // why its rows may differ from the source until a pass ends
+  std::optional<PassProgress> pass = {};         // the pass that runs or waits
+  std::optional<PassFindings> last_pass = {};    // of any kind
+  std::optional<PassFindings> last_verify = {};  // the answer to the last VerifyRequest
+  int64_t repaired_rows = 0;                     // written or deleted by all passes
+  bool source_gone = false;  // The source table was dropped or renamed. The state stays kStreaming.
+  std::vector<std::string> notes = {};  // lasting facts, such as children that are left out
   friend bool operator==(const IngestTableReport&, const IngestTableReport&) = default;
 };
 
@@ -197,12 +210,44 @@ struct IngestJob {
   friend bool operator==(const IngestJob&, const IngestJob&) = default;
 };
 
-// The one line on the standard output of `ingest-check` and `ingest-drop`, which are killed after 20 s. The
+// The values of PlannedTable::action. Readers accept others.
+namespace plan_action {
+inline constexpr std::string_view kMirror = "mirror";  // into a primary-key table
+inline constexpr std::string_view kAppend = "append";  // into a log table
+inline constexpr std::string_view kSkip = "skip";
+inline constexpr std::string_view kRefuse = "refuse";  // The check fails.
+}  // namespace plan_action
+
+struct PlannedColumn {
+  std::string name;
+  std::string type;  // in the target
+  friend bool operator==(const PlannedColumn&, const PlannedColumn&) = default;
+};
+
+// What a database pipeline will do with one table that it selects.
+struct PlannedTable {
+  std::string source;
+  std::string table = {};  // empty if it is skipped
+  std::string action = std::string(plan_action::kMirror);
+  std::vector<std::string> key = {};
+  std::string key_origin = {};  // such as "primary key", "unique index users_email" or "--key"
+  std::vector<std::string> bucket_key = {};
+  std::vector<std::string> excluded_columns = {};
+  std::vector<PlannedColumn> retyped_columns = {};  // by --column-type, or widened for the lake
+  std::optional<int64_t> estimated_rows = {};
+  std::vector<std::string> notes = {};  // Only --dry-run prints them, so add a warning for what matters.
+  friend bool operator==(const PlannedTable&, const PlannedTable&) = default;
+};
+
+// The one line on the standard output of `ingest-check`, `ingest-drop` and `ingest-paused`. The
 // check leaves nothing in the source or the cluster. The drop succeeds if there is nothing to remove.
 struct IngestJobResult {
   std::string error = {};                  // empty on success; may have several lines
-  std::vector<PipelineTable> tables = {};  // what the check found
+  std::vector<PipelineTable> tables = {};  // what the check found, without skipped tables
   std::vector<SourceWarning> warnings = {};
+  std::vector<PlannedTable> plan = {};          // of the check of a database
+  std::vector<IngestTableReport> reports = {};  // what `ingest-paused` read in the checkpoint
+  int64_t verify_request = 0;                   // The coordinator sets it for PipelineAction::kVerify.
 
   std::string to_json() const;
   static Result<IngestJobResult> parse_json(std::string_view text);
@@ -220,6 +265,7 @@ struct IngestHeartbeat {
   // log end after it got that number, and each table that is not stopped is consistent and acknowledged up to
   // there. The report must be at least as new.
   int64_t sync_reached = 0;
+  int64_t verify_seen = 0;  // the worker's VerifyRequests::last
 };
 
 struct IngestOrders {
@@ -228,6 +274,7 @@ struct IngestOrders {
   // If not empty, the checkpoint was not stored, because it lists these tables of other pipelines. The values
   // are the owners' names. The worker reports such a table as stopped, and checkpoints without it.
   std::map<std::string, std::string> foreign_tables = {};
+  std::optional<VerifyRequests> verify = {};  // absent if the worker has seen them
 };
 
 }  // namespace strom::model

@@ -7,16 +7,17 @@
 namespace strom::model {
 
 // The numbers are sent in requests.
-enum class PipelineAction : uint8_t { kCreate, kAlter, kPause, kResume, kResync, kDrop };
+enum class PipelineAction : uint8_t { kCreate, kAlter, kPause, kResume, kResync, kDrop, kVerify };
 
 struct PipelineChange {
   PipelineAction action = PipelineAction::kCreate;
   // kCreate reads what the user gives. kAlter also reads the ID and the revision, which must be the current
   // ones. The other actions read only the name.
   Pipeline pipeline;
-  std::vector<std::string> tables = {};  // kResync: source or target names; empty for everything
+  std::vector<std::string> tables = {};  // kResync and kVerify: source or target names; empty for all
   bool force = false;                    // kDrop: even if the source cannot be cleaned up
   bool dry_run = false;                  // kCreate and kAlter: only check
+  bool full_speed = false;               // kVerify
 };
 
 enum class PipelineState : uint8_t {
