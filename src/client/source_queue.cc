@@ -23,8 +23,11 @@ SourceBatch source_batch_part(model::SourceId source, const SourceBatch& whole, 
   const auto view = format::KvBatchView::parse(whole.bytes.view()).value();
   const std::vector<format::KvRecord> records = view.records().value();
   const SourcePoint last{source, whole.rows[end - 1]};
-  SourceBatch part{
-      .serial = whole.serial, .end = last.position, .moves = whole.moves, .columns = whole.columns};
+  SourceBatch part{.serial = whole.serial,
+                   .end = last.position,
+                   .moves = whole.moves,
+                   .columns = whole.columns,
+                   .repairs = whole.repairs};
   format::KvBatchBuilder builder({view.schema(), last.writer(), last.sequence()});
   for (size_t i = begin; i < end; ++i) {
     if (records[i].is_delete()) {
@@ -40,14 +43,20 @@ SourceBatch source_batch_part(model::SourceId source, const SourceBatch& whole, 
 
 }  // namespace
 
+SourcePosition SourceQueue::last() const {
+  if (encoder_ != nullptr) return open_.end;
+  return sealed_.empty() ? stored_ : sealed_.back().end;
+}
+
 uint64_t SourceQueue::oldest_serial() const {
   if (!sealed_.empty()) return sealed_.front().serial;
   return encoder_ != nullptr ? open_.serial : UINT64_MAX;
 }
 
-bool SourceQueue::accepts(SourcePosition at, bool moves, std::span<const int32_t> columns,
-                          size_t max_bytes) const {
-  if (encoder_ == nullptr || moves != open_.moves || !std::ranges::equal(columns, open_.columns))
+bool SourceQueue::accepts(SourcePosition at, bool moves, std::span<const int32_t> columns, size_t max_bytes,
+                          bool repairs) const {
+  if (encoder_ == nullptr || moves != open_.moves || repairs != open_.repairs ||
+      !std::ranges::equal(columns, open_.columns))
     return false;
   if (at == open_.end) return moves || open_bytes_ < max_bytes;
   // An encoder can change only the part of the position that is in the sequence.
@@ -91,6 +100,8 @@ size_t SourceQueue::window() const {
   size_t count = 0;
   size_t bytes = 0;
   for (const SourceBatch& batch : sealed_) {
+    // A repair names the end offset of the previous batch, which only its acknowledgement tells.
+    if (batch.repairs && count > 0) break;
     bytes += batch.bytes.size();
     // If a batch that keeps the position fails, the leader would still accept the next one.
     if (++count == kSourceWindowBatches || bytes >= kSourceWindowBytes || !batch.moves) break;
@@ -109,6 +120,11 @@ void SourceQueue::acknowledge() {
   const SourcePosition end = pop().end;
   STROM_CHECK(end >= stored_, "source {} went from position {} back to {}", source_, stored_, end);
   stored_ = end;
+}
+
+void SourceQueue::discard() {
+  const SourceBatch batch = pop();
+  STROM_CHECK(!batch.moves, "source {} would lose its changes up to position {}", source_, batch.end);
 }
 
 Result<size_t> SourceQueue::skip_to(SourcePosition position) {

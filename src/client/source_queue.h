@@ -19,6 +19,8 @@ struct SourceBatch {
   std::vector<int32_t> columns = {};             // of a partial update
   std::vector<model::SourcePosition> rows = {};  // the position of each row
   Slice bytes = {};                              // empty until the batch is sealed
+  bool claims = false;                           // It is the empty batch that begins a repair.
+  bool repairs = false;                          // It is sent only while the claim holds.
 };
 
 class SourceQueue {
@@ -29,6 +31,8 @@ class SourceQueue {
 
   model::SourceId source() const { return source_; }
   model::SourcePosition stored() const { return stored_; }
+  // Returns the position after all batches.
+  model::SourcePosition last() const;
   bool empty() const { return sealed_.empty() && encoder_ == nullptr; }
   const std::deque<SourceBatch>& sealed() const { return sealed_; }
   // Returns UINT64_MAX if there is no batch.
@@ -36,8 +40,8 @@ class SourceQueue {
   size_t memory_bytes() const { return sealed_bytes_ + open_bytes_; }
 
   // Whether a batch is open, and such a row may join it. The rows of one change always share a batch.
-  bool accepts(model::SourcePosition at, bool moves, std::span<const int32_t> columns,
-               size_t max_bytes) const;
+  bool accepts(model::SourcePosition at, bool moves, std::span<const int32_t> columns, size_t max_bytes,
+               bool repairs = false) const;
   // Seals the open batch and opens another. The encoder has the writer ID of `batch.end`.
   void open(SourceBatch batch, std::unique_ptr<BatchEncoder> encoder);
   // Adds a row to the open batch, or fails as the encoder does.
@@ -50,6 +54,8 @@ class SourceQueue {
   size_t window() const;
   // Removes the first batch, which the bucket has committed.
   void acknowledge();
+  // Removes the first batch, which keeps the position, without its being committed.
+  void discard();
   // Takes a committed position of at least stored(), and removes and counts the rows that the bucket has.
   // kOutOfOrderSequence if it has only a part of a log batch.
   Result<size_t> skip_to(model::SourcePosition position);

@@ -24,9 +24,14 @@ struct SourceRequest {
   std::vector<int32_t> columns = {};
 };
 
-// Returns the backpressure of the bucket, from 0 to 1.
+// Only a primary-key table fills it.
+struct SourceAnswer {
+  float pressure = 0;  // from 0 to 1
+  std::optional<model::Offset> end = std::nullopt;
+};
+
 template <rpc::ApiKey kKey, class Request, class Response>
-Task<Result<float>> send_source_batch(Channel channel, SourceRequest batch, Deadline deadline) {
+Task<Result<SourceAnswer>> send_source_batch(Channel channel, SourceRequest batch, Deadline deadline) {
   Request request{.acks = -1, .table = batch.bucket.table, .timeout = batch.timeout};
   request.buckets.push_back({.bucket = batch.bucket.bucket,
                              .records = std::move(batch.records),
@@ -38,8 +43,9 @@ Task<Result<float>> send_source_batch(Channel channel, SourceRequest batch, Dead
   if (response.buckets.size() != 1)
     co_return make_error(ErrorCode::kNetwork, "the response is missing {}", batch.bucket);
   if (response.buckets[0].error) co_return *response.buckets[0].error;
-  if constexpr (kKey == rpc::ApiKey::kPutKv) co_return response.buckets[0].pressure.value_or(0.0F);
-  co_return 0.0F;
+  if constexpr (kKey == rpc::ApiKey::kPutKv)
+    co_return SourceAnswer{response.buckets[0].pressure.value_or(0.0F), response.buckets[0].log_end_offset};
+  co_return SourceAnswer{};
 }
 
 }  // namespace
@@ -133,9 +139,14 @@ Task<Status> SourceSender::deliver(Lane& lane) {
   const model::SourcePosition before = lane.queue.stored();
   Backoff backoff(connection_.options().retry);
   while (true) {
+    if (lane.queue.sealed().front().repairs && !lane.claim) {
+      lane.queue.discard();
+      break;
+    }
     const Status sent = co_await send_window(lane, connection_.attempt(deadline));
     if (sent.ok() || (sent.code() == ErrorCode::kRecordTooLarge && lane.queue.halve_first())) break;
     if (sent.code() == ErrorCode::kOutOfOrderSequence) {
+      lane.claim.reset();
       STROM_CO_TRY(co_await adopt_stored_position(lane, deadline));
     } else if (sent.code() == ErrorCode::kRecordTooLarge) {
       co_return reword(sent.error(),
@@ -171,9 +182,9 @@ Task<Status> SourceSender::send_window(Lane& lane, Deadline deadline) {
       table_.has_primary_key()
           ? &send_source_batch<rpc::ApiKey::kPutKv, rpc::PutKvRequest, rpc::PutKvResponse>
           : &send_source_batch<rpc::ApiKey::kProduceLog, rpc::ProduceLogRequest, rpc::ProduceLogResponse>;
-  model::SourceCondition condition{lane.queue.stored(),
-                                   initial_.buckets[static_cast<size_t>(lane.bucket.value)].loss_epoch};
-  std::vector<Task<Result<float>>> calls;
+  model::SourceCondition condition{
+      lane.queue.stored(), initial_.buckets[static_cast<size_t>(lane.bucket.value)].loss_epoch, lane.claim};
+  std::vector<Task<Result<SourceAnswer>>> calls;
   for (size_t i = 0, count = lane.queue.window(); i < count; ++i) {
     const SourceBatch& batch = lane.queue.sealed()[i];
     calls.push_back(send(channel,
@@ -181,10 +192,13 @@ Task<Status> SourceSender::send_window(Lane& lane, Deadline deadline) {
                           connection_.server_timeout(), condition, batch.bytes, batch.columns},
                          deadline));
     condition.follows = batch.end;
+    condition.source_end.reset();
   }
   float pressure = 0;
-  for (Result<float>& result : co_await async::when_all(scope_.loop(), std::move(calls))) {
-    pressure = STROM_CO_TRY(std::move(result));
+  for (Result<SourceAnswer>& result : co_await async::when_all(scope_.loop(), std::move(calls))) {
+    const SourceAnswer answer = STROM_CO_TRY(std::move(result));
+    pressure = answer.pressure;
+    if (lane.claim || lane.queue.sealed().front().claims) lane.claim = answer.end;
     totals_.rows_written += lane.queue.sealed().front().rows.size();
     totals_.bytes_written += lane.queue.sealed().front().bytes.size();
     lane.queue.acknowledge();

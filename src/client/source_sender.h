@@ -38,6 +38,8 @@ class SourceSender {
     async::Instant due = {};  // when the open batch is sealed
     size_t charged_bytes = 0;
     bool running = false;
+    // The offset after the lane's last batch, as long as nobody else has written since a repair began.
+    std::optional<model::Offset> claim = std::nullopt;
   };
 
   // `table` outlives the sender, and `options.memory` is set.

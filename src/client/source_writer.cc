@@ -76,6 +76,7 @@ struct SourceRow {
   ChangeType change = ChangeType::kUpdateAfter;
   bool moves = true;
   std::span<const int32_t> columns = {};
+  bool repairs = false;
 };
 
 Status check_source_point(SourcePoint point) {
@@ -133,7 +134,7 @@ Result<SourceSender::Lane*> SourceWriter::State::route(const SourceRow& row) {
         row.at.source, layout.table.path, at, previous);
   }
   STROM_TRY(sender.check_era(row.at, stored));
-  if (row.moves ? model::era_of(at) > model::era_of(stored) : at > stored) {
+  if (row.moves || row.repairs ? model::era_of(at) > model::era_of(stored) : at > stored) {
     return make_error(ErrorCode::kInvalidConfig,
                       "source {} has a row at position {}, but bucket {} of {} is at {}; advance it first",
                       row.at.source, at, bucket, layout.table.path, stored);
@@ -149,19 +150,20 @@ Status SourceWriter::State::check_values(const SourceRow& row) {
 }
 
 Status SourceWriter::State::add(Lane& lane, const SourceRow& row) {
-  const model::SourcePosition at = row.at.position;
-  if (row.moves ? at <= lane.queue.stored() : at < lane.queue.stored()) {
+  const model::SourcePosition at = row.repairs ? lane.queue.last() : row.at.position;
+  if (row.moves ? at <= lane.queue.stored() : row.at.position < lane.queue.stored()) {
     // A replay must reject the same rows, because their dead letters may have been lost.
     STROM_TRY(check_values(row));
     ++sender.totals().rows_skipped;
     return {};
   }
-  if (!lane.queue.accepts(at, row.moves, row.columns, sender.options().batch_bytes)) {
+  if (!lane.queue.accepts(at, row.moves, row.columns, sender.options().batch_bytes, row.repairs)) {
     lane.queue.open({.serial = sender.begin_batch(lane),
                      .end = at,
                      .moves = row.moves,
-                     .columns = {row.columns.begin(), row.columns.end()}},
-                    layout.encoder(row.at));
+                     .columns = {row.columns.begin(), row.columns.end()},
+                     .repairs = row.repairs},
+                    layout.encoder({row.at.source, at}));
   }
   const size_t before = lane.queue.memory_bytes();
   STROM_TRY(lane.queue.add(at, row.values, row.change));
@@ -175,7 +177,7 @@ Status SourceWriter::State::add(Lane& lane, const SourceRow& row) {
 Status SourceWriter::State::take(const SourceRow& row) {
   Lane& lane = *STROM_TRY(route(row));
   Status added = add(lane, row);
-  if (added.ok()) last[row.at.source] = row.at.position;
+  if (added.ok() && !row.repairs) last[row.at.source] = row.at.position;
   sender.schedule(lane);
   return added;
 }
@@ -258,12 +260,54 @@ Task<Status> SourceWriter::advance(SourcePoint to, Deadline deadline) {
     State::Lane& lane = sender.lane(to.source, model::BucketId(bucket));
     STROM_CO_TRY(sender.check_era(to, lane.queue.stored()));
     lane.queue.seal();
-    if ((lane.queue.empty() ? lane.queue.stored() : lane.queue.sealed().back().end) >= to.position) continue;
+    if (lane.queue.last() >= to.position) continue;
     lane.queue.push({.serial = sender.begin_batch(lane),
                      .end = to.position,
                      .bytes = Slice::own(state_->layout.empty_batch(to))});
   }
   co_return co_await sender.flush(deadline);
+}
+
+Task<Status> SourceWriter::begin_repair(SourcePoint at, Deadline deadline) {
+  STROM_CO_TRY(check_source_point(at));
+  if (!table().has_primary_key()) {
+    co_return make_error(ErrorCode::kNonPrimaryKeyTable,
+                         "table {} has no primary key, so it cannot be repaired", table().path);
+  }
+  SourceSender& sender = state_->sender;
+  // No repair of an earlier claim may be sent under the new one.
+  STROM_CO_TRY(co_await sender.flush(deadline));
+  for (int32_t bucket = 0; bucket < state_->bucket_count(); ++bucket) {
+    State::Lane& lane = sender.lane(at.source, model::BucketId(bucket));
+    STROM_CO_TRY(sender.check_era(at, lane.queue.stored()));
+    lane.claim.reset();
+    const model::SourcePosition end = lane.queue.last();
+    if (end > at.position) continue;
+    lane.queue.push({.serial = sender.begin_batch(lane),
+                     .end = end,
+                     .moves = false,
+                     .bytes = Slice::own(state_->layout.empty_batch({at.source, end})),
+                     .claims = true});
+  }
+  co_return co_await sender.flush(deadline);
+}
+
+Status SourceWriter::repair(SourcePoint at, const RowValue& row, std::span<const int32_t> columns) {
+  if (!columns.empty()) STROM_TRY(state_->layout.check_columns(columns));
+  if (columns.size() == row.fields.size()) columns = {};
+  return state_->take({.at = at, .values = row, .moves = false, .columns = columns, .repairs = true});
+}
+
+Status SourceWriter::repair_remove(SourcePoint at, const RowValue& row) {
+  return state_->take(
+      {.at = at, .values = row, .change = ChangeType::kDelete, .moves = false, .repairs = true});
+}
+
+bool SourceWriter::repair_holds(model::SourceId source) const {
+  for (int32_t bucket = 0; bucket < state_->bucket_count(); ++bucket) {
+    if (!state_->sender.lane(source, model::BucketId(bucket)).claim) return false;
+  }
+  return !failure();
 }
 
 Task<Status> SourceWriter::refresh_schema(model::SchemaId at_least, Deadline deadline) {

@@ -102,6 +102,21 @@ class SourceWriter {
   // changes from P + 2 on.
   async::Task<Status> advance(model::SourcePoint to, async::Deadline deadline);
 
+  // --- Repairing a primary-key table between its changes. These rows take no position, and are written in
+  // order with the changes. All servers must have the feature ingest-repair. `at` is the position after the
+  // caller's last change, or that of the last advance().
+
+  // Claims every bucket with an empty batch, and flushes. That voids the repairs of other writers, and
+  // earlier ones that are still on their way. Call it before reading the rows that a repair relies on.
+  async::Task<Status> begin_repair(model::SourcePoint at, async::Deadline deadline);
+  // Upserts `columns`, as update() does, or the whole row if there are none.
+  Status repair(model::SourcePoint at, const format::RowValue& row, std::span<const int32_t> columns = {});
+  Status repair_remove(model::SourcePoint at, const format::RowValue& row);
+  // If this holds after a flush(), all repairs since begin_repair() were written once. It ends if another
+  // writer has written to a bucket, a retry was refused, or a bucket is past `at`. The bucket's repairs are
+  // then dropped, but its changes are not. Begin again, and read the rows again.
+  bool repair_holds(model::SourceId source) const;
+
   // Loads the table's newest schema, which later rows must have, and waits until its ID is `at_least`.
   async::Task<Status> refresh_schema(model::SchemaId at_least, async::Deadline deadline);
 

@@ -130,6 +130,9 @@ Task<Result<KvTablet::Write>> KvTablet::merge(PutRequest request) {
 
   async::Turns::Turn turn = co_await turns_.next();
   STROM_CO_TRY(usable());
+  // The turn keeps other batches out until this one has its offsets.
+  if (request.source && request.source->source_end)
+    STROM_CO_TRY(log_.sources().check_end(batch.writer(), *request.source->source_end));
   STROM_CO_TRY(make_room(request.records.size()));
   const std::shared_ptr<Table> table = spec_.table;
   STROM_CO_TRY(check_schema(*table, batch.schema()));

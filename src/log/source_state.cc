@@ -38,6 +38,14 @@ Status SourceState::admit(const format::LogBatchHeader& batch,
   return {};
 }
 
+Status SourceState::check_end(model::WriterId writer, model::Offset end) const {
+  if (model::SourcePoint::is_source(writer)) {
+    const auto found = entries_.find(model::SourcePoint::of(writer, model::BatchSequence(0)).source);
+    if (found != entries_.end() && found->second.last_offset.next() == end) return {};
+  }
+  return make_error(ErrorCode::kOutOfOrderSequence, "the source's last batch does not end at offset {}", end);
+}
+
 void SourceState::restart_at(model::Offset offset) {
   entries_.clear();
   known_from_ = offset;

@@ -32,6 +32,8 @@ class SourceState {
   // Decides whether a leader may append a batch that has a source's writer ID or a position to follow.
   // kOutOfOrderSequence: the stored position is another one. Other errors are permanent.
   Status admit(const format::LogBatchHeader& batch, std::optional<model::SourcePosition> follows) const;
+  // Returns kOutOfOrderSequence unless the last batch of this writer's source ends at `end`.
+  Status check_end(model::WriterId writer, model::Offset end) const;
   void set(model::SourceId source, const Entry& entry) { entries_[source] = entry; }
   // Forgets all entries, because the log continues at `offset` after batches that are unknown.
   void restart_at(model::Offset offset);

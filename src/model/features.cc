@@ -12,8 +12,9 @@ namespace strom::model {
 const Features& supported_features() {
   static const Features features{
       std::string(feature::kConsumerGroups), std::string(feature::kDisklessTables),
-      std::string(feature::kIngest),         std::string(feature::kKafkaTopics),
-      std::string(feature::kLakeLayout),     std::string(feature::kPeerIdentity),
+      std::string(feature::kIngest),         std::string(feature::kIngestRepair),
+      std::string(feature::kKafkaTopics),    std::string(feature::kLakeLayout),
+      std::string(feature::kPeerIdentity),
   };
   return features;
 }

@@ -23,6 +23,8 @@ inline constexpr std::string_view kKafkaTopics = "kafka-topics";
 inline constexpr std::string_view kConsumerGroups = "consumer-groups";
 // Logs may hold the source positions of ingest pipelines, which must never expire.
 inline constexpr std::string_view kIngest = "ingest";
+// A source's batch may name the end of the previous one, which an older leader would not check.
+inline constexpr std::string_view kIngestRepair = "ingest-repair";
 // A table may have table.storage=object, whose writes an older server would acknowledge from its disk.
 inline constexpr std::string_view kDisklessTables = "diskless-tables";
 }  // namespace feature

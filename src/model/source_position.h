@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "model/ids.h"
 
@@ -50,6 +51,8 @@ struct SourcePoint {
 struct SourceCondition {
   SourcePosition follows;      // the stored position
   LeaderEpoch loss_epoch{-1};  // see LeaderAndIsr::loss_epoch
+  // The offset after the source's last batch. Only primary-key tables check it.
+  std::optional<Offset> source_end = std::nullopt;
   friend bool operator==(const SourceCondition&, const SourceCondition&) = default;
 };
 

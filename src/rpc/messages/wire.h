@@ -215,6 +215,7 @@ Bucket read_records_bucket(Reader reader, const Slice& body) {
   Bucket bucket;
   std::optional<int32_t> id;
   std::optional<Slice> records;
+  std::optional<model::Offset> source_end;
   model::LeaderEpoch loss_epoch(-1);
   while (reader.next()) {
     switch (reader.tag_and_type()) {
@@ -239,13 +240,16 @@ Bucket read_records_bucket(Reader reader, const Slice& body) {
       case tag(1001, kVarint):
         loss_epoch.value = reader.get_int32();
         break;
+      case tag(1002, kVarint):
+        source_end.emplace(reader.get_int64());
+        break;
       default:
         reader.skip();
     }
   }
   bucket.bucket = model::BucketId(required(id, "bucket_id"));
   bucket.records = required(std::move(records), "records");
-  if (bucket.source) bucket.source->loss_epoch = loss_epoch;
+  if (bucket.source) *bucket.source = {bucket.source->follows, loss_epoch, source_end};
   return bucket;
 }
 template <class Sink, class Bucket>
@@ -258,6 +262,7 @@ void put_records_bucket(Sink& sink, const Bucket& bucket) {
   if (!bucket.source) return;
   put(sink, 1000, bucket.source->follows);
   put(sink, 1001, bucket.source->loss_epoch);
+  put(sink, 1002, bucket.source->source_end);
 }
 
 // What every answer about a bucket begins with: its ids, and the error if there is one.

@@ -1,4 +1,6 @@
 // The contract of SourceWriter against whole servers, one situation at a time.
+#include <random>
+
 #include <gtest/gtest.h>
 
 #include "tests/sim/sources/source_world.h"
@@ -62,6 +64,69 @@ TEST(SourceWrites, ALateCopyDoesNotOverwriteAChange) {
   write_positions(w, *w.open().value(), 1, 1).value();
   copy_row(w, late, point(0), 0).value();
   EXPECT_EQ(w.histories(), (Histories{{1, {1}}}));
+}
+
+// Returns whether the repair of row 1 was written.
+bool repair_row(SourceWorld& w, SourceWriter& writer, int64_t at, int64_t value) {
+  w.call([&] { return writer.repair(point(at), source_row(1, value)); }).value();
+  w.run(writer.flush(w.until())).value();
+  return writer.repair_holds(point(at).source);
+}
+
+TEST(SourceWrites, RepairsKeepTheirOrderAmongChangesAndTakeNoPosition) {
+  for (uint64_t seed = 1; seed <= 3; ++seed) {
+    SourceWorld w(seed, {.buckets = 3});
+    SourceWriter& writer = *w.open().value();
+    w.run(writer.begin_repair(point(0), w.until())).value();
+    std::mt19937_64 random(seed);
+    Histories expected;
+    int64_t position = 0;
+    for (int64_t value = 1; value <= 200; ++value) {
+      const auto id = static_cast<int64_t>(random() % 8);
+      const format::RowValue row = source_row(id, value);
+      std::vector<int64_t>& history = expected[id];
+      const uint64_t kind = random() % (history.empty() || history.back() == SourceWorld::kDeleted ? 3 : 4);
+      w.call([&] {
+         if (kind == 0) return writer.write(point(++position), row);
+         if (kind == 1) return writer.repair(point(position), row);
+         if (kind == 2) return writer.repair(point(position), source_row(id, value, {}), std::array{0, 1});
+         return writer.repair_remove(point(position), row);
+       }).value();
+      history.push_back(kind == 3 ? SourceWorld::kDeleted : value);
+    }
+    EXPECT_EQ(w.run(writer.checkpoint(w.until())).value().highest(point(0).source), point(position).position);
+    EXPECT_TRUE(writer.repair_holds(point(0).source));
+    EXPECT_EQ(w.histories(), expected);
+  }
+}
+
+TEST(SourceWrites, APausedWriterDoesNotUndoALaterRepair) {
+  for (const int64_t changes : {0, 1}) {
+    SourceWorld w(1, {});
+    SourceWriter& paused = *w.open().value();
+    w.run(paused.begin_repair(point(0), w.until())).value();
+    SourceWriter& successor = *w.open().value();
+    w.run(successor.begin_repair(point(0), w.until())).value();
+    EXPECT_TRUE(repair_row(w, successor, 0, 20));
+    write_positions(w, paused, 1, changes).value();
+    EXPECT_FALSE(repair_row(w, paused, changes, 10));
+    EXPECT_EQ(w.histories(), changes == 0 ? (Histories{{1, {20}}}) : (Histories{{1, {20, 1}}}));
+    w.run(paused.begin_repair(point(changes), w.until())).value();
+    EXPECT_TRUE(repair_row(w, paused, changes, 30));
+    EXPECT_EQ(w.histories().at(1).back(), 30);
+  }
+}
+
+TEST(SourceWrites, ARepairDoesNotOverwriteALaterChange) {
+  SourceWorld w(1, {});
+  SourceWriter& late = *w.open().value();
+  w.run(late.begin_repair(point(0), w.until())).value();
+  write_positions(w, *w.open().value(), 1, 2).value();
+  EXPECT_FALSE(repair_row(w, late, 0, 10));
+  write_positions(w, late, 1, 1).value();
+  w.run(late.begin_repair(point(1), w.until())).value();
+  EXPECT_FALSE(repair_row(w, late, 1, 10));
+  EXPECT_EQ(w.histories(), (Histories{{1, {1, 2}}}));
 }
 
 TEST(SourceWrites, NoChangeFollowsACopyThatMayBeLost) {
