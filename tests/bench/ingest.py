@@ -34,6 +34,7 @@ from server import Server
 COLUMNS = ["id BIGINT", "customer INT", "total DECIMAL(12, 2)", "placed TIMESTAMP(6)", "status STRING", "note STRING"]
 TABLE, TRANSACTION_ROWS, LIMIT_S = "fluss.orders", 100, 120
 TARGET_MS, TARGET_RATIO, FLAT_RATIO = 200, 5, 1.5
+REPAIR_PAIRS = 3
 FIGURES = [
     (f"{phase}_{figure}", f"{title}, {what}", unit, False)
     for phase, title in [("copy", "Initial copy"), ("stream", "Change stream")]
@@ -126,10 +127,13 @@ class Side:
 
     def copy_and_drop(self) -> dict[str, float]:
         figures = self.copy()
+        self.drop()
+        return figures
+
+    def drop(self) -> None:
         self.stop()
         cli.strom(self.server, "table", "drop", TABLE)
         self.table_id = None
-        return figures
 
     def follow(self) -> None:
         self.copy()
@@ -219,13 +223,80 @@ def memory_is_flat(rows: int) -> bool:
     return all(large <= FLAT_RATIO * small for small, large in zip(*peaks, strict=True))
 
 
+def copy_and_compare(side: Side) -> tuple[float, float, float]:
+    """Returns the seconds of a first copy and of a verification at full speed, and the peak memory of the latter."""
+    pipeline, began = Pipeline(side.server, "bench"), time.monotonic()
+    side.start()
+    side.await_key(side.last)
+    copy_s = time.monotonic() - began
+    pipeline.sync()
+    take_peak_mib(side.pid)
+    began = time.monotonic()
+    [table] = pipeline.run("verify", "--full-speed")["tables"]
+    assert (table["result"], table["compared"]) == ("equal", side.last)
+    return copy_s, time.monotonic() - began, take_peak_mib(side.pid)
+
+
+def repair_all_rows(side: Side) -> tuple[float, float, float, float]:
+    """Returns a repair's seconds, the share of them that the source spends in queries, and the p50 and p99 of changes meanwhile."""
+    pipeline, chance, samples = Pipeline(side.server, "bench"), random.Random(1), []
+    busy, probes = 0, 0
+    active = "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND backend_type = 'client backend'"
+    side.source.execute("ALTER TABLE orders ADD flag int DEFAULT 1")
+    pipeline.wait_for(lambda status: status["tables"][0].get("unverified"))
+    began = time.monotonic()
+    while not samples or pipeline.tables()["orders"].get("unverified"):
+        for _ in range(20):
+            time.sleep(chance.uniform(0, 0.05))
+            busy, probes = busy + side.source.execute(active).fetchone()[0] - 1, probes + 1
+            samples.append(side.latency_ms())
+    seconds = time.monotonic() - began
+    assert sql.values(side.server, f"SELECT sum(flag)::bigint FROM {TABLE}") == [(side.last,)]
+    percentiles = statistics.quantiles(samples, n=100, method="inclusive")
+    return seconds, busy / probes, percentiles[49], percentiles[98]
+
+
+def repair_targets(rows: int) -> dict[str, bool]:
+    print("\n| Rows | First copy | Verification | Its peak memory |\n|---|---:|---:|---:|", flush=True)
+    medians = []
+    for size in (max(rows // 10, 1), rows):
+        with contextlib.ExitStack() as stack:
+            side, pairs = Side(stack, size), []
+            for _ in range(REPAIR_PAIRS):
+                if pairs:
+                    side.drop()
+                pairs.append(copy_and_compare(side))
+                print(page.line([f"{size:,}", *(f"{s:.1f} s" for s in pairs[-1][:2]), f"{pairs[-1][2]:.0f} MiB"]), flush=True)
+            medians.append([statistics.median(figures) for figures in zip(*pairs, strict=True)])
+            if size == rows:
+                seconds, load, p50, p99 = repair_all_rows(side)
+    print("\n| Repair of all rows | Source busy | Commit to lookup, p50 | p99 |\n|---|---:|---:|---:|")
+    print(page.line([f"{seconds:.0f} s", f"{load:.0%}", f"{p50:.0f} ms", f"{p99:.0f} ms"]), flush=True)
+    (_, _, small_peak), (copy_s, verify_s, peak) = medians
+    return {
+        "a verification as fast as the copy": verify_s <= copy_s,
+        "flat memory of a verification": peak <= FLAT_RATIO * small_peak,
+        f"p99 of {TARGET_MS} ms during a repair": p99 <= TARGET_MS,
+    }
+
+
+def report_misses(met: dict[str, bool]) -> int:
+    if missed := [name for name in met if not met[name]]:
+        comparison.log(f"missed: {'; '.join(missed)}")
+    return int(bool(missed))
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=comparison.positive, default=100_000, help="rows per slice (default: %(default)s)")
     parser.add_argument("--commits", type=comparison.positive, default=200, help="latency samples (default: %(default)s)")
     parser.add_argument("--no-flink", action="store_true", help="measure only Strom's latency and memory")
+    parser.add_argument("--repair-rows", type=comparison.positive, default=5_000_000, help="rows to repair (default: %(default)s)")
+    parser.add_argument("--only-repair", action="store_true", help="measure only a verification and a repair")
     comparison.add_options(parser, baseline=None)
     arguments = parser.parse_args()
+    if arguments.only_repair:
+        return report_misses(repair_targets(arguments.repair_rows))
     run, groups, met = comparison.Run("ingest", arguments), {page.INGEST: FIGURES}, {}
     with contextlib.ExitStack() as stack:
         engines = {"Strom": Side(stack, arguments.rows)}
@@ -244,11 +315,10 @@ def main() -> int:
         for side in engines.values():
             side.verify()
     met["flat memory"] = memory_is_flat(arguments.rows)
-    if missed := [name for name in met if not met[name]]:
-        comparison.log(f"missed: {'; '.join(missed)}")
+    met |= repair_targets(arguments.repair_rows)
     if not arguments.no_flink:
         run.finish("./dev bench ingest", groups, f"with {arguments.rows:,} rows")
-    return int(bool(missed))
+    return report_misses(met)
 
 
 if __name__ == "__main__":
