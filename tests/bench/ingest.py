@@ -238,7 +238,7 @@ def copy_and_compare(side: Side) -> tuple[float, float, float]:
 
 
 def repair_all_rows(side: Side) -> tuple[float, float, float, float]:
-    """Returns a repair's seconds, the share of them that the source spends in queries, and the p50 and p99 of changes meanwhile."""
+    """Returns a repair's seconds, the share that the source spends in queries, and the p50 and p99 of changes meanwhile."""
     pipeline, chance, samples = Pipeline(side.server, "bench"), random.Random(1), []
     busy, probes = 0, 0
     active = "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND backend_type = 'client backend'"
@@ -291,7 +291,7 @@ def main() -> int:
     parser.add_argument("--rows", type=comparison.positive, default=100_000, help="rows per slice (default: %(default)s)")
     parser.add_argument("--commits", type=comparison.positive, default=200, help="latency samples (default: %(default)s)")
     parser.add_argument("--no-flink", action="store_true", help="measure only Strom's latency and memory")
-    parser.add_argument("--repair-rows", type=comparison.positive, default=5_000_000, help="rows to repair (default: %(default)s)")
+    parser.add_argument("--repair-rows", type=comparison.positive, default=5_000_000, help="table size (default: %(default)s)")
     parser.add_argument("--only-repair", action="store_true", help="measure only a verification and a repair")
     comparison.add_options(parser, baseline=None)
     arguments = parser.parse_args()
