@@ -12,24 +12,32 @@ from ingest_fixtures import LIMIT_S, Pipeline, worker_pids
 from installs import conda_prefix
 
 FLAVORS = ["mariadb", pytest.param("mysql", marks=pytest.mark.full)]
+NEWEST_FLAVORS = ["mariadb", pytest.param("newest_mysql", marks=pytest.mark.full)]
+NEWEST_MYSQL_VERSION = "9.6.0"
 MYSQL_VERSION = os.environ.get("STROM_MYSQL_VERSION", "8.4.2")
 PASSWORD = "s3cret of the source"
 
 
-def installed_mysqld():
+def installed_mysqld(version=MYSQL_VERSION):
     try:
-        return conda_prefix(f"mysql-{MYSQL_VERSION}", f"mysql-server={MYSQL_VERSION}") / "bin/mysqld"
+        return conda_prefix(f"mysql-{version}", f"mysql-server={version}") / "bin/mysqld"
     except FileNotFoundError:
         pytest.skip("micromamba is needed to install MySQL from conda-forge")
+
+
+def installed_newest_mysqld():
+    return installed_mysqld(NEWEST_MYSQL_VERSION)
 
 
 class SourceServer(MariaDb):
     """A server that can be restarted with other options. Its user `strom` has only the documented privileges."""
 
-    def __init__(self, directory, flavor):
+    def __init__(self, directory, flavor, *options):
         super().__init__(directory)
         self.is_mariadb = flavor == "mariadb"
-        self.executable = "/usr/sbin/mariadbd" if self.is_mariadb else installed_mysqld()
+        installers = {"mysql": installed_mysqld, "newest_mysql": installed_newest_mysqld}
+        self.executable = "/usr/sbin/mariadbd" if self.is_mariadb else installers[flavor]()
+        self.options = list(options)
         self.data = self.directory / "source"
         self.password_file = self.directory / "password"
         self.storage = ["--no-defaults", f"--datadir={self.data}", *(["--user=root"] if os.getuid() == 0 else [])]
@@ -62,6 +70,7 @@ class SourceServer(MariaDb):
         options = ["--bind-address=127.0.0.1", f"--port={self.port}", "--socket=source.sock", "--max-allowed-packet=64M"]
         options += ["--server-id=1", "--log-bin=binlog", "--binlog-format=ROW", "--binlog-row-metadata=FULL"]
         options += ["--default-time-zone=+05:30", "--character-set-server=utf8mb4"]
+        options += self.options
         options += [] if self.is_mariadb else ["--mysqlx=OFF", "--performance-schema=OFF"]
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(
